@@ -160,8 +160,8 @@ export const serverPatches: readonly Patch[] = [
   {
     plants: 'K28',
     file: 'src/partition/partition-rows.ts',
-    find: 'this.#store.write(ops, mayWait ? this : undefined).then( () => {',
-    replace: "applyTo(this.#store, ops).then(\n () => {\n faultPoint('after-apply')",
+    find: 'const later = mayWait ? this.#store.writeLater?.({ bytes, ops, changesOften }) : undefined const written = later ?? this.#store.write(ops()) written.then( () => {',
+    replace: "applyTo(this.#store, ops()).then(\n () => {\n faultPoint('after-apply')",
   },
   {
     plants: 'K29',

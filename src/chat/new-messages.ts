@@ -2,6 +2,7 @@ import { assert } from '../assert.ts'
 import { likelyMessageBytes, maxMessageBytes, messageKey, writeMessage } from './message-row.ts'
 import type { StoredMessage } from './message-row.ts'
 import type { Write } from './outcome.ts'
+import { rowMemory } from './row-bytes.ts'
 import { tables } from './tables.ts'
 
 interface PendingMessage {
@@ -32,7 +33,7 @@ export class NewMessages {
     this.#pending = []
     let size = 0
     for (const { message } of messages) size += likelyMessageBytes(message)
-    const bytes = new Uint8Array(size)
+    const bytes = rowMemory(size)
     let at = 0
     for (const { seq, message, sender } of messages) {
       const end = writeMessage(bytes, at, message, sender)

@@ -7,6 +7,23 @@ import { refuseNewer } from '../errors.ts'
  */
 export const rowVersion = 1
 
+/** V8 keeps so many bytes in its heap. To get memory for more takes ten times as long. */
+const inHeapBytes = 64
+const slabBytes = 32 * 1024
+let slab = new ArrayBuffer(0)
+let taken = 0
+
+/** Zeroes, for rows that are about to be copied into an entry. Whoever keeps them may keep a whole slab. */
+export function rowMemory(size: number): Uint8Array {
+  if (size <= inHeapBytes || size > slabBytes / 4) return new Uint8Array(size)
+  if (taken + size > slab.byteLength) {
+    slab = new ArrayBuffer(slabBytes)
+    taken = 0
+  }
+  taken += size
+  return new Uint8Array(slab, taken - size, size)
+}
+
 /** Writes one small row. Numbers are unsigned integers below 2^53. */
 export class RowWriter {
   #bytes: Uint8Array
@@ -14,7 +31,7 @@ export class RowWriter {
 
   /** `size`: enough bytes for most such rows. */
   constructor(size = 64) {
-    this.#bytes = new Uint8Array(size)
+    this.#bytes = rowMemory(size)
     this.#bytes[0] = rowVersion
   }
 
@@ -46,7 +63,8 @@ export class RowWriter {
   }
 
   done(): Uint8Array {
-    return this.#bytes.slice(0, this.#at)
+    const bytes = this.#bytes
+    return bytes.length > inHeapBytes ? bytes.subarray(0, this.#at) : bytes.slice(0, this.#at)
   }
 
   #grow(): void {

@@ -47,30 +47,46 @@ export function encodeEffects(effects: readonly Effect[]): Buffer {
 }
 
 /**
- * Decodes a payload and puts `prefix` before each key. The values are views of `data`. An unknown
- * format stops the node: an older program must not skip what it does not know. Throws NewerFormat,
- * or breaks PARTITION-1.
+ * An unknown format stops the node: an older program must not skip what it does not know. Throws
+ * NewerFormat, or breaks PARTITION-1.
  */
-export function decodeEffects(data: Uint8Array, prefix: Uint8Array): Effect[] {
-  const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength)
-  refuseNewer('an entry of the log', bytes[0], format)
-  assert(bytes[0] === format, 'PARTITION-1', { format: bytes[0] })
-  const effects: Effect[] = []
+export function knowEffects(data: Uint8Array): void {
+  if (data[0] === format) return
+  refuseNewer('an entry of the log', data[0], format)
+  assert(false, 'PARTITION-1', { format: data[0] })
+}
+
+/**
+ * Decodes a payload, puts `prefix` before each key, and adds the effects to `to`. The values are views of `data`. Throws as
+ * {@link knowEffects} does, or breaks PARTITION-2.
+ */
+export function decodeEffects(data: Uint8Array, prefix: Uint8Array, to: Effect[] = []): Effect[] {
+  knowEffects(data)
+  const { buffer, byteOffset, length } = data
+  const view = new DataView(buffer, byteOffset, length)
+  let keyBytes = 0
   let at = 1
-  while (at < bytes.length) {
-    const keyLength = bytes.readUInt16BE(at)
-    const valueLength = bytes.readUInt32BE(at + 2)
+  while (at + headBytes <= length) {
+    const [keyLength, valueLength] = [view.getUint16(at), view.getUint32(at + 2)]
+    keyBytes += prefix.length + keyLength
+    at += headBytes + keyLength + (valueLength === removed ? 0 : valueLength)
+  }
+  assert(at === length, 'PARTITION-2', { at, length })
+  // All keys share one buffer. They are short, so a loop copies them faster than a call does.
+  const keys = Buffer.allocUnsafe(keyBytes)
+  const [keyBuffer, keysAt] = [keys.buffer, keys.byteOffset]
+  let filled = 0
+  for (at = 1; at < length;) {
+    const [keyLength, valueLength] = [view.getUint16(at), view.getUint32(at + 2)]
+    const key = new Uint8Array(keyBuffer, keysAt + filled, prefix.length + keyLength)
     at += headBytes
-    const key = Buffer.allocUnsafe(prefix.length + keyLength)
-    key.set(prefix, 0)
-    key.set(bytes.subarray(at, at + keyLength), prefix.length)
-    at += keyLength
-    if (valueLength === removed) effects.push({ key, value: null })
+    for (let i = 0; i < prefix.length; i++) keys[filled++] = prefix[i] as number
+    for (let i = 0; i < keyLength; i++) keys[filled++] = data[at++] as number
+    if (valueLength === removed) to.push({ key, value: null })
     else {
-      effects.push({ key, value: bytes.subarray(at, at + valueLength) })
+      to.push({ key, value: new Uint8Array(buffer, byteOffset + at, valueLength) })
       at += valueLength
     }
   }
-  assert(at === bytes.length, 'PARTITION-2', { at, length: bytes.length })
-  return effects
+  return to
 }

@@ -39,6 +39,7 @@ export class EntityMemory {
   readonly #slots = new Set<Slot>()
   readonly #gauge: Gauge
   readonly #evicted: Counter
+  #latest: Slot | null = null
   #bytes = 0
 
   /** `maxBytes`: by the entities' own estimates. */
@@ -59,6 +60,8 @@ export class EntityMemory {
   }
 
   used(slot: Slot): void {
+    if (slot === this.#latest) return
+    this.#latest = slot
     this.#slots.delete(slot)
     this.#slots.add(slot)
   }
@@ -70,6 +73,7 @@ export class EntityMemory {
   }
 
   remove(slot: Slot): void {
+    if (slot === this.#latest) this.#latest = null
     if (this.#slots.delete(slot)) this.add(-slot.weight)
   }
 

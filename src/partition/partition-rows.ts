@@ -14,18 +14,18 @@ import { topicFromKey } from '../ids/topic-key.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
-import type { LaterWrite, Op, Store } from '../store/store.ts'
-import type { Effect } from './effect.ts'
+import type { Op, Store } from '../store/store.ts'
+import { decodeEffects, knowEffects } from './effect.ts'
 import type { Inbox } from './inbox.ts'
 import type { Outbox } from './outbox.ts'
 import { RemovedRows } from './removed-rows.ts'
 import {
   appliedKey,
   behindEntity,
+  changesOften,
   conversationRange,
   counterValue,
   entityOf,
-  isEntityRow,
   mailRange,
   readMailRow,
   restoringKey,
@@ -72,13 +72,13 @@ const latestBytes = 256 * 1024
  * The rows of a partition in the node's store. Writes committed effects together with the applied
  * index, and reads entities and history.
  */
-export class PartitionRows implements LaterWrite {
+export class PartitionRows {
   readonly prefix: Uint8Array
   readonly #id: GroupId
+  readonly #appliedKey: Uint8Array
   readonly #store: Store
   readonly #onApplied: (index: Index) => void
   #applied: Index
-  #gathered: Effect[] = []
   #removed = new RemovedRows()
   #waiting: { index: Index; wake: () => void }[] = []
   /** Others than those in `#waiting` who want everything to be written at once. */
@@ -87,6 +87,7 @@ export class PartitionRows implements LaterWrite {
   constructor(id: GroupId, store: Store, applied: Index, onApplied: (index: Index) => void) {
     this.#id = id
     this.prefix = groupPrefix(id)
+    this.#appliedKey = join(this.prefix, appliedKey)
     this.#store = store
     this.#applied = applied
     this.#onApplied = onApplied
@@ -109,23 +110,21 @@ export class PartitionRows implements LaterWrite {
     return this.#applied
   }
 
-  /** Adds the effects of a committed entry, with complete keys. The next `write` takes them. */
-  add(effects: readonly Effect[]): void {
-    for (const { key, value } of effects) if (value === null) this.#noteRemoved(key)
-    if (this.#gathered.length === 0) this.#gathered = effects as Effect[]
-    else for (const effect of effects) this.#gathered.push(effect)
-  }
-
   /**
-   * Writes what was added together with `index` as the applied index, atomically. The log has it all,
-   * so this may wait for the rows of other entries, unless it `isUrgent` or somebody waits for it.
+   * Writes the effects of committed entries together with `index` as the applied index, atomically. The log has it all,
+   * so this may wait for the rows of other entries, unless it `isUrgent` or somebody waits for it. Throws NewerFormat.
    */
-  write(index: Index, isUrgent: boolean): void {
-    const ops: Op[] = this.#gathered
-    this.#gathered = []
-    ops.push({ key: join(this.prefix, appliedKey), value: counterValue(index) })
+  write(payloads: readonly Uint8Array[], index: Index, isUrgent: boolean): void {
+    let bytes = 0
+    for (const payload of payloads) {
+      knowEffects(payload)
+      bytes += payload.length
+    }
+    const ops = (): Op[] => this.#opsOf(payloads, index)
     const mayWait = !isUrgent && this.#hasty === 0 && this.#waiting.length === 0
-    this.#store.write(ops, mayWait ? this : undefined).then(
+    const later = mayWait ? this.#store.writeLater?.({ bytes, ops, changesOften }) : undefined
+    const written = later ?? this.#store.write(ops())
+    written.then(
       () => {
         this.#applied = index
         this.#onApplied(index)
@@ -345,15 +344,17 @@ export class PartitionRows implements LaterWrite {
     })
   }
 
-  /** Messages are written once. */
-  changesOften(key: Uint8Array): boolean {
-    const at = this.prefix.length
-    return key[at + rowKeyOffset - 1] !== tables.messages || !isEntityRow(key, at)
+  #opsOf(payloads: readonly Uint8Array[], index: Index): Op[] {
+    const ops: Op[] = []
+    for (const payload of payloads) decodeEffects(payload, this.prefix, ops)
+    for (const { key, value } of ops) if (value === null) this.#noteRemoved(key)
+    ops.push({ key: this.#appliedKey, value: counterValue(index) })
+    return ops
   }
 
   /** Only messages count: other rows are overwritten in place. */
   #noteRemoved(key: Uint8Array): void {
-    if (this.changesOften(key)) return
+    if (changesOften(key)) return
     if (!this.#removed.note(key) || this.#store.reclaim === undefined) return
     const removed = this.#removed
     removed.later()

@@ -11,7 +11,7 @@ import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
 import { OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
 import { Deliveries } from './deliveries.ts'
 import type { DeliveryOptions } from './deliveries.ts'
-import { decodeEffects, encodeEffects } from './effect.ts'
+import { encodeEffects } from './effect.ts'
 import { EntityCache } from './entity-cache.ts'
 import type { EntityMemory } from './entity-memory.ts'
 import type { Slot } from './entity-cache.ts'
@@ -153,13 +153,13 @@ export class Partition {
   committed(entries: readonly Entry[]): void {
     let done = false
     let isAwaited = false // a new leader waits for the empty entry of its term, and others for changes of members
+    const payloads: Uint8Array[] = []
     for (const entry of entries) {
-      if (entry.kind === 'normal' && entry.data.length > 0) {
-        this.#rows.add(decodeEffects(entry.data, this.#rows.prefix))
-      } else isAwaited = true
+      if (entry.kind === 'normal' && entry.data.length > 0) payloads.push(entry.data)
+      else isAwaited = true
       done = this.#queue.committed(entry) || done
     }
-    if (entries.length > 0) this.#rows.write(entries[entries.length - 1]!.index, isAwaited)
+    if (entries.length > 0) this.#rows.write(payloads, entries.at(-1)!.index, isAwaited)
     if (done) this.#release()
   }
 

@@ -34,6 +34,8 @@ type Db = PlainLevel
  * again.
  */
 const writeBufferBytes = 16 * 1024 * 1024
+/** Rows are compressed and read in blocks of this size, bytes. With LevelDB's own 4 KiB a publish took a twentieth more processor time. */
+const blockBytes = 16 * 1024
 /** Blocks that are kept uncompressed in memory, bytes. */
 const cacheBytes = 64 * 1024 * 1024
 /** Bytes that an iterator fetches at once. */
@@ -89,6 +91,7 @@ export class LevelStore implements Store {
     const db = new PlainLevel(dir, {
       ...viewsOnly,
       writeBufferSize: writeBufferBytes,
+      blockSize: blockBytes,
       cacheSize: cacheBytes,
       maxOpenFiles: options.openFiles ?? 1_000,
     })
@@ -133,8 +136,8 @@ export class LevelStore implements Store {
     return this.#lasting.read(read).catch(this.#unreadable)
   }
 
-  write(ops: readonly Op[], later?: LaterWrite): Promise<void> {
-    const written = this.#queue.write(ops, later)
+  write(ops: readonly Op[]): Promise<void> {
+    const written = this.#queue.write(ops)
     if (this.#free.isFull) {
       written
         .then(() => this.#removed.removed(ops))
@@ -143,6 +146,10 @@ export class LevelStore implements Store {
         })
     }
     return written
+  }
+
+  writeLater(later: LaterWrite): Promise<void> {
+    return this.#free.isFull ? this.write(later.ops()) : this.#queue.writeLater(later)
   }
 
   hurry(): void {

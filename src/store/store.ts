@@ -9,8 +9,12 @@ export interface Op {
   readonly value: Uint8Array | null
 }
 
-/** A write that nobody waits for. */
+/** A write that nobody waits for. It has no ops until its batch begins: thousands that wait would keep V8 busy. */
 export interface LaterWrite {
+  /** About the size of its keys and values. */
+  readonly bytes: number
+  /** Called once. */
+  ops(): readonly Op[]
   /** True for keys that the next writes will change again. Only the last value is then written. */
   changesOften(key: Uint8Array): boolean
 }
@@ -60,12 +64,14 @@ export interface Store {
 
   get(key: Uint8Array): Promise<Uint8Array | undefined>
   range(query: RangeQuery): Promise<Pair[]>
+  /** Resolves when a read would see it. */
+  write(ops: readonly Op[]): Promise<void>
   /**
-   * Resolves when a read would see it. `later`: it may wait a moment for others, because many small
-   * writes cost more than a large one. Every other write takes along what was called before it.
+   * The same, but it may wait a moment for others, because many small writes cost more than a large one. Every other
+   * write takes along what was called before it. A store without this method lets none wait.
    */
-  write(ops: readonly Op[], later?: LaterWrite): Promise<void>
-  /** Somebody waits for a write that may wait: begins it now. A store without this method lets none wait. */
+  writeLater?(later: LaterWrite): Promise<void>
+  /** Somebody waits for a write that may wait: begins it now. */
   hurry?(): void
   /** Removes a range, in order with the writes around it. A crash may leave a part of it. */
   deleteRange(range: KeyRange): Promise<void>

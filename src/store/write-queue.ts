@@ -14,15 +14,10 @@ interface Waiter {
   readonly reject: (error: Error) => void
 }
 
+type Write = readonly Op[] | LaterWrite
+
 type Job =
-  | {
-      readonly kind: 'batch'
-      readonly ops: Op[]
-      bytes: number
-      /** Where the latest value of each key that changes often stands in `ops`. */
-      readonly places: Map<string, number>
-      readonly waiters: Waiter[]
-    }
+  | { readonly kind: 'batch'; readonly writes: Write[]; bytes: number; readonly waiters: Waiter[] }
   | { readonly kind: 'clear'; readonly range: KeyRange; readonly waiters: Waiter[] }
   | { readonly kind: 'flush'; readonly waiters: Waiter[] }
 
@@ -77,30 +72,30 @@ export class WriteQueue {
     return this.#error !== null
   }
 
-  write(ops: readonly Op[], later?: LaterWrite): Promise<void> {
+  write(ops: readonly Op[]): Promise<void> {
     if (ops.length === 0)
       return this.#error === null ? Promise.resolve() : Promise.reject(this.#error)
+    let bytes = 0
+    for (const { key, value } of ops) bytes += key.length + (value === null ? 0 : value.length)
+    return this.#enter(this.#join(ops, bytes))
+  }
+
+  writeLater(later: LaterWrite): Promise<void> {
+    const job = this.#join(later, later.bytes)
+    return this.#enter(job, this.#waitingBytes <= maxIdleBytes)
+  }
+
+  /** Adds a write to the last batch, or to a new one. */
+  #join(write: Write, bytes: number): Job {
     let job = this.#jobs[this.#jobs.length - 1]
     if (job?.kind !== 'batch' || job.bytes > maxBatchBytes) {
-      job = { kind: 'batch', ops: [], bytes: 0, places: new Map(), waiters: [] }
+      job = { kind: 'batch', writes: [], bytes: 0, waiters: [] }
       this.#jobs.push(job)
     }
-    if (later === undefined) job.places.clear() // values from before must not move behind these
-    let bytes = 0
-    for (const op of ops) {
-      const { key, value } = op
-      bytes += key.length + (value === null ? 0 : value.length)
-      const name = later?.changesOften(key) === true ? textOf(key) : undefined
-      const place = name === undefined ? undefined : job.places.get(name)
-      if (place !== undefined) job.ops[place] = op
-      else {
-        if (name !== undefined) job.places.set(name, job.ops.length)
-        job.ops.push(op)
-      }
-    }
+    job.writes.push(write)
     job.bytes += bytes
     this.#waitingBytes += bytes
-    return this.#enter(job, later !== undefined && this.#waitingBytes <= maxIdleBytes)
+    return job
   }
 
   /** Writes now what waits for others. */
@@ -185,11 +180,13 @@ export class WriteQueue {
 
   async #carryOut(job: Job): Promise<void> {
     switch (job.kind) {
-      case 'batch':
+      case 'batch': {
+        const ops = opsOf(job.writes.splice(0))
         this.#waitingBytes -= job.bytes
         this.#batches.add()
-        this.#opsPerBatch.observe(job.ops.length)
-        return this.#target.batch(job.ops)
+        this.#opsPerBatch.observe(ops.length)
+        return this.#target.batch(ops)
+      }
       case 'clear':
         return this.#target.clear(job.range)
       case 'flush':
@@ -219,7 +216,35 @@ export class WriteQueue {
   }
 }
 
-function textOf(key: Uint8Array): string {
-  const { buffer, byteOffset, length } = key
-  return (Buffer.isBuffer(key) ? key : Buffer.from(buffer, byteOffset, length)).toString('latin1')
+/** The ops of all writes, in order. Of a key that changes often only the last value is left. */
+function opsOf(writes: readonly Write[]): Op[] {
+  const ops: Op[] = []
+  /** Where the latest value of each such key stands, by its hash. If two keys have the same, both values are written. */
+  const places = new Map<number, number>()
+  for (const write of writes) {
+    const later = 'ops' in write ? write : null
+    if (later === null) places.clear() // values from before must not move behind these
+    for (const op of later?.ops() ?? (write as readonly Op[])) {
+      const hash = later?.changesOften(op.key) === true ? hashOf(op.key) : undefined
+      const place = hash === undefined ? undefined : places.get(hash)
+      if (place !== undefined && isSame((ops[place] as Op).key, op.key)) ops[place] = op
+      else {
+        if (hash !== undefined) places.set(hash, ops.length)
+        ops.push(op)
+      }
+    }
+  }
+  return ops
+}
+
+/** 30 bits, which V8 keeps without an object. */
+function hashOf(key: Uint8Array): number {
+  let hash = 0
+  for (let at = 0; at < key.length; at++) hash = (Math.imul(hash, 257) + (key[at] as number)) | 0
+  return hash & 0x3fff_ffff
+}
+
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false
+  return a.length === b.length
 }

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import fc from 'fast-check'
+import { createHash } from 'node:crypto'
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -35,11 +36,7 @@ const topicRange = (topic: number): KeyRange => ({ gte: key(topic, 0), lt: key(t
 
 /** Bytes that do not compress. */
 function body(seed: number): Uint8Array {
-  const bytes = new Uint8Array(250)
-  let x = seed + 1
-  for (let i = 0; i < bytes.length; i++)
-    bytes[i] = x = (Math.imul(x, 1_103_515_245) + 12_345) >>> 16
-  return bytes
+  return createHash('shake128', { outputLength: 250 }).update(String(seed)).digest()
 }
 
 test('what was removed from a quiet range is given back, and what is kept stays', async () => {
