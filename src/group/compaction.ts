@@ -17,6 +17,8 @@ const calmGapMs = 5_000
  * does not wait for it.
  */
 const patience = 4
+/** With more bytes of entries in memory a group lets go of those that all members have, and that are applied here. */
+const releaseAboveBytes = 512 * 1024
 
 /**
  * Cuts the log of a group when it has grown by `compactEvery` entries. It cuts what is applied, on
@@ -68,6 +70,7 @@ export class Compaction {
     this.#known.add(group)
     this.#hasGrown = true
     if (heldBy(group) >= this.#every) this.#due.add(group)
+    if (group.log.bytes > releaseAboveBytes) this.#log.release?.(group.id, this.#neededFrom(group))
   }
 
   forget(group: Group): void {

@@ -25,8 +25,8 @@ export interface Disk {
   open(name: string): Promise<DiskFile>
   /**
    * Makes a file of `bytes` zeroes. They are really allocated and synced, so that later syncs have
-   * little to do. `hurry`: nobody waits for the file until this is aborted, so the disk is left to others
-   * most of the time.
+   * little to do. With `hurry` it is a segment: each write must lie behind the one before. Nobody waits for it until `hurry` is
+   * aborted, so the disk is left to others most of the time.
    */
   create(name: string, bytes: number, hurry?: AbortSignal): Promise<DiskFile>
   /** A new name is durable only after `syncDir`. */

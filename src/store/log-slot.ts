@@ -1,4 +1,5 @@
 import type { GroupId } from '../ids/group-id.ts'
+import type { Index } from '../raft/entry.ts'
 import { GroupLog } from './group-log.ts'
 import type { GroupState, Memory } from './group-log.ts'
 import { PositionIndex } from './position-index.ts'
@@ -37,14 +38,17 @@ export function boundMemory(slots: Iterable<LogSlot>, held: number, bound: Memor
   const bySize = [...slots].sort((a, b) => b.log.bytes - a.log.bytes)
   let left = 0
   for (const { log } of bySize) left += log.bytes
-  for (const { log, positions } of bySize) {
-    const spare = Math.min(left - target, log.bytes - bound.floorBytes)
-    if (spare <= 0) continue
-    const before = log.bytes
-    log.evict(log.evictionPoint(spare, positions.last))
-    left -= before - log.bytes
+  for (const slot of bySize) {
+    left -= evict(slot, Math.min(left - target, slot.log.bytes - bound.floorBytes), Infinity)
   }
   return left
+}
+
+/** Drops about `bytes` of the oldest entries from memory, as far as they are on disk and not behind `upTo`. Returns the bytes. */
+export function evict({ log, positions }: LogSlot, bytes: number, upTo: Index): number {
+  const before = log.bytes
+  if (bytes > 0) log.evict(log.evictionPoint(bytes, Math.min(upTo, positions.last)))
+  return before - log.bytes
 }
 
 export function statesOf(slots: Iterable<LogSlot>): Map<GroupId, GroupState> {

@@ -64,6 +64,11 @@ export interface Log {
    */
   compact(group: GroupId, upTo: Index): void
   /**
+   * Nobody is expected to read entries up to `upTo` again, so they may leave memory, but for the latest. A log that is all in memory has no
+   * such method.
+   */
+  release?(group: GroupId, upTo: Index): void
+  /**
    * If there are many segments: the groups that have entries in the oldest one, each with the last
    * of these. The segment can go once these groups are cut up to there. A log without segments
    * returns nothing.

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Level } from 'level'
-import type { Histogram, Metrics } from '../ports.ts'
+import type { Metrics } from '../ports.ts'
+import { alignedBytes, directBlockBytes, DirectFile, WriteMemory } from './direct-file.ts'
 import type { Disk, DiskFile, Done } from './disk.ts'
 import { LogDamaged } from './log.ts'
 
@@ -15,7 +16,7 @@ const readAt = promisify(read)
  * the disk meanwhile.
  */
 const fillBytes = 1024 * 1024
-const zeroes = Buffer.alloc(fillBytes)
+const zeroes = alignedBytes(fillBytes)
 /** A file that nobody waits for is allocated at this rate, bytes per ms. */
 const calmRate = 32 * 1024
 /**
@@ -27,16 +28,19 @@ const syncedWrites = process.platform === 'linux' ? constants.O_DSYNC : 0
 /** A folder of the file system. */
 export class NodeDisk implements Disk {
   readonly #dir: string
-  readonly #syncs: Histogram
+  readonly #synced: (began: number) => void
+  readonly #memory = new WriteMemory()
+  #mayBeDirect = syncedWrites !== 0
   #lock: Level | null = null
 
   constructor(dir: string, metrics: Metrics) {
     this.#dir = dir
-    this.#syncs = metrics.histogram(
+    const syncs = metrics.histogram(
       'disk_sync_seconds',
       'How long the disk took to sync a write of the log',
       [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1],
     )
+    this.#synced = (began) => syncs.observe((performance.now() - began) / 1_000)
   }
 
   /**
@@ -88,11 +92,32 @@ export class NodeDisk implements Disk {
 
   async open(name: string): Promise<DiskFile> {
     const handle = await open(join(this.#dir, name), constants.O_RDWR | syncedWrites)
-    return new NodeFile(handle, this.#syncs)
+    return new NodeFile(handle, this.#synced)
   }
 
   async create(name: string, bytes: number, hurry?: AbortSignal): Promise<DiskFile> {
-    const handle = await open(join(this.#dir, name), 'w+')
+    const isSegment = hurry !== undefined && bytes > 0 && bytes % directBlockBytes === 0
+    if (isSegment && this.#mayBeDirect) {
+      try {
+        return await this.#createDirect(name, bytes, hurry)
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
+        this.#mayBeDirect = false // this file system takes no such files, or no such blocks
+      }
+    }
+    await this.#allocate(name, bytes, 0, hurry)
+    return this.open(name)
+  }
+
+  async #createDirect(name: string, bytes: number, hurry: AbortSignal): Promise<DiskFile> {
+    await this.#allocate(name, bytes, constants.O_DIRECT, hurry)
+    const flags = constants.O_RDWR | constants.O_DIRECT | syncedWrites
+    return new DirectFile(await open(join(this.#dir, name), flags), this.#memory, this.#synced)
+  }
+
+  async #allocate(name: string, bytes: number, flags: number, hurry?: AbortSignal): Promise<void> {
+    const { O_RDWR, O_CREAT, O_TRUNC } = constants
+    const handle = await open(join(this.#dir, name), O_RDWR | O_CREAT | O_TRUNC | flags)
     try {
       for (let at = 0; at < bytes; at += fillBytes) {
         const began = performance.now()
@@ -107,7 +132,6 @@ export class NodeDisk implements Disk {
       throw error
     }
     await handle.close()
-    return this.open(name)
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -148,21 +172,24 @@ async function restAfter(tookMs: number, hurry: AbortSignal): Promise<void> {
  */
 class NodeFile implements DiskFile {
   readonly #handle: { readonly fd: number; close(): Promise<void> }
-  readonly #syncs: Histogram
+  readonly #synced: (began: number) => void
   /** The disk may lack something of this file. At first this is what an earlier process has written. */
   #isUnsynced = true
   #closed = false
 
-  constructor(handle: { readonly fd: number; close(): Promise<void> }, syncs: Histogram) {
+  constructor(
+    handle: { readonly fd: number; close(): Promise<void> },
+    synced: (began: number) => void,
+  ) {
     this.#handle = handle
-    this.#syncs = syncs
+    this.#synced = synced
   }
 
   write(bytes: Uint8Array, position: number, done: Done): void {
     const began = performance.now()
     if (syncedWrites === 0) this.#isUnsynced = true
     write(this.#handle.fd, bytes, 0, bytes.length, position, (error, written) => {
-      if (syncedWrites !== 0) this.#observe(began)
+      if (syncedWrites !== 0) this.#synced(began)
       if (error !== null) done(error)
       else if (written === bytes.length) done(null)
       else if (written === 0) done(new Error('the disk took nothing'))
@@ -174,14 +201,10 @@ class NodeFile implements DiskFile {
     if (!this.#isUnsynced) return done(null)
     const began = performance.now()
     fdatasync(this.#handle.fd, (error) => {
-      this.#observe(began)
+      this.#synced(began)
       if (error === null) this.#isUnsynced = false
       done(error)
     })
-  }
-
-  #observe(began: number): void {
-    this.#syncs.observe((performance.now() - began) / 1_000)
   }
 
   async read(position: number, length: number): Promise<Buffer> {

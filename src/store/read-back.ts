@@ -2,6 +2,7 @@ import type { Entry, Index } from '../raft/entry.ts'
 import { storedEntryBytes } from './group-log.ts'
 import { LogBroken } from './log.ts'
 import type { LogSlot } from './log-slot.ts'
+import type { Position } from './position-index.ts'
 import { readRecord } from './record.ts'
 import type { SegmentChain } from './segment-chain.ts'
 
@@ -10,6 +11,15 @@ import type { SegmentChain } from './segment-chain.ts'
  * when it is asked for again.
  */
 const maxReadBackBytes = 1024 * 1024
+/** Records that lie within so many bytes are read together: each read waits for the disk. */
+const maxSpanBytes = 256 * 1024
+
+/** A part of a segment that was read. */
+interface Span {
+  readonly segment: number
+  readonly offset: number
+  readonly bytes: Buffer
+}
 
 /**
  * Reads entries from `lo` on and below `hi`, as far as the bound allows. Throws if the disk returns
@@ -23,12 +33,18 @@ export async function readEntries(
 ): Promise<readonly Entry[]> {
   const found: Entry[] = []
   let bytes = 0
-  for (const at of Array.from(slot.positions.locate(lo, hi))) {
+  const located = Array.from(slot.positions.locate(lo, hi))
+  let span: Span = { segment: 0, offset: 0, bytes: Buffer.alloc(0) }
+  for (const [i, at] of located.entries()) {
     const segment = chain.find(at.segment)
     if (segment === undefined) throw new LogBroken(`segment ${at.segment} is gone`)
     segment.readers++
     try {
-      const raw = await segment.file.read(at.offset, at.bytes)
+      if (!covers(span, at)) {
+        const read = await segment.file.read(at.offset, spanBytes(located, i))
+        span = { segment: at.segment, offset: at.offset, bytes: read }
+      }
+      const raw = span.bytes.subarray(at.offset - span.offset, at.offset - span.offset + at.bytes)
       const record = readRecord(raw, 0, raw.length)?.record
       if (record === undefined || record.group !== slot.id) {
         throw new LogBroken(`checksum mismatch in segment ${at.segment} at ${at.offset}`)
@@ -44,4 +60,22 @@ export async function readEntries(
     if (bytes > maxReadBackBytes) break
   }
   return found
+}
+
+function covers({ segment, offset, bytes }: Span, at: Position): boolean {
+  if (segment !== at.segment) return false
+  return at.offset >= offset && at.offset + at.bytes <= offset + bytes.length
+}
+
+/** How much to read for the record at `first`, and those that follow it closely. */
+function spanBytes(positions: readonly Position[], first: number): number {
+  const { segment, offset, bytes } = positions[first] as Position
+  let length = bytes
+  for (let i = first + 1; i < positions.length; i++) {
+    const next = positions[i] as Position
+    const end = next.offset + next.bytes - offset
+    if (next.segment !== segment || end <= length || end > maxSpanBytes) break
+    length = end
+  }
+  return length
 }

@@ -12,7 +12,7 @@ import { HighWater, ceilingFor } from './high-water.ts'
 import type { Log, LogStats, Step } from './log.ts'
 import { LogBroken, LogDamaged } from './log.ts'
 import type { LogSlot, MemoryBound } from './log-slot.ts'
-import { boundMemory, newSlot, statesOf } from './log-slot.ts'
+import { boundMemory, evict, newSlot, statesOf } from './log-slot.ts'
 import { LogWriter } from './log-writer.ts'
 import { NodeDisk } from './node-disk.ts'
 import { PatientDisk } from './patient-disk.ts'
@@ -235,6 +235,13 @@ export class SegmentedLog implements Log {
       this.#reclaim.consider()
     }
     this.#writer.enqueue({ record, sync: false, settled, done: null })
+  }
+
+  release(group: GroupId, upTo: Index): void {
+    const slot = this.#slots.get(group)
+    if (slot === undefined) return
+    this.#memoryBytes -= evict(slot, slot.log.bytes - this.#bound.floorBytes, upTo)
+    this.#meters.memory.set(this.#memoryBytes)
   }
 
   removeGroup(group: GroupId, done: () => void): void {

@@ -1,0 +1,62 @@
+import { mkdtemp, open, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { noMetrics } from '../../src/ports.ts'
+import { directBlockBytes, DirectFile, WriteMemory } from '../../src/store/direct-file.ts'
+import { writeSynced } from '../../src/store/disk.ts'
+import { NodeDisk } from '../../src/store/node-disk.ts'
+
+let dir: string
+beforeEach(async () => void (dir = await mkdtemp(join(tmpdir(), 'flotilla-direct-'))))
+afterEach(() => rm(dir, { recursive: true }))
+
+const size = 16 * directBlockBytes
+const near = (bytes: number) => fc.integer({ min: bytes - 9, max: bytes + 9 })
+const length = fc.oneof(
+  fc.integer({ min: 1, max: 700 }),
+  near(directBlockBytes),
+  near(3 * directBlockBytes),
+)
+const gap = fc.oneof(fc.nat(7), near(directBlockBytes))
+
+test('a segment holds what was written and zeroes elsewhere, wherever blocks end', async () => {
+  const disk = new NodeDisk(dir, noMetrics)
+  const property = fc.asyncProperty(fc.array(fc.tuple(gap, length)), async (writes) => {
+    const file = await disk.create('segment', size, AbortSignal.abort())
+    const expected = Buffer.alloc(8 * size)
+    let end = 0
+    for (const [i, [skipped, count]] of writes.entries()) {
+      const [at, bytes] = [end + skipped, Buffer.alloc(count, i + 1)]
+      await writeSynced(file, bytes, at)
+      end = at + bytes.copy(expected, at)
+      expect((await file.read(at, count)).equals(bytes)).toBe(true)
+    }
+    expect(await file.read(9 * size + 5, 10)).toHaveLength(0)
+    await file.close()
+    const found = await readFile(join(dir, 'segment'))
+    expect(found.length).toBeGreaterThanOrEqual(Math.max(size, end))
+    expect(found.equals(expected.subarray(0, found.length))).toBe(true)
+  })
+  await fc.assert(property, { numRuns: 60 })
+})
+
+test('a write that is larger than the memory for writes is whole', async () => {
+  const file = await new NodeDisk(dir, noMetrics).create('segment', size, AbortSignal.abort())
+  const parts = [Buffer.alloc(100, 1), Buffer.alloc(3_000_000, 2), Buffer.alloc(100, 3)]
+  let at = 0
+  for (const part of parts) {
+    await writeSynced(file, part, at)
+    at += part.length
+  }
+  expect((await file.read(0, at)).equals(Buffer.concat(parts))).toBe(true)
+  await file.close()
+})
+
+test('STORE-9: nothing is written over what a segment holds', async () => {
+  const file = new DirectFile(await open(join(dir, 'segment'), 'w+'), new WriteMemory(), () => {})
+  await writeSynced(file, Buffer.alloc(100, 1), 0)
+  await expect(writeSynced(file, Buffer.alloc(8, 2), 96)).rejects.toThrow(/STORE-9/)
+  await file.close()
+})
