@@ -44,6 +44,7 @@ export class Beats {
 
   /** Sends what is due. Called at the end of a turn. */
   flush(): void {
+    if (this.#due.size === 0) return
     for (const to of this.#due) {
       this.#send(this.#asks, to)
       this.#send(this.#answers, to)

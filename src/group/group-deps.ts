@@ -12,7 +12,8 @@ export interface GroupDeps {
   readonly logger: Logger
   /** The group has been refilled after a loss, and votes again. */
   refilled(id: GroupId): void
-  post(group: Group, message: Message): void
+  /** `isSpare`: the last entries were committed without the receiver. */
+  post(group: Group, message: Message, isSpare?: boolean): void
   /** The group may have something to do. Call its `turn` at the end of this turn. */
   dirty(group: Group): void
   /** Sends a message of kind `snapshot`, together with the rows. */

@@ -11,6 +11,7 @@ import { Beats } from './beats.ts'
 import { Compaction } from './compaction.ts'
 import { Group } from './group.ts'
 import type { GroupDeps } from './group-deps.ts'
+import { groupStatusOf } from './group-status.ts'
 import type { GroupStatus } from './group-status.ts'
 import type { GroupOptions } from './group-options.ts'
 import type { HostMeters } from './host-meters.ts'
@@ -24,6 +25,7 @@ import type { BulkPort } from '../peer/bulk-port.ts'
 import { Quiescence } from './quiescence.ts'
 import { SnapshotSink } from './snapshot-sink.ts'
 import { SnapshotSource } from './snapshot-source.ts'
+import { SpareAppends } from './spare-appends.ts'
 import type { StateMachine } from './state-machine.ts'
 import { Ticker } from './ticker.ts'
 
@@ -60,6 +62,7 @@ export class GroupHost {
   readonly #removals = new Map<GroupId, Promise<void>>()
   readonly #groupDeps: GroupDeps
   readonly #beats: Beats
+  readonly #appends: SpareAppends
   readonly #quiescence: Quiescence
   readonly #compaction: Compaction
   readonly #source: SnapshotSource
@@ -84,6 +87,7 @@ export class GroupHost {
     this.#readContext = deps.random.below(2 ** 20) * 2 ** 32
     this.#ticker = new Ticker(deps, options.tickMs, () => this.#tick())
     this.#beats = new Beats(deps.peers)
+    this.#appends = new SpareAppends(deps)
     this.#quiescence = new Quiescence({
       ...deps,
       options,
@@ -248,6 +252,7 @@ export class GroupHost {
     this.#isStopped = true
     this.#ticker.stop()
     for (const id of this.#groups.keys()) this.close(id)
+    this.#appends.close()
     this.#source.close()
   }
 
@@ -266,13 +271,7 @@ export class GroupHost {
   statuses(which: 'all' | 'active' = 'all'): GroupStatus[] {
     const groups = [...this.#groups.values()]
     const wanted = which === 'all' ? groups : groups.filter((group) => !group.isQuiescent)
-    return wanted.map((group) => {
-      const status = group.status()
-      const [first, last] = [group.log.firstIndex(), group.log.lastIndex()]
-      const { id, isMuted, opened, stuck } = group
-      const { voters } = status.config
-      return { ...status, group: id, first, last, voters, isMuted, opened, stuck }
-    })
+    return wanted.map(groupStatusOf)
   }
 
   // --- turns ---
@@ -362,8 +361,9 @@ export class GroupHost {
       log,
       logger,
       refilled: (id) => this.#refilled(id),
-      post: (group, m) => {
-        if (!this.#beats.take(group.id, m)) peers.post(m.to, group.id, m)
+      post: (group, m, isSpare = false) => {
+        if (m.kind === 'append') this.#appends.post(group.id, m, isSpare)
+        else if (!this.#beats.take(group.id, m)) peers.post(m.to, group.id, m)
       },
       dirty: (group) => this.#mark(group),
       sendSnapshot: (group, m) => this.#source.send(group, m),

@@ -1,6 +1,7 @@
 import type { GroupId } from '../ids/group-id.ts'
 import type { Index, RaftId } from '../raft/entry.ts'
 import type { RaftStatus } from '../raft/status.ts'
+import type { Group } from './group.ts'
 
 /** A group as this node sees it. */
 export interface GroupStatus extends RaftStatus {
@@ -15,4 +16,12 @@ export interface GroupStatus extends RaftStatus {
   readonly stuck: string | null
   /** Rises with each group that this process opens, also when a group comes back. */
   readonly opened: number
+}
+
+export function groupStatusOf(group: Group): GroupStatus {
+  const status = group.status()
+  const [first, last] = [group.log.firstIndex(), group.log.lastIndex()]
+  const { id, isMuted, opened, stuck } = group
+  const { voters } = status.config
+  return { ...status, group: id, first, last, voters, isMuted, opened, stuck }
 }

@@ -324,7 +324,7 @@ export class Group {
   #send(m: Message): void {
     if (m.to === this.#deps.node) this.#raft.step(m)
     else if (m.kind === 'snapshot') this.#deps.sendSnapshot(this, m)
-    else this.#deps.post(this, m)
+    else this.#deps.post(this, m, this.#raft.isSpare(m.to))
   }
 
   #stored(messages: readonly Message[]): void {

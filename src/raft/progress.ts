@@ -26,6 +26,8 @@ export class Progress {
   /** Send an append even without entries: the answer shows whether earlier ones were lost. */
   nudge = false
   isLearner: boolean
+  /** True if the commit index has last risen without this member. */
+  isSpare = false
   /** The highest commit index that was sent to the member. */
   sentCommit: Index = 0
   /** The commit index that the member has said it knows. */

@@ -231,6 +231,11 @@ export class Raft {
     if (last !== undefined) this.appliedTo(last.index)
   }
 
+  /** Leaders: true if the last entries were committed without that member. */
+  isSpare(id: RaftId): boolean {
+    return this.#core.leader?.find(id)?.isSpare === true
+  }
+
   status(): RaftStatus {
     return statusOf(this.#core)
   }
@@ -302,7 +307,6 @@ export class Raft {
         if (core.leader !== null) this.#onFollower(core.leader, m)
         return
       case 'propose': // the caller must evaluate at the leader, so proposals are not forwarded
-        return
     }
   }
 

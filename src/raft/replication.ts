@@ -160,6 +160,7 @@ export function advanceCommit(core: Core, leader: LeaderState): boolean {
   // 8).
   if (index < leader.termStart) return false
   core.log.commitTo(index)
+  for (const peer of leader.peers) peer.isSpare = peer.match < index
   core.sendDue = true
   return true
 }

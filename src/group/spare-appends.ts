@@ -1,0 +1,105 @@
+import { sometimes } from '../assert.ts'
+import type { GroupId } from '../ids/group-id.ts'
+import type { Cancel, Clock, Counter, Metrics, Timers } from '../ports.ts'
+import type { RaftId } from '../raft/entry.ts'
+import { payloadBytes } from '../raft/log.ts'
+import { message } from '../raft/message.ts'
+import type { Message } from '../raft/message.ts'
+import type { PeerPort } from './peer-port.ts'
+
+/** A node that no quorum needs gets appends at most once in this time, ms. */
+const gapMs = 4
+/** If no later append takes them along, those that wait leave after this time, ms. */
+const maxWaitMs = 5
+/** Bytes of entries that wait for one node. Above: they leave at once. */
+const maxWaitingBytes = 128 * 1024
+
+interface Follower {
+  /** In the order in which they were made. */
+  waiting: { readonly group: GroupId; append: Message }[]
+  bytes: number
+  /** When it got its last append, monotonic ms. */
+  sentAt: number
+  cancel: Cancel | null
+}
+
+export interface SpareAppendsDeps {
+  readonly peers: PeerPort
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly metrics: Metrics
+}
+
+/**
+ * Sends appends. Those for a spare follower, one without which the last entries were committed, wait for each other while
+ * they come fast: that follower then syncs once for many. To Raft this is a slow link, so nothing that must hold
+ * depends on it. Each time they leave, the followers race again, and whoever answers first is the one that is needed.
+ */
+export class SpareAppends {
+  readonly #deps: SpareAppendsDeps
+  readonly #followers = new Map<RaftId, Follower>()
+  readonly #waited: Counter
+
+  constructor(deps: SpareAppendsDeps) {
+    this.#deps = deps
+    this.#waited = deps.metrics.counter(
+      'group_appends_waited_total',
+      'Appends that waited for later ones, because the quorum did not need their follower',
+    )
+  }
+
+  post(group: GroupId, append: Message, isSpare: boolean): void {
+    const { to } = append
+    const follower = this.#follower(to)
+    const last = follower.waiting.at(-1)
+    if (last?.group === group && follows(append, last.append)) {
+      last.append = joined(last.append, append)
+    } else follower.waiting.push({ group, append })
+    follower.bytes += payloadBytes(append.entries)
+    const now = this.#deps.clock.monotonic()
+    const mayWait = isSpare && now - follower.sentAt < gapMs && follower.bytes <= maxWaitingBytes
+    if (!mayWait) return this.#send(to, follower, now)
+    this.#waited.add()
+    follower.cancel ??= this.#deps.timers.after(maxWaitMs, () => {
+      sometimes(true, 'group: appends for a spare follower left by themselves')
+      this.#send(to, follower, this.#deps.clock.monotonic())
+    })
+  }
+
+  /** Drops what waits. */
+  close(): void {
+    for (const { cancel } of this.#followers.values()) cancel?.()
+    this.#followers.clear()
+  }
+
+  #follower(node: RaftId): Follower {
+    let follower = this.#followers.get(node)
+    if (follower === undefined) {
+      follower = { waiting: [], bytes: 0, sentAt: -Infinity, cancel: null }
+      this.#followers.set(node, follower)
+    }
+    return follower
+  }
+
+  #send(to: RaftId, follower: Follower, now: number): void {
+    const { waiting } = follower
+    follower.cancel?.()
+    follower.cancel = null
+    follower.waiting = []
+    follower.bytes = 0
+    follower.sentAt = now
+    for (const { group, append } of waiting) this.#deps.peers.post(to, group, append)
+  }
+}
+
+/** True if `next` is of the same leader, and begins where `first` ends. */
+function follows(next: Message, first: Message): boolean {
+  return next.term === first.term && next.index === first.index + first.entries.length
+}
+
+/** The append that the leader would have sent in place of both. */
+function joined(first: Message, next: Message): Message {
+  const { from, to, term, index, logTerm } = first
+  const entries = first.entries.concat(next.entries)
+  return message('append', { from, to, term, index, logTerm, commit: next.commit, entries })
+}
