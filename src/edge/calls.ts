@@ -7,6 +7,7 @@ import { Shares } from '../limits.ts'
 import type { Cancel, Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Post, RefusedMessage, TopicMessage } from '../wire/topic-messages.ts'
+import { IdTable } from './id-table.ts'
 
 /** Calls of this node that have no answer yet; of one user as many as there is room for. Above: a new call fails at once as `queue-full`. */
 export const maxCalls = 50_000
@@ -54,6 +55,8 @@ interface Call {
   isRefused: boolean
   /** Nobody knows the outcome of an earlier attempt. */
   isDoubtful: boolean
+  /** False once it has its answer, or has failed. */
+  isOpen: boolean
 }
 
 /** Calls to the owner of one partition, in the order in which they were made. */
@@ -63,7 +66,9 @@ interface Lane {
   /** The owner to which the link broke. It may still be the owner when the link is back. */
   lost: NodeIndex
   term: Term
-  readonly calls: Set<Call>
+  /** Those that have ended stay until they are more than the open ones. */
+  calls: Call[]
+  open: number
 }
 
 /**
@@ -81,7 +86,7 @@ interface Lane {
  */
 export class Calls {
   readonly #lanes: Lane[]
-  readonly #byId = new Map<number, Call>()
+  readonly #byId = new IdTable<Call>()
   readonly #shares = new Shares()
   readonly #post: Post
   readonly #clock: Clock
@@ -92,7 +97,6 @@ export class Calls {
   readonly #resent: Counter
   readonly #open: Gauge
   readonly #refusedFull: Counter
-  #next = 1
   #size = 0
 
   constructor(deps: {
@@ -106,7 +110,8 @@ export class Calls {
       owner: 0,
       lost: 0,
       term: 0,
-      calls: new Set<Call>(),
+      calls: [],
+      open: 0,
     }))
     this.#post = deps.post
     this.#clock = deps.clock
@@ -147,10 +152,9 @@ export class Calls {
       this.#refusedFull.add()
       return failed('queue-full')
     }
-    const id = this.#next++
     const deadline = this.#clock.monotonic() + forMs
     const call: Call = {
-      id,
+      id: 0,
       lane,
       payer,
       earlier: [],
@@ -163,12 +167,14 @@ export class Calls {
       everSent: false,
       isRefused: false,
       isDoubtful: false,
+      isOpen: true,
     }
     this.#size++
     if (payer !== '') this.#shares.take(payer)
     if (!this.#isClosed) this.#sweeping ??= this.#timers.every(sweepMs, () => this.#sweep())
-    lane.calls.add(call)
-    this.#byId.set(id, call)
+    lane.calls.push(call)
+    lane.open++
+    call.id = this.#byId.add(call)
     if (lane.owner !== 0) this.#send(call, lane.owner)
   }
 
@@ -222,7 +228,7 @@ export class Calls {
         lane.lost = node
       }
       for (const call of lane.calls) {
-        if (call.sentTo !== node) continue
+        if (!call.isOpen || call.sentTo !== node) continue
         call.sentTo = 0
         this.#doubt(call)
       }
@@ -249,7 +255,7 @@ export class Calls {
     lane.lost = 0
     lane.term = term
     for (const call of lane.calls) {
-      if (sameTerm && call.sentTo === owner) continue
+      if (!call.isOpen || (sameTerm && call.sentTo === owner)) continue
       // The earlier attempt may have been carried out. Its answer either comes in the remaining
       // time or is lost.
       if (call.repeat === 'once' && call.sentTo !== 0) continue
@@ -271,8 +277,7 @@ export class Calls {
     if (call.repeat === 'keyed' && !call.isRefused) call.earlier.push(call.id)
     else this.#byId.delete(call.id)
     call.isRefused = false
-    call.id = this.#next++
-    this.#byId.set(call.id, call)
+    call.id = this.#byId.add(call)
   }
 
   /** No answer to the latest attempt can come any more. */
@@ -290,10 +295,12 @@ export class Calls {
   }
 
   #remove(call: Call): void {
-    if (call.lane.calls.delete(call)) {
-      this.#size--
-      if (call.payer !== '') this.#shares.leave(call.payer)
-    }
+    if (!call.isOpen) return
+    call.isOpen = false
+    this.#size--
+    if (call.payer !== '') this.#shares.leave(call.payer)
+    const { lane } = call
+    if (lane.calls.length > 2 * --lane.open) lane.calls = lane.calls.filter((it) => it.isOpen)
     this.#byId.delete(call.id)
     for (const id of call.earlier) this.#byId.delete(id)
   }
@@ -308,6 +315,7 @@ export class Calls {
     }
     for (const lane of this.#lanes) {
       for (const call of lane.calls) {
+        if (!call.isOpen) continue
         if (call.deadline <= now) {
           this.#remove(call)
           call.failed(call.everSent ? 'no-answer' : 'no-owner')

@@ -171,6 +171,7 @@ interface Publisher {
   producer: string
   /** The topic used last is the last. */
   readonly topics: Map<TopicName, Numbers>
+  latest: Numbers | null
 }
 
 /**
@@ -195,15 +196,17 @@ export class Numbering {
   of(sid: SessionId, topic: TopicName): Numbers | undefined {
     let publisher = this.#sessions.get(sid)
     if (publisher === undefined) {
-      this.#sessions.set(sid, (publisher = { producer: sid, topics: new Map() }))
+      this.#sessions.set(sid, (publisher = { producer: sid, topics: new Map(), latest: null }))
     }
     const { topics } = publisher
     let numbers = topics.get(topic)
+    if (numbers !== undefined && numbers === publisher.latest) return numbers
     if (numbers !== undefined) topics.delete(topic)
     else if (topics.size < maxTopics || this.#forgetSome(publisher)) {
       numbers = new Numbers(publisher.producer, this.#clock)
     } else return undefined
     topics.set(topic, numbers)
+    publisher.latest = numbers
     return numbers
   }
 

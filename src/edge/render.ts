@@ -84,10 +84,19 @@ export function acceptedMessage(
   repeated = false,
 ): ServerMessage {
   const params = repeated ? `{"seq":${seq},"repeated":true}` : `{"seq":${seq}}`
-  const id = to.id === undefined ? '' : `"id":${JSON.stringify(to.id)},`
+  const id = to.id === undefined ? '' : `"id":${quoted(to.id)},`
   return new ServerMessage(
-    `{"ctrl":{${id}"topic":${JSON.stringify(to.topic)},"code":202,"text":"accepted","params":${params},"ts":"${timeText(ts)}"}}`,
+    `{"ctrl":{${id}"topic":${quoted(to.topic ?? '')},"code":202,"text":"accepted","params":${params},"ts":"${timeText(ts)}"}}`,
   )
+}
+
+/** As JSON.stringify, which takes long to begin. */
+function quoted(text: string): string {
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code < 0x23 || code === 0x5c || code > 0x7e) return JSON.stringify(text)
+  }
+  return `"${text}"`
 }
 
 export function metaMessage(to: Addressee, part: string, value: Json, ts: number): ServerMessage {

@@ -3,19 +3,20 @@ import type { Json } from '../chat/command.ts'
 
 /** RFC 3339 in UTC with exactly three digits of fraction, 24 characters (protocol.md 2.1). `ms`: since 1970. */
 export function timeText(ms: number): string {
-  if (ms !== lastMs) {
-    lastText = new Date(ms).toISOString()
-    lastMs = ms
+  const fraction = Math.trunc(ms) % 1_000
+  if (!(fraction >= 0)) return new Date(ms).toISOString()
+  const second = Math.trunc(ms) - fraction
+  if (second !== lastSecond) {
+    lastText = new Date(second).toISOString().slice(0, -'000Z'.length)
+    lastSecond = second
   }
-  return lastText
+  return lastText + endings[fraction]!
 }
 
-/**
- * The last result. The messages of a batch share their time (measured: saves 2 % of an owner's
- * CPU).
- */
-let lastMs = Number.NaN
+/** The last result without its fraction. A Date asks for the time zone, which is slow. */
+let lastSecond = Number.NaN
 let lastText = ''
+const endings = Array.from({ length: 1_000 }, (_, ms) => `${String(ms).padStart(3, '0')}Z`)
 
 /** Numbers under these keys are times. Clients read them as dates (protocol.md 12.1). */
 const timeKeys = new Set(['ts', 'touched', 'updated', 'created', 'when', 'deleted', 'expires'])

@@ -300,7 +300,7 @@ export class TurnFlusher {
   #running = false
   readonly #run = (): void => this.#slice()
   /** The joined buffers of this slice, by their first frame. */
-  readonly #joined = new Map<Buffer, { readonly frames: Buffer[]; readonly whole: Buffer }>()
+  #joined = new Map<Buffer, { readonly frames: Buffer[]; readonly whole: Buffer }>()
 
   constructor(
     timers: Timers,
@@ -362,7 +362,8 @@ export class TurnFlusher {
       this.#dirty.length <= socketsPerSlice ? this.#dirty : this.#dirty.slice(0, socketsPerSlice)
     this.#dirty = this.#dirty.length <= socketsPerSlice ? [] : this.#dirty.slice(socketsPerSlice)
     for (const queue of slice) queue.flush()
-    this.#joined.clear()
+    // Not `clear`: V8 would keep all these frames until it collects all garbage.
+    if (this.#joined.size > 0) this.#joined = new Map()
     this.#running = this.#dirty.length > 0
     if (this.#running) this.#timers.soon(this.#run)
   }
