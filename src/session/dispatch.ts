@@ -10,6 +10,7 @@ import type {
   DecodedObject,
   JsonObject,
 } from '../wire/client-codec.ts'
+import { readPlainPublish } from '../wire/plain-publish.ts'
 import { cures, misshapen } from './cures.ts'
 import { malformed, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -35,7 +36,7 @@ export interface VerbHandler {
   readonly isWellFormed: Check
   /**
    * `body` has the right shape. `json` is the whole message as text, with all digits of its
-   * numbers. A returned refusal goes to the client. Without one, the verb answers by itself. It
+   * numbers; empty if `body` has the content as such a text. A returned refusal goes to the client. Without one, the verb answers by itself. It
    * returns a promise if it has to ask other nodes first.
    */
   run(session: Session, body: JsonObject, extra: Extra, json: string): Verdict | Promise<Verdict>
@@ -62,6 +63,14 @@ const names = Object.keys(verbs) as readonly Verb[]
  * answers the client.
  */
 export function dispatch(session: Session, payload: Buffer, codec: ClientCodec): void {
+  // A binary frame may hold JSON, too, and nobody has checked that it is valid UTF-8.
+  if (codec === 'json' && !isUtf8(payload)) {
+    session.deps.metrics.malformed.add()
+    return unreadable(session, 'send JSON in UTF-8')
+  }
+  const mayBePlain = codec === 'json' && payload.length <= session.deps.options.maxMessageBytes
+  const plain = mayBePlain ? readPlainPublish(payload) : null
+  if (plain !== null) return run(session, 'pub', plain.pub, plain.extra, '', payload.length)
   const message = decoded(session, payload, codec)
   if (message === null) return
   for (const verb of names) {
@@ -69,7 +78,8 @@ export function dispatch(session: Session, payload: Buffer, codec: ClientCodec):
     if (body === undefined || body === null) continue
     // A publish is passed on as text.
     const kept = verb === 'pub' ? null : parseKeepingNumbers(message.json)
-    return run(session, verb, kept === null ? body : kept[verb], message)
+    const { value, json } = message
+    return run(session, verb, kept === null ? body : kept[verb], value['extra'], json, json.length)
   }
   session.deps.metrics.badShape.add()
   unreadable(session, `a message is an object with one of ${names.join(', ')}`)
@@ -78,14 +88,7 @@ export function dispatch(session: Session, payload: Buffer, codec: ClientCodec):
 type Message = Extract<DecodedObject, { ok: true }>
 
 function decoded(session: Session, payload: Buffer, codec: ClientCodec): Message | null {
-  const { options, metrics } = session.deps
-  // A binary frame may hold JSON, too, and nobody has checked that it is valid UTF-8.
-  if (codec === 'json' && !isUtf8(payload)) {
-    metrics.malformed.add()
-    unreadable(session, 'send JSON in UTF-8')
-    return null
-  }
-  const result = decodeClient(codec, payload, bounds(options.maxMessageBytes))
+  const result = decodeClient(codec, payload, bounds(session.deps.options.maxMessageBytes))
   if (result.ok) return result
   countFault(session, result.fault)
   if (result.id === undefined) unreadable(session, faultCures[result.fault](codec))
@@ -96,8 +99,15 @@ function decoded(session: Session, payload: Buffer, codec: ClientCodec): Message
   return null
 }
 
-function run(session: Session, verb: Verb, body: unknown, { value, json }: Message): void {
-  const { extra } = value
+/** `size`: of the whole message. */
+function run(
+  session: Session,
+  verb: Verb,
+  body: unknown,
+  extra: unknown,
+  json: string,
+  size: number,
+): void {
   const handler = handlers[verb]
   const isGood =
     handler.isWellFormed(body) && (extra === undefined || extra === null || isExtra(extra))
@@ -118,7 +128,7 @@ function run(session: Session, verb: Verb, body: unknown, { value, json }: Messa
   // The client sends it again elsewhere. A refusal would be final, and what is behind it out of order.
   if (verb === 'pub' && session.isLeaving) return
   const why =
-    notNow(session, isStored(verb, good) ? json.length : 0) ??
+    notNow(session, isStored(verb, good) ? size : 0) ??
     handler.run(session, good, (extra ?? undefined) as Extra, json)
   if (why instanceof Promise) whenDone(session, verb, good, why)
   else if (why !== undefined) refuse(session, verb, good, why)

@@ -1,5 +1,7 @@
 import { Unpackr } from 'msgpackr'
+import { FlatReader } from './flat-messages.ts'
 import {
+  array32,
   frameHeaderBytes,
   frameLimits,
   frameOverheadBytes,
@@ -141,7 +143,7 @@ export class FrameReader {
       this.#fault = 'frame-version'
       return
     }
-    const messages = unpack(body.subarray(1))
+    const messages = unpack(body)
     if (messages === null) {
       this.#fault = 'frame-malformed'
       return
@@ -170,9 +172,30 @@ export class FrameReader {
 
 const unpackr = new Unpackr({ useRecords: false, int64AsType: 'number' })
 
-function unpack(payload: Buffer): readonly PeerMessage[] | null {
-  const value = valueOf(payload)
+/** The messages in the body of a frame. Null if it is no list of messages. */
+function unpack(body: Buffer): readonly PeerMessage[] | null {
+  const reader = new FlatReader(body, frameOverheadBytes)
+  const flat: PeerMessage[] = []
+  if (body[1] === array32) {
+    for (let next = reader.next(); next !== null; next = reader.next()) flat.push(next)
+  }
+  if (flat.length === 0) return messagesOf(valueOf(body.subarray(1)))
+  const rest = reader.at === body.length ? [] : messagesOf(valuesOf(body.subarray(reader.at)))
+  if (rest === null || flat.length + rest.length !== body.readUInt32BE(2)) return null
+  return rest.length === 0 ? flat : flat.concat(rest)
+}
+
+function messagesOf(value: unknown): readonly PeerMessage[] | null {
   return Array.isArray(value) && value.every(isMessage) ? value : null
+}
+
+/** The same as `valueOf`, for values that follow each other. */
+function valuesOf(packed: Buffer): unknown {
+  try {
+    return unpackr.unpackMultiple(packed)
+  } catch {
+    return null
+  }
 }
 
 /** Null if it is not valid msgpack. */

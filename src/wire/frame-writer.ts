@@ -1,6 +1,7 @@
 import { Packr } from 'msgpackr'
 import { assert } from '../assert.ts'
 import {
+  array32,
   frameHeaderBytes,
   frameLimits,
   frameOverheadBytes,
@@ -8,6 +9,7 @@ import {
   type Checksum,
   type PeerMessage,
 } from './peer-frames.ts'
+import { flatBytes, writeFlat } from './flat-messages.ts'
 import { joinCrc32 } from './join-crc32.ts'
 import { piecesOf } from './pieces.ts'
 import { topicKinds } from './topic-messages.ts'
@@ -39,6 +41,7 @@ export class FrameWriter {
   readonly #targetFrameBytes: number
   /** Frames are cut from the front of a slab. The rest is used for the next frames. */
   #slab: Buffer = Buffer.alloc(0)
+  #view: DataView = new DataView(new ArrayBuffer(0))
   /** Where the open frame begins in the slab. */
   #start = 0
   /** Where the next message goes. */
@@ -68,6 +71,13 @@ export class FrameWriter {
    * if it is larger than any message may be.
    */
   add(message: PeerMessage): boolean {
+    const most = flatBytes(message)
+    if (most + frameOverheadBytes <= this.#targetFrameBytes) {
+      this.#makeRoom(most)
+      this.#end = writeFlat(message, this.#slab, this.#view, this.#end)
+      this.#count++
+      return true
+    }
     const packed = message[0] === topicKinds.events ? packedOnce(message) : packr.pack(message)
     if (packed.length + frameOverheadBytes <= this.#maxFrameBytes) this.#put(packed)
     else if (packed.length > this.#maxMessageBytes) return false
@@ -114,6 +124,7 @@ export class FrameWriter {
     if (this.#slab.length - this.#end < needed) {
       this.#closeFrame()
       this.#slab = Buffer.allocUnsafeSlow(Math.max(slabBytes, size + prefixBytes))
+      this.#view = new DataView(this.#slab.buffer)
       this.#start = 0
       this.#end = 0
     }
@@ -147,8 +158,7 @@ export class FrameWriter {
 /** Memory is allocated in pieces of this size. An idle link keeps one. */
 const slabBytes = 64 * 1024
 
-/** msgpack: an array whose length is in the next four bytes; an array of two; bytes, as the array. */
-const array32 = 0xdd
+/** msgpack: an array of two; bytes whose length is in the next four. */
 const pairOf = 0x92
 const bytes32 = 0xc6
 /** An array of two, a small number, bytes and their length. */

@@ -50,6 +50,9 @@ export function maskedLength(length: number): number {
   return (length ^ 0x5ac3_96f1) >>> 0
 }
 
+/** msgpack: an array whose length is in the next four bytes. */
+export const array32 = 0xdd
+
 /** The version byte and the header of the array. */
 export const frameOverheadBytes = 6
 

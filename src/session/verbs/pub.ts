@@ -8,12 +8,13 @@ import type { ExtraBody, Maybe, NamedBody } from '../schema.ts'
 import { scheduling } from './scheduled.ts'
 import { attachmentsOf, tooManyFiles } from '../set-parts.ts'
 import { membersOf } from '../../wire/json-text.ts'
+import { UnparsedJson } from '../../wire/plain-publish.ts'
 import { crc32 } from 'node:zlib'
 
 interface PubBody extends NamedBody {
   noecho?: Maybe<boolean>
   head?: Maybe<{ readonly [key: string]: Json }>
-  content?: Json
+  content?: Json | UnparsedJson
 }
 
 /** Says what `isPub` refuses. */
@@ -28,15 +29,15 @@ export const pub: VerbHandler = {
   run(session, body: PubBody, extra, json) {
     const address = addressOf(session, body, extra)
     if (isRefusal(address)) return address
-    const now = session.deps.clock.now()
+    const now = extra === undefined ? 0 : session.deps.clock.now()
     const isLater = Boolean(extra?.time)
     const key = extra === undefined || isLater ? noKey : keyOf(extra, now)
     if (key === null) return malformed(keyCure)
     const files = attachmentsOf(extra)
     if (files === null) return tooManyFiles
     const written = textsOf(body, json)
-    const head = headText(written.get('head'), address.from === session ? '' : session.uid)
-    const content = written.get('content') ?? 'null'
+    const head = headText(written.head, address.from === session ? '' : session.uid)
+    const { content = 'null' } = written
     const hash = bodyHash(head, content)
     const later = extra && isLater ? scheduling(extra, address.from.uid, hash, now) : null
     if (later !== null && isRefusal(later)) return later
@@ -50,9 +51,8 @@ export const pub: VerbHandler = {
       noecho: body.noecho === true,
       requestHash: key === noKey && body.id ? crc32(body.id) : undefined,
       files: files.files,
-      ...later,
     }
-    return session.request(address, body, command)
+    return session.request(address, body, later === null ? command : { ...command, ...later })
   },
 }
 
@@ -84,12 +84,17 @@ const keyCure =
   'extra has both producer and n, or neither. n counts from 1; a producer is made of the time (docs/protocol-extensions.md), which may be 5 minutes ahead at most'
 const noKey = { producer: '', n: 0 }
 
-/** Most messages are a string without a head. Their text need not be read again. */
-function textsOf({ head, content }: PubBody, json: string): ReadonlyMap<string, string> {
+/** Head and content as JSON text. Most messages are a string without a head: their text need not be read again. */
+function textsOf(
+  { head, content }: PubBody,
+  json: string,
+): Record<'head' | 'content', string | undefined> {
+  if (content instanceof UnparsedJson) return { head: undefined, content: content.text }
   if (typeof content === 'string' && (head === undefined || head === null)) {
-    return new Map([['content', JSON.stringify(content)]])
+    return { head: undefined, content: JSON.stringify(content) }
   }
-  return membersOf(membersOf(json).get('pub') ?? '{}')
+  const members = membersOf(membersOf(json).get('pub') ?? '{}')
+  return { head: members.get('head'), content: members.get('content') }
 }
 
 /** Where a forwarded message comes from, as JSON text: a group or a chat with somebody, and its number there. */
