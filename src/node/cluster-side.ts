@@ -10,6 +10,7 @@ import { AddressAnnouncer } from '../placement/announce.ts'
 import { FullDisks } from '../placement/full-disks.ts'
 import { FirstLeaders } from '../placement/first-leaders.ts'
 import { Handover } from '../placement/handover.ts'
+import type { MainWriters } from '../placement/main-writers.ts'
 import { PlacementLink } from '../placement/placement-link.ts'
 import { SecretSpread } from '../placement/secret-spread.ts'
 import type { Replicas } from '../placement/replicas.ts'
@@ -22,6 +23,7 @@ export interface ClusterSideDeps {
   readonly meta: MetaGroup
   readonly replicas: Replicas
   readonly peers: Peers
+  readonly writers: MainWriters
   /** The other members. */
   others(): NodeIndex[]
   /** Partitions that have moved away, while copies of their files are still here. */
@@ -82,24 +84,19 @@ export class ClusterSide {
       timers,
       logger,
     })
+    const groups = () => replicas.groups()
+    const leading = { self: index, groups, table: () => meta.state()?.table ?? null, isUp, timers }
     this.handover = new Handover({
-      self: index,
-      groups: () => replicas.groups(),
-      table: () => meta.state()?.table ?? null,
-      isUp,
+      ...leading,
       isFull: (node) => this.full.has(node),
+      writers: deps.writers,
       clock,
-      timers,
       logger,
       metrics,
     })
     this.#firstLeaders = new FirstLeaders({
-      self: index,
-      groups: () => replicas.groups(),
-      table: () => meta.state()?.table ?? null,
-      isUp,
+      ...leading,
       isComplete: () => replicas.tableVersion === meta.state()?.table.version,
-      timers,
     })
     this.announcer = new AddressAnnouncer({
       self: { index, address: peer, clientAddress: client, bootId, incarnation },

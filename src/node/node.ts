@@ -94,8 +94,7 @@ export class FlotillaNode implements RunningNode {
     const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
     const deps: NodeDeps = { ...machine, clock: time }
     const identity = takeIdentity(config, deps.keys.clusterKey, deps.clock.now())
-    const { data } = config.self
-    const openFiles = deps.shares.storeFiles
+    const [{ data }, openFiles] = [config.self, deps.shares.storeFiles]
     const { log, store } = await openNodeData(config, {
       ...deps,
       self: identity.index,
@@ -170,6 +169,7 @@ export class FlotillaNode implements RunningNode {
       meta,
       replicas: this.#replicas,
       peers: this.#peers,
+      writers: this.#topics.writers,
       others: () => this.#others(),
       leftFiles: () => this.#files.left,
       onRemoved: () => this.#expelled('removed', 'its own copy of the member list'),

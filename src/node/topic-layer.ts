@@ -2,12 +2,14 @@ import { Gate } from '../backup/gate.ts'
 import { Hub } from '../edge/hub.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { partitionOf } from '../ids/routing-key.ts'
 import { TopicOwner } from '../owner/topic-owner.ts'
+import { MainWriters } from '../placement/main-writers.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { PublishSpans } from './publish-spans.ts'
 import { BusyTopics } from './busy-topics.ts'
 import { TopicTrace } from './topic-trace.ts'
-import { edgeKinds, ownerKinds } from '../wire/topic-messages.ts'
+import { edgeKinds, ownerKinds, topicKinds } from '../wire/topic-messages.ts'
 import type { EdgeMessage, OwnerMessage, Post, TopicMessage } from '../wire/topic-messages.ts'
 
 export interface TopicLayerDeps {
@@ -43,7 +45,9 @@ export class TopicLayer {
 
   readonly trace: TopicTrace
   readonly busy: BusyTopics
+  readonly writers = new MainWriters()
   readonly #self: NodeIndex
+  readonly #partitions: number
   readonly #spans: PublishSpans | null
 
   constructor(deps: TopicLayerDeps) {
@@ -52,10 +56,12 @@ export class TopicLayer {
     this.trace = trace
     this.busy = new BusyTopics(deps.clock)
     this.#self = self
+    this.#partitions = deps.partitions
     this.#spans = spans
     const post: Post = (to, m) => {
       if (trace.isOn) trace.posted(to, m)
       if (spans !== null) spans.posted(self, to, m)
+      if (to !== self) this.#count(self, m)
       return deps.post(to, m)
     }
     this.hub = new Hub({ ...deps, post })
@@ -86,8 +92,13 @@ export class TopicLayer {
     if (this.trace.isOn) this.trace.received(from, m)
     if (this.busy.isOn) this.busy.received(m)
     if (this.#spans !== null) this.#spans.received(this.#self, from, m)
+    this.#count(from, m)
     if (isForOwner[m[0]] === true) this.owner.receive(from, m as OwnerMessage)
     else this.hub.receive(from, m as EdgeMessage)
+  }
+
+  #count(writer: NodeIndex, m: TopicMessage): void {
+    if (m[0] === topicKinds.publish) this.writers.wrote(partitionOf(m[2], this.#partitions), writer)
   }
 
   nodeUp(node: NodeIndex): void {

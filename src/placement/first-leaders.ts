@@ -5,11 +5,12 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { noNode } from '../ids/node-index.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import type { Table } from '../ring/table.ts'
-import { preferredOwner } from './handover.ts'
 
 const lookEveryMs = 50
 /** After so many looks without success the node campaigns again: others may not have opened the group before. */
 const patience = 2
+/** Looks by which each member campaigns later than the one before it. */
+const headStart = 5
 
 export interface FirstLeadersDeps {
   readonly self: NodeIndex
@@ -24,7 +25,8 @@ export interface FirstLeadersDeps {
 /**
  * After a start of the whole cluster nobody leads, and all members would wait for an election
  * timeout. So whoever should lead a group campaigns as soon as a majority of its members is linked:
- * the preferred owner of a partition, and the first voter of meta. If the group has a leader of whom this
+ * the preferred owner of a partition, and the first voter of meta. That one cannot win if it stopped before the others
+ * and lacks their last entries, so the next in the table follows a moment later. If the group has a leader of whom this
  * node has not heard yet, the others refuse, and no term ends (pre-vote). Ends when all groups here have had a
  * leader. From then on Raft's own timeouts are enough.
  */
@@ -49,27 +51,30 @@ export class FirstLeaders {
     for (const group of this.#deps.groups()) {
       if (group.lead !== noNode) continue
       leaderless++
-      if (this.#isMine(group, table)) this.#wait(group)
+      const rank = this.#rank(group, table)
+      if (rank !== null) this.#wait(group, rank)
     }
     if (leaderless === 0 && this.#deps.isComplete()) this.close()
   }
 
-  #isMine(group: Group, table: Table | null): boolean {
+  /** How many members should lead rather than this one. Null: one of them, or a majority, is not linked yet. */
+  #rank(group: Group, table: Table | null): number | null {
     const { self } = this.#deps
+    const isThere = (node: NodeIndex): boolean => node === self || this.#deps.isUp(node)
     const { voters } = group.status().config
-    const first = group.id === metaGroup ? Math.min(...voters) : preferred(table, group.id)
-    if (first !== self || !voters.includes(self)) return false
-    const there = voters.filter((node) => node === self || this.#deps.isUp(node))
-    return there.length * 2 > voters.length
+    const order =
+      group.id === metaGroup
+        ? voters.toSorted((a, b) => a - b)
+        : (table?.partitions[group.id - 1]?.replicas ?? [])
+    const rank = order.indexOf(self)
+    if (rank < 0 || !voters.includes(self) || !order.slice(0, rank).every(isThere)) return null
+    return voters.filter(isThere).length * 2 > voters.length ? rank : null
   }
 
-  #wait(group: Group): void {
+  #wait(group: Group, rank: number): void {
     const waited = this.#waited.get(group.id) ?? 0
-    this.#waited.set(group.id, (waited + 1) % patience)
-    if (waited === 0 && group.status().role !== 'candidate') group.campaign()
+    this.#waited.set(group.id, waited + 1)
+    const isDue = waited >= rank * headStart && (waited - rank * headStart) % patience === 0
+    if (isDue && group.status().role !== 'candidate') group.campaign()
   }
-}
-
-function preferred(table: Table | null, group: GroupId): NodeIndex | undefined {
-  return table === null ? undefined : preferredOwner(table, group)
 }

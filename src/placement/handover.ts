@@ -4,6 +4,7 @@ import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import type { Table } from '../ring/table.ts'
+import type { MainWriters } from './main-writers.ts'
 
 /** How often the leaders are compared with the table, ms. */
 const lookEveryMs = 500
@@ -15,6 +16,12 @@ const settleMs = 1_500
 const maxLagEntries = 64
 /** During a drain, how often the node looks whether it still leads something, ms. */
 const drainLookMs = 20
+/** Partitions that a node prefers to own and does not lead. With so many it lends no more of them to their main writers. */
+const maxLent = 2
+/** It lends the same one at most once in this time, ms: with each new owner all topics are read again. */
+const lendEveryMs = 60_000
+/** Nothing is lent for so long after the table has changed, or a node has come, ms. So a change ends as the table says. */
+const afterChangeMs = { table: 60_000, node: 10_000 } as const
 
 export interface HandoverDeps {
   readonly self: NodeIndex
@@ -23,6 +30,7 @@ export interface HandoverDeps {
   isUp(node: NodeIndex): boolean
   /** The disk of the node is full. */
   isFull(node: NodeIndex): boolean
+  readonly writers: MainWriters
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
@@ -34,6 +42,9 @@ export interface HandoverDeps {
  * replica in the table. It gets the leadership when it is linked, has caught up and is not
  * draining. The table only says who should lead; Raft makes the transfer (thesis 3.10), and nothing
  * is lost if that fails.
+ *
+ * A preferred owner *lends* a partition to its main writer, if that is a replica too: each publish then saves the way to the
+ * owner and back. It comes back when others write there as well, when nobody has for a minute, and when the cluster changes.
  */
 export class Handover {
   readonly #deps: HandoverDeps
@@ -43,6 +54,11 @@ export class Handover {
   readonly #begun: Counter
   readonly #upSince = new Map<NodeIndex, number>()
   readonly #draining = new Set<NodeIndex>()
+  /** When each partition was lent last, monotonic ms. */
+  readonly #lentAt = new Map<GroupId, number>()
+  /** Until then leaders are as the table says, monotonic ms. */
+  #changingUntil = 0
+  #tableVersion: number | undefined
   readonly #looking: Cancel
 
   constructor(deps: HandoverDeps) {
@@ -52,7 +68,7 @@ export class Handover {
     this.#logger = deps.logger
     this.#begun = deps.metrics.counter(
       'leader_transfers_total',
-      'Transfers of leadership begun, to the preferred owner or away from a draining node',
+      'Transfers of leadership begun, to the preferred owner or the main writer, or away from a draining node',
     )
     this.#looking = deps.timers.every(lookEveryMs, () => this.#look())
   }
@@ -63,6 +79,7 @@ export class Handover {
 
   up(node: NodeIndex): void {
     this.#upSince.set(node, this.#clock.monotonic())
+    this.#changing(afterChangeMs.node)
     this.#draining.delete(node)
   }
 
@@ -102,6 +119,9 @@ export class Handover {
   #look(): void {
     const table = this.#deps.table()
     if (table === null) return
+    this.#deps.writers.look()
+    if (table.version !== (this.#tableVersion ?? table.version)) this.#changing(afterChangeMs.table)
+    this.#tableVersion = table.version
     let begun = 0
     for (const group of this.#deps.groups()) {
       if (begun >= maxTransfersPerLook) return
@@ -120,8 +140,36 @@ export class Handover {
     const preferred = preferredOwner(table, group.id)
     const isFit = (node: NodeIndex): boolean =>
       node !== self && !isFull(node) && this.#isFit(group, node)
+    const { node: main, isSteady } = this.#deps.writers.of(group.id)
+    const isReplica = table.partitions[group.id - 1]?.replicas.includes(main) === true
+    const mayLead = isReplica && this.#clock.monotonic() >= this.#changingUntil
+    if (mayLead && main === self && !isFull(self)) return undefined
+    const isWanted = mayLead && isSteady && preferred === self && isFit(main)
+    if (isWanted && this.#lends(table, group)) return main
     if (preferred !== undefined && isFit(preferred)) return preferred
     return isFull(self) ? group.status().config.voters.find(isFit) : undefined
+  }
+
+  #changing(forMs: number): void {
+    this.#changingUntil = Math.max(this.#changingUntil, this.#clock.monotonic() + forMs)
+  }
+
+  /** True, and noted, if this node may lend the partition now. */
+  #lends(table: Table, { id }: Group): boolean {
+    const now = this.#clock.monotonic()
+    if (now - (this.#lentAt.get(id) ?? -Infinity) < lendEveryMs) return false
+    const isAway = (group: Group): boolean =>
+      !group.isLeader || now - (this.#lentAt.get(group.id) ?? -Infinity) < lookEveryMs
+    const own = [...this.#deps.groups()].filter(
+      (group) => preferredOwner(table, group.id) === this.#deps.self,
+    )
+    if (own.filter(isAway).length >= maxLent) return false
+    this.#lentAt.set(id, now)
+    this.#logger.info(
+      { partition: id },
+      'the node that nearly all publishes come through leads now',
+    )
+    return true
   }
 
   /** Returns false if no other voter can lead. */

@@ -43,6 +43,19 @@ test('when all nodes start, those lead that should, at once', async () => {
   expect(leaders()).toEqual(preferred)
 })
 
+test('where the preferred owner lacks the last entries, another one leads before any timeout', async () => {
+  cluster = await Cluster.start({ groups })
+  for (const group of groups) await cluster.write('before', group)
+  const first = cluster.kill(1)
+  await cluster.linkDown(1)
+  for (const group of groups) await cluster.write('missed', group)
+  const left = [first, cluster.kill(2), cluster.kill(3)]
+  for (const [i, disk] of left.entries()) await cluster.boot(i + 1, disk)
+  for (const id of [1, 2, 3]) watch(id)
+  await cluster.time.advance(400)
+  expect(leaders()).toEqual(preferred.map((id) => (id === 1 ? 2 : id)))
+})
+
 test('who starts alone waits, and does not disturb those that lead', async () => {
   cluster = await Cluster.start({ groups })
   for (const group of groups) await cluster.write('before', group)

@@ -1,0 +1,115 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Handover } from '../../src/placement/handover.ts'
+import { MainWriters } from '../../src/placement/main-writers.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
+import type { Table } from '../../src/ring/table.ts'
+import { Cluster } from '../group/cluster.ts'
+
+const nodes = [1, 2, 3]
+const groups = [1, 2, 3, 4]
+/** Node 1 should lead all. */
+const atStart: Table = { version: 1, partitions: groups.map(() => ({ replicas: nodes })) }
+
+let cluster: Cluster
+let table: Table
+let full: number[]
+let writers: MainWriters[]
+let handovers: Handover[]
+
+beforeEach(async () => {
+  cluster = await Cluster.start({ groups })
+  table = atStart
+  full = []
+  writers = nodes.map(() => new MainWriters())
+  handovers = nodes.map((self) => {
+    const handover = new Handover({
+      self,
+      groups: () => groups.map((id) => cluster.group(self, id)),
+      table: () => table,
+      isUp: () => true,
+      isFull: (node) => full.includes(node),
+      writers: writers[self - 1]!,
+      clock: cluster.time,
+      timers: cluster.time,
+      logger: silentLogger,
+      metrics: noMetrics,
+    })
+    for (const node of nodes) handover.up(node)
+    return handover
+  })
+  await cluster.time.until(() => leaders().every((id) => id === 1), 'the preferred owner leads')
+  await cluster.time.advance(10_000)
+})
+
+afterEach(() => {
+  for (const handover of handovers) handover.close()
+  cluster.stop()
+  expect(cluster.fatal).toEqual([])
+})
+
+const leaders = () => groups.map((group) => cluster.leader(group)?.id)
+const term = () => cluster.group(1).term
+
+/** For `ms`, sessions of each node publish so many messages a second in each of `to`. */
+async function publish(perSecond: Record<number, number>, ms: number, to = [1]): Promise<void> {
+  for (let at = 0; at < ms; at += 100) {
+    for (const group of to) {
+      for (const [from, rate] of Object.entries(perSecond)) {
+        for (const counts of new Set([Number(from), cluster.leader(group)?.id ?? Number(from)])) {
+          for (let i = 0; i < rate / 10; i++) writers[counts - 1]?.wrote(group, Number(from))
+        }
+      }
+    }
+    await cluster.time.advance(100)
+  }
+}
+
+test('a partition goes to the node that nearly all publishes come through, and stays there', async () => {
+  const before = term()
+  await publish({ 2: 500, 3: 20 }, 2_000)
+  expect(leaders()).toEqual([2, 1, 1, 1])
+  await publish({ 2: 500 }, 5_000)
+  await publish({}, 50_000)
+  expect([leaders(), term()]).toEqual([[2, 1, 1, 1], before + 1])
+  await publish({}, 12_000)
+  expect(leaders()).toEqual([1, 1, 1, 1])
+})
+
+test.each([
+  ['few publishes', { 2: 150 }, 10_000],
+  ['several nodes', { 2: 500, 3: 100 }, 10_000],
+  ['a short burst', { 2: 5_000 }, 100],
+  ['a node without a replica', { 9: 500 }, 10_000],
+])('%s: the owner stays', async (_, perSecond, ms) => {
+  const before = term()
+  await publish(perSecond, ms)
+  await publish({}, 2_000)
+  expect([leaders(), term()]).toEqual([[1, 1, 1, 1], before])
+})
+
+test('writers that take turns change the owner twice a minute at most', async () => {
+  const before = term()
+  for (let turn = 0; turn < 18; turn++) await publish({ [2 + (turn % 2)]: 500 }, 3_000)
+  expect([leaders(), term()]).toEqual([[1, 1, 1, 1], before + 2])
+})
+
+test('one node that writes everywhere gets two partitions of each other', async () => {
+  await publish({ 2: 500 }, 10_000, groups)
+  expect(leaders()).toEqual([2, 2, 1, 1])
+})
+
+test.each([
+  ['its disk is full', () => void full.push(2)],
+  ['P8: the table changes', () => void (table = { ...table, version: 2 })],
+  ['a node comes', () => handovers.forEach((handover) => handover.up(3))],
+  [
+    'P8: the table takes the partition from it',
+    () => void (table = { version: 2, partitions: groups.map(() => ({ replicas: [1, 3, 4] })) }),
+  ],
+])('a main writer gives the partition back when %s', async (_, change) => {
+  await publish({ 2: 500 }, 2_000)
+  expect(leaders()[0]).toBe(2)
+  change()
+  await publish({ 2: 500 }, 9_000)
+  expect(leaders()[0]).toBe(1)
+})
