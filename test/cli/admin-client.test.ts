@@ -31,5 +31,15 @@ test('a node that starts is named once in the complaint', async () => {
   const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
   const asked = askAny([{ name: 'n1', admin: new AdminClient(address) }], (it) => it.nodes())
   await expect(asked).rejects.toThrow(`no node answered:\n  ${address}: it is still starting`)
+  await expect(asked).rejects.not.toThrow('flotilla up')
   node.close()
+})
+
+test('where nobody listens, the complaint says how to start', async () => {
+  const node = createServer().listen(0, '127.0.0.1')
+  await once(node, 'listening')
+  const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
+  await once(node.close(), 'close')
+  const asked = askAny([{ name: 'n1', admin: new AdminClient(address) }], (it) => it.status())
+  await expect(asked).rejects.toThrow(/nobody listens there\nStart the cluster with: flotilla up/)
 })

@@ -157,6 +157,7 @@ export async function askAny<T>(
   ask: (admin: AdminClient) => Promise<T>,
 ): Promise<T> {
   const reasons: string[] = []
+  let isStopped = true
   for (const { admin } of nodes) {
     try {
       return await ask(admin)
@@ -166,8 +167,10 @@ export async function askAny<T>(
       if (error instanceof AdminUnclear && error.isFinal)
         throw new CommandFailed('refused', error.reason)
       reasons.push(`  ${admin.address}: ${reasonOf(error)}`)
+      isStopped &&= (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
     }
   }
+  if (isStopped) reasons.push('Start the cluster with: flotilla up; or a node with: flotilla serve')
   throw new CommandFailed('unreachable', `no node answered:\n${reasons.join('\n')}`)
 }
 
