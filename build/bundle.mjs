@@ -20,12 +20,18 @@ await build({
   // The cached code of a script cannot load modules with import().
   supported: { 'dynamic-import': false },
   // Native code, and what finds its own files beside itself. Exporters of traces are not always installed, and few
-  // nodes use gRPC, whose text would take memory in all of them, as would what only an import needs.
+  // nodes use gRPC, whose text would take memory in all of them, as would what only an import, mail, push, OpenID
+  // or a new certificate needs.
   external: [
     'gemoji',
     'image-size',
     'marked',
     'yauzl',
+    'nodemailer',
+    'openid-client',
+    'web-push',
+    '@peculiar/x509',
+    'reflect-metadata',
     '@grpc/grpc-js',
     '@grpc/proto-loader',
     'classic-level',
@@ -39,7 +45,13 @@ await build({
   lineLimit: 120,
   alias: { 'string-width': join(root, 'build/string-width.mjs') },
   define: { 'import.meta.url': 'bundleUrl' },
-  banner: { js: 'const bundleUrl = require("node:url").pathToFileURL(__filename).href' },
+  banner: {
+    js: [
+      'const bundleUrl = require("node:url").pathToFileURL(__filename).href;',
+      // Node has these as getters of the global object, which each use would call.
+      'const { Buffer, performance, process } = globalThis;',
+    ].join('\n'),
+  },
   legalComments: 'linked',
   logLevel: 'warning',
 })
