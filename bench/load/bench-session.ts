@@ -38,6 +38,9 @@ interface Waiting {
 const letterD = 100
 const letterI = 105
 const letterP = 112
+/** The answer to a publish is four times as long as that of NATS, and parsing all of it took a tenth of the machine. */
+const accepted =
+  /^\{"ctrl":\{"id":"(\d+)","topic":"[^"]*","code":202,"text":"accepted","params":\{"seq":(\d+)\}/
 const sweepMs = 250
 const defaultDeadlineMs = 10_000
 const connectDeadlineMs = 10_000
@@ -52,7 +55,7 @@ export class BenchSession {
   onData: ((frame: Buffer) => void) | undefined
   /** Topics to which this session is attached, or is being attached. */
   readonly attached = new Map<string, { ok: boolean; done: Promise<void> }>()
-  readonly #waiting = new Map<string, Waiting>()
+  readonly #waiting = new Map<number, Waiting>()
   #socket!: ClientSocket
   #next = 1
   #sweep: NodeJS.Timeout | undefined
@@ -82,9 +85,9 @@ export class BenchSession {
         reject(new Refused('closed'))
         return
       }
-      const id = String(this.#next++)
+      const id = this.#next++
       this.#waiting.set(id, { resolve, reject, dueMs: performance.now() + deadlineMs })
-      this.#socket.send(text(id))
+      this.#socket.send(text(String(id)))
       this.#sweep ??= setInterval(() => this.#expire(), sweepMs).unref()
     })
   }
@@ -161,6 +164,11 @@ export class BenchSession {
         this.#detached((JSON.parse(text) as { pres: { src?: string } }).pres.src)
       return
     }
+    const stored = accepted.exec(text)
+    if (stored !== null) {
+      const params = { seq: Number(stored[2]) }
+      return this.#answer(stored[1], { code: 202, topic: undefined, params, desc: undefined })
+    }
     const { ctrl, meta } = JSON.parse(text) as {
       ctrl?: Ctrl
       meta?: { id?: string; desc?: { seq?: number } }
@@ -179,9 +187,9 @@ export class BenchSession {
   }
 
   #answer(id: string | undefined, reply: Reply): void {
-    const waiting = id === undefined ? undefined : this.#waiting.get(id)
-    if (id === undefined || waiting === undefined) return
-    this.#waiting.delete(id)
+    const waiting = this.#waiting.get(Number(id))
+    if (waiting === undefined) return
+    this.#waiting.delete(Number(id))
     if (reply.code < 400) waiting.resolve(reply)
     else waiting.reject(new Refused(reply.code))
   }

@@ -27,7 +27,7 @@ export function trust(authorities: string): void {
 export class ClientSocket {
   readonly #socket: WebSocket
   readonly #tcp: Socket
-  #isCorked = false
+  #unsent: string[] = []
 
   private constructor(socket: WebSocket, tcp: Socket) {
     this.#socket = socket
@@ -76,25 +76,40 @@ export class ClientSocket {
   }
 
   send(text: string): void {
-    if (!this.#isCorked) {
-      this.#isCorked = true
-      this.#tcp.cork()
-      queueMicrotask(() => {
-        this.#isCorked = false
-        this.#tcp.uncork()
-      })
-    }
-    this.#socket.send(text)
+    if (this.#unsent.push(text) === 1) queueMicrotask(() => this.#flush())
   }
 
   /** Politely: a close frame, then the end. */
   close(): void {
+    this.#flush()
     this.#socket.close()
+  }
+
+  #flush(): void {
+    const texts = this.#unsent
+    this.#unsent = []
+    if (texts.length > 0 && this.isOpen) this.#tcp.write(framesOf(texts))
   }
 
   destroy(): void {
     this.#socket.terminate()
   }
+}
+
+/** A text frame for each, masked with zeroes (RFC 6455, 5.2). `ws` would make two buffers for each. */
+function framesOf(texts: readonly string[]): Buffer {
+  const lengths = texts.map((text) => Buffer.byteLength(text))
+  const frames = Buffer.allocUnsafe(lengths.reduce((sum, length) => sum + 14 + length, 0))
+  let at = 0
+  for (const [i, length] of lengths.entries()) {
+    frames[at++] = 0x81
+    frames[at++] = 0x80 | (length < 126 ? length : length < 0x10000 ? 126 : 127)
+    if (length >= 0x10000) at = frames.writeBigUInt64BE(BigInt(length), at)
+    else if (length >= 126) at = frames.writeUInt16BE(length, at)
+    at = frames.writeUInt32BE(0, at)
+    at += frames.write(texts[i] as string, at)
+  }
+  return frames.subarray(0, at)
 }
 
 /** What `ws` tells when no close frame came. */
