@@ -32,8 +32,8 @@ export interface FirstLeadersDeps {
  */
 export class FirstLeaders {
   readonly #deps: FirstLeadersDeps
-  /** For how many looks each group could have had a leader. */
-  readonly #waited = new Map<GroupId, number>()
+  /** For how many looks each group could have had a leader, and its term at the first of them. */
+  readonly #waited = new Map<GroupId, { looks: number; readonly term: number }>()
   readonly #looking: Cancel
 
   constructor(deps: FirstLeadersDeps) {
@@ -72,9 +72,12 @@ export class FirstLeaders {
   }
 
   #wait(group: Group, rank: number): void {
-    const waited = this.#waited.get(group.id) ?? 0
-    this.#waited.set(group.id, waited + 1)
-    const isDue = waited >= rank * headStart && (waited - rank * headStart) % patience === 0
+    const waited = this.#waited.get(group.id) ?? { looks: 0, term: group.term }
+    this.#waited.set(group.id, waited)
+    const looks = waited.looks++
+    // The others try once, and not if an election has begun: on slow disks they would end it again and again.
+    const isDue =
+      rank === 0 ? looks % patience === 0 : looks === rank * headStart && group.term === waited.term
     if (isDue && group.status().role !== 'candidate') group.campaign()
   }
 }

@@ -37,10 +37,10 @@ export class MainWriters {
     counts.set(node, (counts.get(node) ?? 0) + 1)
   }
 
-  /** `node` is `noNode` if there is none. `isSteady`: it was so at more than one look in a row. */
+  /** `node` is `noNode` if there is none. `isSteady`: it was so at the last look, and at the one before. */
   of(partition: GroupId): { readonly node: NodeIndex; readonly isSteady: boolean } {
-    const { main = noNode, steady = 0 } = this.#partitions[partition] ?? {}
-    return { node: steady > 0 ? main : noNode, isSteady: steady >= steadyLooks }
+    const { main = noNode, steady = 0, quiet = 0 } = this.#partitions[partition] ?? {}
+    return { node: steady > 0 ? main : noNode, isSteady: steady >= steadyLooks && quiet === 0 }
   }
 
   /** Judges what was counted since the last call. Call it twice a second. */

@@ -56,6 +56,20 @@ test('where the preferred owner lacks the last entries, another one leads before
   expect(leaders()).toEqual(preferred.map((id) => (id === 1 ? 2 : id)))
 })
 
+test.each([60, 110, 200])(
+  'disks that take %i ms: members do not depose each other',
+  async (syncMs) => {
+    cluster = await Cluster.start({ groups, syncMs })
+    for (const id of [1, 2, 3]) watch(id)
+    await cluster.time.until(
+      () => !leaders().includes(undefined),
+      'all groups have leaders',
+      10_000,
+    )
+    expect(Math.max(...groups.map((group) => cluster.group(1, group).term))).toBeLessThan(8)
+  },
+)
+
 test('who starts alone waits, and does not disturb those that lead', async () => {
   cluster = await Cluster.start({ groups })
   for (const group of groups) await cluster.write('before', group)

@@ -87,6 +87,14 @@ test.each([
   expect([leaders(), term()]).toEqual([[1, 1, 1, 1], before])
 })
 
+test('nothing is lent for publishes that have ended', async () => {
+  const before = term()
+  for (const handover of handovers) handover.up(3)
+  await publish({ 2: 500 }, 3_000)
+  await publish({}, 20_000)
+  expect(term()).toBe(before)
+})
+
 test('writers that take turns change the owner twice a minute at most', async () => {
   const before = term()
   for (let turn = 0; turn < 18; turn++) await publish({ [2 + (turn % 2)]: 500 }, 3_000)
