@@ -13,6 +13,8 @@ import type { SegmentChain } from './segment-chain.ts'
 const maxReadBackBytes = 1024 * 1024
 /** Records that lie within so many bytes are read together: each read waits for the disk. */
 const maxSpanBytes = 256 * 1024
+/** But not if more than this lies between two of them, bytes: each group would read those of all others. */
+const maxGapBytes = 8 * 1024
 
 /** A part of a segment that was read. */
 interface Span {
@@ -75,6 +77,7 @@ function spanBytes(positions: readonly Position[], first: number): number {
     const next = positions[i] as Position
     const end = next.offset + next.bytes - offset
     if (next.segment !== segment || end <= length || end > maxSpanBytes) break
+    if (next.offset - offset - length > maxGapBytes) break
     length = end
   }
   return length

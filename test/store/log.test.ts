@@ -194,3 +194,30 @@ test('entries that were released leave memory, and come back from the disk, many
   await log.close()
   await rm(dir, { recursive: true })
 })
+
+test('what other groups wrote between two entries is not read with them, unless it is little', async () => {
+  const disk = new FaultyDisk()
+  const reads: number[] = []
+  const create = disk.create.bind(disk)
+  disk.create = async (name, bytes) => {
+    const file = await create(name, bytes)
+    const read = file.read.bind(file)
+    file.read = (position, length) => (reads.push(length), read(position, length))
+    return file
+  }
+  const log = await SegmentedLog.openOn(disk, {
+    ...options,
+    segmentBytes: 2 ** 21,
+    groupFloorBytes: 0,
+  })
+  for (let at = 1; at <= 20; at++) {
+    const between = 'y'.repeat(at === 10 ? 60_000 : 100)
+    await store(log, 1, { hardState: state(1, 1, 0), entries: run(at, at, 1, 'x') })
+    await store(log, 2, { hardState: state(1, 1, 0), entries: run(at, at, 1, between) })
+  }
+  log.release(1, 20)
+  await log.load(1, 1, 21)
+  expect(log.group(1).entries(1, 21, Infinity)).toHaveLength(20)
+  expect(reads.map((bytes) => bytes < 5_000)).toEqual([true, true])
+  await log.close()
+})
