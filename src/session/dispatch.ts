@@ -79,7 +79,14 @@ export function dispatch(session: Session, payload: Buffer, codec: ClientCodec):
     // A publish is passed on as text.
     const kept = verb === 'pub' ? null : parseKeepingNumbers(message.json)
     const { value, json } = message
-    return run(session, verb, kept === null ? body : kept[verb], value['extra'], json, json.length)
+    return run(
+      session,
+      verb,
+      kept === null ? body : kept[verb],
+      value['extra'],
+      json,
+      Buffer.byteLength(json),
+    )
   }
   session.deps.metrics.badShape.add()
   unreadable(session, `a message is an object with one of ${names.join(', ')}`)
@@ -99,7 +106,7 @@ function decoded(session: Session, payload: Buffer, codec: ClientCodec): Message
   return null
 }
 
-/** `size`: of the whole message. */
+/** `size`: of the whole message as JSON, bytes. */
 function run(
   session: Session,
   verb: Verb,

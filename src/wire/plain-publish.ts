@@ -34,6 +34,7 @@ export function readPlainPublish(bytes: Buffer): PlainPublish | null {
     noecho: undefined,
     content: undefined,
   }
+  let members = 0
   do {
     if (scan.takes('"id":')) pub.id = scan.id()
     else if (scan.takes('"topic":')) pub.topic = scan.name()
@@ -41,7 +42,7 @@ export function readPlainPublish(bytes: Buffer): PlainPublish | null {
     else if (scan.takes('"noecho":false')) pub.noecho = false
     else if (scan.takes('"content":')) pub.content = scan.text()
     else return null
-  } while (scan.takes(','))
+  } while (++members < maxMembers && scan.takes(','))
   let extra: PlainPublish['extra']
   if (scan.takes('},"extra":{"producer":')) {
     extra = { producer: scan.name(), n: scan.takes(',"n":') ? scan.count() : undefined }
@@ -51,6 +52,7 @@ export function readPlainPublish(bytes: Buffer): PlainPublish | null {
 }
 
 const opening = '{"pub":{'
+const maxMembers = 4
 const quote = 0x22
 const backslash = 0x5c
 const zero = 0x30

@@ -26,6 +26,7 @@ test.each([
 test.each([
   ['a head', '{"pub":{"topic":"slf","head":{},"content":"x"}}'],
   ['content that is no text', '{"pub":{"topic":"slf","content":{"txt":"x"}}}'],
+  ['more members than it has', `{"pub":{${'"id":"",'.repeat(4)}"content":"x"}}`],
   ['no content', '{"pub":{"topic":"slf"}}'],
   ['an escape that is printed otherwise', '{"pub":{"topic":"slf","content":"\\u0041\\/"}}'],
   ['an escape in a name', '{"pub":{"topic":"s\\u006cf","content":"x"}}'],
