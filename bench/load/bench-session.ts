@@ -38,7 +38,7 @@ interface Waiting {
 const letterD = 100
 const letterI = 105
 const letterP = 112
-/** The answer to a publish is four times as long as that of NATS, and parsing all of it took a tenth of the machine. */
+/** The load needs only the id and the number of an answer to a publish, and shares the machine with the servers. */
 const accepted =
   /^\{"ctrl":\{"id":"(\d+)","topic":"[^"]*","code":202,"text":"accepted","params":\{"seq":(\d+)\}/
 const sweepMs = 250

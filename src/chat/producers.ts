@@ -204,10 +204,7 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
 function rowKey(key: Uint8Array, slot: number): Uint8Array {
-  const bytes = new Uint8Array(key.length + 1)
-  bytes.set(key)
-  bytes[key.length] = slot
-  return bytes
+  return join(key, Uint8Array.of(slot))
 }
 
 function join(a: Uint8Array, b: Uint8Array): Uint8Array {

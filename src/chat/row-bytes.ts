@@ -7,7 +7,7 @@ import { refuseNewer } from '../errors.ts'
  */
 export const rowVersion = 1
 
-/** V8 keeps so many bytes in its heap. To get memory for more takes ten times as long. */
+/** V8 keeps so many bytes in its heap. For more it asks the allocator, and must give them back. */
 const inHeapBytes = 64
 const slabBytes = 32 * 1024
 let slab = new ArrayBuffer(0)

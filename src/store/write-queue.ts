@@ -227,7 +227,8 @@ function opsOf(writes: readonly Write[]): Op[] {
     for (const op of later?.ops() ?? (write as readonly Op[])) {
       const hash = later?.changesOften(op.key) === true ? hashOf(op.key) : undefined
       const place = hash === undefined ? undefined : places.get(hash)
-      if (place !== undefined && isSame((ops[place] as Op).key, op.key)) ops[place] = op
+      if (place !== undefined && Buffer.compare((ops[place] as Op).key, op.key) === 0)
+        ops[place] = op
       else {
         if (hash !== undefined) places.set(hash, ops.length)
         ops.push(op)
@@ -242,9 +243,4 @@ function hashOf(key: Uint8Array): number {
   let hash = 0
   for (let at = 0; at < key.length; at++) hash = (Math.imul(hash, 257) + (key[at] as number)) | 0
   return hash & 0x3fff_ffff
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false
-  return a.length === b.length
 }

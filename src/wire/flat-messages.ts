@@ -5,7 +5,7 @@ import { topicKinds } from './topic-messages.ts'
 
 /**
  * The messages that each publish causes between nodes are *flat*: lists of numbers, texts, bytes and lists. They are written
- * right into their frame and read from there, which takes a third of what msgpackr takes for them. The bytes are
+ * right into their frame and read from there, without the buffer and the view that msgpackr makes for each. The bytes are
  * ordinary msgpack, so each side may use either.
  */
 const flatKinds: boolean[] = []
