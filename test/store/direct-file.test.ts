@@ -1,4 +1,5 @@
-import { mkdtemp, open, readFile, rm } from 'node:fs/promises'
+import { constants } from 'node:fs'
+import { mkdtemp, open, readdir, readFile, readlink, realpath, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -53,6 +54,24 @@ test('a write that is larger than the memory for writes is whole', async () => {
   expect((await file.read(0, at)).equals(Buffer.concat(parts))).toBe(true)
   await file.close()
 })
+
+test.runIf(process.platform === 'linux')(
+  'P1: a segment is open so that each write syncs itself',
+  async () => {
+    const file = await new NodeDisk(dir, noMetrics).create('segment', size, AbortSignal.abort())
+    const path = await realpath(join(dir, 'segment'))
+    const descriptors = await readdir('/proc/self/fd')
+    // The one that listed them is closed by now.
+    const targets = await Promise.allSettled(
+      descriptors.map((fd) => readlink(`/proc/self/fd/${fd}`)),
+    )
+    const at = targets.findIndex((it) => it.status === 'fulfilled' && it.value === path)
+    const info = await readFile(`/proc/self/fdinfo/${descriptors[at]}`, 'utf8')
+    await file.close()
+    const flags = parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '', 8)
+    expect(flags & constants.O_DSYNC).toBe(constants.O_DSYNC)
+  },
+)
 
 test('STORE-9: nothing is written over what a segment holds', async () => {
   const file = new DirectFile(await open(join(dir, 'segment'), 'w+'), new WriteMemory(), () => {})
