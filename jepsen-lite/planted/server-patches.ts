@@ -160,8 +160,9 @@ export const serverPatches: readonly Patch[] = [
   {
     plants: 'K28',
     file: 'src/partition/partition-rows.ts',
-    find: 'const later = mayWait ? this.#store.writeLater?.({ bytes, ops, changesOften }) : undefined const written = later ?? this.#store.write(ops()) written.then( () => {',
-    replace: "applyTo(this.#store, ops()).then(\n () => {\n faultPoint('after-apply')",
+    find: 'store.writeLater?.(unwritten, bytes) ?? store.write(withoutBlocks(unwritten.take()))',
+    replace:
+      "applyTo(store, withoutBlocks(unwritten.take())).then(() => faultPoint('after-apply'))",
   },
   {
     plants: 'K29',

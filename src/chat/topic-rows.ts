@@ -96,6 +96,12 @@ export function decodeHead(value: Uint8Array): Head {
   }
 }
 
+/** The last message of a topic, by its head row. 0 unless the topic is live. */
+export function lastOfLive(head: Uint8Array): number {
+  const row = new RowReader(head)
+  return states[row.byte()] === 'live' ? row.varint() : 0
+}
+
 /** What people set. */
 export interface Description extends TopicColumns {
   created: number

@@ -77,6 +77,12 @@ export const optionTable = {
     section: 'storage',
     says: 'Space that a node keeps for a full disk. With less than twice this free, the disk counts as full: reading and deleting go on, and nothing that grows is taken.',
   },
+  'upgrade-store': {
+    type: 'boolean',
+    default: false,
+    section: 'storage',
+    says: 'A store that an earlier version made gets the newest format at the next start, which is faster in busy topics. The earlier version cannot open it any more.',
+  },
   'move-bytes-per-second': {
     type: 'number',
     unit: 'bytes',

@@ -1,5 +1,6 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
+import type { KnownReader } from './member-rights.ts'
 import type { Reader } from './render.ts'
 import type { Subscriber } from './topics.ts'
 
@@ -10,12 +11,14 @@ import type { Subscriber } from './topics.ts'
 export const maxHeldEvents = 4_096
 
 /** A session at a topic of this node. It begins when the session's `{sub}` goes to the owner. */
-export class Attachment implements Reader {
+export class Attachment implements Reader, KnownReader {
   readonly subscriber: Subscriber
   /**
    * True for readers of a channel: because they used the `chn` name, or because the owner says so.
    */
   asChan: boolean
+  mayRead = false
+  rightsChanges = -1
   /** The session has everything up to this message, or gets it as history. */
   since = 0
   /**

@@ -1,4 +1,4 @@
-import { P, R, J } from '../chat/access-mode.ts'
+import { P, R } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { DataEvent, InfoEvent, InviteEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
@@ -62,18 +62,18 @@ export class FanOut {
     const [first, last] = [run[0], run[run.length - 1]]
     if (first === undefined || last === undefined) return
     this.#run = []
-    const authors = new Set(run.map(({ skipSid }) => skipSid))
-    const runs = new Map<string, MessageRun>()
+    const authors = new Set(run.map(({ skipSid }) => this.#sessions.get(skipSid as SessionId)))
+    authors.delete(undefined)
+    // Readers know a topic by two names at most.
+    const runs: { readonly name: string; readonly messages: MessageRun }[] = []
     const runFor = (name: string, asChan: boolean): MessageRun => {
-      let messages = runs.get(name)
-      if (messages === undefined) {
-        messages = new MessageRun(run.map((event) => dataMessage(name, event, asChan)))
-        runs.set(name, messages)
-      }
+      for (const known of runs) if (known.name === name) return known.messages
+      const messages = new MessageRun(run.map((event) => dataMessage(name, event, asChan)))
+      runs.push({ name, messages })
       return messages
     }
     for (const attachment of this.#sessions.values()) {
-      const isPlain = attachment.follows(first) && !authors.has(attachment.subscriber.sid)
+      const isPlain = attachment.follows(first) && (authors.size === 0 || !authors.has(attachment))
       if (isPlain && this.#takesRun(attachment, runFor)) {
         attachment.since = last.seq
         continue
@@ -87,11 +87,12 @@ export class FanOut {
 
   /** False: the session reads slowly, or would by then, so it must be asked for each message. */
   #takesRun(
-    { subscriber, uid, asChan }: Attachment,
+    attachment: Attachment,
     runFor: (name: string, asChan: boolean) => MessageRun,
   ): boolean {
+    const { subscriber, uid, asChan } = attachment
     if (subscriber.isSlow || subscriber.deliverRun === undefined) return false
-    if (!this.#rights.has(uid, R | J)) return true
+    if (!this.#rights.mayRead(attachment)) return true
     return subscriber.deliverRun(runFor(clientTopicName(this.#name, uid, asChan), asChan))
   }
 
@@ -167,7 +168,7 @@ export class FanOut {
     if (subscriber.isSlow && event.seq > attachment.since) {
       return this.#deps.behind(attachment, event)
     }
-    if (!attachment.takes(event) || !this.#rights.has(uid, R | J)) return
+    if (!attachment.takes(event) || !this.#rights.mayRead(attachment)) return
     subscriber.deliver(frameFor(clientTopicName(this.#name, uid, asChan), asChan))
   }
 

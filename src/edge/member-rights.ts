@@ -1,4 +1,4 @@
-import { effective } from '../chat/access-mode.ts'
+import { J, R, effective } from '../chat/access-mode.ts'
 import type { UserId } from '../ids/user-id.ts'
 
 /** Members whose rights are kept although they are not here. */
@@ -11,12 +11,22 @@ interface Member {
   readonly reader: boolean
 }
 
+/** A session, with what was last found out about its rights. */
+export interface KnownReader {
+  readonly uid: UserId
+  mayRead: boolean
+  /** How often rights had changed in the topic by then. -1: nothing was found out yet. */
+  rightsChanges: number
+}
+
 /** The rights of the members who read a topic on this node, by the latest news from its stream. */
 export class MemberRights {
   readonly #members = new Map<UserId, Member>()
+  #changes = 0
 
   /** `member`: false if the user is no member any more. */
   set(uid: UserId, want: number, given: number, member: boolean, reader: boolean): void {
+    this.#changes++
     if (member) this.#members.set(uid, { want, given, reader })
     else this.#members.delete(uid)
   }
@@ -24,6 +34,7 @@ export class MemberRights {
   /** Keeps only those for whom `isHere` holds, if the others are many: open groups have any number of visitors. */
   trim(here: number, isHere: () => ReadonlySet<UserId>): void {
     if (this.#members.size <= 2 * here + spareMembers) return
+    this.#changes++
     const users = isHere()
     for (const uid of this.#members.keys()) if (!users.has(uid)) this.#members.delete(uid)
   }
@@ -40,6 +51,15 @@ export class MemberRights {
   has(uid: UserId, bits: number): boolean {
     const member = this.#members.get(uid)
     return member !== undefined && (effective(member.want, member.given) & bits) === bits
+  }
+
+  /** True if the session gets messages. It is asked for each of them, so its user is looked up only after a change. */
+  mayRead(session: KnownReader): boolean {
+    if (session.rightsChanges !== this.#changes) {
+      session.rightsChanges = this.#changes
+      session.mayRead = this.has(session.uid, R | J)
+    }
+    return session.mayRead
   }
 
   /** True if the user has all rights of `needs`, and at least one of `anyOf` unless that is 0. */

@@ -1,5 +1,5 @@
 import { sometimes } from '../assert.ts'
-import { J, R } from '../chat/access-mode.ts'
+import { J } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { DataEvent, EvictEvent, TopicEvent } from '../chat/event.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -299,8 +299,8 @@ export class ProxyTopic {
   /** False if nobody on this node gets the messages. */
   #isRead(): boolean {
     if (this.watchers.size > 0) return true
-    for (const { live, uid } of this.sessions.values()) {
-      if (!live || this.#rights.has(uid, R | J)) return true
+    for (const attachment of this.sessions.values()) {
+      if (!attachment.live || this.#rights.mayRead(attachment)) return true
     }
     return false
   }

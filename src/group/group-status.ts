@@ -23,5 +23,5 @@ export function groupStatusOf(group: Group): GroupStatus {
   const [first, last] = [group.log.firstIndex(), group.log.lastIndex()]
   const { id, isMuted, opened, stuck } = group
   const { voters } = status.config
-  return { ...status, group: id, first, last, voters, isMuted, opened, stuck }
+  return Object.assign(status, { group: id, first, last, voters, isMuted, opened, stuck })
 }

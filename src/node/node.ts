@@ -46,7 +46,7 @@ import type { Opened } from './opened.ts'
 import { RaftLinks } from './raft-links.ts'
 import { Replicas } from '../placement/replicas.ts'
 import type { NodeDeps, RunningNode } from './running-node.ts'
-import { chatLimits, logOptions, raftOptions, seedOf } from './room-options.ts'
+import { chatLimits, logOptions, raftOptions, seedOf, storeOptions } from './room-options.ts'
 
 /**
  * One server with all its parts. Only this file builds parts of several rooms. It opens them from
@@ -94,12 +94,12 @@ export class FlotillaNode implements RunningNode {
     const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
     const deps: NodeDeps = { ...machine, clock: time }
     const identity = takeIdentity(config, deps.keys.clusterKey, deps.clock.now())
-    const [{ data }, openFiles] = [config.self, deps.shares.storeFiles]
+    const { data } = config.self
     const { log, store } = await openNodeData(config, {
       ...deps,
       self: identity.index,
       openLog: (onFatal) => SegmentedLog.open(join(data, 'log'), logOptions(config, deps, onFatal)),
-      openStore: (onFatal) => LevelStore.open(join(data, 'data'), { ...deps, onFatal, openFiles }),
+      openStore: (fatal) => LevelStore.open(join(data, 'data'), storeOptions(config, deps, fatal)),
     })
     const seed = seedOf(config, identity.clusterId)
     const metaLink = new MetaLink(deps, identity.bootId)

@@ -8,6 +8,7 @@ import { readKnownMembers } from '../placement/known-members.ts'
 import { readTurnSecret } from '../session/ice-servers.ts'
 import { defaultSessionOptions, maxTagLength, minTagLength } from '../session/session-options.ts'
 import type { SessionOptions } from '../session/session-options.ts'
+import type { LevelStoreOptions } from '../store/level-store.ts'
 import type { SegmentedLogOptions } from '../store/segmented-log.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { NodeDeps } from './running-node.ts'
@@ -47,6 +48,15 @@ export function logOptions(
     segmentBytes: options['log-segment-bytes'],
     memoryBytes: deps.shares.logBytes,
   }
+}
+
+export function storeOptions(
+  { options }: NodeConfig,
+  { metrics, timers, space, shares }: NodeDeps,
+  onFatal: (error: Error) => void,
+): LevelStoreOptions {
+  const upgrade = options['upgrade-store']
+  return { onFatal, metrics, timers, space, openFiles: shares.storeFiles, upgrade }
 }
 
 export function raftOptions({ options }: NodeConfig): GroupOptions {

@@ -57,36 +57,77 @@ export function knowEffects(data: Uint8Array): void {
 }
 
 /**
- * Decodes a payload, puts `prefix` before each key, and adds the effects to `to`. The values are views of `data`. Throws as
+ * Decodes a payload, and puts `prefix` before each key. The values are views of `data`. Throws as
  * {@link knowEffects} does, or breaks PARTITION-2.
  */
-export function decodeEffects(data: Uint8Array, prefix: Uint8Array, to: Effect[] = []): Effect[] {
-  knowEffects(data)
-  const { buffer, byteOffset, length } = data
-  const view = new DataView(buffer, byteOffset, length)
-  let keyBytes = 0
-  let at = 1
-  while (at + headBytes <= length) {
-    const [keyLength, valueLength] = [view.getUint16(at), view.getUint32(at + 2)]
-    keyBytes += prefix.length + keyLength
-    at += headBytes + keyLength + (valueLength === removed ? 0 : valueLength)
+export function decodeEffects(data: Uint8Array, prefix: Uint8Array): Effect[] {
+  const effects: Effect[] = []
+  const effect = new EffectReader(data)
+  while (effect.next()) effects.push({ key: effect.key(prefix), value: effect.value() })
+  return effects
+}
+
+/** Goes through the effects of a payload, and makes only those parts that are asked for. Throws as {@link decodeEffects} does. */
+export class EffectReader {
+  readonly data: Uint8Array
+  /** Where the key of the current effect begins in `data`. */
+  keyAt = 0
+  keyBytes = 0
+  isRemoval = false
+  readonly #view: DataView
+  readonly #buffer: ArrayBufferLike
+  readonly #offset: number
+  #end = 1
+
+  constructor(data: Uint8Array) {
+    knowEffects(data)
+    this.data = data
+    this.#buffer = data.buffer
+    this.#offset = data.byteOffset
+    this.#view = new DataView(this.#buffer, this.#offset, data.length)
   }
-  assert(at === length, 'PARTITION-2', { at, length })
-  // All keys share one buffer. They are short, so a loop copies them faster than a call does.
-  const keys = Buffer.allocUnsafe(keyBytes)
-  const [keyBuffer, keysAt] = [keys.buffer, keys.byteOffset]
-  let filled = 0
-  for (at = 1; at < length;) {
-    const [keyLength, valueLength] = [view.getUint16(at), view.getUint32(at + 2)]
-    const key = new Uint8Array(keyBuffer, keysAt + filled, prefix.length + keyLength)
-    at += headBytes
-    for (let i = 0; i < prefix.length; i++) keys[filled++] = prefix[i] as number
-    for (let i = 0; i < keyLength; i++) keys[filled++] = data[at++] as number
-    if (valueLength === removed) to.push({ key, value: null })
-    else {
-      to.push({ key, value: new Uint8Array(buffer, byteOffset + at, valueLength) })
-      at += valueLength
-    }
+
+  /** Goes to the next effect. False: there is none. */
+  next(): boolean {
+    const at = this.#end
+    const { length } = this.data
+    if (at === length) return false
+    if (at + headBytes > length) assert(false, 'PARTITION-2', { at, length })
+    const valueBytes = this.#view.getUint32(at + 2)
+    this.keyAt = at + headBytes
+    this.keyBytes = this.#view.getUint16(at)
+    this.isRemoval = valueBytes === removed
+    this.#end = this.keyAt + this.keyBytes + (this.isRemoval ? 0 : valueBytes)
+    if (this.#end > length) assert(false, 'PARTITION-2', { at: this.#end, length })
+    return true
   }
-  return to
+
+  /** A copy of the key, behind `prefix`. Keys are short, so a loop copies them faster than a call does. */
+  key(prefix: Uint8Array): Uint8Array {
+    const { data, keyAt, keyBytes } = this
+    const key = Buffer.allocUnsafe(prefix.length + keyBytes)
+    for (let i = 0; i < prefix.length; i++) key[i] = prefix[i] as number
+    for (let i = 0; i < keyBytes; i++) key[prefix.length + i] = data[keyAt + i] as number
+    return key
+  }
+
+  /** 30 bits, which V8 keeps without an object. */
+  keyHash(): number {
+    const { data, keyAt, keyBytes } = this
+    let hash = 0
+    for (let i = 0; i < keyBytes; i++)
+      hash = (Math.imul(hash, 257) + (data[keyAt + i] as number)) | 0
+    return hash & 0x3fff_ffff
+  }
+
+  /** The number in the last eight bytes of the key. */
+  get lastNumber(): number {
+    const end = this.keyAt + this.keyBytes
+    return this.#view.getUint32(end - 8) * 2 ** 32 + this.#view.getUint32(end - 4)
+  }
+
+  value(): Uint8Array | null {
+    const at = this.keyAt + this.keyBytes
+    return this.isRemoval ? null : new Uint8Array(this.#buffer, this.#offset + at, this.#end - at)
+  }
 }

@@ -14,15 +14,15 @@ import { topicFromKey } from '../ids/topic-key.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
-import type { Op, Store } from '../store/store.ts'
-import { decodeEffects, knowEffects } from './effect.ts'
+import { withoutBlocks } from '../store/message-blocks.ts'
+import type { Store } from '../store/store.ts'
+import { knowEffects } from './effect.ts'
 import type { Inbox } from './inbox.ts'
 import type { Outbox } from './outbox.ts'
 import { RemovedRows } from './removed-rows.ts'
 import {
   appliedKey,
   behindEntity,
-  changesOften,
   conversationRange,
   counterValue,
   entityOf,
@@ -33,6 +33,7 @@ import {
   rowKeyOffset,
   tableRange,
 } from './rows.ts'
+import { Unwritten } from './unwritten.ts'
 
 /** A message of history with its number. */
 export interface PastMessage {
@@ -75,10 +76,10 @@ const latestBytes = 256 * 1024
 export class PartitionRows {
   readonly prefix: Uint8Array
   readonly #id: GroupId
-  readonly #appliedKey: Uint8Array
   readonly #store: Store
   readonly #onApplied: (index: Index) => void
   #applied: Index
+  #unwritten: Unwritten | null = null
   #removed = new RemovedRows()
   #waiting: { index: Index; wake: () => void }[] = []
   /** Others than those in `#waiting` who want everything to be written at once. */
@@ -87,7 +88,6 @@ export class PartitionRows {
   constructor(id: GroupId, store: Store, applied: Index, onApplied: (index: Index) => void) {
     this.#id = id
     this.prefix = groupPrefix(id)
-    this.#appliedKey = join(this.prefix, appliedKey)
     this.#store = store
     this.#applied = applied
     this.#onApplied = onApplied
@@ -120,14 +120,19 @@ export class PartitionRows {
       knowEffects(payload)
       bytes += payload.length
     }
-    const ops = (): Op[] => this.#opsOf(payloads, index)
-    const mayWait = !isUrgent && this.#hasty === 0 && this.#waiting.length === 0
-    const later = mayWait ? this.#store.writeLater?.({ bytes, ops, changesOften }) : undefined
-    const written = later ?? this.#store.write(ops())
+    const isFirst = this.#unwritten?.isTaken !== false
+    if (isFirst) this.#unwritten = new Unwritten(this.prefix, this.#noteRemoved)
+    const unwritten = this.#unwritten as Unwritten
+    unwritten.add(payloads, index)
+    const store = this.#store
+    const written =
+      store.writeLater?.(unwritten, bytes) ?? store.write(withoutBlocks(unwritten.take()))
+    if (isUrgent || this.#hasty > 0 || this.#waiting.length > 0) store.hurry?.()
+    if (!isFirst) return
     written.then(
       () => {
-        this.#applied = index
-        this.#onApplied(index)
+        this.#applied = unwritten.index
+        this.#onApplied(unwritten.index)
         if (this.#waiting.length > 0) this.#wake()
       },
       () => {
@@ -344,17 +349,8 @@ export class PartitionRows {
     })
   }
 
-  #opsOf(payloads: readonly Uint8Array[], index: Index): Op[] {
-    const ops: Op[] = []
-    for (const payload of payloads) decodeEffects(payload, this.prefix, ops)
-    for (const { key, value } of ops) if (value === null) this.#noteRemoved(key)
-    ops.push({ key: this.#appliedKey, value: counterValue(index) })
-    return ops
-  }
-
   /** Only messages count: other rows are overwritten in place. */
-  #noteRemoved(key: Uint8Array): void {
-    if (changesOften(key)) return
+  readonly #noteRemoved = (key: Uint8Array): void => {
     if (!this.#removed.note(key) || this.#store.reclaim === undefined) return
     const removed = this.#removed
     removed.later()

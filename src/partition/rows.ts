@@ -36,7 +36,6 @@ const section = {
 } as const
 
 export const entityKeyBytes = 17
-const groupBytes = 2
 const nameKind = 0x7e
 /** Of the topic `me`, which is the user (ids/topic-key.ts). */
 const userKind = 0x01
@@ -123,11 +122,6 @@ export const backupRange = {
 /** True for rows of entities: topics, users, names, tags and files. `at`: where the key begins. */
 export function isEntityRow(key: Uint8Array, at = 0): boolean {
   return key[at] === section.entity
-}
-
-/** Messages are written once, all other rows again and again. `key`: as in the store, behind the number of its group. */
-export function changesOften(key: Uint8Array): boolean {
-  return key[groupBytes + rowKeyOffset - 1] !== tables.messages || !isEntityRow(key, groupBytes)
 }
 
 /** True for rows of topics and users: their names follow from their keys. */

@@ -4,6 +4,8 @@ import { frameBinary, frameText, isProgressPong } from '../wire/client-frames.ts
 import { OversizeFilter } from '../wire/oversize-filter.ts'
 import type { FilteredFrames, MessageBounds } from '../wire/oversize-filter.ts'
 import type { RequestIdentity, RequestIdReader } from '../wire/request-id.ts'
+import { readWholeMessages } from './whole-messages.ts'
+import type { MessageTaker } from './whole-messages.ts'
 import type { Encoding, FrameRun } from '../edge/server-message.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { Socket } from 'node:net'
@@ -14,14 +16,17 @@ import type { TurnFlusher } from './send-queue.ts'
 /**
  * A WebSocket of `ws`, except that we write the data frames ourselves, directly to the network
  * socket. So a frame can be built once for all receivers, and the frames of one turn leave
- * together; `ws` can do neither. `ws` reads, checks and unmasks what comes in, and writes the close
- * frame. Both sides write complete frames only. The queue is closed before the close frame, so
+ * together; `ws` can do neither. Messages that arrive in one piece are taken directly, too. `ws` reads and checks
+ * everything else that comes in, and writes the close frame. Both sides write complete frames only. The queue is closed before the close frame, so
  * nothing of ours follows it.
  *
  * `ws` closes the connection when a client sends a message above the bound, and stock clients then
  * send it again for ever. So a filter before `ws` takes such messages out, and they are refused.
  */
-export class ClientSocket extends WebSocket implements ClientConnection, FilteredFrames {
+export class ClientSocket
+  extends WebSocket
+  implements ClientConnection, FilteredFrames, MessageTaker
+{
   listener: ConnectionListener | null = null
   readonly greeting = 201
   /** Called once when the connection is gone, before the listener. */
@@ -72,7 +77,9 @@ export class ClientSocket extends WebSocket implements ClientConnection, Filtere
     network.off('data', read)
     network.on('data', (bytes) => {
       this.listener?.heardBytes()
-      filter.take(bytes)
+      const read = filter.isBetweenMessages ? readWholeMessages(bytes, bounds.maxBytes, this) : 0
+      if (read === bytes.length) return
+      filter.take(bytes.subarray(read))
       this.#holds(filter.keptBytes)
     })
     this.#filter = filter
@@ -109,6 +116,12 @@ export class ClientSocket extends WebSocket implements ClientConnection, Filtere
   /** True if this is only the beginning of a message that was taken out. */
   isCut(payload: Buffer): boolean {
     return this.#filter !== null && this.#filter.takesBack(payload)
+  }
+
+  takeMessage(payload: Buffer, isBinary: boolean): void {
+    const codec = isBinary ? this.codec : 'json'
+    if (codec === 'json' && payload.length === 1 && payload[0] === probe) this.push(probeAnswer)
+    else this.listener?.heardMessage(payload, codec)
   }
 
   get isOpen(): boolean {
@@ -199,11 +212,7 @@ const pongOpcode = 0x8a
 function onMessage(this: WebSocket, payload: unknown, isBinary: boolean): void {
   const socket = this as ClientSocket
   const bytes = payload as Buffer
-  if (socket.isCut(bytes)) return
-  const codec = isBinary ? socket.codec : 'json'
-  if (codec === 'json' && bytes.length === 1 && bytes[0] === probe) {
-    socket.push(probeAnswer)
-  } else socket.listener?.heardMessage(bytes, codec)
+  if (!socket.isCut(bytes)) socket.takeMessage(bytes, isBinary)
 }
 
 function onPing(this: WebSocket, payload: Buffer): void {

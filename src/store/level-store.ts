@@ -5,10 +5,21 @@ import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
 import { noteDamage } from './damage.ts'
 import { droppedRows, readLife, restoreLife, writeLife } from './level-life.ts'
+import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
+import { RowCursor, isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
 import { PlainLevel, flush, viewsOnly } from './plain-level.ts'
 import { RemovedRanges } from './removed-ranges.ts'
-import type { KeyRange, LaterWrite, Op, Pair, RangeQuery, Store, StoreSnapshot } from './store.ts'
+import type {
+  KeyRange,
+  LaterWrite,
+  NewMessageRows,
+  Op,
+  Pair,
+  RangeQuery,
+  Store,
+  StoreSnapshot,
+} from './store.ts'
 import { StoreBroken, ViewLost } from './store.ts'
 import { Scrub } from './scrub.ts'
 import { Space } from './space.ts'
@@ -25,9 +36,17 @@ export interface LevelStoreOptions {
   readonly space?: FreeSpace
   /** Table files that LevelDB keeps open. Default 1,000. */
   readonly openFiles?: number
+  /** True: a store of an older format gets the newest, and versions before this one cannot open it any more. */
+  readonly upgrade?: boolean
 }
 
 type Db = PlainLevel
+
+/** What is known about a store when it has been opened. */
+interface Found {
+  readonly doubtful: boolean
+  readonly format: number
+}
 
 /**
  * Size of LevelDB's memtable and write-ahead log, bytes. After a crash so much may have to be read
@@ -43,6 +62,8 @@ const readAheadBytes = 256 * 1024
 
 /** The store on LevelDB. It relies on LevelDB's own checksums; see docs/internals/store.md. */
 export class LevelStore implements Store {
+  /** As `storeFormat`, or older. */
+  readonly format: number
   #doubtful: boolean
   readonly #dir: string
   readonly #db: Db
@@ -54,7 +75,13 @@ export class LevelStore implements Store {
   #scrub: Scrub | null = null
   #closing: Promise<void> | null = null
 
-  private constructor(dir: string, db: Db, doubtful: boolean, options: LevelStoreOptions) {
+  private constructor(
+    dir: string,
+    db: Db,
+    { doubtful, format }: Found,
+    options: LevelStoreOptions,
+  ) {
+    this.format = format
     this.#dir = dir
     this.#db = db
     this.#doubtful = doubtful
@@ -63,7 +90,7 @@ export class LevelStore implements Store {
     this.#lasting = lasting
     this.#queue = new WriteQueue(
       {
-        batch: (ops) => lasting.write(() => db.batchAsIs(ops)),
+        batch: (writes) => this.#batch(writes),
         clear: (range) => lasting.write(() => db.clear(range)),
         flush: () => lasting.write(() => flush(db)),
       },
@@ -96,18 +123,16 @@ export class LevelStore implements Store {
       maxOpenFiles: options.openFiles ?? 1_000,
     })
     await whenFree(space, () => db.open())
-    try {
-      await takeStoreFormat(db)
-    } catch (error) {
+    const format = await takeStoreFormat(db, options.upgrade === true).catch(async (error) => {
       await db.close()
       if (!(await droppedRows(dir))) await restoreLife(dir, life)
       throw error
-    }
+    })
     const dropped = isShort || (await droppedRows(dir))
     sometimes(dropped, 'store: LevelDB left out rows of a damaged WAL')
     const doubtful = life.isDoubtful || dropped
     if (!doubtful) await whenFree(space, () => writeLife(dir, 'open'))
-    return new LevelStore(dir, db, doubtful, options)
+    return new LevelStore(dir, db, { doubtful, format }, options)
   }
 
   get doubtful(): boolean {
@@ -121,35 +146,35 @@ export class LevelStore implements Store {
     this.#doubtful = false
   }
 
-  get(key: Uint8Array): Promise<Uint8Array | undefined> {
+  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
+    if (isNumbered(key)) return (await this.range({ gte: key, lt: keyAfter(key) }))[0]?.[1]
     return this.#lasting.read(() => this.#db.get(key)).catch(this.#unreadable)
   }
 
-  range({ gte, lt, reverse = false, limit, maxBytes }: RangeQuery): Promise<Pair[]> {
-    if (limit !== undefined && limit <= 0) return Promise.resolve([])
-    const highWaterMarkBytes = Math.min(readAheadBytes, maxBytes ?? readAheadBytes)
-    const query = { gte, lt, reverse, limit: limit ?? -1, highWaterMarkBytes }
-    const read = (): Promise<Pair[]> => {
-      const iterator = this.#db.iterator(query)
-      return maxBytes === undefined ? iterator.all() : upToBytes(iterator, maxBytes)
-    }
-    return this.#lasting.read(read).catch(this.#unreadable)
+  range(query: RangeQuery): Promise<Pair[]> {
+    if (query.limit !== undefined && query.limit <= 0) return Promise.resolve([])
+    return this.#lasting.read(() => readRange(this.#db, query)).catch(this.#unreadable)
   }
 
   write(ops: readonly Op[]): Promise<void> {
-    const written = this.#queue.write(ops)
-    if (this.#free.isFull) {
-      written
-        .then(() => this.#removed.removed(ops))
-        .catch(() => {
-          // If the write failed, its caller hears of it. Else this only wastes space.
-        })
-    }
+    return this.#queue.write(ops)
+  }
+
+  writeLater(later: LaterWrite, bytes: number): Promise<void> {
+    const written = this.#queue.writeLater(later, bytes)
+    if (this.#free.isFull) this.#queue.hurry()
     return written
   }
 
-  writeLater(later: LaterWrite): Promise<void> {
-    return this.#free.isFull ? this.write(later.ops()) : this.#queue.writeLater(later)
+  async #batch(writes: readonly (Op | NewMessageRows)[]): Promise<void> {
+    const getMany = (keys: Uint8Array[]) =>
+      this.#lasting.read(() => this.#db.getMany(keys)).catch(this.#unreadable)
+    const ops = this.format < 2 ? withoutBlocks(writes) : await withBlocks(writes, getMany)
+    await this.#lasting.write(() => this.#db.batchAsIs(ops))
+    if (!this.#free.isFull) return
+    this.#removed.removed(ops).catch(() => {
+      // This only wastes space. If the disk is to blame, the next write reports it.
+    })
   }
 
   hurry(): void {
@@ -234,35 +259,44 @@ export class LevelStore implements Store {
   }
 }
 
-/** The part of an iterator that is used here. */
-interface Pairs {
-  nextv(size: number): Promise<Pair[]>
-  close(): Promise<void>
+type View = ReturnType<Db['snapshot']>
+
+/** Reads a range in `snapshot`, about `chunkBytes` at a time. Close the iterator. */
+function cursorOn(db: Db, snapshot: View, query: RangeQuery, chunkBytes: number) {
+  const { gte, lt, reverse = false } = query
+  const iterator = db.iterator({ gte, lt, reverse, snapshot, highWaterMarkBytes: chunkBytes })
+  const next = (count: number) => iterator.nextv(count)
+  const getMany = (keys: Uint8Array[]) => db.getMany(keys, { snapshot })
+  return { iterator, cursor: new RowCursor({ next, getMany }, query) }
 }
 
-/** Reads pairs until the sum of their values passes `maxBytes`. */
-async function upToBytes(iterator: Pairs, maxBytes: number): Promise<Pair[]> {
+async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
+  const { limit = Infinity, maxBytes = Infinity } = query
+  const snapshot = db.snapshot()
+  const { iterator, cursor } = cursorOn(db, snapshot, query, Math.min(readAheadBytes, maxBytes))
   const found: Pair[] = []
-  let left = maxBytes
+  let bytes = 0
+  const isDone = (): boolean => found.length >= limit || bytes >= maxBytes
   try {
-    while (left > 0) {
-      const next = await iterator.nextv(maxPairsPerChunk)
-      if (next.length === 0) break
-      for (const pair of next) {
-        if (left <= 0) break
+    while (!isDone()) {
+      const pairs = await cursor.next(Math.min(limit - found.length, maxPairsPerChunk))
+      if (pairs === null) break
+      for (const pair of pairs) {
+        if (isDone()) break
         found.push(pair)
-        left -= pair[1].length
+        bytes += pair[1].length
       }
     }
   } finally {
     await iterator.close()
+    await snapshot.close()
   }
   return found
 }
 
 class LevelSnapshot implements StoreSnapshot {
   readonly #db: Db
-  readonly #view: ReturnType<Db['snapshot']>
+  readonly #view: View
   readonly #unreadable: (cause: unknown) => never
   #closing: Promise<void> | null = null
 
@@ -273,18 +307,16 @@ class LevelSnapshot implements StoreSnapshot {
   }
 
   async iterate(
-    range: KeyRange,
+    { gte, lt }: KeyRange,
     chunkBytes: number,
     chunk: (pairs: readonly Pair[]) => Promise<boolean>,
   ): Promise<void> {
-    const { gte, lt } = range
-    const snapshot = this.#view
-    const iterator = this.#db.iterator({ gte, lt, snapshot, highWaterMarkBytes: chunkBytes })
+    const { iterator, cursor } = cursorOn(this.#db, this.#view, { gte, lt }, chunkBytes)
     try {
       for (;;) {
         // Ends by number of pairs, or in LevelDB's binding when enough bytes have gathered.
-        const pairs = await iterator.nextv(maxPairsPerChunk).catch(this.#unreadable)
-        if (pairs.length === 0 || !(await chunk(pairs))) return
+        const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
+        if (pairs === null || (pairs.length > 0 && !(await chunk(pairs)))) return
       }
     } finally {
       await iterator.close()

@@ -1,6 +1,10 @@
 import { refuseNewer } from '../errors.ts'
-import { dataFormat } from '../wire/versions.ts'
 import type { PlainLevel } from './plain-level.ts'
+
+/**
+ * How rows lie in LevelDB; 2: messages may share a block. Other nodes never see that, so each node has a format of its own.
+ */
+export const storeFormat = 2
 
 /**
  * This row is behind the rows of all groups (keys.ts). Its place and its single byte never change.
@@ -8,11 +12,13 @@ import type { PlainLevel } from './plain-level.ts'
 const formatKey = Uint8Array.of(0xff, 0xff, 0)
 
 /**
- * This row holds the format of all others, so that the store knows it even without the files beside
- * its folder. Throws NewerFormat, before anything is written.
+ * Returns the format of the store. A new one gets the newest. An older one keeps its format, so that the version before can
+ * still open it, unless it `isUpgraded`. Throws NewerFormat, before anything is written.
  */
-export async function takeStoreFormat(db: PlainLevel): Promise<void> {
-  const row = await db.get(formatKey)
-  if (row === undefined) await db.put(formatKey, Uint8Array.of(dataFormat), { sync: true })
-  else refuseNewer('this store', row[0], dataFormat)
+export async function takeStoreFormat(db: PlainLevel, isUpgraded: boolean): Promise<number> {
+  const found = (await db.get(formatKey))?.[0]
+  refuseNewer('this store', found, storeFormat)
+  if (found !== undefined && (found === storeFormat || !isUpgraded)) return found
+  await db.put(formatKey, Uint8Array.of(storeFormat), { sync: true })
+  return storeFormat
 }

@@ -9,14 +9,19 @@ export interface Op {
   readonly value: Uint8Array | null
 }
 
+/**
+ * Messages of one topic that follow each other; `key` is that of the first. You promise that nothing else has been written
+ * under these numbers in this way. The store may then keep them together (message-blocks.ts).
+ */
+export interface NewMessageRows {
+  readonly key: Uint8Array
+  readonly values: readonly Uint8Array[]
+}
+
 /** A write that nobody waits for. It has no ops until its batch begins: thousands that wait would keep V8 busy. */
 export interface LaterWrite {
-  /** About the size of its keys and values. */
-  readonly bytes: number
-  /** Called once. */
-  ops(): readonly Op[]
-  /** True for keys that the next writes will change again. Only the last value is then written. */
-  changesOften(key: Uint8Array): boolean
+  /** Everything that it has by now; nothing when it is called again. */
+  take(): readonly (Op | NewMessageRows)[]
 }
 
 /**
@@ -68,12 +73,13 @@ export interface Store {
   write(ops: readonly Op[]): Promise<void>
   /**
    * The same, but it may wait a moment for others, because many small writes cost more than a large one. Every other
-   * write takes along what was called before it. A store without this method lets none wait.
+   * write takes along what was called before it. `bytes`: about its size. If it grows before it is taken, call this
+   * again with the growth; the first promise covers that. A store without this method lets none wait.
    */
-  writeLater?(later: LaterWrite): Promise<void>
+  writeLater?(later: LaterWrite, bytes: number): Promise<void>
   /** Somebody waits for a write that may wait: begins it now. */
   hurry?(): void
-  /** Removes a range, in order with the writes around it. A crash may leave a part of it. */
+  /** Removes a range, in order with the writes around it. A crash may leave a part of it. It takes all messages of a topic, or none. */
   deleteRange(range: KeyRange): Promise<void>
   /**
    * About `removedBytes` were removed from `range`: gives them back to the disk, if it is worth

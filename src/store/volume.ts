@@ -1,7 +1,9 @@
 import { randomFill } from 'node:crypto'
-import { open, rm, stat, statfs } from 'node:fs/promises'
+import { constants } from 'node:fs'
+import { open, rm, stat, statfs, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { alignedBytes, directBlockBytes } from './direct-file.ts'
 
 /** The file system of the data folder, as far as its free space is concerned. */
 export interface Volume {
@@ -23,6 +25,8 @@ export class NodeVolume implements Volume {
   readonly #path: string
   /** One buffer for all pieces, because V8 hardly ever collects what lies outside of its heap. Weak: it goes when there are no more. */
   #piece: WeakRef<Buffer> | undefined
+  /** Nobody reads the reserve, so it is written past the cache of the kernel, where that can be done. */
+  #mayBeDirect = process.platform === 'linux'
 
   constructor(dir: string) {
     this.#dir = dir
@@ -45,12 +49,26 @@ export class NodeVolume implements Volume {
 
   async reserve(bytes: number): Promise<void> {
     if (bytes === 0) return rm(this.#path, { force: true })
-    const file = await open(this.#path, 'a')
+    const size = await this.reserved()
+    if (size >= bytes) return truncate(this.#path, bytes)
+    if (this.#mayBeDirect && size % directBlockBytes === 0 && bytes % directBlockBytes === 0) {
+      try {
+        return await this.#grow(bytes, constants.O_DIRECT)
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
+        this.#mayBeDirect = false // this file system takes no such files, or no such blocks
+      }
+    }
+    await this.#grow(bytes, 0)
+  }
+
+  async #grow(bytes: number, flags: number): Promise<void> {
+    const { O_WRONLY, O_CREAT, O_APPEND } = constants
+    const file = await open(this.#path, O_WRONLY | O_CREAT | O_APPEND | flags)
     try {
       const { size } = await file.stat()
-      if (size > bytes) return await file.truncate(bytes)
       // Random bytes, because some file systems store zeroes without taking space.
-      const piece = this.#piece?.deref() ?? Buffer.allocUnsafeSlow(pieceBytes)
+      const piece = this.#piece?.deref() ?? alignedBytes(pieceBytes)
       this.#piece = new WeakRef(piece)
       await random(piece)
       for (let at = size; at < bytes; at += piece.length) {

@@ -1,32 +1,43 @@
 import type { Cancel, Counter, Gauge, Histogram, Metrics, Timers } from '../ports.ts'
-import type { KeyRange, LaterWrite, Op } from './store.ts'
+import type { KeyRange, LaterWrite, NewMessageRows, Op } from './store.ts'
 import { StoreBroken } from './store.ts'
 
 /** What the queue writes to. It makes one call at a time. */
 export interface BatchTarget {
-  batch(ops: readonly Op[]): Promise<void>
+  batch(ops: readonly (Op | NewMessageRows)[]): Promise<void>
   clear(range: KeyRange): Promise<void>
   flush(): Promise<void>
 }
 
-interface Waiter {
-  readonly resolve: () => void
-  readonly reject: (error: Error) => void
+/** How a job ends. All its callers share one promise. */
+class End {
+  resolve!: () => void
+  reject!: (error: Error) => void
+  readonly promise = new Promise<void>((resolve, reject) => {
+    this.resolve = resolve
+    this.reject = reject
+  })
+
+  constructor() {
+    this.promise.catch(() => {
+      // Callers whose write only grew do not listen. `onFatal` has heard of it.
+    })
+  }
 }
 
 type Write = readonly Op[] | LaterWrite
 
 type Job =
-  | { readonly kind: 'batch'; readonly writes: Write[]; bytes: number; readonly waiters: Waiter[] }
-  | { readonly kind: 'clear'; readonly range: KeyRange; readonly waiters: Waiter[] }
-  | { readonly kind: 'flush'; readonly waiters: Waiter[] }
+  | { readonly kind: 'batch'; readonly writes: Write[]; bytes: number; readonly end: End }
+  | { readonly kind: 'clear'; readonly range: KeyRange; readonly end: End }
+  | { readonly kind: 'flush'; readonly end: End }
 
 /** A batch that has reached this size takes no more calls, bytes. A call is never split. */
 const maxBatchBytes = 4 * 1024 * 1024
 /** How long a call that may wait does so, ms. */
-const maxWaitMs = 50
-/** Above this many bytes nothing waits any longer. To hand over so much takes about 1 ms. */
-const maxIdleBytes = 256 * 1024
+const maxWaitMs = 100
+/** Above this many bytes nothing waits any longer. To hand over so much takes 1 to 3 ms. */
+const maxIdleBytes = 1024 * 1024
 
 /**
  * Writes batches, one at a time. Calls that come meanwhile share the next one, in their order. Calls
@@ -80,8 +91,8 @@ export class WriteQueue {
     return this.#enter(this.#join(ops, bytes))
   }
 
-  writeLater(later: LaterWrite): Promise<void> {
-    const job = this.#join(later, later.bytes)
+  writeLater(later: LaterWrite, bytes: number): Promise<void> {
+    const job = this.#join(later, bytes)
     return this.#enter(job, this.#waitingBytes <= maxIdleBytes)
   }
 
@@ -89,7 +100,7 @@ export class WriteQueue {
   #join(write: Write, bytes: number): Job {
     let job = this.#jobs[this.#jobs.length - 1]
     if (job?.kind !== 'batch' || job.bytes > maxBatchBytes) {
-      job = { kind: 'batch', writes: [], bytes: 0, waiters: [] }
+      job = { kind: 'batch', writes: [], bytes: 0, end: new End() }
       this.#jobs.push(job)
     }
     job.writes.push(write)
@@ -109,7 +120,7 @@ export class WriteQueue {
   }
 
   clear(range: KeyRange): Promise<void> {
-    const job: Job = { kind: 'clear', range, waiters: [] }
+    const job: Job = { kind: 'clear', range, end: new End() }
     this.#jobs.push(job)
     return this.#enter(job)
   }
@@ -118,7 +129,7 @@ export class WriteQueue {
   flush(): Promise<void> {
     let job = this.#jobs[this.#jobs.length - 1]
     if (job?.kind !== 'flush') {
-      job = { kind: 'flush', waiters: [] }
+      job = { kind: 'flush', end: new End() }
       this.#jobs.push(job)
     }
     return this.#enter(job)
@@ -134,14 +145,12 @@ export class WriteQueue {
   #enter(job: Job, mayWait = false): Promise<void> {
     if (this.#error !== null) {
       this.#jobs = []
-      return Promise.reject(this.#error)
+      job.end.reject(this.#error)
+      return job.end.promise
     }
-    const answer = new Promise<void>((resolve, reject) => {
-      job.waiters.push({ resolve, reject })
-    })
     if (!mayWait || this.#timers === undefined) this.hurry()
     else if (!this.#isDue) this.#waitsUntil ??= this.#timers.after(maxWaitMs, () => this.hurry())
-    return answer
+    return job.end.promise
   }
 
   async #run(): Promise<void> {
@@ -156,7 +165,7 @@ export class WriteQueue {
       }
       try {
         await this.#carryOut(job)
-        for (const { resolve } of job.waiters) resolve()
+        job.end.resolve()
       } catch (error) {
         this.#poison(error, job)
       }
@@ -172,7 +181,7 @@ export class WriteQueue {
     try {
       await Promise.all([this.#target.flush(), before])
       if (this.#error !== null) throw this.#error
-      for (const { resolve } of job.waiters) resolve()
+      job.end.resolve()
     } catch (error) {
       this.#poison(error, job)
     }
@@ -181,7 +190,10 @@ export class WriteQueue {
   async #carryOut(job: Job): Promise<void> {
     switch (job.kind) {
       case 'batch': {
-        const ops = opsOf(job.writes.splice(0))
+        const ops: (Op | NewMessageRows)[] = []
+        for (const write of job.writes.splice(0)) {
+          for (const op of 'take' in write ? write.take() : write) ops.push(op)
+        }
         this.#waitingBytes -= job.bytes
         this.#batches.add()
         this.#opsPerBatch.observe(ops.length)
@@ -206,41 +218,12 @@ export class WriteQueue {
     this.#jobs = []
     this.#waitsUntil?.()
     if (isFirst) this.#onFatal(broken)
-    for (const job of jobs) for (const { reject } of job.waiters) reject(broken)
+    for (const job of jobs) job.end.reject(broken)
     return broken
   }
 
   #poison(cause: unknown, failed: Job): void {
     const broken = this.fail('a write of the store failed; what it held is unknown', cause)
-    for (const { reject } of failed.waiters) reject(broken)
+    failed.end.reject(broken)
   }
-}
-
-/** The ops of all writes, in order. Of a key that changes often only the last value is left. */
-function opsOf(writes: readonly Write[]): Op[] {
-  const ops: Op[] = []
-  /** Where the latest value of each such key stands, by its hash. If two keys have the same, both values are written. */
-  const places = new Map<number, number>()
-  for (const write of writes) {
-    const later = 'ops' in write ? write : null
-    if (later === null) places.clear() // values from before must not move behind these
-    for (const op of later?.ops() ?? (write as readonly Op[])) {
-      const hash = later?.changesOften(op.key) === true ? hashOf(op.key) : undefined
-      const place = hash === undefined ? undefined : places.get(hash)
-      if (place !== undefined && Buffer.compare((ops[place] as Op).key, op.key) === 0)
-        ops[place] = op
-      else {
-        if (hash !== undefined) places.set(hash, ops.length)
-        ops.push(op)
-      }
-    }
-  }
-  return ops
-}
-
-/** 30 bits, which V8 keeps without an object. */
-function hashOf(key: Uint8Array): number {
-  let hash = 0
-  for (let at = 0; at < key.length; at++) hash = (Math.imul(hash, 257) + (key[at] as number)) | 0
-  return hash & 0x3fff_ffff
 }

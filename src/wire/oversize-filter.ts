@@ -45,6 +45,8 @@ export class OversizeFilter {
   /** Payload bytes of the current frame that are still to come. */
   #left = 0
   #kind: 'fragment' | 'last' | 'control' = 'control'
+  /** The last fragment of a message is still to come. */
+  #awaitsLast = false
   #isTakenOut = false
   /**
    * The current message: whether it is text, and the size of its payload so far, over all
@@ -72,6 +74,12 @@ export class OversizeFilter {
   /** The memory that the beginning of an unfinished message takes, bytes. */
   get keptBytes(): number {
     return this.#kept
+  }
+
+  /** True if all that came so far were complete messages and control frames. */
+  get isBetweenMessages(): boolean {
+    const isBetweenFrames = this.#left === 0 && this.#held === null
+    return isBetweenFrames && !this.#awaitsLast && this.#state === 'filtering'
   }
 
   /** Takes the next bytes of the client. */
@@ -125,6 +133,7 @@ export class OversizeFilter {
     this.#mask = bytes.readUInt32BE(payload - maskBytes)
     this.#maskAt = 0
     if (this.#kind === 'control') return false
+    this.#awaitsLast = this.#kind === 'fragment'
     if (opcode !== 0) {
       this.#isText = opcode === textOpcode
       this.#messageBytes = 0

@@ -7,6 +7,7 @@ import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { remarkOn } from '../../src/cli/commands/ring.ts'
 import { exitCodes } from '../../src/cli/exit-codes.ts'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
@@ -95,6 +96,16 @@ test.for([
   const ended = await flotilla([...line.split(' '), '--admin', admin.address])
   expect(ended.code).toBe(0)
   expect(ended.out).toContain(part)
+})
+
+test('ring says why another node leads than the preferred one', () => {
+  const partition = { partition: 1, replicas: ['n1', 'n2'], preferred: 'n1', term: 2 }
+  const remark = (actual: string | null, ...answering: string[]) =>
+    remarkOn({ ...partition, actual }, new Set(answering))
+  expect(remark('n1', 'n1', 'n2')).toBe('')
+  expect(remark('n2', 'n1', 'n2')).toBe('lent')
+  expect(remark('n2', 'n2')).toBe('n1 does not answer')
+  expect(remark(null, 'n2')).toBe('no owner known')
 })
 
 test('whoever takes low priority takes it for the threads that compress, too', async () => {

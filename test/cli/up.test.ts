@@ -144,16 +144,16 @@ test(
 )
 
 test(
-  'a node that dies is reported with the end of its log; the others go on',
+  'a node that dies is reported with the end of its log, unless it was killed; the others go on',
   { timeout: 60_000 },
   async () => {
     const it = up()
     const { nodes } = await it.ready
     process.kill(nodes[1]!.pid, 'SIGKILL')
-    await until(
-      'a report',
-      () => it.err().includes('n2 was ended by SIGKILL') && it.err().includes('"msg":"'),
-    )
+    await until('a report', () => /n2 was ended by SIGKILL.*n2\.log/.test(it.err()))
+    expect(it.err()).not.toContain('"msg":"')
+    process.kill(nodes[2]!.pid, 'SIGVTALRM')
+    await until('a log', () => /n3 was ended by SIGVTALRM[^]*"msg":"/.test(it.err()))
     expect(await isReady(nodes[1]!.admin)).toBe(false)
     expect(isAlive(nodes[0]!.pid)).toBe(true)
     it.child.kill('SIGTERM')

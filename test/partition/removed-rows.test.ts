@@ -1,12 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { messageKey } from '../../src/chat/message-row.ts'
-import { tables } from '../../src/chat/tables.ts'
-import { groupPrefix } from '../../src/ids/group-id.ts'
-import { p2pName } from '../../src/ids/topic-name.ts'
-import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { RemovedRows } from '../../src/partition/removed-rows.ts'
-import { changesOften, dueRow, entityKey, rowKey } from '../../src/partition/rows.ts'
 
 const keys = fc.array(fc.uint8Array({ minLength: 1, maxLength: 6 }), {
   minLength: 1,
@@ -41,13 +35,4 @@ test('asks at once when there is enough, and after a no only when there is as mu
   removed.later()
   expect(next()).toBe(65_536)
   expect(removed.bytes).toBe(2 * 65_536 * 256)
-})
-
-test('only rows of messages are written once, whatever stands in the keys of others', () => {
-  const entity = entityKey(p2pName(userIdFromHalves(0, 1), userIdFromHalves(0x80000000, 1)))
-  expect(entity[9]).toBe(tables.messages)
-  const isRewritten = (key: Uint8Array) => changesOften(Buffer.concat([groupPrefix(1), key]))
-  expect(isRewritten(rowKey(entity, tables.messages, messageKey(1)))).toBe(false)
-  expect(isRewritten(rowKey(entity, tables.member, messageKey(1)))).toBe(true)
-  expect(isRewritten(dueRow(entity, new Uint8Array(24), true).key)).toBe(true)
 })

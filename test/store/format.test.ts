@@ -8,6 +8,7 @@ import { LevelStore } from '../../src/store/level-store.ts'
 import { PlainLevel } from '../../src/store/plain-level.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { segmentName } from '../../src/store/segment.ts'
+import { storeFormat } from '../../src/store/store-format.ts'
 import { dataFormat } from '../../src/wire/versions.ts'
 import { run, state, store } from '../conformance/log.ts'
 import { FaultyDisk } from './faulty-disk.ts'
@@ -49,14 +50,16 @@ test('a store of a newer format is refused; neither rows nor the note of its lif
   const db = new PlainLevel(dir, { keyEncoding: 'view', valueEncoding: 'view' })
   await db.open()
   const [[key, value] = []] = await db.iterator().all()
-  expect([...(value ?? [])]).toEqual([dataFormat])
-  await db.put(key as Uint8Array, Uint8Array.of(newer), { sync: true })
+  expect([...(value ?? [])]).toEqual([storeFormat])
+  await db.put(key as Uint8Array, Uint8Array.of(storeFormat + 1), { sync: true })
   await db.close()
   const life = await readFile(join(dir, 'LIFE'), 'utf8')
-  await expect(LevelStore.open(dir, options)).rejects.toThrow(`this store ${cure}`)
+  await expect(LevelStore.open(dir, options)).rejects.toThrow(
+    `this store was written by a newer Flotilla (format 3, this one reads up to 2)`,
+  )
   // Let go of as well: the newer version can open it at once.
   await db.open()
-  expect((await db.iterator().all()).map(([, v]) => [...v])).toEqual([[newer]])
+  expect((await db.iterator().all()).map(([, v]) => [...v])).toEqual([[storeFormat + 1]])
   await db.close()
   expect(await readFile(join(dir, 'LIFE'), 'utf8')).toBe(life)
   expect(await readdir(dir)).toContain('LIFE')

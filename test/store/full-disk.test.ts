@@ -139,7 +139,7 @@ describe('the space of a disk', () => {
     const dir = await mkdtemp(join(tmpdir(), 'flotilla-reserve-'))
     const volume = new NodeVolume(dir)
     expect(await volume.reserved()).toBe(0)
-    for (const bytes of [3 * mib, 2 * mib, 2.5 * mib]) {
+    for (const bytes of [3 * mib, 2 * mib, 2.5 * mib, 2.5 * mib + 1, 3 * mib]) {
       await volume.reserve(bytes)
       expect(await volume.reserved()).toBe(bytes)
       expect((await stat(join(dir, 'reserve'))).blocks * 512).toBeGreaterThanOrEqual(bytes)

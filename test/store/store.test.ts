@@ -1,7 +1,6 @@
 import { cp, mkdtemp, readFile, readdir, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Timers } from '../../src/ports.ts'
 import { noMetrics } from '../../src/ports.ts'
@@ -193,10 +192,10 @@ describe('WriteQueue', () => {
     expect(sizes).toEqual([1, 50])
   })
 
-  test('calls that may wait gather, and only the last value of each key is written', async () => {
+  test('calls that may wait gather', async () => {
     const batches: number[][] = []
     const tasks: (() => void)[] = []
-    const batch = (ops: readonly Op[]) =>
+    const batch = (ops: readonly { key: Uint8Array }[]) =>
       Promise.resolve(void batches.push(ops.map((each) => each.key[0] ?? -1)))
     const after = (_ms: number, task: () => void) => {
       tasks.push(task)
@@ -204,8 +203,7 @@ describe('WriteQueue', () => {
     }
     const timers: Timers = { after, every: after, soon: (task) => void after(0, task) }
     const queue = new WriteQueue({ batch, clear: nothing, flush: nothing }, { ...options, timers })
-    const changesOften = (key: Uint8Array) => key[0] !== 2
-    const later = (n: number) => queue.writeLater({ bytes: 2, ops: () => op(n), changesOften })
+    const later = (n: number) => queue.writeLater({ take: () => op(n) }, 2)
     const gathered = [1, 2, 1, 2].map(later)
     await new Promise(setImmediate)
     expect(batches).toEqual([])
@@ -216,37 +214,7 @@ describe('WriteQueue', () => {
     const awaited = later(5)
     queue.hurry()
     await awaited
-    expect(batches).toEqual([[1, 2, 2], [3, 4], [5]])
-  })
-
-  test('whatever is left out of a batch, the store ends as if each call had been written', async () => {
-    // Zeroes at the start of a key do not change its hash.
-    const key = fc.constantFrom([7], [0, 7], [0, 0, 7], [8], [0], [])
-    const call = fc.record({
-      mayWait: fc.boolean(),
-      ops: fc.array(fc.tuple(key, fc.option(fc.nat(255))), { minLength: 1, maxLength: 4 }),
-    })
-    const property = fc.asyncProperty(fc.array(call), async (calls) => {
-      const [direct, queued] = [new MemoryStore(), new MemoryStore()]
-      const target = {
-        batch: (ops: readonly Op[]) => queued.write(ops),
-        clear: nothing,
-        flush: nothing,
-      }
-      const queue = new WriteQueue(target, options)
-      const written = calls.flatMap(({ mayWait, ops: pairs }) => {
-        const ops = pairs.map(([bytes, value]) => ({
-          key: Uint8Array.from(bytes),
-          value: value === null ? null : Uint8Array.of(value),
-        }))
-        const later = { bytes: 8, ops: () => ops, changesOften: () => true }
-        return [direct.write(ops), mayWait ? queue.writeLater(later) : queue.write(ops)]
-      })
-      await Promise.all(written)
-      const all = { gte: new Uint8Array(0), lt: Uint8Array.of(255) }
-      expect(await queued.range(all)).toEqual(await direct.range(all))
-    })
-    await fc.assert(property, { numRuns: 300 })
+    expect(batches).toEqual([[1, 2, 1, 2], [3, 4], [5]])
   })
 
   test('a flush holds up no batch, and waits for the one before it', async () => {

@@ -13,8 +13,8 @@ import { livingProcess } from './pid-file.ts'
 export interface ClusterListener {
   /** `ms`: since the start. */
   nodeReady(node: NodeProcess, ms: number): void
-  /** A node ended although nobody had asked it to. */
-  nodeDied(node: NodeProcess, how: string): void
+  /** A node ended although nobody had asked it to. `wasKilled`: from outside, so that its log does not say why. */
+  nodeDied(node: NodeProcess, how: string, wasKilled: boolean): void
 }
 
 const readyTimeoutMs = 60_000
@@ -90,6 +90,7 @@ export class LocalCluster {
       this.#listener.nodeDied(
         node,
         signal === null ? `ended with code ${String(code)}` : `was ended by ${signal}`,
+        signal === 'SIGKILL',
       )
     })
   }

@@ -1,5 +1,5 @@
 import type { CommandModule } from 'yargs'
-import type { RingReport } from '../../admin/facts.ts'
+import type { PartitionReport, RingReport } from '../../admin/facts.ts'
 import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { askMembers, refuseSilent } from '../cluster/members.ts'
@@ -21,13 +21,14 @@ export const ringCommand: CommandModule<object, Whereabouts & { json: boolean }>
     const silent = asked.flatMap(({ name, answer }) =>
       'error' in answer ? [`${name}: ${answer.error}`] : [],
     )
+    const running = asked.filter(({ answer, vitals }) => 'value' in answer || vitals !== null)
     const first = rings[0]
     if (first === undefined)
       throw new CommandFailed('unreachable', `no node answered:\n  ${silent.join('\n  ')}`)
     const agree = rings.every(({ ring }) => ring.hash === first.ring.hash)
     if (argv.json)
       printJson({ ...first.ring, agree, toldBy: rings.map(({ name }) => name), silent })
-    else show(first.ring, rings, silent)
+    else show(first.ring, rings, silent, new Set(running.map(({ name }) => name)))
     if (!agree)
       throw new CommandFailed(
         'unhealthy',
@@ -37,10 +38,25 @@ export const ringCommand: CommandModule<object, Whereabouts & { json: boolean }>
   },
 }
 
+const lent = 'lent'
+const aboutLent =
+  'lent: another node leads for now, because nearly all publishes come through it, or because the preferred one has just come back or is about to stop. Nothing needs to be done.'
+
+/** Why a partition is not led by its preferred owner. `answering`: the nodes that run. */
+export function remarkOn(
+  { actual, preferred }: PartitionReport,
+  answering: ReadonlySet<string>,
+): string {
+  if (actual === preferred) return ''
+  if (actual === null) return 'no owner known'
+  return answering.has(preferred) ? lent : `${preferred} does not answer`
+}
+
 function show(
   ring: RingReport,
   rings: readonly { name: string; ring: RingReport }[],
   silent: readonly string[],
+  answering: ReadonlySet<string>,
 ): void {
   printTable(
     ['partition', 'preferred', 'actual', 'term', 'replicas', ''],
@@ -50,9 +66,10 @@ function show(
       p.actual,
       p.term,
       p.replicas.join(' '),
-      p.actual === p.preferred ? '' : p.actual === null ? 'no owner known' : 'elsewhere',
+      remarkOn(p, answering),
     ]),
   )
+  if (ring.partitions.some((p) => remarkOn(p, answering) === lent)) print(`\n${aboutLent}`)
   print()
   const { edges = [] } = ring
   const names = new Set([...ring.partitions.flatMap((p) => p.replicas), ...edges])

@@ -99,8 +99,11 @@ export const upCommand: CommandModule<object, UpArguments> = {
 
 const teller: ClusterListener = {
   nodeReady: (node, ms) => say(`  ${node.seed.name} is ready (${(ms / 1000).toFixed(1)} s)`),
-  nodeDied: (node, how) => {
-    say(`\n${node.seed.name} ${how}. The end of ${relative('', node.logFile)}:\n`)
+  nodeDied: (node, how, wasKilled) => {
+    const [name, log] = [node.seed.name, relative('', node.logFile)]
+    if (wasKilled)
+      return say(`\n${name} ${how}: by a person, or for lack of memory. Its log: ${log}`)
+    say(`\n${name} ${how}. The end of ${log}:\n`)
     say(node.logTail(tailLines))
     say('')
   },

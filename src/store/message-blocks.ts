@@ -1,0 +1,226 @@
+import { assert } from '../assert.ts'
+import { keyAfter, readU64 } from './keys.ts'
+import type { KeyRange, NewMessageRows, Op, Pair, RangeQuery } from './store.ts'
+
+/*
+ * LevelDB spends more on a row than on its bytes. So the messages 16 n to 16 n + 15 of a topic share one row, a *block*,
+ * if they are written together. Nobody outside this room sees blocks.
+ *
+ *     key of a message   group:u16 10 topic:17 80 number:u64       (partition/rows.ts)
+ *     key of a block     the key of the message before its first, and 00
+ *     value of a block   16 × length:u16, then the 16 values
+ *
+ * Where there is a block, single rows with its numbers do not count (STORE-10). Before one of its messages is changed or
+ * removed, the block is split into single rows, in the same batch.
+ */
+
+const blockRows = 16
+/** Larger messages stay single rows: to read one of them, the whole block must be read. Bytes of all 16. */
+const maxBlockBytes = 32 * 1024
+const lengthsBytes = 2 * blockRows
+const numberAt = 21
+const messageKeyBytes = numberAt + 8
+
+/** True for keys of messages and of blocks, and for bounds between them. */
+export function isNumbered(key: Uint8Array): boolean {
+  return key.length >= messageKeyBytes && key[2] === 0x10 && key[numberAt - 1] === 0x80
+}
+
+function isMessageKey(key: Uint8Array): boolean {
+  return key.length === messageKeyBytes && isNumbered(key)
+}
+
+function isBlockKey(key: Uint8Array): boolean {
+  return key.length === messageKeyBytes + 1 && isNumbered(key)
+}
+
+/** The key of another message of the same topic; with `bytes` one more, that of the block behind it. */
+function withNumber(key: Uint8Array, number: number, bytes = messageKeyBytes): Buffer {
+  const other = Buffer.allocUnsafe(bytes)
+  for (let at = 0; at < numberAt; at++) other[at] = key[at] as number
+  other.writeUInt32BE(Math.floor(number / 2 ** 32), numberAt)
+  other.writeUInt32BE(number % 2 ** 32, numberAt + 4)
+  if (bytes > messageKeyBytes) other[messageKeyBytes] = 0
+  return other
+}
+
+/** The key of the block that would hold this message. Null: there can be none. */
+function blockKeyOf(key: Uint8Array): Buffer | null {
+  const number = isNumbered(key) ? readU64(key, numberAt) : 0
+  if (number < blockRows || !Number.isSafeInteger(number)) return null
+  return withNumber(key, number - (number % blockRows) - 1, messageKeyBytes + 1)
+}
+
+/** Null: they are too large. */
+function joinBlock(values: readonly Uint8Array[]): Buffer | null {
+  const bytes = values.reduce((sum, { length }) => sum + length, 0)
+  if (bytes > maxBlockBytes) return null
+  const block = Buffer.allocUnsafe(lengthsBytes + bytes)
+  let at = lengthsBytes
+  for (const [i, value] of values.entries()) {
+    block.writeUInt16BE(value.length, 2 * i)
+    block.set(value, at)
+    at += value.length
+  }
+  return block
+}
+
+/** The messages of a block, ascending. */
+function splitBlock(key: Uint8Array, block: Uint8Array): Pair[] {
+  const first = readU64(key, numberAt) + 1
+  let at = lengthsBytes
+  const rows = Array.from({ length: blockRows }, (_, i): Pair => {
+    const length = (block[2 * i] ?? 0) * 256 + (block[2 * i + 1] ?? 0)
+    at += length
+    return [withNumber(key, first + i), block.subarray(at - length, at)]
+  })
+  assert(at === block.length, 'STORE-10', { first, at, length: block.length })
+  return rows
+}
+
+/** Reads rows of LevelDB as they are. Undefined for each that is not there. */
+export type GetMany = (keys: Uint8Array[]) => Promise<(Uint8Array | undefined)[]>
+
+/** The same writes, with a row for each message. */
+export function withoutBlocks(writes: readonly (Op | NewMessageRows)[]): Op[] {
+  const ops: Op[] = []
+  for (const write of writes) {
+    if ('values' in write) addMessages(ops, write, () => false)
+    else ops.push(write)
+  }
+  return ops
+}
+
+/** What LevelDB must write for `writes`. Nothing else may be written until that is done. */
+export async function withBlocks(
+  writes: readonly (Op | NewMessageRows)[],
+  getMany: GetMany,
+): Promise<Op[]> {
+  const changed = changedBlocks(writes)
+  const ops = changed.size === 0 ? [] : await splitChanged([...changed.values()], getMany)
+  const isUnchanged = (block: Buffer): boolean => !changed.has(block.toString('latin1'))
+  for (const write of writes) {
+    if ('values' in write) addMessages(ops, write, isUnchanged)
+    else ops.push(write)
+  }
+  return ops
+}
+
+/** A block that may exist, and those of its messages that are changed or removed: one bit each. */
+interface ChangedBlock {
+  readonly key: Buffer
+  rows: number
+}
+
+function changedBlocks(writes: readonly (Op | NewMessageRows)[]): Map<string, ChangedBlock> {
+  const changed = new Map<string, ChangedBlock>()
+  for (const write of writes) {
+    const key = 'values' in write || !isMessageKey(write.key) ? null : blockKeyOf(write.key)
+    if (key === null) continue
+    const name = key.toString('latin1')
+    const block = changed.get(name) ?? { key, rows: 0 }
+    block.rows |= 1 << ((write.key.at(-1) as number) % blockRows)
+    changed.set(name, block)
+  }
+  return changed
+}
+
+/** Removes those of the blocks that exist, and keeps their other messages as single rows. */
+async function splitChanged(changed: readonly ChangedBlock[], getMany: GetMany): Promise<Op[]> {
+  const found = await getMany(changed.map(({ key }) => key))
+  return changed.flatMap(({ key, rows }, i) => {
+    const block = found[i]
+    if (block === undefined) return []
+    const kept = splitBlock(key, block).filter((_, row) => (rows & (1 << row)) === 0)
+    return [{ key, value: null }, ...kept.map(([own, value]) => ({ key: own, value }))]
+  })
+}
+
+function addMessages(
+  ops: Op[],
+  { key, values }: NewMessageRows,
+  mayJoin: (block: Buffer) => boolean,
+): void {
+  if (values.length === 1) return void ops.push({ key, value: values[0] as Uint8Array })
+  const first = readU64(key, numberAt)
+  for (let i = 0; i < values.length;) {
+    const single = withNumber(key, first + i)
+    const isWhole = (first + i) % blockRows === 0 && i + blockRows <= values.length
+    const block = isWhole ? blockKeyOf(single) : null
+    const joined = block !== null && mayJoin(block) && joinBlock(values.slice(i, i + blockRows))
+    if (joined) ops.push({ key: block, value: joined })
+    else ops.push({ key: single, value: values[i] as Uint8Array })
+    i += joined ? blockRows : 1
+  }
+}
+
+/** An iterator of LevelDB, and reads in the same view as it has. */
+export interface RawRows {
+  /** Up to `count` rows; none at the end. */
+  next(count: number): Promise<Pair[]>
+  readonly getMany: GetMany
+}
+
+/** Reads a range step by step, with messages in place of blocks. */
+export class RowCursor {
+  readonly #raw: RawRows
+  readonly #isReverse: boolean
+  /** What has not been read yet. Null: nothing. */
+  #rest: KeyRange | null
+  /** The last step found a block, or nothing is known yet. */
+  #expectsBlocks: boolean
+
+  constructor(raw: RawRows, { gte, lt, reverse = false }: RangeQuery) {
+    this.#raw = raw
+    this.#isReverse = reverse
+    this.#rest = { gte, lt }
+    this.#expectsBlocks = gte[numberAt - 1] === 0x80
+  }
+
+  /** About `count` rows, perhaps none. Null: the range has been read. */
+  async next(count: number): Promise<Pair[] | null> {
+    if (this.#rest === null) return null
+    const raw = await this.#raw.next(this.#expectsBlocks ? Math.ceil(count / blockRows) : count)
+    const range = this.#cover(this.#rest, raw.at(-1)?.[0])
+    if (this.#isReverse) raw.reverse()
+    this.#expectsBlocks = raw.some(([key]) => isBlockKey(key))
+    const before = await this.#blockBefore(range.gte)
+    const rows = before !== null || this.#expectsBlocks ? unpacked(before, raw, range) : raw
+    return this.#isReverse ? rows.reverse() : rows
+  }
+
+  /** Takes from the rest what LevelDB has read with the row `last`; all of it if there was no row. */
+  #cover({ gte, lt }: KeyRange, last: Uint8Array | undefined): KeyRange {
+    if (last === undefined) {
+      this.#rest = null
+      return { gte, lt }
+    }
+    const edge = this.#isReverse ? last : keyAfter(last)
+    this.#rest = this.#isReverse ? { gte, lt: edge } : { gte: edge, lt }
+    return this.#isReverse ? { gte: edge, lt } : { gte, lt: edge }
+  }
+
+  /** The block that stands before `key` and has messages from there on. */
+  async #blockBefore(key: Uint8Array): Promise<Pair | null> {
+    const next = isNumbered(key) ? readU64(key, numberAt) + (isMessageKey(key) ? 0 : 1) : 0
+    const block = Number.isSafeInteger(next) && next > 0 ? blockKeyOf(withNumber(key, next)) : null
+    if (block === null || Buffer.compare(block, key) === 0) return null
+    const [value] = await this.#raw.getMany([block])
+    return value === undefined ? null : [block, value]
+  }
+}
+
+/** The rows in `range`, from a block before it and LevelDB's rows in it, all ascending. */
+function unpacked(before: Pair | null, raw: readonly Pair[], { gte, lt }: KeyRange): Pair[] {
+  const rows: Pair[] = []
+  let covered: Uint8Array = new Uint8Array(0)
+  for (const pair of before === null ? raw : [before, ...raw]) {
+    if (isBlockKey(pair[0])) {
+      const messages = splitBlock(...pair)
+      covered = (messages.at(-1) as Pair)[0]
+      const isInside = ([key]: Pair) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0
+      rows.push(...messages.filter(isInside))
+    } else if (covered.length === 0 || Buffer.compare(pair[0], covered) > 0) rows.push(pair)
+  }
+  return rows
+}
