@@ -137,7 +137,8 @@ function failing(name: string, says: string, order: (prng: Prng) => DiskOrders):
   }
 }
 
-async function wentOn(
+/** A complaint unless the node stops in time. `hits`: how many calls to its disk have failed. */
+export async function wentOn(
   world: World,
   node: string,
   hits: () => number,

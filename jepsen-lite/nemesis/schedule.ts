@@ -30,6 +30,16 @@ const pollMs = 100
 /** A restarted node must serve again before the next fault, or a minority grows into a majority. Above: on with it. */
 const recoveryDeadlineMs = 30_000
 
+/** As a line in the node's log that must not be there. `name`: of the fault. */
+export function recordComplaint(
+  history: HistoryWriter,
+  name: string,
+  { node, says }: Complaint,
+): void {
+  const value = { pattern: `what ${name} must not find`, line: says }
+  history.record({ process: 'observer', type: 'ok', f: 'log', node, value })
+}
+
 /** One fault after the other until the time is up, each with its start, effect and end in the history. */
 export class Schedule {
   readonly #options: ScheduleOptions
@@ -95,7 +105,7 @@ export class Schedule {
     const end = Math.min(until, performance.now() + prng.between(...faultMs))
     await this.#watch(name, fault, end)
     const complaint = await fault.complaint?.()
-    if (complaint) this.#complain(name, complaint)
+    if (complaint) recordComplaint(this.#options.history, name, complaint)
     await fault.stop()
     // More than a minority was down: until they serve again, the fault is in force.
     const isLarge = scope === 'majority' || scope === 'all'
@@ -113,11 +123,6 @@ export class Schedule {
       ({ f, type }) => f === 'publish' && type === 'ok',
     )
     return [...new Set(writes.flatMap(({ key }) => key ?? []))]
-  }
-
-  #complain(name: string, { node, says }: Complaint): void {
-    const value = { pattern: `what ${name} must not find`, line: says }
-    this.#options.history.record({ process: 'observer', type: 'ok', f: 'log', node, value })
   }
 
   /** How long it took until all serve, ms. */

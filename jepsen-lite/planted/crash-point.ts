@@ -25,39 +25,23 @@ const points = {
 
 /** One node dies at one of the points; one that is never passed has no effect. */
 export async function crashAtPoint(context: NemesisContext): Promise<Fault> {
-  const { prng } = context
+  const { world, prng } = context
   const [point, most] = prng.pick(Object.entries(points) as [FaultPoint, number][])
+  // Counted from the start of the process: the node may be dead before it serves.
   const passage = 1 + prng.below(most)
-  return { ...(await crashAt(context, { point, passage, isSure: false })), optional: true }
-}
-
-export interface Crash {
-  readonly point: FaultPoint
-  /** Counted from the start of the process: the node may be dead before it serves. */
-  readonly passage: number
-  /** The fault begins when the node is dead; if not, when it is dead or serves. */
-  readonly isSure: boolean
-  /** What else its FLOTILLA_FAULTS say, in that life. */
-  readonly beside?: string | undefined
-}
-
-/** A node is started again with a crash before it, and dies there. */
-export async function crashAt(context: NemesisContext, crash: Crash): Promise<Fault> {
-  const { world } = context
-  const { point, passage, isSure, beside } = crash
   const node = await pickTarget(context)
-  const faults = [beside, `crash:${point}:${passage}`].filter((text) => text !== undefined)
   return {
     targets: [node],
     scope: scopeOf(1, world),
     how: { point, passage },
+    optional: true,
     async carryOut() {
       await world.kill(node)
       world.allowEnd(node, anyWords)
-      await world.restart(node, { FLOTILLA_FAULTS: faults.join(',') })
+      await world.restart(node, { FLOTILLA_FAULTS: `crash:${point}:${passage}` })
       const deadline = performance.now() + crashDeadlineMs
       while (!world.endOf(node) && performance.now() < deadline) {
-        if (!isSure && (await world.isReady(node))) return
+        if (await world.isReady(node)) return
         await sleep(100)
       }
     },
@@ -76,4 +60,4 @@ export async function crashAt(context: NemesisContext, crash: Crash): Promise<Fa
 const crashDeadlineMs = 20_000
 
 /** A process that is killed has no last words; whatever it said before does not matter. */
-const anyWords = /(?:)/
+export const anyWords = /(?:)/

@@ -176,12 +176,12 @@ export const serverPatches: readonly Patch[] = [
     replace:
       "const debtor = planted('K29') ? [...this.#debtors.values()].at(-1) : this.#debtors.get(payer)\n if (debtor === undefined) return then()",
   },
-  // So that it shows on a slow machine, too, where attackers get little done.
+  // So that one long message is a debt for minutes, however fast or idle the machine is.
   {
     plants: 'K29',
     file: 'src/edge/work-debts.ts',
-    find: 'const allowanceMs = 100',
-    replace: "const allowanceMs = planted('K29') ? 2 : 100",
+    find: 'byteIn: 65e-6,',
+    replace: "byteIn: planted('K29') ? 1e-2 : 65e-6,",
   },
   {
     plants: 'K29',
@@ -233,11 +233,13 @@ export const serverPatches: readonly Patch[] = [
     find: 'if (this.#waiting === null) return',
     replace: "if (this.#waiting === null || planted('K34')) return",
   },
+  // The owner of the first partition is later than the others. Counted in entries, that is so on every machine.
   {
     plants: 'K34',
     file: 'src/backup/node-cuts.ts',
     find: 'const view = this.#deps.store.snapshot()',
-    replace: `if (planted('K34')) await new Promise((go) => setTimeout(go, 300 * Math.random()))
+    replace: `const late = planted('K34') ? owned.find(({ id }) => id === 1)?.rows : undefined
+    if (late) await new Promise<void>((go) => late.whenApplied(late.applied + 3, go))
     $&`,
   },
   {

@@ -94,6 +94,6 @@ export function rowOf(hunted: Hunted): string {
   const { bug, says, workload, nemeses, caughtBy, invariant, runs, seconds } = hunted
   const found = caughtBy.length === 0 ? 'SURVIVED' : `${invariant} ${caughtBy.join(', ')}`
   const control = hunted.control.length === 0 ? 'clean' : `ACCUSED by ${hunted.control.join(', ')}`
-  const how = `${workload} + ${nemeses.join(', ')}`
+  const how = nemeses.length === 0 ? `scene ${workload}` : `${workload} + ${nemeses.join(', ')}`
   return `| ${bug} | ${says} | ${how} | ${found} | ${runs} | ${seconds} | ${control} |`
 }

@@ -1,9 +1,10 @@
 import type { PlantedBug } from '../planted/fault-points.ts'
-import { compactEvery } from './left-behind.ts'
+import { compactEvery } from './scenes/left-behind.ts'
 
 /** How one planted bug is to be found. */
 export interface Case {
   readonly bug: PlantedBug
+  /** Name of a workload, or of a scene. */
   readonly workload: string
   /** Names of nemeses; each run draws among them. */
   readonly nemeses: readonly string[]
@@ -43,93 +44,34 @@ const usual = {
   environment: {},
 } as const
 
+/** A scene brings its own clients and faults, and takes as long as it takes. */
+const scene = { ...usual, nemeses: [], partitions: 1, seconds: 0, afterHealMs: 0 } as const
+
 export const cases: readonly Case[] = [
+  { ...scene, bug: 'K2', workload: 'blackout' },
+  { ...scene, bug: 'K10', workload: 'stale-read', catchers: ['linearizable-register'] },
   {
-    ...usual,
-    bug: 'K2',
-    nemeses: ['power-loss-all'],
-    catchers: ['leaders', ...messages],
-    faultMs: [500, 1_000],
-    restMs: [1_000, 1_500],
-  },
-  {
-    ...usual,
-    bug: 'K10',
-    workload: 'readers',
-    nemeses: ['forgotten-owner'],
-    catchers: ['linearizable-register'],
-    // An account has a partition to itself, so that no write of another holds up its reads.
-    partitions: 16,
-    rate: 400,
-    lanes: 36,
-    seconds: 14,
-    faultMs: [1_000, 1_500],
-    restMs: [800, 1_200],
-  },
-  {
-    ...usual,
+    ...scene,
     bug: 'K14',
-    workload: 'retry',
-    nemeses: ['left-behind'],
+    workload: 'left-behind',
     catchers: ['digest', 'no-repeat'],
-    partitions: 1,
-    // Many, so that a slow machine makes few, large batches of entries and not few entries.
-    rate: 1_000,
-    lanes: 64,
-    topics: 6,
-    // With 25 entries a second the follower has fallen behind before the clients stop.
-    seconds: 24,
-    faultMs: [1_200, 1_500],
     environment: { FLOTILLA_COMPACT_EVERY_ENTRIES: String(compactEvery) },
   },
-  {
-    ...usual,
-    bug: 'K16',
-    nemeses: ['forgotten-owner'],
-    partitions: 2,
-    // It shows when the node leads again.
-    afterHealMs: 6_000,
-  },
-  { ...usual, bug: 'K17', nemeses: ['forgotten-owner'] },
-  { ...usual, bug: 'K18', nemeses: ['forgotten-owner'] },
-  { ...usual, bug: 'K19', nemeses: ['forgotten-owner'], afterHealMs: 6_000 },
-  {
-    ...usual,
-    bug: 'K20',
-    nemeses: ['fsync-error', 'write-error'],
-    catchers: ['log-lines', ...messages],
-    seconds: 14,
-    faultMs: [2_000, 3_000],
-  },
-  {
-    ...usual,
-    bug: 'K21',
-    nemeses: ['flip-in-log'],
-    catchers: ['digest', 'log-lines', ...messages],
-    partitions: 2,
-  },
-  {
-    ...usual,
-    bug: 'K26',
-    nemeses: ['wiped-voter'],
-    catchers: ['leaders', 'log-lines', ...messages],
-    seconds: 14,
-  },
-  {
-    ...usual,
-    bug: 'K28',
-    nemeses: ['crash-in-apply'],
-    catchers: ['digest', ...messages],
-    partitions: 2,
-  },
-  // Alone, so that the latencies are not another fault's.
-  { ...usual, bug: 'K29', nemeses: ['hostile-writers'], catchers: ['fairness'], seconds: 30 },
+  { ...scene, bug: 'K16', workload: 'lost-proposal' },
+  { ...scene, bug: 'K17', workload: 'lost-proposal' },
+  { ...scene, bug: 'K18', workload: 'lost-proposal' },
+  { ...scene, bug: 'K19', workload: 'lost-proposal' },
+  { ...scene, bug: 'K20', workload: 'failed-sync', catchers: ['log-lines'] },
+  { ...scene, bug: 'K21', workload: 'flip-in-log' },
+  { ...scene, bug: 'K26', workload: 'wiped-voter' },
+  { ...scene, bug: 'K28', workload: 'crash-in-apply' },
+  { ...scene, bug: 'K29', workload: 'debtor', catchers: ['fairness'] },
   { ...usual, bug: 'K30', nemeses: ['hostile-writers'], catchers: ['revocation'], seconds: 26 },
-  { ...usual, bug: 'K31', nemeses: ['damage'], catchers: ['log-lines'], partitions: 2 },
+  { ...scene, bug: 'K31', workload: 'flip-in-log', catchers: ['log-lines'] },
   { ...usual, bug: 'K32', workload: 'files', nemeses: ['kill'], catchers: ['files'] },
   { ...usual, bug: 'K33', workload: 'files', nemeses: ['flip-in-copies'], catchers: ['files'] },
-  { ...usual, bug: 'K34', workload: 'backup', nemeses: ['client-cut'], catchers: ['backups'] },
+  { ...scene, bug: 'K34', workload: 'backup-in-chain', catchers: ['backups'], partitions: 4 },
   { ...usual, bug: 'K35', nemeses: ['restart-nodes'], catchers: ['connections'], seconds: 40 },
-  { ...usual, bug: 'K36', workload: 'hooks', nemeses: ['kill-while-told'], catchers: ['events'] },
-  { ...usual, bug: 'K37', workload: 'push', nemeses: ['client-cut'], catchers: ['notices'] },
+  { ...scene, bug: 'K36', workload: 'kill-while-told', catchers: ['events'] },
+  { ...scene, bug: 'K37', workload: 'refused-notice', catchers: ['notices'] },
 ]

@@ -12,6 +12,8 @@ import { LocalWorld } from '../world/local.ts'
 import type { Need } from '../world/world.ts'
 import type { Case } from './cases.ts'
 import { ownNemeses } from './own-nemeses.ts'
+import { asWorkload } from './scene.ts'
+import { scenes } from './scenes/registry.ts'
 
 export interface HuntOptions {
   /** Folder of all runs. */
@@ -23,7 +25,7 @@ export interface HuntOptions {
 
 /** What one run of a case found. */
 export interface Found {
-  /** Checkers that said invalid. */
+  /** Checkers that said invalid; and why a scene got stuck, which catches nothing and is no clean control. */
   readonly invalid: readonly string[]
   /** The first anomaly of a checker that was to find one; of any other when there is none. */
   readonly anomaly: Anomaly | undefined
@@ -46,11 +48,11 @@ export async function runCase(
   const prng = new Prng(seed)
   const { nodes, partitions, faultMs, restMs } = one
   const faults = isPlanted ? `plant:${one.bug}` : undefined
-  const all = [...nemeses, ...ownNemeses(folder.nodes, faults)]
+  const all = [...nemeses, ...ownNemeses(folder.nodes)]
   const chosen = one.nemeses.map((nemesis) => named(all, nemesis))
   const needs = chosen.flatMap((nemesis) => [...nemesis.needs, ...(nemesis.wants ?? [])])
-  const workload = named(workloads, one.workload)
-  const uses = new Set<Need>(['fault-points', ...needs, ...(workload.needs ?? [])])
+  const clients = named([...workloads, ...scenes], one.workload)
+  const uses = new Set<Need>(['fault-points', ...needs, ...(clients.needs ?? [])])
   const environment = {
     ...smallNodes,
     ...one.environment,
@@ -66,6 +68,10 @@ export async function runCase(
   })
   const lack = [...uses].flatMap((need) => world.lacks(need) ?? [])[0]
   if (lack) throw new CouldNotRun(`${one.bug} cannot be hunted here: ${lack.why}`)
+  const stuck: string[] = []
+  const stage = { world, data: folder.nodes, faults }
+  const workload =
+    'play' in clients ? asWorkload(clients, stage, (why) => stuck.push(`stuck: ${why}`)) : clients
   const over = running(world)
   const summary = await runOne({
     ...one,
@@ -86,7 +92,8 @@ export async function runCase(
   // What the nodes stored, and the shim's notes of it, are a gigabyte after some hunts.
   for (const bulk of [folder.nodes, join(folder.path, 'notes')])
     rmSync(bulk, { recursive: true, force: true })
-  return foundIn(summary, one, folder.path)
+  const found = foundIn(summary, one, folder.path)
+  return { ...found, invalid: [...found.invalid, ...stuck] }
 }
 
 /** Availability and liveness depend on how fast this machine is; they neither catch nor acquit. */

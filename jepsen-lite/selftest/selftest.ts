@@ -31,7 +31,10 @@ export async function selftest(argv: SelftestArguments): Promise<boolean> {
   say(tableHead)
   for (const one of chosen(argv.only)) {
     const hunted = await hunt(one, bounds, async (which, how) => {
-      const found = await runCase(which, how, options)
+      const found = await runCase(which, how, options).catch((error: unknown) => {
+        console.error(`${which.bug}, seed ${how.seed}, could not run: ${String(error)}`)
+        throw error
+      })
       console.error(runLine(which.bug, how, found))
       return found
     })

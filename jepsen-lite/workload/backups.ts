@@ -39,7 +39,7 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
   }
 }
 
-class BackupLane {
+export class BackupLane {
   readonly #context: WorkloadContext
   readonly #backups: WorldBackups
   readonly #taken: string[] = []
@@ -54,7 +54,7 @@ class BackupLane {
     const prng = this.#context.prng.split('backups')
     while (performance.now() < until) {
       await sleep(prng.between(...restMs), until)
-      await this.#create()
+      await this.create()
     }
   }
 
@@ -76,7 +76,8 @@ class BackupLane {
     }
   }
 
-  async #create(): Promise<void> {
+  /** The id of a new backup; undefined: nobody knows whether there is one. */
+  async create(): Promise<string | undefined> {
     const { history } = this.#context
     const at = { process: `backup/${this.#life}`, f: 'backup', key: 'cluster' }
     history.record({ ...at, type: 'invoke' })
@@ -84,10 +85,12 @@ class BackupLane {
       const id = await this.#backups.create()
       this.#taken.push(id)
       history.record({ ...at, type: 'ok', value: { id } })
+      return id
     } catch (error) {
       if (!(error instanceof ChangeRefused)) throw error
       history.record({ ...at, type: 'info', error: error.message })
       this.#life++
+      return undefined
     }
   }
 

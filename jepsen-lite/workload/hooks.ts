@@ -1,5 +1,6 @@
 import { readBody } from '../client/message-body.ts'
 import type { DataFrame } from '../client/server-message.ts'
+import type { WorldReceiver } from '../world/world.ts'
 import { messageRow } from './message-row.ts'
 import { preparePublish } from './publish.ts'
 import { besideMoods, receiverOf } from './receiver-moods.ts'
@@ -21,9 +22,15 @@ export const hooks: Workload = {
 const perMessage = 4
 
 async function prepare(context: WorkloadContext): Promise<Prepared> {
-  const { history, rate } = context
+  const receiver = hearEvents(context)
+  const chat = await preparePublish({ ...context, rate: context.rate / perMessage }, false)
+  return besideMoods(context, chat, receiver, 'well')
+}
+
+/** From now on the history has what the hook is told. */
+export function hearEvents(context: WorkloadContext): WorldReceiver {
+  const { history } = context
   const receiver = receiverOf(context, 'events')
-  const chat = await preparePublish({ ...context, rate: rate / perMessage }, false)
   receiver.onEvent = ({ id, type, data }) => {
     const told = { process: 'receiver', type: 'ok' } as const
     if (type === 'deliveries.lost') history.record({ ...told, f: 'loss', value: data })
@@ -32,5 +39,5 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
     const message = messageRow({ seq: frame.seq, ...readBody(frame) })
     history.record({ ...told, f: 'event', key: frame.topic, value: { event: id, ...message } })
   }
-  return besideMoods(context, chat, receiver, 'well')
+  return receiver
 }

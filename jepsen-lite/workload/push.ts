@@ -32,23 +32,31 @@ interface Notice {
 }
 
 async function prepare(context: WorkloadContext): Promise<Prepared> {
-  const { history, rate } = context
+  const chat = await preparePublish({ ...context, rate: context.rate / perMessage }, false)
+  const receiver = await hearNotices(context, chat.topics)
+  // So that a notice which was refused must be sent again, also if no later one replaces it.
+  return besideMoods(context, chat, receiver, 'reluctant')
+}
+
+/** The topics get members who are away. From now on the history has what their devices are told. */
+export async function hearNotices(
+  context: WorkloadContext,
+  topics: readonly string[],
+): Promise<WorldReceiver> {
+  const { history } = context
   const receiver = receiverOf(context, 'notices')
-  const chat = await preparePublish({ ...context, rate: rate / perMessage }, false)
   const seats = await makeSeats(context, awayUsers)
-  await leaveDevices(context, receiver, seats, chat.topics)
+  await leaveDevices(context, receiver, seats, topics)
   for (const { user } of seats)
     history.record({ process: 'receiver', type: 'info', f: 'device', key: user })
-  const topics = new Set(chat.topics)
   receiver.onEvent = ({ id, data }) => {
     const { user, notice } = data as unknown as Notice
     const { topic, seq } = notice
-    if (!topics.has(topic)) return
+    if (!topics.includes(topic)) return
     const value = { notice: id, user, seq }
     history.record({ process: 'receiver', type: 'ok', f: 'notice', key: topic, value })
   }
-  // So that a notice which was refused must be sent again, also if no later one replaces it.
-  return besideMoods(context, chat, receiver, 'reluctant')
+  return receiver
 }
 
 /**

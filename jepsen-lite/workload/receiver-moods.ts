@@ -22,6 +22,11 @@ export function receiverOf(
   return world.receiver
 }
 
+/** The nodes keep nothing more for the receiver: what it has not heard of by now is lost. */
+export function allTold({ history }: WorkloadContext): void {
+  history.record({ process: 'receiver', type: 'ok', f: 'all-told' })
+}
+
 /** A chat beside which the receiver comes and goes. In its last mood it gets all that is still kept for it. */
 export function besideMoods(
   context: WorkloadContext,
@@ -52,7 +57,7 @@ export function besideMoods(
         if (performance.now() > until) return
         await sleep(pollMs)
       }
-      context.history.record({ process: 'receiver', type: 'ok', f: 'all-told' })
+      allTold(context)
     },
   }
 }

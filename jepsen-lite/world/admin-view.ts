@@ -12,6 +12,8 @@ export interface Status {
     readonly group: number
     readonly role: string
     readonly term: number
+    /** The end of its log. */
+    readonly last: number
     readonly commit: number
     readonly applied: number
     readonly voters: readonly number[]
@@ -78,6 +80,13 @@ export class AdminView {
 
   async digest(): Promise<DigestReport | undefined> {
     return this.#json<DigestReport>('/v1/digest', digestDeadlineMs)
+  }
+
+  /** A counter without labels, by the end of its name. */
+  async counter(name: string): Promise<number | undefined> {
+    const text = await (await this.#get('/metrics'))?.text().catch(() => undefined)
+    const value = new RegExp(`^\\w*${name}(?:\\{[^}]*\\})? (\\S+)`, 'm').exec(text ?? '')?.[1]
+    return value === undefined ? undefined : Number(value)
   }
 
   async #json<T>(path: string, deadlineMs = this.#deadlineMs): Promise<T | undefined> {

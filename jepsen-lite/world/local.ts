@@ -10,6 +10,7 @@ import { sleep } from '../sleep.ts'
 import { makeRunFolder, writeJson } from '../store.ts'
 import type { RunFolder } from '../store.ts'
 import type { OpDraft } from '../op.ts'
+import type { AdminView } from './admin-view.ts'
 import { comeBack } from './come-back.ts'
 import { EventReceiver } from './event-receiver.ts'
 import { clusterConfig, developmentApiKey, newAddresses } from './cluster-config.ts'
@@ -223,6 +224,10 @@ export class LocalWorld implements World {
 
   isReady(node: string): Promise<boolean> {
     return this.#node(node).view.isReady()
+  }
+
+  view(node: string): AdminView {
+    return this.#node(node).view
   }
 
   roles(): Promise<Roles> {

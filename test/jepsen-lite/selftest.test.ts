@@ -8,6 +8,7 @@ import { cases } from '../../jepsen-lite/selftest/cases.ts'
 import type { Case } from '../../jepsen-lite/selftest/cases.ts'
 import type { Found } from '../../jepsen-lite/selftest/hunt.ts'
 import { ownNemeses } from '../../jepsen-lite/selftest/own-nemeses.ts'
+import { scenes } from '../../jepsen-lite/selftest/scenes/registry.ts'
 import { workloads } from '../../jepsen-lite/workload/registry.ts'
 import { plantedBugs } from '../../jepsen-lite/planted/fault-points.ts'
 
@@ -16,13 +17,20 @@ describe('the cases', () => {
     expect(cases.map(({ bug }) => bug)).toEqual(Object.keys(plantedBugs))
   })
 
+  test('each scene is played, and never beside other faults', () => {
+    const isScene = ({ workload }: Case) => scenes.some(({ name }) => name === workload)
+    const played = cases.filter(isScene)
+    expect(new Set(played.map(({ workload }) => workload)).size).toBe(scenes.length)
+    expect(played.flatMap((one) => one.nemeses)).toEqual([])
+  })
+
   test('what they name exists', () => {
     const exists = (list: readonly { readonly name: string }[], names: readonly string[]) =>
       names.filter((name) => !list.some((item) => item.name === name))
     const faults = [...nemeses, ...ownNemeses('nodes')]
     expect(
       cases.flatMap((one) => [
-        ...exists(workloads, [one.workload]),
+        ...exists([...workloads, ...scenes], [one.workload]),
         ...exists(faults, one.nemeses),
         ...exists(checkers, one.catchers),
       ]),
@@ -70,6 +78,13 @@ describe('a hunt', () => {
       found(),
       false,
       ['7 planted', '8 planted', '9 planted', '10 planted', '10 control'],
+    ],
+    [
+      'caught, but the scene got stuck without the bug: that is no clean control',
+      [found('durable')],
+      found('stuck: it waited in vain until n1 leads'),
+      false,
+      ['7 planted', '7 control'],
     ],
     [
       'caught, but the same run without the bug is accused as well',

@@ -173,6 +173,7 @@ test('answers of a node become facts', () => {
         group: 0,
         role: 'leader',
         term: 3,
+        last: 9,
         commit: 9,
         applied: 9,
         voters: [1],
