@@ -9,7 +9,7 @@ import type { NodeCertificates } from './certificate-watch.ts'
 import { DataNodeBeside } from './data-node-beside.ts'
 import { Lifecycle, runStartPlan, runStopPlan } from './lifecycle.ts'
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
-import { collectGarbage, heapFlag, IdleMemory, processCpuMs } from './idle-memory.ts'
+import { collectGarbage, IdleMemory, processCpuMs } from './idle-memory.ts'
 import { openLog } from './log.ts'
 import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
@@ -28,6 +28,7 @@ import { checkSettingsFiles } from './settings-files.ts'
 import { realClock, realSystem } from './system.ts'
 import type { RealSystem } from './system.ts'
 import type { Logger } from '../ports.ts'
+import { v8Flags } from './v8-flags.ts'
 import { packageFolder, packageVersion } from './version.ts'
 
 /**
@@ -87,7 +88,7 @@ export class NodeRun {
     this.lifecycle.onStop((why) => this.#stop(why))
     try {
       await runStartPlan(this.startPlan(), this.#log)
-      setFlagsFromString(heapFlag)
+      for (const flag of v8Flags(process.versions.v8)) setFlagsFromString(flag)
       this.#memory = new IdleMemory({
         ...this.#system,
         cpuMs: processCpuMs,
