@@ -219,7 +219,7 @@ export const serverPatches: readonly Patch[] = [
     file: 'src/files/upload.ts',
     find: "const committed = await this.#deps.order(file, { kind: 'file-commit', file: facts })",
     replace: `const order = () => this.#deps.order(file, { kind: 'file-commit', file: facts })
-    if (planted('K32')) setTimeout(() => void order(), 1_000)
+    if (planted('K32')) setTimeout(() => void order(), 600_000).unref()
     const committed = planted('K32') ? 'ok' : await order()`,
   },
   {

@@ -74,10 +74,10 @@ export interface NodeStatus {
   }
   readonly cluster: { readonly id: string; readonly name: string }
   /**
-   * Data formats: the newest one that this node reads, and the one that all nodes write
+   * Data formats: the newest one that this node reads, the one that all nodes write, and that of its own store
    * (docs/operating/upgrading.md).
    */
-  readonly format: { readonly reads: number; readonly cluster: number }
+  readonly format: { readonly reads: number; readonly cluster: number; readonly store?: number }
   readonly members: readonly MemberReport[]
   readonly groups: readonly GroupReport[]
   /** What of the machine clients and caches may use: numbers of connections and files, and bytes. */

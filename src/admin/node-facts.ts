@@ -58,6 +58,7 @@ export interface NodeFactsDeps {
   readonly startedAt: number
   readonly peers: Peers
   readonly groups: GroupHost
+  readonly store: { readonly format?: number }
   readonly meta: MetaGroup
   readonly hub: Pick<Hub, 'ownerOf' | 'termOf'>
   /** Topics that sessions of this node read, and topics that this node owns. */
@@ -189,7 +190,11 @@ export class NodeFactsReader implements NodeFacts {
         uptimeS: Math.floor((clock.monotonic() - startedAt) / 1000),
       },
       cluster: { id: identity.clusterId, name: this.#of.clusterName },
-      format: { reads: dataFormat, cluster: state?.formatVersion ?? dataFormat },
+      format: {
+        reads: dataFormat,
+        cluster: state?.formatVersion ?? dataFormat,
+        store: this.#of.store.format ?? 1,
+      },
       members: (state?.members ?? []).map((member) => ({
         index: member.index,
         name: member.name,

@@ -27,8 +27,8 @@ import { openSpanSource, PublishSpans } from './publish-spans.ts'
 import { checkSettingsFiles } from './settings-files.ts'
 import { realClock, realSystem } from './system.ts'
 import type { RealSystem } from './system.ts'
-import type { Logger } from '../ports.ts'
-import { v8Flags } from './v8-flags.ts'
+import type { Cancel, Logger } from '../ports.ts'
+import { setV8Flags } from './v8-flags.ts'
 import { packageFolder, packageVersion } from './version.ts'
 
 /**
@@ -55,6 +55,7 @@ export class NodeRun {
   #node: RunningNode | undefined
   #spans: PublishSpans | null = null
   #memory: IdleMemory | undefined
+  #endV8Flags: Cancel | undefined
   #beside: DataNodeBeside | undefined
 
   /** `isBeside`: a data node on this machine has started this edge, and stops it. */
@@ -88,12 +89,10 @@ export class NodeRun {
     this.lifecycle.onStop((why) => this.#stop(why))
     try {
       await runStartPlan(this.startPlan(), this.#log)
-      for (const flag of v8Flags(process.versions.v8)) setFlagsFromString(flag)
-      this.#memory = new IdleMemory({
-        ...this.#system,
-        cpuMs: processCpuMs,
-        collect: collectGarbage,
-      })
+      const machine = { ...this.#system, cpuMs: processCpuMs }
+      const version = process.versions.v8
+      this.#endV8Flags = setV8Flags({ ...machine, version, set: setFlagsFromString })
+      this.#memory = new IdleMemory({ ...machine, collect: collectGarbage })
     } catch (error) {
       await runStopPlan(this.stopPlan().slice(1), this.#log)
       throw error
@@ -151,6 +150,7 @@ export class NodeRun {
         run: async () => {
           this.#space?.close() // from here on no write waits for space
           this.#memory?.close()
+          this.#endV8Flags?.()
           await this.#node?.close()
           await this.#spans?.close()
         },

@@ -1,3 +1,6 @@
+import type { Cancel } from '../ports.ts'
+import type { IdleMemoryDeps } from './idle-memory.ts'
+
 /**
  * Lets V8's old space triple between two collections of all garbage. In a process that was idle once it may grow by only 30 %,
  * which also counts buffers, and V8 does not notice for a long time that there is much to do again. While a file was uploaded at 13 MB/s,
@@ -11,7 +14,31 @@ const heapFlag = '--heap-growing-percent=200'
  */
 const compileFlag = '--interrupt-budget=12000'
 
-/** What a node tells V8 once it has started. `version`: as `process.versions.v8`. */
-export function v8Flags(version: string): readonly string[] {
-  return Number.parseInt(version, 10) < 12 ? [heapFlag, compileFlag] : [heapFlag]
+/** A node is busy when it has taken more than this share of a core at so many looks in a row. Its start is shorter. */
+const busy = { share: 0.1, looks: 4, everyMs: 500 } as const
+
+export interface V8FlagsDeps extends Omit<IdleMemoryDeps, 'collect'> {
+  /** As `process.versions.v8`. */
+  readonly version: string
+  readonly set: (flag: string) => void
+}
+
+/**
+ * Tells V8 how a node that has started wants to be run. It compiles sooner only once the node has been busy: one that never is
+ * would keep 1 MB of machine code for its periodic tasks.
+ */
+export function setV8Flags({ version, set, clock, timers, cpuMs }: V8FlagsDeps): Cancel {
+  set(heapFlag)
+  if (Number.parseInt(version, 10) >= 12) return () => {}
+  let before = { at: clock.monotonic(), cpuMs: cpuMs() }
+  let looks = 0
+  const end = timers.every(busy.everyMs, () => {
+    const now = { at: clock.monotonic(), cpuMs: cpuMs() }
+    looks = now.cpuMs - before.cpuMs > busy.share * (now.at - before.at) ? looks + 1 : 0
+    before = now
+    if (looks < busy.looks) return
+    end()
+    set(compileFlag)
+  })
+  return end
 }

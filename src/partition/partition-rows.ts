@@ -120,15 +120,21 @@ export class PartitionRows {
       knowEffects(payload)
       bytes += payload.length
     }
-    const isFirst = this.#unwritten?.isTaken !== false
-    if (isFirst) this.#unwritten = new Unwritten(this.prefix, this.#noteRemoved)
-    const unwritten = this.#unwritten as Unwritten
-    unwritten.add(payloads, index)
     const store = this.#store
+    const open = this.#unwritten
+    if (open !== null && store.mayGrowLater?.(open, bytes) === true) open.add(payloads, index)
+    else this.#begin(payloads, index, bytes)
+    if (isUrgent || this.#hasty > 0 || this.#waiting.length > 0) store.hurry?.()
+  }
+
+  /** Begins a write that later entries may join. */
+  #begin(payloads: readonly Uint8Array[], index: Index, bytes: number): void {
+    const store = this.#store
+    const unwritten = new Unwritten(this.prefix, this.#noteRemoved)
+    this.#unwritten = unwritten
+    unwritten.add(payloads, index)
     const written =
       store.writeLater?.(unwritten, bytes) ?? store.write(withoutBlocks(unwritten.take()))
-    if (isUrgent || this.#hasty > 0 || this.#waiting.length > 0) store.hurry?.()
-    if (!isFirst) return
     written.then(
       () => {
         this.#applied = unwritten.index

@@ -15,8 +15,7 @@ const messageKeyBytes = rowKeyOffset + 8
 export class Unwritten implements LaterWrite {
   /** Of the last entry. */
   index: Index = 0
-  /** The store has taken the writes. Later entries need another one of these. */
-  isTaken = false
+  #isTaken = false
   readonly #prefix: Uint8Array
   readonly #onRemoved: (key: Uint8Array) => void
   readonly #payloads: Uint8Array[] = []
@@ -28,15 +27,14 @@ export class Unwritten implements LaterWrite {
   }
 
   add(payloads: readonly Uint8Array[], index: Index): void {
-    assert(!this.isTaken, 'PARTITION-5', { index })
+    assert(!this.#isTaken, 'PARTITION-5', { index })
     for (const payload of payloads) this.#payloads.push(payload)
     this.index = index
   }
 
   /** The effects of all entries, and last the applied index. */
   take(): (Op | NewMessageRows)[] {
-    if (this.isTaken) return []
-    this.isTaken = true
+    this.#isTaken = true
     const writes = new Writes(this.#prefix, this.#onRemoved, this.#payloads.length > 1)
     for (const payload of this.#payloads.splice(0)) writes.add(new EffectReader(payload))
     const key = Buffer.concat([this.#prefix, appliedKey])
@@ -64,7 +62,8 @@ class Writes {
 
   /**
    * A topic writes its head before its new messages. If that head is live and counts a message, no publish can ever have
-   * the same number again. Other messages come from a backup, and may meet whatever was there.
+   * the same number again; and the restore of a whole cluster, whose entries look the same, only ever repeats itself. Other
+   * messages come from a backup into a deleted topic, and may meet whatever was there.
    */
   add(effect: EffectReader): void {
     const { data } = effect

@@ -57,6 +57,8 @@ const writeBufferBytes = 16 * 1024 * 1024
 const blockBytes = 16 * 1024
 /** Blocks that are kept uncompressed in memory, bytes. */
 const cacheBytes = 64 * 1024 * 1024
+/** What the splitting of blocks may take of a full disk, bytes. */
+const maxDoubledBytes = 8 * 1024 * 1024
 /** Bytes that an iterator fetches at once. */
 const readAheadBytes = 256 * 1024
 
@@ -72,6 +74,9 @@ export class LevelStore implements Store {
   readonly #space: Space
   readonly #free: FreeSpace
   readonly #removed: RemovedRanges
+  /** Blocks that were split while the disk was full, and their size. */
+  readonly #doubled: RemovedRanges
+  #doubledBytes = 0
   #scrub: Scrub | null = null
   #closing: Promise<void> | null = null
 
@@ -104,6 +109,9 @@ export class LevelStore implements Store {
       options.metrics,
     )
     this.#removed = new RemovedRanges((range) => this.reclaim(range, Infinity))
+    this.#doubled = new RemovedRanges(({ gte, lt }) =>
+      lasting.write(() => db.compact(gte, lt)).then(() => true),
+    )
   }
 
   /** Rejects if another process has the folder open. */
@@ -166,15 +174,31 @@ export class LevelStore implements Store {
     return written
   }
 
+  mayGrowLater(later: LaterWrite, bytes: number): boolean {
+    return this.#queue.mayGrowLater(later, bytes)
+  }
+
   async #batch(writes: readonly (Op | NewMessageRows)[]): Promise<void> {
     const getMany = (keys: Uint8Array[]) =>
       this.#lasting.read(() => this.#db.getMany(keys)).catch(this.#unreadable)
-    const ops = this.format < 2 ? withoutBlocks(writes) : await withBlocks(writes, getMany)
+    const split = (ops: readonly Op[]) => this.#split(ops)
+    const ops = this.format < 2 ? withoutBlocks(writes) : await withBlocks(writes, getMany, split)
     await this.#lasting.write(() => this.#db.batchAsIs(ops))
     if (!this.#free.isFull) return
     this.#removed.removed(ops).catch(() => {
       // This only wastes space. If the disk is to blame, the next write reports it.
     })
+  }
+
+  /** The messages of a block that was split lie on the disk twice. A full disk gets that space back before more are split. */
+  async #split(ops: readonly Op[]): Promise<void> {
+    await this.#lasting.write(() => this.#db.batchAsIs(ops))
+    if (!this.#free.isFull) return
+    this.#doubled.note(ops)
+    for (const { value } of ops) this.#doubledBytes += value?.length ?? 0
+    if (this.#doubledBytes < maxDoubledBytes) return
+    this.#doubledBytes = 0
+    await this.#doubled.removed([])
   }
 
   hurry(): void {

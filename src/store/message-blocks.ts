@@ -11,12 +11,15 @@ import type { KeyRange, NewMessageRows, Op, Pair, RangeQuery } from './store.ts'
  *     value of a block   16 × length:u16, then the 16 values
  *
  * Where there is a block, single rows with its numbers do not count (STORE-10). Before one of its messages is changed or
- * removed, the block is split into single rows, in the same batch.
+ * removed, the block is split into single rows.
  */
 
 const blockRows = 16
-/** Larger messages stay single rows: to read one of them, the whole block must be read. Bytes of all 16. */
-const maxBlockBytes = 32 * 1024
+/** Larger messages stay single rows: to read or remove one of them, the whole block must be read. Bytes of all 16. */
+const maxBlockBytes = 8 * 1024
+/** Blocks that are split in one batch. */
+const maxSplitBlocks = 64
+const allRows = 2 ** blockRows - 1
 const lengthsBytes = 2 * blockRows
 const numberAt = 21
 const messageKeyBytes = numberAt + 8
@@ -91,13 +94,26 @@ export function withoutBlocks(writes: readonly (Op | NewMessageRows)[]): Op[] {
   return ops
 }
 
-/** What LevelDB must write for `writes`. Nothing else may be written until that is done. */
+/**
+ * What LevelDB must write for `writes`. First `split` is called with bounded batches that change nothing for readers, and must
+ * write them. Nothing else may be written meanwhile.
+ */
 export async function withBlocks(
   writes: readonly (Op | NewMessageRows)[],
   getMany: GetMany,
+  split: (ops: readonly Op[]) => Promise<void>,
 ): Promise<Op[]> {
   const changed = changedBlocks(writes)
-  const ops = changed.size === 0 ? [] : await splitChanged([...changed.values()], getMany)
+  const ops: Op[] = []
+  const partly: Buffer[] = []
+  for (const { key, rows } of changed.values()) {
+    if (rows === allRows) ops.push({ key, value: null })
+    else partly.push(key)
+  }
+  for (let at = 0; at < partly.length; at += maxSplitBlocks) {
+    const singles = await splitting(partly.slice(at, at + maxSplitBlocks), getMany)
+    if (singles.length > 0) await split(singles)
+  }
   const isUnchanged = (block: Buffer): boolean => !changed.has(block.toString('latin1'))
   for (const write of writes) {
     if ('values' in write) addMessages(ops, write, isUnchanged)
@@ -125,14 +141,14 @@ function changedBlocks(writes: readonly (Op | NewMessageRows)[]): Map<string, Ch
   return changed
 }
 
-/** Removes those of the blocks that exist, and keeps their other messages as single rows. */
-async function splitChanged(changed: readonly ChangedBlock[], getMany: GetMany): Promise<Op[]> {
-  const found = await getMany(changed.map(({ key }) => key))
-  return changed.flatMap(({ key, rows }, i) => {
+/** Replaces those of the blocks that exist by single rows. */
+async function splitting(keys: Buffer[], getMany: GetMany): Promise<Op[]> {
+  const found = await getMany(keys)
+  return keys.flatMap((key, i): Op[] => {
     const block = found[i]
     if (block === undefined) return []
-    const kept = splitBlock(key, block).filter((_, row) => (rows & (1 << row)) === 0)
-    return [{ key, value: null }, ...kept.map(([own, value]) => ({ key: own, value }))]
+    const rows = splitBlock(key, block).map(([own, value]) => ({ key: own, value }))
+    return [{ key, value: null }, ...rows]
   })
 }
 

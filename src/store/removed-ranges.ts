@@ -20,9 +20,14 @@ export class RemovedRanges {
     this.#reclaim = reclaim
   }
 
+  /** These rows have been written. Their space is given back with the next `removed`. */
+  note(ops: readonly Op[]): void {
+    for (const { key, value } of ops) if (value === null) this.#add(key)
+  }
+
   /** Call it when these rows have been written. Resolves when all space is given back. */
   async removed(ops: readonly Op[]): Promise<void> {
-    for (const { key, value } of ops) if (value === null) this.#add(key)
+    this.note(ops)
     if (this.#isBusy) return
     this.#isBusy = true
     try {

@@ -10,8 +10,8 @@ export interface Op {
 }
 
 /**
- * Messages of one topic that follow each other; `key` is that of the first. You promise that nothing else has been written
- * under these numbers in this way. The store may then keep them together (message-blocks.ts).
+ * Messages of one topic that follow each other; `key` is that of the first. You promise that no other values have ever
+ * been written under these numbers in this way. The store may then keep them together (message-blocks.ts).
  */
 export interface NewMessageRows {
   readonly key: Uint8Array
@@ -20,7 +20,7 @@ export interface NewMessageRows {
 
 /** A write that nobody waits for. It has no ops until its batch begins: thousands that wait would keep V8 busy. */
 export interface LaterWrite {
-  /** Everything that it has by now; nothing when it is called again. */
+  /** Called once. */
   take(): readonly (Op | NewMessageRows)[]
 }
 
@@ -61,6 +61,8 @@ export interface Store {
    * applies its log again from the start. It stays true until `trust` is called, over restarts too.
    */
   readonly doubtful: boolean
+  /** How its rows lie on the disk (store-format.ts). Missing: it has no files. */
+  readonly format?: number
   /**
    * Call this when the applied index of every group has been set back to the start of its log. On
    * disk when it resolves.
@@ -73,10 +75,11 @@ export interface Store {
   write(ops: readonly Op[]): Promise<void>
   /**
    * The same, but it may wait a moment for others, because many small writes cost more than a large one. Every other
-   * write takes along what was called before it. `bytes`: about its size. If it grows before it is taken, call this
-   * again with the growth; the first promise covers that. A store without this method lets none wait.
+   * write takes along what was called before it. `bytes`: about its size. A store without this method lets none wait.
    */
   writeLater?(later: LaterWrite, bytes: number): Promise<void>
+  /** True: such a write still waits, and may grow by `bytes`. False: its batch has begun or is full, or something else came behind it. */
+  mayGrowLater?(later: LaterWrite, bytes: number): boolean
   /** Somebody waits for a write that may wait: begins it now. */
   hurry?(): void
   /** Removes a range, in order with the writes around it. A crash may leave a part of it. It takes all messages of a topic, or none. */

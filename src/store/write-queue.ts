@@ -17,12 +17,6 @@ class End {
     this.resolve = resolve
     this.reject = reject
   })
-
-  constructor() {
-    this.promise.catch(() => {
-      // Callers whose write only grew do not listen. `onFatal` has heard of it.
-    })
-  }
 }
 
 type Write = readonly Op[] | LaterWrite
@@ -94,6 +88,16 @@ export class WriteQueue {
   writeLater(later: LaterWrite, bytes: number): Promise<void> {
     const job = this.#join(later, bytes)
     return this.#enter(job, this.#waitingBytes <= maxIdleBytes)
+  }
+
+  mayGrowLater(later: LaterWrite, bytes: number): boolean {
+    const job = this.#jobs[this.#jobs.length - 1]
+    if (job?.kind !== 'batch' || job.bytes > maxBatchBytes || !job.writes.includes(later))
+      return false
+    job.bytes += bytes
+    this.#waitingBytes += bytes
+    if (this.#waitingBytes > maxIdleBytes) this.hurry()
+    return true
   }
 
   /** Adds a write to the last batch, or to a new one. */

@@ -1,4 +1,6 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { randomBytes } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -16,9 +18,10 @@ import { noMetrics } from '../../src/ports.ts'
 import { groupRange, keyAfter } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
-import { isNumbered } from '../../src/store/message-blocks.ts'
+import { isNumbered, withBlocks } from '../../src/store/message-blocks.ts'
 import { PlainLevel, viewsOnly } from '../../src/store/plain-level.ts'
 import type { Pair, RangeQuery, Store } from '../../src/store/store.ts'
+import { WriteQueue } from '../../src/store/write-queue.ts'
 
 const prefix = groupPrefix(1)
 const options = { onFatal: (error: Error) => expect.unreachable(error.message), metrics: noMetrics }
@@ -83,14 +86,14 @@ test('the store knows the keys of messages, and takes no others for them', () =>
   expect(Object.values(tables).filter(isMessage)).toEqual([tables.messages])
 })
 
-test('of a row that many entries change only the last value is written, and nothing twice', () => {
+test('of a row that many entries change only the last value is written', () => {
   const unwritten = new Unwritten(prefix, () => {})
   for (const seq of [1, 2, 3]) unwritten.add([encodeEffects(published(0, seq, 1))], seq)
   const [last, messages, applied, ...others] = unwritten.take()
   expect(last).toEqual({ key: inStore(head(0, 3).key), value: head(0, 3).value })
   expect(messages).toMatchObject({ values: { length: 3 } })
   expect(applied).toMatchObject({ value: Buffer.from(numberKey(3)) })
-  expect([...others, ...unwritten.take()]).toEqual([])
+  expect(others).toEqual([])
   expect(() => unwritten.add([], 4)).toThrow(/PARTITION-5/)
 })
 
@@ -102,7 +105,7 @@ test('sixteen messages share a row, also if they came in several entries', async
 
 test('large messages, and those of a backup, share none', async () => {
   const restored = [head(0, 99, 'gone'), ...put(0, 32, 16, 'old')]
-  const large = published(0, 16, 16, 'x'.repeat(2_100))
+  const large = published(0, 16, 16, 'x'.repeat(520))
   expect(await storedAfter(false, large, restored)).toHaveLength(32)
 })
 
@@ -110,6 +113,62 @@ test('a removed message is in no row of LevelDB any more, and its neighbours are
   expect(await storedAfter(false, published(0, 16, 16))).toHaveLength(1)
   const others = numbers(16, 16).filter((seq) => seq !== 20)
   expect(await storedAfter(false, removed(0, 20, 1))).toEqual(others.map((seq) => `text ${seq}`))
+})
+
+test('scattered removals split blocks in small steps, and whole blocks go without being read', async () => {
+  const block = Buffer.concat([Buffer.from(numbers(0, 16).flatMap(() => [0, 1])), Buffer.alloc(16)])
+  const removals = [...numbers(1, 200).flatMap((n) => removed(0, 16 * n, 1)), ...removed(1, 16, 64)]
+  const steps: number[] = []
+  const ops = await withBlocks(
+    removals.map(({ key }) => ({ key: inStore(key), value: null })),
+    (keys) => Promise.resolve(keys.map(() => block)),
+    (split) => Promise.resolve(void steps.push(split.length / 17)),
+  )
+  expect(steps).toEqual([64, 64, 64, 8])
+  expect(ops).toHaveLength(removals.length + 4)
+})
+
+test('on a full disk scattered removals take little more than the messages did', async () => {
+  const space = { isFull: false, freed: () => Promise.resolve(false) }
+  const store = await LevelStore.open(dir, { ...options, space })
+  const blocks = numbers(1, 5_000)
+  const random = (seq: number) => ({ key: message(0, seq), value: randomBytes(500) })
+  const filled = (n: number) => [head(0, 16 * n + 15), ...numbers(16 * n, 16).map(random)]
+  await apply(store, ...blocks.map(filled))
+  await store.sync()
+  const mib = async (): Promise<number> => {
+    const sizes = (await readdir(dir)).map((name) =>
+      statSync(join(dir, name), { throwIfNoEntry: false }),
+    )
+    return sizes.reduce((sum, file) => sum + (file?.size ?? 0), 0) / 2 ** 20
+  }
+  await store.reclaim(groupRange(1), Infinity)
+  const before = await mib()
+  space.isFull = true
+  await apply(
+    store,
+    blocks.flatMap((n) => removed(0, 16 * n, 1)),
+  )
+  expect((await mib()) - before).toBeLessThan(before / 2)
+  await store.close()
+}, 60_000)
+
+test('entries that come while the store is busy fill one batch after the other, and overtake nothing', async () => {
+  const written: string[] = []
+  const note = (what: string) => Promise.resolve(void written.push(what))
+  const batch = (ops: readonly object[]) => note(`${ops.length - 1} rows`)
+  const queue = new WriteQueue(
+    { batch, clear: () => note('clear'), flush: () => note('') },
+    options,
+  )
+  const rows = new PartitionRows(1, Object.assign(queue, {} as Store), 0, () => {})
+  const write = (n: number) =>
+    rows.write([encodeEffects(put(0, n, 1, 'x'.repeat(2 ** 20)))], n, false)
+  numbers(1, 9).forEach(write)
+  void queue.clear(groupRange(2))
+  write(10)
+  await new Promise<void>((resolve) => rows.whenApplied(10, resolve))
+  expect(written).toEqual(['4 rows', '4 rows', '1 rows', 'clear', '1 rows'])
 })
 
 test('a store of format 1 stays so, and gets no blocks, until it is upgraded', async () => {
