@@ -12,9 +12,10 @@ const heapFlag = '--heap-growing-percent=200'
  * Makes machine code of a function after a fifth of the usual number of calls. Most functions of a node run once for each commit, and
  * would stay slow for the first ten thousand. V8 12 (Node 22) has no such flag any more.
  */
-const compileFlag = '--interrupt-budget=12000'
+const compileSoon = '--interrupt-budget=12000'
+const compileAsUsual = '--interrupt-budget=67584'
 
-/** A node is busy when it has taken more than this share of a core at so many looks in a row. Its start is shorter. */
+/** A node is busy when it has taken more than this share of a core at so many looks in a row. */
 const busy = { share: 0.1, looks: 4, everyMs: 500 } as const
 
 export interface V8FlagsDeps extends Omit<IdleMemoryDeps, 'collect'> {
@@ -24,21 +25,20 @@ export interface V8FlagsDeps extends Omit<IdleMemoryDeps, 'collect'> {
 }
 
 /**
- * Tells V8 how a node that has started wants to be run. It compiles sooner only once the node has been busy: one that never is
- * would keep 1 MB of machine code for its periodic tasks.
+ * Tells V8 how a node that has started wants to be run. It compiles sooner only while the node is busy: an idle one
+ * would gather megabytes of machine code for its periodic tasks.
  */
 export function setV8Flags({ version, set, clock, timers, cpuMs }: V8FlagsDeps): Cancel {
   set(heapFlag)
   if (Number.parseInt(version, 10) >= 12) return () => {}
   let before = { at: clock.monotonic(), cpuMs: cpuMs() }
   let looks = 0
-  const end = timers.every(busy.everyMs, () => {
+  return timers.every(busy.everyMs, () => {
     const now = { at: clock.monotonic(), cpuMs: cpuMs() }
-    looks = now.cpuMs - before.cpuMs > busy.share * (now.at - before.at) ? looks + 1 : 0
+    const isBusy = now.cpuMs - before.cpuMs > busy.share * (now.at - before.at)
     before = now
-    if (looks < busy.looks) return
-    end()
-    set(compileFlag)
+    if (!isBusy && looks >= busy.looks) set(compileAsUsual)
+    looks = isBusy ? looks + 1 : 0
+    if (looks === busy.looks) set(compileSoon)
   })
-  return end
 }

@@ -18,15 +18,15 @@ function flagsAfter(version: string, shares: readonly number[]): string[] {
 }
 
 test('this Node knows each flag that a busy node gives it', () => {
-  const flags = flagsAfter(process.versions.v8, [1, 1, 1])
+  const flags = flagsAfter(process.versions.v8, [1, 1, 1, 0])
   const ran = spawnSync(process.execPath, [...flags, '--eval', ''], { encoding: 'utf8' })
   expect(ran).toMatchObject({ status: 0, stderr: '' })
 })
 
-test('only Node 20 is told to compile sooner, once, and only after two busy seconds', () => {
-  const sooner = (version: string, shares: number[]) =>
-    flagsAfter(version, shares).filter((flag) => flag.includes('interrupt-budget')).length
-  expect(sooner('11.3.244.8', [1, 0.01, 0.5, 0.01])).toBe(0)
-  expect(sooner('11.3.244.8', [0.01, 0.2, 0.2, 0.2, 0.2])).toBe(1)
-  expect(sooner('12.4.254.21', [1, 1, 1])).toBe(0)
+test('only Node 20 is told to compile sooner, from two busy seconds on, and no longer than it is busy', () => {
+  const budgets = (version: string, shares: number[]) =>
+    flagsAfter(version, shares).flatMap((flag) => /interrupt-budget=(\d+)/.exec(flag)?.[1] ?? [])
+  expect(budgets('11.3.244.8', [1, 0.01, 0.5, 0.01])).toEqual([])
+  expect(budgets('11.3.244.8', [0.01, 0.2, 0.2, 0.2, 0.01, 0.01])).toEqual(['12000', '67584'])
+  expect(budgets('12.4.254.21', [1, 1, 1])).toEqual([])
 })
