@@ -15,6 +15,13 @@ const rounds = 2
 /** With more in use a collection would hold up the node for too long, bytes. */
 const maxHeapBytes = 100 * 1024 * 1024
 
+/**
+ * Lets V8's old space triple between two collections of all garbage. In a process that was idle once it may grow by only 30 %,
+ * which also counts buffers, and V8 does not notice for a long time that there is much to do again. While a file was uploaded at 13 MB/s,
+ * each node then stood still for 10 to 40 ms twice a second.
+ */
+export const heapFlag = '--heap-growing-percent=200'
+
 export interface IdleMemoryDeps {
   readonly clock: Clock
   readonly timers: Timers

@@ -9,7 +9,7 @@ import type { NodeCertificates } from './certificate-watch.ts'
 import { DataNodeBeside } from './data-node-beside.ts'
 import { Lifecycle, runStartPlan, runStopPlan } from './lifecycle.ts'
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
-import { collectGarbage, IdleMemory, processCpuMs } from './idle-memory.ts'
+import { collectGarbage, heapFlag, IdleMemory, processCpuMs } from './idle-memory.ts'
 import { openLog } from './log.ts'
 import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
@@ -27,8 +27,7 @@ import { openSpanSource, PublishSpans } from './publish-spans.ts'
 import { checkSettingsFiles } from './settings-files.ts'
 import { realClock, realSystem } from './system.ts'
 import type { RealSystem } from './system.ts'
-import type { Cancel, Logger } from '../ports.ts'
-import { setV8Flags } from './v8-flags.ts'
+import type { Logger } from '../ports.ts'
 import { packageFolder, packageVersion } from './version.ts'
 
 /**
@@ -55,7 +54,6 @@ export class NodeRun {
   #node: RunningNode | undefined
   #spans: PublishSpans | null = null
   #memory: IdleMemory | undefined
-  #endV8Flags: Cancel | undefined
   #beside: DataNodeBeside | undefined
 
   /** `isBeside`: a data node on this machine has started this edge, and stops it. */
@@ -89,10 +87,12 @@ export class NodeRun {
     this.lifecycle.onStop((why) => this.#stop(why))
     try {
       await runStartPlan(this.startPlan(), this.#log)
-      const machine = { ...this.#system, cpuMs: processCpuMs }
-      const version = process.versions.v8
-      this.#endV8Flags = setV8Flags({ ...machine, version, set: setFlagsFromString })
-      this.#memory = new IdleMemory({ ...machine, collect: collectGarbage })
+      setFlagsFromString(heapFlag)
+      this.#memory = new IdleMemory({
+        ...this.#system,
+        cpuMs: processCpuMs,
+        collect: collectGarbage,
+      })
     } catch (error) {
       await runStopPlan(this.stopPlan().slice(1), this.#log)
       throw error
@@ -150,7 +150,6 @@ export class NodeRun {
         run: async () => {
           this.#space?.close() // from here on no write waits for space
           this.#memory?.close()
-          this.#endV8Flags?.()
           await this.#node?.close()
           await this.#spans?.close()
         },
