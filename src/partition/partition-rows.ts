@@ -122,7 +122,7 @@ export class PartitionRows {
     }
     const store = this.#store
     const open = this.#unwritten
-    if (open !== null && store.mayGrowLater?.(open, bytes) === true) open.add(payloads, index)
+    if (open !== null && store.growLater?.(open, bytes) === true) open.add(payloads, index)
     else this.#begin(payloads, index, bytes)
     if (isUrgent || this.#hasty > 0 || this.#waiting.length > 0) store.hurry?.()
   }

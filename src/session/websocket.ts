@@ -77,9 +77,9 @@ export class ClientSocket
     network.off('data', read)
     network.on('data', (bytes) => {
       this.listener?.heardBytes()
-      const read = filter.isBetweenMessages ? readWholeMessages(bytes, bounds.maxBytes, this) : 0
-      if (read === bytes.length) return
-      filter.take(bytes.subarray(read))
+      const end = filter.isBetweenMessages ? readWholeMessages(bytes, bounds.maxBytes, this) : 0
+      if (end === bytes.length) return
+      filter.take(bytes.subarray(end))
       this.#holds(filter.keptBytes)
     })
     this.#filter = filter

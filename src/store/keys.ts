@@ -43,7 +43,7 @@ export class KeyWriter {
   }
 
   /** Returns the key. All bytes must have been written. */
-  key(): Uint8Array {
+  key(): Buffer {
     assert(this.#at === this.#bytes.length, 'STORE-7', { at: this.#at, size: this.#bytes.length })
     return this.#bytes
   }

@@ -174,8 +174,8 @@ export class LevelStore implements Store {
     return written
   }
 
-  mayGrowLater(later: LaterWrite, bytes: number): boolean {
-    return this.#queue.mayGrowLater(later, bytes)
+  growLater(later: LaterWrite, bytes: number): boolean {
+    return this.#queue.growLater(later, bytes)
   }
 
   async #batch(writes: readonly (Op | NewMessageRows)[]): Promise<void> {
@@ -185,7 +185,8 @@ export class LevelStore implements Store {
     const ops = this.format < 2 ? withoutBlocks(writes) : await withBlocks(writes, getMany, split)
     await this.#lasting.write(() => this.#db.batchAsIs(ops))
     if (!this.#free.isFull) return
-    this.#removed.removed(ops).catch(() => {
+    this.#removed.note(ops)
+    this.#removed.giveBack().catch(() => {
       // This only wastes space. If the disk is to blame, the next write reports it.
     })
   }
@@ -198,7 +199,7 @@ export class LevelStore implements Store {
     for (const { value } of ops) this.#doubledBytes += value?.length ?? 0
     if (this.#doubledBytes < maxDoubledBytes) return
     this.#doubledBytes = 0
-    await this.#doubled.removed([])
+    await this.#doubled.giveBack()
   }
 
   hurry(): void {

@@ -1,9 +1,9 @@
 import { assert } from '../assert.ts'
-import { keyAfter, readU64 } from './keys.ts'
+import { KeyWriter, keyAfter, readU64 } from './keys.ts'
 import type { KeyRange, NewMessageRows, Op, Pair, RangeQuery } from './store.ts'
 
 /*
- * LevelDB spends more on a row than on its bytes. So the messages 16 n to 16 n + 15 of a topic share one row, a *block*,
+ * Each row costs LevelDB time, however small it is. So the messages 16 n to 16 n + 15 of a topic share one row, a *block*,
  * if they are written together. Nobody outside this room sees blocks.
  *
  *     key of a message   group:u16 10 topic:17 80 number:u64       (partition/rows.ts)
@@ -37,21 +37,17 @@ function isBlockKey(key: Uint8Array): boolean {
   return key.length === messageKeyBytes + 1 && isNumbered(key)
 }
 
-/** The key of another message of the same topic; with `bytes` one more, that of the block behind it. */
-function withNumber(key: Uint8Array, number: number, bytes = messageKeyBytes): Buffer {
-  const other = Buffer.allocUnsafe(bytes)
-  for (let at = 0; at < numberAt; at++) other[at] = key[at] as number
-  other.writeUInt32BE(Math.floor(number / 2 ** 32), numberAt)
-  other.writeUInt32BE(number % 2 ** 32, numberAt + 4)
-  if (bytes > messageKeyBytes) other[messageKeyBytes] = 0
-  return other
+/** The key of another message of the same topic. */
+function withNumber(key: Uint8Array, number: number): Uint8Array {
+  return new KeyWriter(messageKeyBytes).bytes(key.subarray(0, numberAt)).u64(number).key()
 }
 
 /** The key of the block that would hold this message. Null: there can be none. */
 function blockKeyOf(key: Uint8Array): Buffer | null {
   const number = isNumbered(key) ? readU64(key, numberAt) : 0
   if (number < blockRows || !Number.isSafeInteger(number)) return null
-  return withNumber(key, number - (number % blockRows) - 1, messageKeyBytes + 1)
+  const before = number - (number % blockRows) - 1
+  return new KeyWriter(messageKeyBytes + 1).bytes(key.subarray(0, numberAt)).u64(before).u8(0).key()
 }
 
 /** Null: they are too large. */

@@ -20,14 +20,13 @@ export class RemovedRanges {
     this.#reclaim = reclaim
   }
 
-  /** These rows have been written. Their space is given back with the next `removed`. */
+  /** These rows have been written. Their space is given back by `giveBack`. */
   note(ops: readonly Op[]): void {
     for (const { key, value } of ops) if (value === null) this.#add(key)
   }
 
-  /** Call it when these rows have been written. Resolves when all space is given back. */
-  async removed(ops: readonly Op[]): Promise<void> {
-    this.note(ops)
+  /** Resolves when the space of all noted rows is given back. */
+  async giveBack(): Promise<void> {
     if (this.#isBusy) return
     this.#isBusy = true
     try {

@@ -78,8 +78,8 @@ export interface Store {
    * write takes along what was called before it. `bytes`: about its size. A store without this method lets none wait.
    */
   writeLater?(later: LaterWrite, bytes: number): Promise<void>
-  /** True: such a write still waits, and may grow by `bytes`. False: its batch has begun or is full, or something else came behind it. */
-  mayGrowLater?(later: LaterWrite, bytes: number): boolean
+  /** Books `bytes` more for such a write, if it still waits. False: its batch has begun or is full, or something else came behind it. */
+  growLater?(later: LaterWrite, bytes: number): boolean
   /** Somebody waits for a write that may wait: begins it now. */
   hurry?(): void
   /** Removes a range, in order with the writes around it. A crash may leave a part of it. It takes all messages of a topic, or none. */

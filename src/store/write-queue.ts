@@ -30,7 +30,7 @@ type Job =
 const maxBatchBytes = 4 * 1024 * 1024
 /** How long a call that may wait does so, ms. */
 const maxWaitMs = 100
-/** Above this many bytes nothing waits any longer. To hand over so much takes 1 to 3 ms. */
+/** Above this many bytes nothing waits any longer. */
 const maxIdleBytes = 1024 * 1024
 
 /**
@@ -90,7 +90,7 @@ export class WriteQueue {
     return this.#enter(job, this.#waitingBytes <= maxIdleBytes)
   }
 
-  mayGrowLater(later: LaterWrite, bytes: number): boolean {
+  growLater(later: LaterWrite, bytes: number): boolean {
     const job = this.#jobs[this.#jobs.length - 1]
     if (job?.kind !== 'batch' || job.bytes > maxBatchBytes || !job.writes.includes(later))
       return false

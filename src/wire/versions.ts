@@ -16,7 +16,7 @@ export function commonPeerVersion(theirs: { readonly min: number; readonly max: 
 }
 
 /**
- * Version of everything on disk and in the log: segments, rows, entries, snapshots and the state of
+ * Version of what is on disk and in the log (but see store/store-format.ts): segments, rows, entries, snapshots and the state of
  * meta. Whoever changes one of these layouts raises it. A newer node writes the old layout until
  * the format of the cluster (MetaState.formatVersion) has been raised.
  */

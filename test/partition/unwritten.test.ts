@@ -12,13 +12,13 @@ import { groupPrefix } from '../../src/ids/group-id.ts'
 import { decodeEffects, encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
-import { rowKey, tableRange } from '../../src/partition/rows.ts'
+import { dueRow, rowKey, tableRange } from '../../src/partition/rows.ts'
 import { Unwritten } from '../../src/partition/unwritten.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { groupRange, keyAfter } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
-import { isNumbered, withBlocks } from '../../src/store/message-blocks.ts'
+import { isNumbered, withBlocks, withoutBlocks } from '../../src/store/message-blocks.ts'
 import { PlainLevel, viewsOnly } from '../../src/store/plain-level.ts'
 import type { Pair, RangeQuery, Store } from '../../src/store/store.ts'
 import { WriteQueue } from '../../src/store/write-queue.ts'
@@ -95,6 +95,38 @@ test('of a row that many entries change only the last value is written', () => {
   expect(applied).toMatchObject({ value: Buffer.from(numberKey(3)) })
   expect(others).toEqual([])
   expect(() => unwritten.add([], 4)).toThrow(/PARTITION-5/)
+})
+
+test('whatever is left out, also of keys with one hash, the store ends as if each effect had been written', async () => {
+  // Zeroes at the start of a key do not change its hash.
+  const key = fc.constantFrom([7], [0, 7], [0, 0, 7], [8], [0], []).map((it) => Uint8Array.from(it))
+  const value = fc.option(fc.uint8Array({ minLength: 1, maxLength: 1 }))
+  const entries = fc.array(fc.array(fc.record({ key, value }), { minLength: 1, maxLength: 4 }))
+  const property = fc.asyncProperty(entries, async (all) => {
+    const [direct, joined] = [new MemoryStore(), new MemoryStore()]
+    const unwritten = new Unwritten(prefix, () => {})
+    unwritten.add(all.map(encodeEffects), 1)
+    await joined.write(withoutBlocks(unwritten.take().slice(0, -1)))
+    await direct.write(all.flat().map((it) => ({ key: inStore(it.key), value: it.value })))
+    expect(texts(await joined.range(groupRange(1)))).toEqual(
+      texts(await direct.range(groupRange(1))),
+    )
+  })
+  await fc.assert(property, { numRuns: 300 })
+})
+
+test('only rows of messages count as removed messages, whatever stands in the keys of others', () => {
+  const entity = new Uint8Array(17).fill(tables.messages)
+  const keys = [
+    rowKey(entity, tables.messages, numberKey(1)),
+    rowKey(entity, tables.member, numberKey(1)),
+    dueRow(entity, new Uint8Array(24).fill(tables.messages), true).key,
+  ]
+  const noted: Uint8Array[] = []
+  const unwritten = new Unwritten(prefix, (key) => noted.push(key))
+  unwritten.add([encodeEffects(keys.map((key) => ({ key, value: null })))], 1)
+  unwritten.take()
+  expect(noted).toEqual([inStore(keys[0]!)])
 })
 
 test('sixteen messages share a row, also if they came in several entries', async () => {

@@ -98,10 +98,13 @@ test('a range that cannot be rewritten now is rewritten with the next removal', 
     return Promise.resolve(!isBusy)
   })
   const removal = (seq: number) => [{ key: key(1, seq), value: null }]
-  await removed.removed(removal(5))
+  removed.note(removal(5))
+  await removed.giveBack()
   isBusy = false
-  await removed.removed(removal(7))
-  await removed.removed([])
+  removed.note(removal(7))
+  await removed.giveBack()
+  removed.note([])
+  await removed.giveBack()
   expect(ranges).toEqual([
     [5, 1],
     [5, 1],
