@@ -1,10 +1,10 @@
 import type { Group } from '../group/group.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { noNode } from '../ids/node-index.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import type { Table } from '../ring/table.ts'
+import { leadOrder } from './succession.ts'
 
 const lookEveryMs = 50
 /** After so many looks without success the node campaigns again: others may not have opened the group before. */
@@ -62,10 +62,7 @@ export class FirstLeaders {
     const { self } = this.#deps
     const isThere = (node: NodeIndex): boolean => node === self || this.#deps.isUp(node)
     const { voters } = group.status().config
-    const order =
-      group.id === metaGroup
-        ? voters.toSorted((a, b) => a - b)
-        : (table?.partitions[group.id - 1]?.replicas ?? [])
+    const order = leadOrder(group, table)
     const rank = order.indexOf(self)
     if (rank < 0 || !voters.includes(self) || !order.slice(0, rank).every(isThere)) return null
     return voters.filter(isThere).length * 2 > voters.length ? rank : null

@@ -21,6 +21,7 @@ import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Timers } from '../
 import type { Table } from '../ring/table.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
+import { succeed } from './succession.ts'
 import type { Replicas } from './replicas.ts'
 import { Seals } from './seals.ts'
 
@@ -102,8 +103,11 @@ export class PlacementLink {
     }
   }
 
+  /** The link to a node has broken. Call it after `GroupHost.linkDown`. */
   down(node: NodeIndex): void {
+    const { self, meta, replicas } = this.#deps
     this.#forget(node)
+    succeed(self, node, replicas.groups(), meta.state()?.table ?? null)
   }
 
   /** The newest reports of the nodes. */

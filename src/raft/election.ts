@@ -132,6 +132,8 @@ export function onVoteRequest(core: Core, m: Message): void {
   // this member refuse.
   if (granted) answer.term = m.term
   if (isPre) {
+    // Both have lost the leader, and the other one lacks entries: nobody needs its head start.
+    if (!granted && core.leaderSuspect && core.hasteLeft > 0) core.suspectTicks = 1
     core.messages.push(answer)
     return
   }

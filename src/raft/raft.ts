@@ -102,7 +102,8 @@ export class Raft {
 
   /** Campaigns now, without waiting for the election timeout. */
   campaign(): void {
-    campaign(this.#core, this.#core.config.preVote ? 'pre' : 'real', 'asked')
+    const { config, leaderSuspect } = this.#core
+    campaign(this.#core, config.preVote ? 'pre' : 'real', leaderSuspect ? 'lost-link' : 'asked')
   }
 
   /** Appends `data`; returns its index and term. If another term commits there, it is lost. */
@@ -161,17 +162,15 @@ export class Raft {
     peer.probeSent = true
   }
 
-  /**
-   * The connection to `id` may have broken. A leader probes again. A follower that loses its leader
-   * votes for others, and campaigns after one to three ticks.
-   */
+  /** The connection to `id` may have broken. A leader probes again. A follower that loses its leader
+   * votes for others, and campaigns after two or three ticks, unless it is asked to sooner. */
   linkLost(id: RaftId): void {
     const core = this.#core
     this.reportUnreachable(id)
     if (core.role !== 'follower' || core.lead !== id || core.leaderSuspect) return
     core.leaderSuspect = true
     if (!core.config.preVote) return
-    core.suspectTicks = 1 + core.config.random.below(3)
+    core.suspectTicks = 2 + core.config.random.below(2)
     core.hasteLeft = hastyCampaigns
   }
 

@@ -98,3 +98,28 @@ describe.each([1, 2, 3, 4, 5])('haste ends early, seed %i', (seed) => {
     expect(ticksToStand(member)).toBeGreaterThanOrEqual(12)
   })
 })
+
+describe.each([1, 2, 3, 4, 5])('a pre-vote of a member that lacks entries, seed %i', (seed) => {
+  const behind = message('pre-vote', { from: 3, to: 2, term: 2, index: 0, logTerm: 0 })
+
+  function ahead(): Member {
+    const member = follower(seed)
+    const entries = [{ index: 1, term: 1, kind: 'normal', data: Buffer.of(1) } as const]
+    give(member, message('append', { from: 1, to: 2, term: 1, entries }))
+    return member
+  }
+
+  test('makes one that has lost the leader, too, ask at the next tick; three times at most', () => {
+    const member = ahead()
+    member.raft.linkLost(1)
+    const waits = [1, 2, 3, 4].map(() => (give(member, behind), ticksToStand(member)))
+    expect(waits.slice(0, 3)).toEqual([1, 1, 1])
+    expect(waits[3]).toBeGreaterThanOrEqual(12)
+  })
+
+  test('changes nothing for one that has not', () => {
+    const member = ahead()
+    give(member, behind)
+    expect(ticksToStand(member)).toBeGreaterThanOrEqual(12)
+  })
+})

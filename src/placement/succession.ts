@@ -1,0 +1,27 @@
+import type { Group } from '../group/group.ts'
+import { metaGroup } from '../ids/group-id.ts'
+import type { NodeIndex } from '../ids/node-index.ts'
+import type { Table } from '../ring/table.ts'
+
+/** Who should lead the group, the best first: for a partition as the table says, for meta by index. */
+export function leadOrder(group: Group, table: Table | null): readonly NodeIndex[] {
+  if (group.id !== metaGroup) return table?.partitions[group.id - 1]?.replicas ?? []
+  return group.status().config.voters.toSorted((a, b) => a - b)
+}
+
+/**
+ * The link to `lost` has broken, and the groups know that. Where `lost` led and this node is the next who should, it campaigns at
+ * once. All others wait for two or three ticks, so votes are not split, and the lead need not move again. If `lost` lives and the
+ * others still hear it, they do not answer, and no term ends (pre-vote).
+ */
+export function succeed(
+  self: NodeIndex,
+  lost: NodeIndex,
+  groups: Iterable<Group>,
+  table: Table | null,
+): void {
+  for (const group of groups) {
+    if (group.lead !== lost) continue
+    if (leadOrder(group, table).find((node) => node !== lost) === self) group.campaign()
+  }
+}
