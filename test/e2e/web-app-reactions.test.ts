@@ -91,6 +91,7 @@ test.runIf(hasBrowser)(
       await ann.button('Send later').press('Enter')
       await ann.page.getByRole('button', { name: /^Tomorrow morning/ }).press('Enter')
       await ann.button('Edit: See you there').press('Enter')
+      await ann.page.locator('#later-panel').waitFor({ state: 'hidden' }) // the text is back
       await ann.button('Send later').press('Enter')
       await ann.scheduleIn(5)
       await ben.sees('See you there')
