@@ -1,5 +1,5 @@
 import { Ajv } from 'ajv'
-import type { ErrorObject, ValidateFunction } from 'ajv'
+import type { ErrorObject } from 'ajv'
 import { EditedFileRefused, parseEditedJson } from './edited-file.ts'
 import { optionNames, optionRow } from './options.ts'
 import type { OptionRow } from './option-row.ts'
@@ -95,11 +95,11 @@ export function parseClusterFile(text: string, source: string): ClusterFile {
     if (!(error instanceof EditedFileRefused)) throw error
     throw new ConfigRefused(source, [error])
   }
-  const check = (checkShape ??= ajv.compile<ClusterFile>(clusterFileSchema))
-  if (!check(value)) {
-    throw new ConfigRefused(source, (check.errors ?? []).map(complaint))
-  }
-  return value
+  const options = schemaFor((value as { readonly options?: unknown } | null)?.options)
+  const properties = { ...clusterFileSchema.properties, options }
+  const faults = faultsOf({ ...clusterFileSchema, properties }, value)
+  if (faults.length > 0) throw new ConfigRefused(source, faults)
+  return value as ClusterFile
 }
 
 const address = '^(\\[[0-9a-fA-F:.]+\\]|[A-Za-z0-9._-]+):[0-9]{1,5}$'
@@ -213,15 +213,27 @@ const ajv = new Ajv({
   allowUnionTypes: true,
   code: { optimize: false },
 })
-let checkShape: ValidateFunction<ClusterFile> | undefined
-
-/** Compiled when a node that has joined first needs it. */
-let checkOptionsShape: ValidateFunction<Partial<Options>> | undefined
 
 /** What is wrong with the `options` of a file. Empty: nothing. */
 export function optionFaults(options: unknown): Complaint[] {
-  const check = (checkOptionsShape ??= ajv.compile(clusterFileSchema.properties.options))
-  return check(options) ? [] : (check.errors ?? []).map(complaint)
+  return faultsOf(schemaFor(options), options)
+}
+
+/** The schema of options, with rules only for those that are set: to compile all would hold up each start. */
+function schemaFor(options: unknown): object {
+  const schema = clusterFileSchema.properties.options
+  const isSet = (name: string): boolean => Object.hasOwn(options ?? {}, name)
+  const rules = Object.entries(schema.properties).map(([name, rule]) => [
+    name,
+    !isSet(name) || rule,
+  ])
+  return { ...schema, properties: Object.fromEntries(rules) as object }
+}
+
+function faultsOf(schema: object, value: unknown): Complaint[] {
+  const errors = ajv.validate(schema, value) ? [] : (ajv.errors ?? [])
+  ajv.removeSchema(schema)
+  return errors.map(complaint)
 }
 
 function complaint(error: ErrorObject): Complaint {
