@@ -267,7 +267,7 @@ export class FlotillaNode implements RunningNode {
       ...this.#deps,
       self: this.identity.index,
       partitions,
-      post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage),
+      post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage, TopicLayer.mayWait(m)),
       nodes: () => this.#others(),
       mayGrow: (partition) => this.#cluster.full.mayGrow(partition),
       logger: this.#deps.logger.child({ room: 'topic' }),

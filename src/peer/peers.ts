@@ -175,12 +175,13 @@ export class Peers {
    * Returns false if it certainly was not sent: the node is down, too much waits for it, or the
    * message is larger than any may be. A message to this node itself is not encoded and arrives at
    * the end of the turn, so do not change it afterwards. You may change any other.
+   * `mayWait`: it is not worth waking the node for. It leaves with the next one that is, or with the next tick.
    */
-  post(to: NodeIndex, message: PeerMessage): boolean {
+  post(to: NodeIndex, message: PeerMessage, mayWait = false): boolean {
     if (to === this.#self.index) return this.#loopback.post(message)
     const peer = this.#peers.get(to)
     if (peer === undefined || !peer.isUp) return false
-    this.#flushSoon(peer)
+    if (!mayWait) this.#flushSoon(peer)
     return peer.post(message)
   }
 

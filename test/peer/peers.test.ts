@@ -53,6 +53,28 @@ describe('messages', () => {
     expect(one.got[0]?.message).toBe(self)
   })
 
+  test('that may wait leave with the next one, in order, or with the next tick', async () => {
+    const ticks: (() => void)[] = []
+    const timers = {
+      ...realTimers,
+      every: (_: number, task: () => void) => (ticks.push(task), () => {}),
+    }
+    const [one, two] = (await nodes(2, { timers, settings: defaultPeerSettings })) as [
+      TestNode,
+      TestNode,
+    ]
+    one.peers.post(2, [20, 1], true)
+    two.peers.post(1, [20, 0])
+    await until(() => one.got.length === 1, 'a message in the other direction')
+    expect(one.peers.waitingBytes(2)).toBeGreaterThan(0)
+    one.peers.post(2, [20, 2])
+    await until(() => two.got.length === 2, 'both to arrive')
+    one.peers.post(2, [20, 3], true)
+    for (const tick of ticks) tick()
+    await until(() => two.got.length === 3, 'the last to arrive')
+    expect(numbersOf(two)).toEqual([1, 2, 3])
+  })
+
   test('survive being cut into single bytes', async () => {
     const { one, two, proxy } = await proxied()
     proxy.maxPiece = 1
