@@ -12,6 +12,8 @@ const idleShare = 0.05
 const idleLooks = 30
 /** V8 makes room smaller only when it collects a second time and little has happened since the first. */
 const rounds = 2
+/** A node that stays idle collects again after so many looks. Signs of life leave garbage that V8 by itself would keep for hours. */
+const againLooks = 90
 /** With more in use a collection would hold up the node for too long, bytes. */
 const maxHeapBytes = 100 * 1024 * 1024
 
@@ -58,7 +60,8 @@ export class IdleMemory {
     this.#lookedAt = now
     this.#cpuMs = cpuMs
     this.#idle = share > idleShare ? 0 : this.#idle + 1
-    if (this.#idle >= idleLooks && this.#idle < idleLooks + rounds) this.#deps.collect()
+    const since = this.#idle - idleLooks
+    if (since >= 0 && (since < rounds || since % againLooks === 0)) this.#deps.collect()
   }
 }
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { IdleMemory, collectGarbage } from '../../src/node/idle-memory.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
-test('memory is given back long after a busy time, and not again before the next one', () => {
+test('memory is given back long after a busy time, and then four times an hour', () => {
   const time = new VirtualTime()
   let cpuMs = 0
   let collected = 0
@@ -26,6 +26,7 @@ test('memory is given back long after a busy time, and not again before the next
   expect(pass(600, 0.01)).toBe(2)
   expect(pass(20, 0.3)).toBe(2)
   expect(pass(600, 0.01)).toBe(4)
+  expect(pass(3_600, 0.01)).toBe(8)
   memory.close()
 })
 
