@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { crc32 } from 'node:zlib'
+import { readChunks } from '../tcp/read-chunks.ts'
 import { FrameReader } from '../wire/frame-reader.ts'
 import { FrameWriter } from '../wire/frame-writer.ts'
 import { frameLimits, type PeerMessage } from '../wire/peer-frames.ts'
@@ -35,7 +36,7 @@ export class FrameSocket {
       maxFrameBytes: frameLimits.maxHandshakeFrameBytes,
     })
     socket.setNoDelay(true)
-    socket.on('data', (chunk: Buffer) => this.#hear(chunk))
+    readChunks(socket, (chunk) => this.#hear(chunk))
     socket.on('error', (error: NodeJS.ErrnoException) => this.close(error.code ?? error.message))
     socket.on('end', () => {
       this.close(this.#reader.midFrame ? 'cut in the middle of a frame' : 'closed by the peer')
@@ -89,6 +90,7 @@ export class FrameSocket {
       for (const frame of frames) this.#socket.write(frame)
       this.#socket.uncork()
     }
+    if (this.#socket.writableLength === 0) this.#writer.recycle()
   }
 
   send(message: PeerMessage): void {

@@ -42,10 +42,7 @@ export interface ClientConnection {
 
 /** What a connection reports to its session. None of these may throw. */
 export interface ConnectionListener {
-  /**
-   * A complete message. `payload` may be part of a larger buffer, so do not keep it longer than
-   * necessary.
-   */
+  /** A complete message. `payload` is valid only during this call. */
   heardMessage(payload: Buffer, codec: ClientCodec): void
   /** A message above the bound came and was dropped. `request`: as much of it as was readable. */
   heardTooLarge(request: RequestIdentity): void

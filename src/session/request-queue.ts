@@ -1,4 +1,5 @@
 import { limits } from '../limits.ts'
+import { keptCopy } from '../tcp/read-chunks.ts'
 import type { ClientCodec } from '../wire/client-codec.ts'
 import type { ClientConnection } from './connection.ts'
 import type { SessionDeps } from './session-deps.ts'
@@ -59,6 +60,7 @@ export class RequestQueue {
     return this.#open
   }
 
+  /** `payload` is valid only during this call. */
   take(payload: Buffer, codec: ClientCodec): void {
     if (this.#mustWait || this.#waiting !== null) this.#wait(payload, codec)
     else this.#run(payload, codec)
@@ -129,7 +131,7 @@ export class RequestQueue {
   #wait(payload: Buffer, codec: ClientCodec): void {
     const { metrics, requestMemory } = this.#deps
     this.#waiting ??= []
-    this.#waiting.push({ payload, codec })
+    this.#waiting.push({ payload: keptCopy(payload), codec })
     this.#countWaiting(payload.length)
     this.#awaitPayment()
     const count = this.#open + this.#waiting.length

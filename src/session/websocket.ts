@@ -4,6 +4,7 @@ import { frameBinary, frameText, isProgressPong } from '../wire/client-frames.ts
 import { OversizeFilter } from '../wire/oversize-filter.ts'
 import type { FilteredFrames, MessageBounds } from '../wire/oversize-filter.ts'
 import type { RequestIdentity, RequestIdReader } from '../wire/request-id.ts'
+import { keptCopy, readChunks } from '../tcp/read-chunks.ts'
 import { readWholeMessages } from './whole-messages.ts'
 import type { MessageTaker } from './whole-messages.ts'
 import type { Encoding, FrameRun } from '../edge/server-message.ts'
@@ -75,11 +76,11 @@ export class ClientSocket
     const [read] = network.listeners('data') as ((bytes: Buffer) => void)[]
     if (read === undefined) throw new Error('ws does not read the network socket')
     network.off('data', read)
-    network.on('data', (bytes) => {
+    readChunks(network, (bytes) => {
       this.listener?.heardBytes()
       const end = filter.isBetweenMessages ? readWholeMessages(bytes, bounds.maxBytes, this) : 0
       if (end === bytes.length) return
-      filter.take(bytes.subarray(end))
+      filter.take(keptCopy(bytes.subarray(end)))
       this.#holds(filter.keptBytes)
     })
     this.#filter = filter

@@ -101,7 +101,14 @@ function writeHead(first: number, value: number, view: DataView, at: number): nu
   return at + headBytes
 }
 
-/** Reads flat messages that follow each other, as {@link writeFlat} writes them. Their bytes are views of the frame. */
+/** A copy of bytes [from, to). A small one is a part of Node's pool. */
+export function copyOf(bytes: Buffer, from: number, to: number = bytes.length): Buffer {
+  const copy = Buffer.allocUnsafe(to - from)
+  bytes.copy(copy, 0, from, to)
+  return copy
+}
+
+/** Reads flat messages that follow each other, as {@link writeFlat} writes them. They keep nothing of the frame. */
 export class FlatReader {
   /** Where the next message begins. */
   at: number
@@ -153,7 +160,7 @@ export class FlatReader {
         const from = this.at - length
         return first === text32
           ? bytes.toString('utf8', from, this.at)
-          : bytes.subarray(from, this.at)
+          : copyOf(bytes, from, this.at)
       }
       default:
         return undefined

@@ -1,5 +1,5 @@
 import { Unpackr } from 'msgpackr'
-import { FlatReader } from './flat-messages.ts'
+import { copyOf, FlatReader } from './flat-messages.ts'
 import {
   array32,
   frameHeaderBytes,
@@ -26,9 +26,9 @@ export interface FrameReaderOptions {
 export type TakeMessage = (message: PeerMessage) => boolean | void
 
 /**
- * Reads messages from a stream whose chunks may be cut anywhere. Buffers inside a message are views
- * of the chunk or of the frame. If you keep one for long, copy it, as raft-frames.ts does. Never
- * write to a chunk after you pushed it.
+ * Reads messages from a stream whose chunks may be cut anywhere. Nothing of a chunk is needed after
+ * `push`. Buffers inside a message may be views of a copy of its frame: if you keep one for long,
+ * copy it, as raft-frames.ts does.
  */
 export class FrameReader {
   /** You may raise it while reading, once the sender has proved who it is. */
@@ -110,7 +110,7 @@ export class FrameReader {
     const end = next + length
     if (end <= chunk.length) {
       this.#headerFill = 0
-      this.#decode(chunk.subarray(next, end), crc, take)
+      this.#decode(chunk.subarray(next, end), crc, take, copyOf)
       return end
     }
     this.#header.writeUInt32BE(crc, 8)
@@ -128,12 +128,12 @@ export class FrameReader {
     if (this.#bodyFill === body.length) {
       this.#body = null
       this.#headerFill = 0
-      this.#decode(body, this.#header.readUInt32BE(8), take)
+      this.#decode(body, this.#header.readUInt32BE(8), take, viewOf)
     }
     return next
   }
 
-  #decode(body: Buffer, crc: number, take: TakeMessage): void {
+  #decode(body: Buffer, crc: number, take: TakeMessage, keep: KeepRest): void {
     if (this.#checksum(body) !== crc) {
       this.#fault = 'frame-checksum'
       return
@@ -143,7 +143,7 @@ export class FrameReader {
       this.#fault = 'frame-version'
       return
     }
-    const messages = unpack(body)
+    const messages = unpack(body, keep)
     if (messages === null) {
       this.#fault = 'frame-malformed'
       return
@@ -172,15 +172,19 @@ export class FrameReader {
 
 const unpackr = new Unpackr({ useRecords: false, int64AsType: 'number' })
 
+/** Returns the bytes of a frame from an offset on, such that they stay as they are: msgpackr makes views of them. */
+type KeepRest = (body: Buffer, from: number) => Buffer
+const viewOf: KeepRest = (body, from) => body.subarray(from)
+
 /** The messages in the body of a frame. Null if it is no list of messages. */
-function unpack(body: Buffer): readonly PeerMessage[] | null {
+function unpack(body: Buffer, keep: KeepRest): readonly PeerMessage[] | null {
   const reader = new FlatReader(body, frameOverheadBytes)
   const flat: PeerMessage[] = []
   if (body[1] === array32) {
     for (let next = reader.next(); next !== null; next = reader.next()) flat.push(next)
   }
-  if (flat.length === 0) return messagesOf(valueOf(body.subarray(1)))
-  const rest = reader.at === body.length ? [] : messagesOf(valuesOf(body.subarray(reader.at)))
+  if (flat.length === 0) return messagesOf(valueOf(keep(body, 1)))
+  const rest = reader.at === body.length ? [] : messagesOf(valuesOf(keep(body, reader.at)))
   if (rest === null || flat.length + rest.length !== body.readUInt32BE(2)) return null
   return rest.length === 0 ? flat : flat.concat(rest)
 }

@@ -26,8 +26,8 @@ const prefixBytes = frameHeaderBytes + frameOverheadBytes
 
 /**
  * Packs messages into frames. A message is encoded when you add it, so you may change it
- * afterwards, and its size counts at once. Nobody writes to the frames again once `take` has
- * returned them.
+ * afterwards, and its size counts at once. The frames that `take` returns stay as they are until
+ * you call `recycle`.
  */
 export class FrameWriter {
   /**
@@ -115,6 +115,13 @@ export class FrameWriter {
     this.#closed = []
     this.#closedBytes = 0
     return frames
+  }
+
+  /** Says that nobody needs any frame that was taken, so that the next ones may use the same memory. */
+  recycle(): void {
+    if (this.bytes > 0 || this.#slab.length > slabBytes) return
+    this.#start = 0
+    this.#end = 0
   }
 
   #makeRoom(size: number): void {

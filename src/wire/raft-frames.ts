@@ -138,7 +138,7 @@ function keeper(wire: readonly unknown[]): (data: Uint8Array) => Uint8Array {
     held += value.length
     pinned = Math.max(pinned, value.buffer.byteLength)
   }
-  if (held * maxPinnedTimes >= pinned) return (data) => data
+  if (pinned <= Math.max(held * maxPinnedTimes, Buffer.poolSize)) return (data) => data
   const copy = Buffer.allocUnsafeSlow(held)
   let filled = 0
   return (data) => {
@@ -148,7 +148,7 @@ function keeper(wire: readonly unknown[]): (data: Uint8Array) => Uint8Array {
   }
 }
 
-/** A view may keep this many times its own size in memory. */
+/** A view may keep this many times its own size in memory, or one block of Node's pool, as the leader's entry does. */
 const maxPinnedTimes = 4
 
 const noEntries: readonly Entry[] = []

@@ -31,3 +31,22 @@ test('a session that ends while its waiting messages begin gives back their memo
   loggedIn()
   expect(memory.bytes).toBe(0)
 })
+
+test('a message that has to wait does not need the memory in which it came', () => {
+  const deps = {
+    requestMemory: new RequestMemory(new MemoryShare(1_000_000, { set() {} })),
+    clock: { monotonic: () => 0 },
+    metrics: { latency: { observe() {} } },
+    topics: { debts: { isInDebt: () => false, charge() {} } },
+  } as unknown as SessionDeps
+  const begun: string[] = []
+  const run = (payload: Buffer) => void begun.push(String(payload))
+  const owner = { payer: '', address: '', isLeaving: false, hasEnded: false, allAnswered() {}, run }
+  const queue = new RequestQueue(owner, {} as never, deps)
+  const loggedIn = queue.begin(true)
+  const chunk = Buffer.alloc(3)
+  for (const text of ['one', 'two']) queue.take(chunk.fill(text), 'json')
+  chunk.fill(0)
+  loggedIn()
+  expect(begun).toEqual(['one', 'two'])
+})

@@ -28,6 +28,37 @@ function bytesOf(messages: readonly PeerMessage[], options = {}): Buffer {
 }
 
 describe('a stream of frames', () => {
+  test('nothing of a chunk is needed after it was pushed', () => {
+    const flat: PeerMessage = [16, 'a text', [Buffer.from('an entry')]]
+    const sent = [[flat], sample, [sample[2] as PeerMessage, flat], [flat, ...sample]]
+    const stream = Buffer.concat(sent.map((messages) => bytesOf(messages)))
+    for (let cut = 0; cut <= stream.length; cut++) {
+      const reader = newReader()
+      const messages = [stream.subarray(0, cut), stream.subarray(cut)].flatMap((bytes) => {
+        const chunk = Buffer.from(bytes)
+        const read = readAll([chunk], reader)
+        chunk.fill(0)
+        return read.messages
+      })
+      expect(messages).toEqual(sent.flat())
+    }
+  })
+
+  test('a writer whose frames have left uses their memory again, and loses nothing that waits', () => {
+    const writer = newWriter()
+    const memories = new Set<ArrayBufferLike>()
+    for (let i = 0; i < 10_000; i++) {
+      writer.add([20, i])
+      writer.recycle()
+      writer.add([21, i])
+      const frames = writer.take()
+      expect(readAll(frames).messages.flat()).toEqual([20, i, 21, i])
+      for (const { buffer } of frames) memories.add(buffer)
+      writer.recycle()
+    }
+    expect(memories.size).toBe(1)
+  })
+
   test('cut at every byte gives the same messages', () => {
     const stream = Buffer.concat([bytesOf(sample), bytesOf([[20]]), bytesOf(sample)])
     const expected = [...sample, [20], ...sample]

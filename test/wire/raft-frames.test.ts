@@ -134,16 +134,19 @@ describe('memory that decoded entries hold on to', () => {
     newReader().push(chunk, (m) => {
       if (m[0] === 16) found = decodeRaft(m)?.message.entries[0]?.data
     })
+    chunk.fill(0)
     expect(Buffer.from(found as Uint8Array)).toEqual(data)
     return found as Uint8Array
   }
 
   test('a small entry in a large frame is copied out', () => {
-    expect(kept(Buffer.from('small'), 50_000).buffer.byteLength).toBe(5)
+    expect(kept(Buffer.from('small'), 50_000).buffer.byteLength).toBeLessThanOrEqual(
+      Buffer.poolSize,
+    )
   })
 
-  test('entries that fill their frame are views of it', () => {
-    expect(kept(Buffer.alloc(40_000, 7), 10).buffer.byteLength).toBeGreaterThan(40_000)
+  test('a large entry keeps no more than itself', () => {
+    expect(kept(Buffer.alloc(40_000, 7), 10).buffer.byteLength).toBe(40_000)
   })
 })
 
