@@ -205,14 +205,14 @@ function optionSchema(row: OptionRow): object {
  * The schemas are ours and tested. To check them at each start would cost more than everything else
  * here.
  */
-const ajv = new Ajv({
+const ajvOptions = {
   allErrors: true,
   verbose: true,
   meta: false,
   validateSchema: false,
   allowUnionTypes: true,
   code: { optimize: false },
-})
+}
 
 /** What is wrong with the `options` of a file. Empty: nothing. */
 export function optionFaults(options: unknown): Complaint[] {
@@ -231,9 +231,8 @@ function schemaFor(options: unknown): object {
 }
 
 function faultsOf(schema: object, value: unknown): Complaint[] {
-  const errors = ajv.validate(schema, value) ? [] : (ajv.errors ?? [])
-  ajv.removeSchema(schema)
-  return errors.map(complaint)
+  const check = new Ajv(ajvOptions).compile(schema) // one that is kept would keep every schema
+  return check(value) ? [] : (check.errors ?? []).map(complaint)
 }
 
 function complaint(error: ErrorObject): Complaint {

@@ -177,8 +177,8 @@ export class Group {
 
   /** Campaigns now, without waiting for the election timeout. */
   campaign(): void {
-    if (this.isMuted) return
-    this.#raft.campaign()
+    if (this.isMuted || this.#isClosed) return
+    this.#deps.guard(() => this.#raft.campaign())
     this.#deps.dirty(this)
   }
 

@@ -28,9 +28,9 @@ const afterTransfer = 1
 /** Campaigns, if this member may. */
 export function campaign(core: Core, kind: Campaign, cause: CampaignCause): void {
   if (core.role === 'leader') return
-  core.suspectTicks = 0
   // It tries again at the next tick. Until then it does not take its silent leader for a fresh one.
   if (!mayCampaign(core)) return
+  core.suspectTicks = 0
   core.electionElapsed = 0
   core.cause = cause
   if (core.hasteLeft > 0) core.hasteLeft--

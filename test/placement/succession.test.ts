@@ -70,3 +70,11 @@ test('a leader that the others still hear stays', async () => {
   await cluster.time.advance(2_000)
   expect([leaders(), terms()]).toEqual([[1, 1, 1, 1], before])
 })
+
+test('a node that stops loses all links, and campaigns nowhere', async () => {
+  await ledByFirst()
+  const here = groups.map((group) => cluster.group(2, group))
+  cluster.node(2).host.stop()
+  succeed(2, 1, here, table)
+  expect(new Set(here.map((group) => group.status().role))).toEqual(new Set(['follower']))
+})

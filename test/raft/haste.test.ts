@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { encodeConfChange } from '../../src/raft/confchange.ts'
 import type { Message } from '../../src/raft/message.ts'
 import { message } from '../../src/raft/message.ts'
 import { Member, usualConfig } from './world/member.ts'
@@ -122,4 +123,17 @@ describe.each([1, 2, 3, 4, 5])('a pre-vote of a member that lacks entries, seed 
     give(member, behind)
     expect(ticksToStand(member)).toBeGreaterThanOrEqual(12)
   })
+})
+
+test('who is asked to campaign before it has applied a change of members still does so in time', () => {
+  const member = follower(1)
+  const data = encodeConfChange({ transition: 'auto', steps: [], context: new Uint8Array(0) })
+  const entries = [{ index: 1, term: 1, kind: 'conf-change', data } as const]
+  give(member, message('append', { from: 1, to: 2, term: 1, commit: 1, entries }))
+  member.takeReady()
+  member.raft.linkLost(1)
+  member.raft.campaign()
+  expect(campaigns(member)).toBe(0)
+  member.raft.appliedTo(1)
+  expect(ticksToStand(member)).toBeLessThanOrEqual(3)
 })
