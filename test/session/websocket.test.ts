@@ -48,8 +48,10 @@ async function heardBy(Kind: typeof WebSocket, chunks: readonly Buffer[]): Promi
     socket.attach(listener as unknown as ConnectionListener, network as Socket, flusher, bounds)
   } else socket.on('message', heardMessage).on('error', () => {})
   for (const chunk of chunks) {
-    network.push(Buffer.from(chunk))
+    const lent = Buffer.from(chunk)
+    network.push(lent)
     await turn()
+    if (socket instanceof ClientSocket) lent.fill(0) // the next read goes to the same memory
   }
   network.destroy()
   return heard

@@ -60,6 +60,23 @@ test('megabytes arrive whole and in order, behind what was put back, although th
   expect(Buffer.concat(heard).equals(sent)).toBe(true)
 })
 
+test('nothing overtakes what the stream still holds', async () => {
+  const { client, accepted } = await pair()
+  client.write('two')
+  await vi.waitUntil(() => accepted.readableLength > 0, { interval: 1 })
+  accepted.unshift(Buffer.from('one'))
+  let heard = ''
+  readChunks(accepted, (chunk) => {
+    if (heard === '') accepted.pause()
+    heard += String(chunk)
+  })
+  await turn()
+  client.end('three')
+  await vi.waitUntil(() => accepted.bytesRead === 8, { interval: 1 })
+  await once(accepted.resume(), 'end')
+  expect(heard).toBe('onetwothree')
+})
+
 test('a socket that is paused is not read, also if it was resumed for a moment', async () => {
   const { client, accepted } = await pair()
   const heard: string[] = []
