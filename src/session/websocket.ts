@@ -100,6 +100,8 @@ export class ClientSocket
 
   pass(bytes: Buffer): void {
     this.#read(bytes)
+    // After a fault or a close frame `ws` takes nothing more and pauses the socket, whose end would then not be noticed.
+    if (!this.isOpen) this.#network?.resume()
   }
 
   requestIdOf(isText: boolean): RequestIdReader {
