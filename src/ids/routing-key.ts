@@ -8,16 +8,9 @@ import type { GroupId } from './group-id.ts'
  * change; golden tests hold them.
  */
 export function partitionOf(key: string, partitions: number): GroupId {
-  if (!isPartitionCount(partitions)) assert(false, 'IDS-8', { partitions })
-  if (key !== latest.key) {
-    latest.key = key
-    latest.hash = murmur3(key, 0) & 0x3fff_ffff
-  }
-  return (latest.hash & (partitions - 1)) + 1
+  assert(isPartitionCount(partitions), 'IDS-8', { partitions })
+  return (murmur3(key, 0) & (partitions - 1)) + 1
 }
-
-/** A publish asks for the partition of its topic several times in a row. 30 bits of the hash, which V8 keeps without an object. */
-const latest = { key: '', hash: 0 }
 
 /**
  * The routing key of a unique name, such as `basic:alice`. Its partition decides who holds the
