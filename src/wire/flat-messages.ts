@@ -101,13 +101,6 @@ function writeHead(first: number, value: number, view: DataView, at: number): nu
   return at + headBytes
 }
 
-/** A copy of bytes [from, to). A small one is a part of Node's pool. */
-export function copyOf(bytes: Buffer, from: number, to: number = bytes.length): Buffer {
-  const copy = Buffer.allocUnsafe(to - from)
-  bytes.copy(copy, 0, from, to)
-  return copy
-}
-
 /** Reads flat messages that follow each other, as {@link writeFlat} writes them. They keep nothing of the frame. */
 export class FlatReader {
   /** Where the next message begins. */
@@ -160,7 +153,7 @@ export class FlatReader {
         const from = this.at - length
         return first === text32
           ? bytes.toString('utf8', from, this.at)
-          : copyOf(bytes, from, this.at)
+          : Buffer.from(bytes.subarray(from, this.at))
       }
       default:
         return undefined

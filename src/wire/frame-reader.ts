@@ -1,5 +1,5 @@
 import { Unpackr } from 'msgpackr'
-import { copyOf, FlatReader } from './flat-messages.ts'
+import { FlatReader } from './flat-messages.ts'
 import {
   array32,
   frameHeaderBytes,
@@ -110,7 +110,7 @@ export class FrameReader {
     const end = next + length
     if (end <= chunk.length) {
       this.#headerFill = 0
-      this.#decode(chunk.subarray(next, end), crc, take, copyOf)
+      this.#decode(chunk.subarray(next, end), crc, take, true)
       return end
     }
     this.#header.writeUInt32BE(crc, 8)
@@ -128,12 +128,12 @@ export class FrameReader {
     if (this.#bodyFill === body.length) {
       this.#body = null
       this.#headerFill = 0
-      this.#decode(body, this.#header.readUInt32BE(8), take, viewOf)
+      this.#decode(body, this.#header.readUInt32BE(8), take, false)
     }
     return next
   }
 
-  #decode(body: Buffer, crc: number, take: TakeMessage, keep: KeepRest): void {
+  #decode(body: Buffer, crc: number, take: TakeMessage, isLent: boolean): void {
     if (this.#checksum(body) !== crc) {
       this.#fault = 'frame-checksum'
       return
@@ -143,7 +143,7 @@ export class FrameReader {
       this.#fault = 'frame-version'
       return
     }
-    const messages = unpack(body, keep)
+    const messages = unpack(body, isLent)
     if (messages === null) {
       this.#fault = 'frame-malformed'
       return
@@ -172,19 +172,17 @@ export class FrameReader {
 
 const unpackr = new Unpackr({ useRecords: false, int64AsType: 'number' })
 
-/** Returns the bytes of a frame from an offset on, such that they stay as they are: msgpackr makes views of them. */
-type KeepRest = (body: Buffer, from: number) => Buffer
-const viewOf: KeepRest = (body, from) => body.subarray(from)
-
-/** The messages in the body of a frame. Null if it is no list of messages. */
-function unpack(body: Buffer, keep: KeepRest): readonly PeerMessage[] | null {
+/** The messages in the body of a frame. Null if it is no list of messages. `isLent`: the body is a part of the caller's chunk. */
+function unpack(body: Buffer, isLent: boolean): readonly PeerMessage[] | null {
   const reader = new FlatReader(body, frameOverheadBytes)
   const flat: PeerMessage[] = []
   if (body[1] === array32) {
     for (let next = reader.next(); next !== null; next = reader.next()) flat.push(next)
   }
-  if (flat.length === 0) return messagesOf(valueOf(keep(body, 1)))
-  const rest = reader.at === body.length ? [] : messagesOf(valuesOf(keep(body, reader.at)))
+  const unread = body.subarray(flat.length === 0 ? 1 : reader.at)
+  const packed = isLent && unread.length > 0 ? Buffer.from(unread) : unread // msgpackr makes views of it
+  if (flat.length === 0) return messagesOf(valueOf(packed))
+  const rest = packed.length === 0 ? [] : messagesOf(valuesOf(packed))
   if (rest === null || flat.length + rest.length !== body.readUInt32BE(2)) return null
   return rest.length === 0 ? flat : flat.concat(rest)
 }

@@ -145,6 +145,12 @@ describe('memory that decoded entries hold on to', () => {
     )
   })
 
+  test('so is one that msgpackr has read as a view', () => {
+    const view = Buffer.alloc(50_000).subarray(0, 5)
+    const wire = encodeRaft(1, message('append', { entries: [{ ...entry(1, ''), data: view }] }))
+    expect(decodeRaft(wire)?.message.entries[0]?.data.buffer.byteLength).toBe(5)
+  })
+
   test('a large entry keeps no more than itself', () => {
     expect(kept(Buffer.alloc(40_000, 7), 10).buffer.byteLength).toBe(40_000)
   })
