@@ -92,3 +92,76 @@ export class Shares {
     return free > 0 && (this.#taken.get(who) ?? 0) <= free
   }
 }
+
+/** Ends a task. Further calls do nothing. */
+export type EndTask = () => void
+type Task = (done: EndTask) => void
+
+/** Tasks that have begun are removed from a line so many at a time. */
+const removedAtOnce = 1_024
+
+/** The tasks with one key. The first `begun` of them have begun. */
+interface Line {
+  readonly tasks: Task[]
+  begun: number
+}
+
+/**
+ * Tasks that take a while, of which only so many run at the same time. Keys, such as users, take turns, so whoever
+ * brings many tasks delays only their own. The tasks with one key begin in order.
+ */
+export class FairQueue<Key> {
+  readonly #maxRunning: number
+  readonly #gauge: Gauge
+  /** In the order of their turns. */
+  readonly #lines = new Map<Key, Line>()
+  #running = 0
+  #waiting = 0
+  #isStarting = false
+
+  /** `gauge` gets the number of tasks that wait. */
+  constructor(maxRunning: number, gauge: Gauge) {
+    this.#maxRunning = maxRunning
+    this.#gauge = gauge
+  }
+
+  add(key: Key, task: Task): void {
+    const line = this.#lines.get(key)
+    if (line === undefined) this.#lines.set(key, { tasks: [task], begun: 0 })
+    else line.tasks.push(task)
+    this.#waiting++
+    this.#next()
+  }
+
+  #next(): void {
+    if (this.#isStarting) return // a task has ended at once, and the loop goes on with the next
+    this.#isStarting = true
+    while (this.#running < this.#maxRunning && this.#waiting > 0) this.#startNext()
+    this.#isStarting = false
+    this.#gauge.set(this.#waiting)
+  }
+
+  #startNext(): void {
+    const first = this.#lines.entries().next().value
+    if (first === undefined) return
+    const [key, line] = first
+    const task = line.tasks[line.begun++] as Task
+    this.#lines.delete(key)
+    if (line.begun < line.tasks.length) this.#lines.set(key, line)
+    if (line.begun === removedAtOnce) line.tasks.splice(0, removedAtOnce)
+    line.begun %= removedAtOnce
+    this.#waiting--
+    this.#start(task)
+  }
+
+  #start(task: Task): void {
+    let isDone = false
+    this.#running++
+    task(() => {
+      if (isDone) return
+      isDone = true
+      this.#running--
+      this.#next()
+    })
+  }
+}

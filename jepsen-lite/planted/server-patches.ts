@@ -66,7 +66,7 @@ export const serverPatches: readonly Patch[] = [
     file: 'src/owner/topic-owner.ts',
     find: `released: (outcome) => {
       const { events } = outcome
-      const listened = events.length === 0 ? undefined : this.#topics.find(topic, partition.id)
+      const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
       this.#accept(from, call, outcome, partition.term, listened?.presence.listeners ?? 0)
       listened?.publish(events)
     },`,
@@ -78,7 +78,7 @@ export const serverPatches: readonly Patch[] = [
     },
     released: (outcome) => {
       const { events } = outcome
-      const listened = events.length === 0 ? undefined : this.#topics.find(topic, partition.id)
+      const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
       faultPoint('before-ack')
       if (!planted('K17')) this.#accept(from, call, outcome, partition.term, 0)
       faultPoint('after-ack')

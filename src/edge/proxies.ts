@@ -12,7 +12,7 @@ import type { Clock, Metrics, Timers } from '../ports.ts'
 import { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
-import type { Attached, Interest, Post, TopicMessage } from '../wire/topic-messages.ts'
+import type { Attached, Post, TopicMessage } from '../wire/topic-messages.ts'
 import { topicKinds, expandData } from '../wire/topic-messages.ts'
 import { newsOf } from './fan-out.ts'
 import { ProxyTopic } from './proxy-topic.ts'
@@ -20,6 +20,7 @@ import type { ProxyDeps } from './proxy-deps.ts'
 import { pullPage } from './reads.ts'
 import { Pulls } from './pulls.ts'
 import { modeMessage, presMessage } from './render.ts'
+import { Reports } from './reports.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
 import { WatchCalls } from './watch-calls.ts'
 import { Watches } from './watches.ts'
@@ -46,6 +47,7 @@ export class Proxies {
   readonly #timers: Timers
   readonly #clock: Clock
   readonly #pulls: Pulls
+  readonly #reports: Reports
   readonly #proxies = new Map<TopicName, ProxyTopic>()
   /** Topics to which a session is attached or soon will be. */
   readonly #places = new Map<SessionId, Set<TopicName>>()
@@ -75,6 +77,14 @@ export class Proxies {
       timers,
       deps.metrics,
     )
+    this.#reports = new Reports({
+      ...deps,
+      answered: (proxy, [, , term, seq, modes]) => {
+        proxy.attached(term, seq, modes)
+        if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
+      },
+      later: (task) => this.#later(task),
+    })
     const watchCalls = new WatchCalls({
       calls,
       metrics: deps.metrics,
@@ -109,6 +119,7 @@ export class Proxies {
       evicted: (subscriber, topic) => this.#evicted(subscriber, topic),
       idle: (topic) => {
         if (this.#isCurrent(topic)) this.#proxies.delete(topic.name)
+        this.#reports.remove(topic)
       },
     }
   }
@@ -119,6 +130,13 @@ export class Proxies {
 
   get(topic: TopicName): ProxyTopic | undefined {
     return this.#proxies.get(topic)
+  }
+
+  /** The same, for a part of its stream. */
+  streamed(topic: TopicName): ProxyTopic | undefined {
+    const proxy = this.#proxies.get(topic)
+    if (proxy !== undefined) this.#reports.use(proxy)
+    return proxy
   }
 
   /** The sessions of this node that read the topic now. */
@@ -139,6 +157,7 @@ export class Proxies {
   /** A session is about to enter. What is streamed from now on waits for it. */
   arrive(from: Subscriber, request: TopicRequest): Attachment {
     const proxy = this.#proxy(request.topic)
+    this.#reports.use(proxy)
     let attachment = proxy.sessions.get(from.sid)
     if (attachment === undefined) {
       attachment = new Attachment(from, request.asChan)
@@ -173,6 +192,7 @@ export class Proxies {
       return
     }
     if (current !== attachment) return // the session left and asked again, so the answer to the later request counts
+    this.#reports.use(proxy)
     attachment.asChan ||= asChan
     attachment.resumes = request.cursor !== undefined
     proxy.enter(attachment, seq, request.cursor)
@@ -180,7 +200,7 @@ export class Proxies {
     // node's sessions that lacks this one.
     const isLate = attachment.announcements !== proxy.announcements
     sometimes(isLate, 'topic: a session was let in while its owner was told who listens')
-    if (isLate || term < this.#calls.termOf(proxy.partition)) this.#attachTo(proxy)
+    if (isLate || term < this.#calls.termOf(proxy.partition)) this.#reports.send(proxy)
   }
 
   /**
@@ -249,9 +269,7 @@ export class Proxies {
 
   /** Attaches the proxies of `partition` to its new owner. */
   ownerChanged(partition: GroupId): void {
-    for (const proxy of this.#proxies.values()) {
-      if (proxy.partition === partition) this.#attachTo(proxy)
-    }
+    this.#reports.ownerChanged(partition)
   }
 
   /** Turns from push to pull. The client learns this by a notice, or by news on `me`. */
@@ -292,6 +310,7 @@ export class Proxies {
     if (proxy === undefined) {
       proxy = new ProxyTopic(topic, partitionOf(topic, this.#count), this.#deps)
       this.#proxies.set(topic, proxy)
+      this.#reports.add(proxy)
     }
     return proxy
   }
@@ -325,35 +344,6 @@ export class Proxies {
       () => {
         this.#later(() => {
           if (this.#isCurrent(proxy)) this.#catchUp(proxy, low, high) // held back until there is an owner again
-        })
-      },
-    )
-  }
-
-  /** Reports to an owner who listens here, and fetches what was missed. */
-  #attachTo(proxy: ProxyTopic): void {
-    // Who is here when it is sent: it may wait for an owner, and some leave meanwhile.
-    const sids = (): Interest[3] =>
-      [...proxy.sessions.values()]
-        .filter((attachment) => attachment.live)
-        .map(({ subscriber }) => [subscriber.sid, subscriber.uid, subscriber.userAgent])
-    if (sids().length === 0 && proxy.watchers.size === 0) return
-    proxy.attaching()
-    proxy.announcements++
-    this.#calls.call(
-      proxy.partition,
-      (call) => [topicKinds.interest, call, proxy.name, sids(), proxy.allWatchers],
-      limits.requestDeadlineMs,
-      (m) => {
-        if (m[0] !== topicKinds.interested) return 'more'
-        if (!this.#isCurrent(proxy)) return 'done'
-        proxy.attached(m[2], m[3], m[4])
-        if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
-        return 'done'
-      },
-      () => {
-        this.#later(() => {
-          if (this.#isCurrent(proxy)) this.#attachTo(proxy)
         })
       },
     )

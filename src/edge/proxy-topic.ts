@@ -45,6 +45,8 @@ export class ProxyTopic {
   readonly #known = new KnownWatchers()
   /** How often this node has reported all its listeners to an owner. */
   announcements = 0
+  /** Set by Reports: higher for the topic in which something has happened later. */
+  lastUse = 0
   readonly #rights = new MemberRights()
   readonly #fanOut: FanOut
   readonly #deps: ProxyDeps

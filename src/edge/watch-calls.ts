@@ -1,12 +1,11 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
+import { FairQueue, limits } from '../limits.ts'
+import type { EndTask } from '../limits.ts'
 import type { Metrics } from '../ports.ts'
 import { expandData, topicKinds } from '../wire/topic-messages.ts'
 import type { TopicMessage, Watcher } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
-import { FairQueue } from './fair-queue.ts'
-import type { EndTask } from './fair-queue.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 
 /**

@@ -5,8 +5,8 @@ import type { Cancel, Timers } from '../ports.ts'
 
 export interface CallWatchDeps {
   readonly timers: Timers
-  /** How long a session may be away before it counts as gone, ms. */
-  readonly graceMs: number
+  /** Runs `task` when a session that has not come counts as gone. */
+  afterReports(task: () => void): Cancel
   /** Is the session attached to the topic? */
   isHere(party: CallEvent['parties'][number]): boolean
   /** `isLate`: nobody has answered in time. Otherwise a session of the call is gone. */
@@ -44,9 +44,9 @@ export class CallWatch {
     this.#call = call
     const { seq, parties, ringsMs } = call
     if (parties.length === 0) return
-    const { timers, graceMs } = this.#deps
+    const { timers } = this.#deps
     if (ringsMs > 0) this.#ringing = timers.after(ringsMs, () => this.#deps.end(seq, true))
-    this.#early = timers.after(graceMs, () => {
+    this.#early = this.#deps.afterReports(() => {
       this.#early = null
       this.check()
     })

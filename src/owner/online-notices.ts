@@ -25,6 +25,8 @@ export interface OnlineNoticesDeps {
   readonly timers: Timers
   /** How long after the last sign of a user the others learn that the user is offline, ms. */
   readonly graceMs: number
+  /** As in OwnerTopicDeps. */
+  afterReports(task: () => void): Cancel
   publish(events: readonly TopicEvent[]): void
 }
 
@@ -113,8 +115,7 @@ export class OnlineNotices {
    */
   inherit(): void {
     if (this.#kind !== 'p2p' && this.#kind !== 'grp') return
-    const { graceMs, timers } = this.#deps
-    this.#inheriting ??= timers.after(graceMs, () => {
+    this.#inheriting ??= this.#deps.afterReports(() => {
       this.#inheriting = null
       this.repeat()
       this.tellAll()

@@ -32,6 +32,8 @@ export interface OwnerTopicDeps {
   readonly timers: Timers
   /** How long after the last sign of a user the others learn that the user is offline, ms. */
   readonly graceMs: number
+  /** Runs `task` after the grace, and not while nodes are still reporting who listens. */
+  readonly afterReports: (task: () => void) => Cancel
   /** There is something to send. */
   gathered(topic: OwnerTopic): void
   /** The last session of a user has left their `me`. */
@@ -122,6 +124,13 @@ export class OwnerTopic {
     this.#leaving ??= new Set()
     this.#leaving.add(node)
     this.#deps.gathered(this)
+  }
+
+  /** The node gets the events of this turn, although it has not said that somebody listens there. */
+  include(node: NodeIndex): void {
+    if (this.presence.isStreamedTo(node)) return
+    this.presence.listen(node)
+    this.trim(node)
   }
 
   /** The collected events were sent. */
@@ -242,6 +251,7 @@ export class OwnerTopic {
    * reports them again.
    */
   nodeDown(node: NodeIndex): void {
+    if (!this.presence.isStreamedTo(node)) return
     if (this.presence.orphan(node)) this.#expireSoon(node)
     else this.#deps.gathered(this)
   }
@@ -260,7 +270,7 @@ export class OwnerTopic {
       this.#deps.gathered(this)
     }
     this.#expiring ??= new Map()
-    this.#expiring.set(node, this.#deps.timers.after(this.#deps.graceMs, expire))
+    this.#expiring.set(node, this.#deps.afterReports(expire))
   }
 
   #newCallWatch(): CallWatch {

@@ -5,9 +5,9 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Timers } from '../ports.ts'
+import type { Cancel, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
-import type { Events, Interest, PageMessage, Post } from '../wire/topic-messages.ts'
+import type { Events, Interest, PageMessage, Post, Reporting } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { OwnerTopic } from './owner-topic.ts'
 import type { OwnerTopicDeps } from './owner-topic.ts'
@@ -16,7 +16,10 @@ import type { OwnerTopicDeps } from './owner-topic.ts'
 interface Owned {
   readonly term: Term
   readonly topics: Map<TopicName, OwnerTopic>
-  /** True during the first grace: nodes may still report who was here under the owner before. */
+  readonly topicDeps: OwnerTopicDeps
+  /** Nodes that have not yet reported all who listen there (edge/reports.ts). */
+  readonly reporting: Set<NodeIndex>
+  /** True at first, while nodes may still report who was here under the owner before. */
   isNew: boolean
 }
 
@@ -49,6 +52,7 @@ export class OwnerTopics {
     this.#topicDeps = {
       timers: deps.timers,
       graceMs: deps.graceMs,
+      afterReports: (task) => deps.timers.after(deps.graceMs, task),
       gathered: (topic) => this.#gather(topic),
       seen: deps.seen,
       endCall: deps.endCall,
@@ -57,13 +61,34 @@ export class OwnerTopics {
 
   begin(partition: GroupId, term: Term): void {
     this.end(partition)
-    const owned: Owned = { term, topics: new Map(), isNew: true }
+    const reporting = new Set<NodeIndex>()
+    const afterReports = (task: () => void): Cancel => this.#afterReports(reporting, task)
+    const topicDeps = { ...this.#topicDeps, afterReports }
+    const owned: Owned = { term, topics: new Map(), topicDeps, reporting, isNew: true }
     this.#owned.set(partition, owned)
-    this.#timers.after(this.#topicDeps.graceMs, () => (owned.isNew = false))
+    afterReports(() => (owned.isNew = false))
+  }
+
+  #afterReports(reporting: ReadonlySet<NodeIndex>, task: () => void): Cancel {
+    const { afterReports } = this.#topicDeps
+    const look = (): void => {
+      if (reporting.size === 0) task()
+      else cancel = afterReports(look)
+    }
+    let cancel = afterReports(look)
+    return () => cancel()
+  }
+
+  /** A node says whether reports of it are still to come. */
+  reporting(from: NodeIndex, [, partition, isLate]: Reporting): void {
+    const reporting = this.#owned.get(partition)?.reporting
+    if (isLate) reporting?.add(from)
+    else reporting?.delete(from)
   }
 
   end(partition: GroupId): void {
     for (const topic of this.#owned.get(partition)?.topics.values() ?? []) topic.close()
+    this.#owned.get(partition)?.reporting.clear()
     this.#owned.delete(partition)
   }
 
@@ -82,7 +107,7 @@ export class OwnerTopics {
     const owned = this.#owned.get(partition)
     const found = owned?.topics.get(name)
     if (found !== undefined) return found
-    const topic = new OwnerTopic(name, this.#topicDeps)
+    const topic = new OwnerTopic(name, owned?.topicDeps ?? this.#topicDeps)
     owned?.topics.set(name, topic)
     return topic
   }
@@ -99,11 +124,23 @@ export class OwnerTopics {
   }
 
   tell(name: string, events: readonly TopicEvent[]): void {
-    if (events.length > 0) this.find(name)?.publish(events)
+    if (events.length > 0) this.heard(name)?.publish(events)
+  }
+
+  /** The topic, if its next events must go to some node. */
+  heard(name: string, partition = partitionOf(name, this.#count)): OwnerTopic | undefined {
+    const owned = this.#owned.get(partition)
+    if (owned === undefined || owned.reporting.size === 0) return owned?.topics.get(name as TopicName)
+    const topic = this.open(partition, name as TopicName)
+    for (const node of owned.reporting) topic.include(node)
+    return topic
   }
 
   nodeDown(node: NodeIndex): void {
-    for (const topic of this.#all()) topic.nodeDown(node)
+    for (const { topics, reporting } of this.#owned.values()) {
+      reporting.delete(node)
+      for (const topic of topics.values()) topic.nodeDown(node)
+    }
   }
 
   flush(): void {
@@ -140,10 +177,6 @@ export class OwnerTopics {
     if (this.#planned) return
     this.#planned = true
     this.#timers.soon(() => this.flush())
-  }
-
-  *#all(): Iterable<OwnerTopic> {
-    for (const { topics } of this.#owned.values()) yield* topics.values()
   }
 }
 

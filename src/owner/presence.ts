@@ -36,6 +36,10 @@ export class Presence {
     return this.#edges.keys()
   }
 
+  isStreamedTo(node: NodeIndex): boolean {
+    return this.#edges.has(node)
+  }
+
   /** Sessions and watchers that get the topic's messages. */
   get listeners(): number {
     let count = 0

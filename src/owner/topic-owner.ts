@@ -171,6 +171,8 @@ export class TopicOwner implements PartitionListener {
         return this.#request(from, m)
       case topicKinds.interest:
         return this.#interests.interest(from, m, this.#owner(m[2], from, m[1]))
+      case topicKinds.reporting:
+        return this.#topics.reporting(from, m)
       case topicKinds.watch:
         return this.#interests.watch(from, m, this.#owner(m[2], from, m[1]))
       case topicKinds.unwatch:
@@ -204,7 +206,7 @@ export class TopicOwner implements PartitionListener {
     partition.command(topic, actor, pubCommandOf(m), {
       released: (outcome) => {
         const { events } = outcome
-        const listened = events.length === 0 ? undefined : this.#topics.find(topic, partition.id)
+        const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
         this.#accept(from, call, outcome, partition.term, listened?.presence.listeners ?? 0)
         listened?.publish(events)
       },

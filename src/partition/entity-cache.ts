@@ -10,6 +10,8 @@ export interface Slot {
   entity: Entity | null
   /** Tasks that wait until the rows have been read. */
   readonly waiting: (() => void)[]
+  /** The reading of its rows has begun. */
+  isRead: boolean
   /**
    * Index of the last entry that carries rows of this entity. Until the store has applied it, the
    * rows there are out of date.
@@ -51,6 +53,7 @@ export class EntityCache {
         key: entityKey(name),
         entity: null,
         waiting: [],
+        isRead: false,
         lastIndex: 0,
         touched: false,
         weight: 0,

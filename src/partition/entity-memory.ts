@@ -1,5 +1,5 @@
 import { sometimes } from '../assert.ts'
-import { MemoryShare } from '../limits.ts'
+import { FairQueue, MemoryShare } from '../limits.ts'
 import type { Counter, Gauge, Metrics } from '../ports.ts'
 import type { Slot } from './entity-cache.ts'
 
@@ -8,7 +8,15 @@ export interface PartitionMemory {
   readonly entities: EntityMemory
   /** Entries that are proposed and not committed. Above: requests fail as `queue-full`. */
   readonly uncommitted: MemoryShare
+  /** Entities whose rows are read, by the kind of request that needs them. */
+  readonly loads: FairQueue<string>
 }
+
+/**
+ * Entities whose rows are read at the same time. Above: they wait, and kinds of requests take turns. The log needs the same threads,
+ * and a leader whose writes stand behind thousands of reads loses its term.
+ */
+export const maxLoads = 16
 
 export interface PartitionMemoryBounds {
   readonly entityBytes: number
@@ -20,7 +28,12 @@ export function partitionMemory(bounds: PartitionMemoryBounds, metrics: Metrics)
     'partition_uncommitted_bytes',
     'Entries of this node that are proposed and not committed',
   )
+  const waiting = metrics.gauge(
+    'partition_loads_waiting',
+    'Requests that wait until the rows of their entity may be read',
+  )
   return {
+    loads: new FairQueue(maxLoads, waiting),
     entities: new EntityMemory(bounds.entityBytes, metrics),
     uncommitted: new MemoryShare(bounds.uncommittedBytes, gauge),
   }

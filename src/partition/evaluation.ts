@@ -28,6 +28,8 @@ export interface Sink<T extends Outcome | EntityResult> {
 export interface Evaluation<T extends Outcome | EntityResult> {
   /** The name of the entity. */
   readonly name: string
+  /** Of the command or request. */
+  readonly kind: string
   readonly sink: Sink<T>
   /**
    * How many bytes of rows it changes, if these are few: then the rows are taken once, when the

@@ -41,6 +41,7 @@ export class IncomingFacts {
       const key = `${source} ${counter}`
       this.#evaluate({
         name: item.to,
+        kind: 'fact',
         sink: {
           released: (result, receipts, after) => {
             this.#broken.delete(key)

@@ -13,7 +13,7 @@ import { Deliveries } from './deliveries.ts'
 import type { DeliveryOptions } from './deliveries.ts'
 import { encodeEffects } from './effect.ts'
 import { EntityCache } from './entity-cache.ts'
-import type { EntityMemory } from './entity-memory.ts'
+import type { PartitionMemory } from './entity-memory.ts'
 import type { Slot } from './entity-cache.ts'
 import type { OwnerError } from '../errors.ts'
 import { changesOf, RuleEnv, timed, tooLargeOutcome } from './evaluation.ts'
@@ -53,7 +53,7 @@ export class Partition {
 
   #term: Term = 0
   #owned = false
-  readonly #memory: EntityMemory
+  readonly #memory: PartitionMemory
   #entities: EntityCache
   #outbox: Outbox | null = null
   #inbox = new Inbox()
@@ -81,9 +81,9 @@ export class Partition {
     this.#meters = partitionMeters(deps.metrics)
     this.#rows = new PartitionRows(deps.id, deps.store, deps.applied, (index) => {
       this.#group.applied(index)
-      this.#memory.settle()
+      this.#memory.entities.settle()
     })
-    this.#memory = deps.memory.entities
+    this.#memory = deps.memory
     this.#queue = new ReleaseQueue(deps.memory.uncommitted, deps.clock, this.#meters.commits)
     this.#entities = this.#newCache()
     this.#facts = new IncomingFacts(deps.id, deps.logger, (it) => this.#evaluate(it))
@@ -111,6 +111,7 @@ export class Partition {
   command(name: string, actor: Actor, command: Command, sink: Sink<Outcome>): void {
     this.#evaluate<Outcome>({
       name,
+      kind: command.kind,
       sink,
       changes: changesOf(command),
       tooLarge: tooLargeOutcome,
@@ -121,7 +122,7 @@ export class Partition {
   /** Evaluates a request that comes from the cluster itself. */
   ask(name: string, ask: EntityRequest, sink: Sink<EntityResult>): void {
     const rule = (entity: Entity, env: Env): EntityResult => entity.ask(ask, env)
-    this.#evaluate({ name, sink, changes: null, tooLarge: null, rule })
+    this.#evaluate({ name, kind: ask.kind, sink, changes: null, tooLarge: null, rule })
   }
 
   /** Takes another partition's messages. `done`: the last committed counter; null: send again. */
@@ -195,8 +196,7 @@ export class Partition {
     const { entity } = slot
     if (entity === null) {
       slot.waiting.push(() => this.#evaluate(it))
-      if (slot.waiting.length === 1) this.#load(slot)
-      return
+      return this.#memory.loads.add(it.kind, (done) => this.#load(slot, done))
     }
     this.#meters.evaluations.add()
     let result: T
@@ -306,25 +306,25 @@ export class Partition {
   // --- entities ---
 
   #newCache(): EntityCache {
-    return new EntityCache(this.#memory, () => this.#rows.applied)
+    return new EntityCache(this.#memory.entities, () => this.#rows.applied)
   }
 
-  #load(slot: Slot): void {
-    const entities = this.#entities
-    this.#rows.whenApplied(this.#lastIndex, () => {
-      if (entities !== this.#entities) return
-      this.#rows.readEntity(slot.key, this.#clock.now()).then(
-        (rows) => {
-          if (entities !== this.#entities) return // dropped meanwhile; its waiting tasks were called
-          slot.entity = openEntity(slot.name, rows)
-          entities.reweigh(slot)
-          this.#meters.opened.add()
-          for (const task of slot.waiting.splice(0)) task()
-          this.#memory.settle()
-        },
-        (error: unknown) => this.#broken(error),
-      )
-    })
+  /** The store has all its rows: it was not dropped before that, and no term begins before that. */
+  #load(slot: Slot, done: () => void): void {
+    if (slot.isRead || slot.cache !== this.#entities) return done()
+    slot.isRead = true
+    this.#rows.readEntity(slot.key, this.#clock.now()).then(
+      (rows) => {
+        done()
+        if (slot.cache !== this.#entities) return // dropped meanwhile; its waiting tasks were called
+        slot.entity = openEntity(slot.name, rows)
+        slot.cache.reweigh(slot)
+        this.#meters.opened.add()
+        for (const task of slot.waiting.splice(0)) task()
+        this.#memory.entities.settle()
+      },
+      (error: unknown) => this.#broken(error),
+    )
   }
 
   // --- a term, from its beginning to its end ---

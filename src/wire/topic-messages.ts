@@ -44,6 +44,7 @@ export const topicKinds = {
   strain: 41,
   numbersOnly: 42,
   passed: 43,
+  reporting: 44,
 } as const
 
 export type ActorTuple = readonly [
@@ -196,7 +197,6 @@ export type Events = readonly [
   events: readonly (TopicEvent | PageMessage)[],
 ]
 /**
-/**
  * What others may see of a user who has a session on `me`. `later`: the session is in the background, and
  * others see it after a while. A node of an earlier version says nothing, which means `shown`.
  */
@@ -219,6 +219,11 @@ export type Interest = readonly [
   sids: readonly (readonly [sid: SessionId, uid: UserId, ua: string])[],
   watchers: readonly Watcher[],
 ]
+/**
+ * edge → owner: whether reports of this node about the partition are still to come. While they are, the node gets the events of all
+ * its topics. Owners of version 0.2.0 ignore it.
+ */
+export type Reporting = readonly [44, partition: GroupId, isLate: boolean]
 /** The rights of somebody who listens. `reader`: they read a channel. */
 export type MemberModes = readonly [
   uid: UserId,
@@ -320,6 +325,7 @@ export type OwnerMessage =
   | Request
   | Publish
   | Interest
+  | Reporting
   | Watch
   | Unwatch
   | Dropped
@@ -347,7 +353,7 @@ export type EdgeMessage =
 
 export type TopicMessage = OwnerMessage | EdgeMessage
 
-export const ownerKinds: readonly OwnerMessage[0][] = [20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42]
+export const ownerKinds: readonly OwnerMessage[0][] = [20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42, 44]
 export const edgeKinds: readonly EdgeMessage[0][] = [
   22, 23, 24, 25, 27, 33, 35, 36, 37, 38, 40, 41, 43,
 ]

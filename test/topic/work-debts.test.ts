@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { FairQueue } from '../../src/edge/fair-queue.ts'
-import type { EndTask } from '../../src/edge/fair-queue.ts'
+import { FairQueue } from '../../src/limits.ts'
+import type { EndTask } from '../../src/limits.ts'
 import { Pressure } from '../../src/edge/pressure.ts'
 import type { Strain } from '../../src/edge/pressure.ts'
 import { WorkDebts } from '../../src/edge/work-debts.ts'
