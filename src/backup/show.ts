@@ -87,7 +87,7 @@ async function* linesOf(parts: AsyncIterable<Part>): AsyncGenerator<BackupLine> 
     hidden = state.hiddenFrom('', 1, state.head.seq + 1)
     const topic = topicFacts(state)
     if (topic !== null) yield { kind: 'topic', ...topic }
-    for (const it of state.scheduled.everyone()) yield seenScheduled(name, it)
+    for (const it of state.rare.scheduled.everyone()) yield seenScheduled(name, it)
   }
 }
 

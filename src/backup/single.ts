@@ -222,7 +222,7 @@ class OpenTopic {
     if (!this.#isWanted) return false
     await this.#send()
     const { files = [], public: card } = state.description
-    await this.#deps.files([...files, ...shownFiles(card), ...state.attachments.all()])
+    await this.#deps.files([...files, ...shownFiles(card), ...state.rare.attachments.all()])
     await this.#deps.to.topic(this.name, encodeEffects(this.#small))
     return true
   }

@@ -84,7 +84,7 @@ export function bringBackTopic(
   const t: Turn = { s: state, actor: nobody, env, d: draft() }
   for (const member of state.members.all()) if (member.subscribed) listed(t, member)
   const outbox = [...t.d.outbox, ...tagsOf(name, description.tags)]
-  for (const file of [...state.attachments.all(), ...state.scheduled.files()])
+  for (const file of [...state.rare.attachments.all(), ...state.rare.scheduled.files()])
     outbox.push(fileNamed(file, 1, false))
   tellShown(outbox, undefined, description.public)
   listFiles(outbox, {}, description.files)

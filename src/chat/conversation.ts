@@ -157,7 +157,7 @@ export class Conversation implements Entity {
   }
 
   fact(fact: Fact, env: Env): EntityResult {
-    if (fact.kind === 'files-released') this.#state.attachments.release(fact.spans)
+    if (fact.kind === 'files-released') this.#state.rare.attachments.release(fact.spans)
     return this.#tellingFiles(this.#fact(fact, env))
   }
 
@@ -211,13 +211,13 @@ export class Conversation implements Entity {
   }
 
   dueAt(): number {
-    return this.#state.scheduled.next
+    return this.#state.rareIfAny?.scheduled.next ?? Infinity
   }
 
   /** Adds what files must hear about messages that were added or removed. */
   #tellingFiles<T extends Outcome | EntityResult>(result: T): T {
-    const { attachments } = this.#state
-    if (attachments.isQuiet) return result
+    const attachments = this.#state.rareIfAny?.attachments
+    if (attachments === undefined || attachments.isQuiet) return result
     return { ...result, outbox: [...result.outbox, ...attachments.takeOutbox(this.name)] }
   }
 
@@ -256,6 +256,7 @@ export class Conversation implements Entity {
     const member = s.live ? memberOrVisitor(s, uid) : undefined
     if (member === undefined) return null
     const { description, head, kind } = s
+    const mrrid = s.rareIfAny?.reactions.last ?? 0
     return {
       updated: Math.max(description.updated, member.updated, member.marked),
       touched: head.touched,
@@ -267,7 +268,7 @@ export class Conversation implements Entity {
       online: this.#isOnlineFor(member, env),
       ...(kind === 'grp' ? { subcnt: s.members.count } : {}),
       ...(kind === 'p2p' ? unseen(s, member) : {}),
-      ...(s.reactions.last === 0 ? {} : { mrrid: s.reactions.last }),
+      ...(mrrid === 0 ? {} : { mrrid }),
       ...pickColumns(description, shownColumns),
       ...pickColumns(member.own, ownColumns),
       ...(member.reader ? { chan: true } : {}),
@@ -313,7 +314,7 @@ export class Conversation implements Entity {
       if (member !== undefined) {
         s.members.remove(member)
         s.deletions.forget(uid)
-        s.reactions.forgetUser(uid)
+        s.rare.reactions.forgetUser(uid)
         if (member.subscribed) t.d.events.push({ ...modesOf(member), member: false })
       }
     }

@@ -47,7 +47,7 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   const owner = s.description.owner === actor.uid
   const from = hard && !owner ? s.ages.youngFrom(env.now, env.limits.messageDeleteAgeS) : 1
   const end = s.head.seq + 1
-  const whole = s.edits.withEdits(from === 1 ? asked : clipSpans(asked, from, end), end)
+  const whole = s.rare.edits.withEdits(from === 1 ? asked : clipSpans(asked, from, end), end)
   // All of it is too old. If the answer were "done", clients would drop what others still see.
   if (whole.length === 0) return void d.parts.push(replies.denied)
   // The topic remembers each deletion, so nobody may fill it by deleting the same again and again.
@@ -94,6 +94,6 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
 function ofUnknownAuthor(s: TopicState, asked: readonly Span[]): Span[] {
   if (s.kind !== 'grp') return []
   const there = withoutSpans(asked, s.hiddenFrom('', asked[0]![0], asked.at(-1)![1]))
-  const spans = s.edits.withoutEdits(there)
+  const spans = s.rare.edits.withoutEdits(there)
   return countIds(spans) > maxDeletedIds ? [] : spans
 }

@@ -195,6 +195,7 @@ export class DeletionLog {
   }
 
   #union(uid: UserId | ''): Span[] {
+    if (this.#entries.length === 0) return none
     this.#hidden ??= this.#unions()
     return this.#hidden.get(uid) ?? none
   }

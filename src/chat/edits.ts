@@ -5,6 +5,11 @@ import { isIn, joinSpans, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
+/** False if a message with this head, as JSON text, certainly edits none. */
+export function isEditing(head: string): boolean {
+  return head.includes('"replace"')
+}
+
 /**
  * Records which messages edit which (protocol.md 9.3), so that all versions of a message are deleted
  * together. An edit that belongs to somebody else is shown by no client, and goes as well.
@@ -23,7 +28,6 @@ export class Edits {
 
   /** The newest message, `seq`, has this head, as JSON text. */
   add(seq: number, head: string): void {
-    if (!head.includes('"replace"')) return
     const { replace } = JSON.parse(head) as { replace?: unknown }
     const edited = typeof replace === 'string' ? Number(/^:(\d{1,15})$/.exec(replace)?.[1]) : 0
     if (edited >= 1 && edited < seq) this.#pages.add(seq, edited)

@@ -35,7 +35,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   // A repeated publish that was stored gets the same answer, even if its sender may not write any
   // more.
   const { idempotencyKey } = command
-  const sent = idempotencyKey === undefined ? undefined : s.sentKeys.find(idempotencyKey.key)
+  const sent = idempotencyKey === undefined ? undefined : s.rare.sentKeys.find(idempotencyKey.key)
   if (sent !== undefined) {
     sometimes(true, 'chat: a call of the API came twice')
     const isSame = sent.request === idempotencyKey?.request
@@ -76,11 +76,11 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
     noecho || requestHash !== undefined
       ? { from: uid, ts, head, content, producer: skipSid, n: requestHash ?? 0, hash, noecho }
       : { from: uid, ts, head, content }
-  const seq = s.append(message, sender)
+  const seq = s.append(message)
   if (requestHash !== undefined) s.repeats.add(uid, requestHash, hash, seq, env.now)
-  if (command.files !== undefined) s.attachments.add(seq, command.files)
+  if (command.files !== undefined) s.rare.attachments.add(seq, command.files)
   if (idempotencyKey === undefined) s.producers.add(uid, producer, n, seq, hash, env.now)
-  else s.sentKeys.add(idempotencyKey, seq, env.now)
+  else s.rare.sentKeys.add(idempotencyKey, seq, env.now)
   s.written(seq, head, ts, env.limits)
   const data: TopicEvent = { kind: 'data', seq, from: uid, ts, head, content, skipSid }
   if (writtenAt !== undefined) return accepted(seq, [data])

@@ -33,20 +33,20 @@ export function importReactions(
 ): EntityResult {
   const isThere = s.live && seq >= 1 && seq <= s.head.seq
   if (!isThere || s.hiddenFrom('', seq, seq + 1).length > 0) return respond(false)
-  const known = s.reactions.users(seq)
+  const known = s.rare.reactions.users(seq)
   const events: TopicEvent[] = []
   let refused = 0
   for (const { uid, val } of reactions) {
     if (known.has(uid)) continue
     const isFit = val !== '' && val !== clearMark && val.length <= maxReactionLength
     const mayRead = ((s.members.subscribed(uid)?.mode ?? 0) & (J | R)) === (J | R)
-    if (!isFit || !mayRead || !s.reactions.set(seq, uid, val)) {
+    if (!isFit || !mayRead || !s.rare.reactions.set(seq, uid, val)) {
       refused++
       continue
     }
     known.add(uid)
     const act = s.description.channel ? {} : { act: uid }
-    events.push(pres('attached', 'react', { seq, id2: s.reactions.last, val, ...act, needs: R }))
+    events.push(pres('attached', 'react', { seq, id2: s.rare.reactions.last, val, ...act, needs: R }))
   }
   return { response: refused, events, outbox: [] }
 }

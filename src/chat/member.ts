@@ -13,8 +13,6 @@ import { RowReader, RowWriter, fromJsonRow, jsonRow } from './row-bytes.ts'
  */
 export class Member {
   readonly uid: UserId
-  /** `uid` as a key: 8 bytes, big-endian. */
-  readonly key: Uint8Array
   want: AccessMode = 0
   given: AccessMode = 0
   /** Reads a channel, by its `chn` name. */
@@ -40,9 +38,13 @@ export class Member {
   dirty = false
   ownDirty = false
 
-  constructor(uid: UserId, key: Uint8Array = userIdBytes(uid)) {
+  constructor(uid: UserId) {
     this.uid = uid
-    this.key = key
+  }
+
+  /** `uid` as a key: 8 bytes, big-endian. Made each time: to keep it would take more memory than all the rest. */
+  get key(): Uint8Array {
+    return userIdBytes(this.uid)
   }
 
   get subscribed(): boolean {
@@ -93,7 +95,7 @@ export function encodeMember(member: Member, seq: number): Uint8Array {
 
 export function decodeMember(key: Uint8Array, value: Uint8Array): Member {
   const row = new RowReader(value)
-  const member = new Member(userIdFromBytes(key), key.slice())
+  const member = new Member(userIdFromBytes(key))
   const bits = row.byte()
   member.reader = (bits & readerBit) !== 0
   member.isUnknown = (bits & unknownBit) !== 0

@@ -23,7 +23,8 @@ export class Members {
   #readers = 0
   /** Former members who are not banned. */
   #gone = 0
-  readonly #firstGone = new FirstToLeave(this.#byUser, (member) => !member.banned)
+  /** Null until too many have left. */
+  #firstGone: FirstToLeave<UserId, Member> | null = null
   #ownBytes = 0
   /** All members, who joined last first. Null until somebody asks. */
   #newest: Member[] | null = null
@@ -81,7 +82,7 @@ export class Members {
 
   /** Approximate bytes in memory. */
   get weight(): number {
-    return this.#byUser.size * 650 + this.#ownBytes
+    return this.#byUser.size * 450 + this.#ownBytes
   }
 
   /** True if at least two members have read or received everything up to `seq`. */
@@ -243,6 +244,7 @@ export class Members {
   }
 
   #forgetOne(now: number): void {
+    this.#firstGone ??= new FirstToLeave(this.#byUser, (member) => !member.banned)
     const first = this.#firstGone.find(now)
     const member = first === undefined ? undefined : this.#byUser.get(first)
     sometimes(member !== undefined, 'chat: somebody who left was forgotten')

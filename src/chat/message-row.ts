@@ -132,8 +132,8 @@ export function decodeMessage(value: Uint8Array): StoredMessage {
   }
 }
 
-/** Short ASCII text is copied by hand, because a call into the encoder takes longer. */
-function writeText(bytes: Uint8Array, at: number, text: string): number {
+/** Returns the end, or -1 if it does not fit. Short ASCII text is copied by hand, because a call into the encoder takes longer. */
+export function writeText(bytes: Uint8Array, at: number, text: string): number {
   const length = text.length
   if (at + length > bytes.length) return -1
   if (length <= shortText) {

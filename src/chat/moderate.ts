@@ -35,7 +35,7 @@ export function moderate(s: TopicState, order: TopicOrder, env: Env): EntityResu
   const isThere = (it: number) => Number.isSafeInteger(it) && it >= 1 && it <= s.head.seq
   if (!seqs.every(isThere)) return respond(false)
   const asked = joinSpans(seqs.map((it) => [it, it + 1]))
-  const spans = s.edits.withEdits(asked, s.head.seq + 1)
+  const spans = s.rare.edits.withEdits(asked, s.head.seq + 1)
   const clear = s.hide('', spans)
   const common = { clear, delseq: wireRanges(spans) }
   return {

@@ -1,41 +1,44 @@
 import { assert } from '../assert.ts'
+import { userIdBytes } from '../ids/user-id.ts'
 import { likelyMessageBytes, maxMessageBytes, messageKey, writeMessage } from './message-row.ts'
 import type { StoredMessage } from './message-row.ts'
 import type { Write } from './outcome.ts'
 import { rowMemory } from './row-bytes.ts'
 import { tables } from './tables.ts'
 
-interface PendingMessage {
-  readonly seq: number
-  readonly message: StoredMessage
-  readonly sender: Uint8Array | null
-}
-
 /** The messages of a topic that its next batch writes. */
 export class NewMessages {
-  #pending: PendingMessage[] = []
+  /** Null: none. */
+  #pending: StoredMessage[] | null = null
+  #lastSeq = 0
 
   get count(): number {
-    return this.#pending.length
+    return this.#pending?.length ?? 0
   }
 
-  /** `sender`: the key of who wrote it. */
-  add(seq: number, message: StoredMessage, sender: Uint8Array | null): void {
-    const last = this.#pending[this.#pending.length - 1]
-    assert(last === undefined || last.seq === seq - 1, 'CHAT-1', { last: last?.seq, seq })
-    this.#pending.push({ seq, message, sender })
+  add(seq: number, message: StoredMessage): void {
+    const last = this.#lastSeq
+    assert(this.#pending === null || last === seq - 1, 'CHAT-1', { last, seq })
+    this.#lastSeq = seq
+    if (this.#pending === null) this.#pending = [message]
+    else this.#pending.push(message)
   }
 
   /** Puts all messages of the batch into one buffer, if their text is as short as usual. */
   takeWrites(writes: Write[]): void {
     const messages = this.#pending
-    if (messages.length === 0) return
-    this.#pending = []
+    if (messages === null) return
+    this.#pending = null
     let size = 0
-    for (const { message } of messages) size += likelyMessageBytes(message)
+    for (const message of messages) size += likelyMessageBytes(message)
     const bytes = rowMemory(size)
     let at = 0
-    for (const { seq, message, sender } of messages) {
+    let seq = this.#lastSeq - messages.length
+    let from = ''
+    let sender: Uint8Array | null = null
+    for (const message of messages) {
+      if (message.from !== from) sender = message.from === '' ? null : userIdBytes(message.from)
+      from = message.from
       const end = writeMessage(bytes, at, message, sender)
       let value: Uint8Array
       if (end >= 0) {
@@ -45,7 +48,7 @@ export class NewMessages {
         const own = new Uint8Array(maxMessageBytes(message))
         value = own.slice(0, writeMessage(own, 0, message, sender))
       }
-      writes.push({ table: tables.messages, key: messageKey(seq), value })
+      writes.push({ table: tables.messages, key: messageKey(++seq), value })
     }
   }
 }

@@ -3,6 +3,7 @@ import { producerIdTime } from '../ids/producer-id.ts'
 import { userIdBytes, userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Row } from './entity.ts'
+import { writeText } from './message-row.ts'
 import type { Write } from './outcome.ts'
 import { ProducerWindow, pageSlot, pageSlots } from './producer-window.ts'
 import type { Verdict } from './producer-window.ts'
@@ -19,27 +20,23 @@ export const maxProducerLength = 64
 const userBytes = 8
 
 class Producer {
+  readonly uid: UserId
   readonly id: string
-  /** The row's key without the page: user, id. */
-  readonly key: Uint8Array
   readonly window = new ProducerWindow()
   dirty = false
 
-  constructor(id: string, key: Uint8Array) {
-    this.id = id
-    this.key = key
-  }
-}
-
-/** The producers of one user. Users who have very many of them only harm themselves. */
-class Publisher {
-  readonly uid: UserId
-  readonly key: Uint8Array
-  readonly producers = new Map<string, Producer>()
-
-  constructor(uid: UserId, key: Uint8Array) {
+  constructor(uid: UserId, id: string) {
     this.uid = uid
-    this.key = key
+    this.id = id
+  }
+
+  /** The key of one of its rows: user, id, slot of the page. */
+  key(slot: number): Uint8Array {
+    const key = new Uint8Array(userBytes + 3 * this.id.length + 1)
+    key.set(userIdBytes(this.uid))
+    const end = writeText(key, userBytes, this.id)
+    key[end] = slot
+    return key.slice(0, end + 1)
   }
 }
 
@@ -49,8 +46,10 @@ class Publisher {
  * text. So one id for each user stands for all that were retired.
  */
 export class Producers {
-  readonly #publishers = new Map<UserId, Publisher>()
-  readonly #floors = new ProducerFloors()
+  /** Users who have very many of them only harm themselves. */
+  readonly #byUser = new Map<UserId, Map<string, Producer>>()
+  /** Null: none was retired yet. */
+  #floors: ProducerFloors | null = null
   #count = 0
   #dirty: Producer[] = []
   #gone: Uint8Array[] = []
@@ -60,11 +59,12 @@ export class Producers {
     for (const { key, value } of rows) {
       const uid = key.length === 0 ? null : userIdFromBytes(key.subarray(0, userBytes))
       if (uid === null || key.length === userBytes) {
+        all.#floors ??= new ProducerFloors()
         all.#floors.restore(uid, value)
         continue
       }
       const id = decoder.decode(key.subarray(userBytes, key.length - 1))
-      all.#producer(all.#publisher(uid), id).window.restore(value)
+      all.#producer(uid, id).window.restore(value)
     }
     return all
   }
@@ -78,18 +78,17 @@ export class Producers {
    * PubCommand.
    */
   look(uid: UserId, id: string, n: number, alone?: boolean): Verdict {
-    const producer = this.#publishers.get(uid)?.producers.get(id)
+    const producer = this.#byUser.get(uid)?.get(id)
     if (producer !== undefined) {
       const verdict = producer.window.look(n)
       return verdict.kind === 'gap' && alone === true ? next : verdict
     }
-    if (this.#floors.covers(uid, id)) return forgotten
+    if (this.#floors?.covers(uid, id) === true) return forgotten
     return alone === false && n > 1 ? gap : next
   }
 
   add(uid: UserId, id: string, n: number, seq: number, hash: number, now: number): void {
-    const publisher = this.#publisher(uid)
-    const producer = this.#producer(publisher, id)
+    const producer = this.#producer(uid, id)
     producer.window.add(n, seq, hash)
     if (!producer.dirty) {
       producer.dirty = true
@@ -108,30 +107,22 @@ export class Producers {
         page.dirty = false
         to.push({
           table,
-          key: rowKey(producer.key, pageSlot(page.number)),
+          key: producer.key(pageSlot(page.number)),
           value: producer.window.encode(page),
         })
       }
     }
-    this.#floors.takeWrites(to)
+    this.#floors?.takeWrites(to)
     if (this.#gone.length > 0) this.#gone = []
     if (this.#dirty.length > 0) this.#dirty = []
   }
 
-  #publisher(uid: UserId): Publisher {
-    let publisher = this.#publishers.get(uid)
-    if (publisher === undefined) {
-      publisher = new Publisher(uid, userIdBytes(uid))
-      this.#publishers.set(uid, publisher)
-    }
-    return publisher
-  }
-
-  #producer(publisher: Publisher, id: string): Producer {
-    let producer = publisher.producers.get(id)
+  #producer(uid: UserId, id: string): Producer {
+    let own = this.#byUser.get(uid)
+    if (own === undefined) this.#byUser.set(uid, (own = new Map()))
+    let producer = own.get(id)
     if (producer === undefined) {
-      producer = new Producer(id, join(publisher.key, encoder.encode(id)))
-      publisher.producers.set(id, producer)
+      own.set(id, (producer = new Producer(uid, id)))
       this.#count++
     }
     return producer
@@ -142,29 +133,30 @@ export class Producers {
    * reopening.
    */
   #retireOne(now: number): void {
-    let from: Publisher | undefined
+    let most = 0
     let oldest: Producer | undefined
-    for (const publisher of this.#publishers.values()) {
-      const most = from?.producers.size ?? 0
-      if (publisher.producers.size < most) continue
-      if (publisher.producers.size > most) oldest = undefined
-      for (const producer of publisher.producers.values()) {
-        if (oldest !== undefined && !isBefore(producer, oldest)) continue
-        oldest = producer
-        from = publisher
+    for (const own of this.#byUser.values()) {
+      if (own.size < most) continue
+      if (own.size > most) oldest = undefined
+      most = own.size
+      for (const producer of own.values()) {
+        if (oldest === undefined || isBefore(producer, oldest)) oldest = producer
       }
     }
-    if (from === undefined || oldest === undefined) return
+    if (oldest === undefined) return
     sometimes(true, 'chat: a producer was retired')
-    this.#forget(from, oldest)
-    if (!isFromFuture(oldest.id, now)) this.#floors.raise(from.uid, oldest.id)
+    this.#forget(oldest)
+    if (isFromFuture(oldest.id, now)) return
+    this.#floors ??= new ProducerFloors()
+    this.#floors.raise(oldest.uid, oldest.id)
   }
 
-  #forget(publisher: Publisher, producer: Producer): void {
-    publisher.producers.delete(producer.id)
-    if (publisher.producers.size === 0) this.#publishers.delete(publisher.uid)
+  #forget(producer: Producer): void {
+    const own = this.#byUser.get(producer.uid)
+    own?.delete(producer.id)
+    if (own?.size === 0) this.#byUser.delete(producer.uid)
     this.#count--
-    for (let slot = 0; slot < pageSlots; slot++) this.#gone.push(rowKey(producer.key, slot))
+    for (let slot = 0; slot < pageSlots; slot++) this.#gone.push(producer.key(slot))
     this.#dirty = this.#dirty.filter((other) => other !== producer)
   }
 }
@@ -200,19 +192,7 @@ export function isProducerId(id: string, now: number): boolean {
 const next: Verdict = { kind: 'next' }
 const forgotten: Verdict = { kind: 'forgotten' }
 const gap: Verdict = { kind: 'gap' }
-const encoder = new TextEncoder()
 const decoder = new TextDecoder()
-
-function rowKey(key: Uint8Array, slot: number): Uint8Array {
-  return join(key, Uint8Array.of(slot))
-}
-
-function join(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const joined = new Uint8Array(a.length + b.length)
-  joined.set(a)
-  joined.set(b, a.length)
-  return joined
-}
 
 /**
  * Users who have a floor of their own. Above: the oldest floors are merged to one that holds for

@@ -37,10 +37,10 @@ export function setReaction(
       `react.val is one of ${allowed.map(String).join(' ')}, or ${clearMark} to take it back`,
     )
   }
-  if (!s.reactions.set(seq, actor.uid, isGone ? null : val)) {
+  if (!s.rare.reactions.set(seq, actor.uid, isGone ? null : val)) {
     return policy(`a message has at most ${maxReactions} reactions`)
   }
-  const mrrid = s.reactions.last
+  const mrrid = s.rare.reactions.last
   const act = s.description.channel ? {} : { act: actor.uid }
   const news = { seq, id2: mrrid, val, ...act, skipSid: actor.sid }
   d.events.push(pres('attached', 'react', { ...news, needs: R }))
@@ -58,14 +58,14 @@ export function getReactions(t: Turn, member: Member, { react = {} }: GetQuery):
   const end = s.head.seq + 1
   const found =
     ranges === undefined
-      ? s.reactions.between(since, before === 0 ? Infinity : before)
-      : s.reactions.in(spansOf(ranges))
+      ? s.rare.reactions.between(since, before === 0 ? Infinity : before)
+      : s.rare.reactions.in(spansOf(ranges))
   const hidden = s.hiddenFrom(member.uid, 1, end)
   const isShown = (seq: number): boolean => !isIn(hidden, seq)
   const shown = (member.mode & R) === 0 ? [] : found.filter(isShown)
   const most = atMost(limit, limits.maxListRows)
   const value = shown.slice(0, most).map((seq): Json => {
-    return { seq, reacts: s.reactions.of(seq, onlyFor(t, member)) }
+    return { seq, reacts: s.rare.reactions.of(seq, onlyFor(t, member)) }
   })
   d.parts.push(value.length === 0 ? nothing('react') : { kind: 'meta', part: 'react', value })
 }
@@ -78,10 +78,10 @@ export function reactionsIn(
 ): [seq: number, reactions: Json][] {
   const found: [number, Json][] = []
   let left = limit
-  if (t.s.reactions.last === 0) return found
+  if ((t.s.rareIfAny?.reactions.last ?? 0) === 0) return found
   for (const seq of newestOf(ranges, hidden)) {
     if (left-- === 0) break
-    if (t.s.reactions.has(seq)) found.push([seq, t.s.reactions.of(seq, onlyFor(t, member))])
+    if (t.s.rare.reactions.has(seq)) found.push([seq, t.s.rare.reactions.of(seq, onlyFor(t, member))])
   }
   return found
 }

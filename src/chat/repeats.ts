@@ -12,6 +12,7 @@ export const rereadMessages = 480
 
 interface Publish {
   readonly uid: UserId | ''
+  /** Signed: V8 keeps such numbers without an object. */
   readonly requestHash: number
   readonly seq: number
   readonly at: number
@@ -27,7 +28,7 @@ interface Publish {
  */
 export class Repeats {
   #recent = new Map<number, Publish>()
-  #older = new Map<number, Publish>()
+  #older: Map<number, Publish> | null = null
   /** When the recent map began. */
   #since = 0
 
@@ -45,26 +46,26 @@ export class Repeats {
   }
 
   get size(): number {
-    return this.#recent.size + this.#older.size
+    return this.#recent.size + (this.#older?.size ?? 0)
   }
 
   /** The seq that the message has already; undefined if it is new. */
   find(uid: UserId, requestHash: number, hash: number, now: number): number | undefined {
     const key = requestHash ^ hash
-    const found = this.#recent.get(key) ?? this.#older.get(key)
+    const found = this.#recent.get(key) ?? this.#older?.get(key)
     if (found === undefined || found.at + repeatMs <= now) return undefined
-    const isSame = found.uid === uid && found.requestHash === requestHash
+    const isSame = found.uid === uid && found.requestHash === (requestHash | 0)
     return isSame ? found.seq : undefined
   }
 
   add(uid: UserId | '', requestHash: number, hash: number, seq: number, at: number): void {
     if (this.#recent.size >= remembered || at >= this.#since + repeatMs) {
-      if (this.#older.size + this.#recent.size > 0) {
+      if (this.size > 0) {
         this.#older = this.#recent
         this.#recent = new Map()
       }
       this.#since = at
     }
-    this.#recent.set(requestHash ^ hash, { uid, requestHash, seq, at })
+    this.#recent.set(requestHash ^ hash, { uid, requestHash: requestHash | 0, seq, at })
   }
 }

@@ -27,14 +27,14 @@ export function answerSchedule(s: TopicState, ask: ScheduleRequest, env: Env): E
     case 'schedule':
       return respond(schedule(s, ask, env))
     case 'scheduled':
-      return respond(s.scheduled.of(ask.uid))
+      return respond(s.rare.scheduled.of(ask.uid))
     case 'unschedule': {
-      const gone = s.scheduled.take(ask.uid, ask.id)
+      const gone = s.rare.scheduled.take(ask.uid, ask.id)
       for (const it of gone) {
         forgetFiles(s, it)
         // If the call that scheduled it comes again, it must not come back.
         const { id: key, request } = it
-        if (it.unsent === undefined) s.sentKeys.add({ key, request }, s.head.seq, env.now)
+        if (it.unsent === undefined) s.rare.sentKeys.add({ key, request }, s.head.seq, env.now)
       }
       return respond(gone.length > 0)
     }
@@ -48,7 +48,7 @@ type NewMessage = Extract<ScheduleRequest, { kind: 'schedule' }>
 function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   const { uid, at, head, content, files, idempotencyKey } = ask
   const { key: id, request } = idempotencyKey
-  const known = s.scheduled.requestOf(id) ?? s.sentKeys.find(id)?.request
+  const known = s.rare.scheduled.requestOf(id) ?? s.rare.sentKeys.find(id)?.request
   const accepted: CtrlPart = { kind: 'ctrl', code: 202, params: { scheduled: id } }
   if (known !== undefined) {
     sometimes(true, 'chat: a message was scheduled twice')
@@ -62,7 +62,7 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   if (at <= env.now) return malformedReply('the time to send it at is over; leave it out')
   if (at > env.now + maxWaitDays * dayMs)
     return policy(`a message waits ${maxWaitDays} days at most`)
-  const { count, bytes } = s.scheduled.sizeOf(uid)
+  const { count, bytes } = s.rare.scheduled.sizeOf(uid)
   if (count >= maxScheduled) {
     return policy(`at most ${maxScheduled} messages of yours wait in a chat; delete one`)
   }
@@ -70,11 +70,11 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   if (bytes + size > maxScheduledBytes) {
     return policy(`messages of yours that wait in a chat have ${maxScheduledBytes} bytes at most`)
   }
-  if (s.scheduled.weight + size > maxTopicBytes) {
+  if (s.rare.scheduled.weight + size > maxTopicBytes) {
     return policy('too many messages wait in this chat; try again when some were sent')
   }
-  s.scheduled.add(uid, { at, head, content, files, idempotencyKey })
-  s.attachments.hold(files ?? [], 1)
+  s.rare.scheduled.add(uid, { at, head, content, files, idempotencyKey })
+  s.rare.attachments.hold(files ?? [], 1)
   return accepted
 }
 
@@ -83,7 +83,7 @@ function sendDue(s: TopicState, env: Env): EntityResult {
   const events: TopicEvent[] = []
   const outbox: OutboxItem[] = []
   let [sent, unsent] = [0, 0]
-  for (const it of s.scheduled.takeDue(env.now, maxSentAtOnce)) {
+  for (const it of s.rare.scheduled.takeDue(env.now, maxSentAtOnce)) {
     if (it.unsent !== undefined) {
       forgetFiles(s, it)
       continue
@@ -92,7 +92,7 @@ function sendDue(s: TopicState, env: Env): EntityResult {
     const error = typeof outcome === 'string' ? outcome : refusalIn(outcome)
     if (typeof outcome === 'string' || error !== null) {
       sometimes(true, 'chat: a scheduled message could not be sent')
-      s.scheduled.keepUnsent(it, error ?? 'denied', env.now)
+      s.rare.scheduled.keepUnsent(it, error ?? 'denied', env.now)
       unsent++
       continue
     }
@@ -134,9 +134,9 @@ function isSuspended({ description }: TopicState, uid: UserId): boolean {
 
 /** The account is gone. */
 export function forgetScheduled(s: TopicState, uid: UserId): void {
-  for (const it of s.scheduled.take(uid)) forgetFiles(s, it)
+  for (const it of s.rare.scheduled.take(uid)) forgetFiles(s, it)
 }
 
 function forgetFiles(s: TopicState, { files = [] }: DueMessage): void {
-  s.attachments.hold(files, -1)
+  s.rare.attachments.hold(files, -1)
 }

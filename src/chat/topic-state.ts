@@ -1,13 +1,11 @@
 import { assert } from '../assert.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicKind, TopicName } from '../ids/topic-name.ts'
-import { userIdBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { O } from './access-mode.ts'
 import { AgeMarks } from './age-marks.ts'
-import { Attachments } from './attachments.ts'
 import { DeletionLog } from './deletion-log.ts'
-import { Edits } from './edits.ts'
+import { isEditing } from './edits.ts'
 import type { ChatLimits, Row } from './entity.ts'
 import { Erasing, removeMessages } from './erasing.ts'
 import { Members } from './members.ts'
@@ -19,10 +17,8 @@ import type { Write } from './outcome.ts'
 import { Producers } from './producers.ts'
 import { TimeMarks, keptFrom } from './retention.ts'
 import type { Retention } from './retention.ts'
-import { Reactions } from './reactions.ts'
+import { RareTables } from './rare-tables.ts'
 import { Repeats } from './repeats.ts'
-import { Scheduled } from './scheduled.ts'
-import { SentKeys } from './sent-keys.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
 import { clipSpans, joinSpans, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
@@ -54,13 +50,9 @@ export class TopicState {
   readonly members: Members
   readonly deletions: DeletionLog
   readonly producers: Producers
-  readonly sentKeys: SentKeys
   readonly ages: AgeMarks
   readonly times: TimeMarks
-  readonly attachments: Attachments
-  readonly edits: Edits
-  readonly reactions: Reactions
-  readonly scheduled: Scheduled
+  #rare: RareTables | null
   #call: MediaCall | null
   #callDirty = false
   readonly repeats: Repeats
@@ -94,14 +86,20 @@ export class TopicState {
     this.members = Members.open(of(tables.member))
     this.deletions = DeletionLog.open(of(tables.deletion))
     this.producers = before?.producers ?? Producers.open(of(tables.producer))
-    this.sentKeys = before?.sentKeys ?? new SentKeys(of(tables.sentKey))
-    this.attachments = new Attachments(of(tables.attachment))
-    this.edits = new Edits(of(tables.edit))
-    this.reactions = new Reactions(of(tables.reaction))
-    this.scheduled = new Scheduled(of(tables.scheduled))
+    this.#rare = RareTables.open(rows, before?.rare.sentKeys)
     const call = row(selfKeys.call)
     this.#call = call === undefined ? null : (fromJsonRow(call.value) as MediaCall)
     this.repeats = Repeats.open(of(tables.messages))
+  }
+
+  /** Makes them, if the topic has none yet. */
+  get rare(): RareTables {
+    return (this.#rare ??= new RareTables([]))
+  }
+
+  /** For those who only look. */
+  get rareIfAny(): RareTables | null {
+    return this.#rare
   }
 
   get description(): Description {
@@ -153,21 +151,20 @@ export class TopicState {
   }
 
   /** Stores the next message and returns its seq. */
-  append(message: StoredMessage, sender: Member | undefined): number {
+  append(message: StoredMessage): number {
     const seq = this.head.seq + 1
     assert(Number.isSafeInteger(seq), 'CHAT-1', { seq })
     this.head.seq = seq
     this.#touchedBefore = this.head.touched
     this.head.touched = message.ts
     this.#headDirty = true
-    const key = sender?.key ?? (message.from === '' ? null : userIdBytes(message.from))
-    this.#messages.add(seq, message, key)
+    this.#messages.add(seq, message)
     return seq
   }
 
   /** Keeps the books on a message that was stored, and trims what is not kept any more. */
   written(seq: number, head: string | null, now: number, limits: ChatLimits): void {
-    if (head !== null) this.edits.add(seq, head)
+    if (head !== null && isEditing(head)) this.rare.edits.add(seq, head)
     this.ages.wrote(seq, now, limits.messageDeleteAgeS)
     this.times.wrote(seq, now, this.#touchedBefore, limits)
     this.trim(now, limits)
@@ -230,7 +227,7 @@ export class TopicState {
     head.clear = head.trim
     this.#headDirty = true
     this.deletions.dropBelow(kept)
-    this.#forget([[1, kept]])
+    this.#rare?.forget([[1, kept]])
     return true
   }
 
@@ -281,7 +278,8 @@ export class TopicState {
     this.#description = emptyDescription()
     this.#descriptionDirty = true
     this.times.keepFor(0, head.seq + 1, 0)
-    for (const { files = [] } of this.scheduled.takeAll()) this.attachments.hold(files, -1)
+    const { scheduled, attachments } = this.rare
+    for (const { files = [] } of scheduled.takeAll()) attachments.hold(files, -1)
     this.setCall(null)
   }
 
@@ -328,11 +326,8 @@ export class TopicState {
     }
     this.members.takeWrites(writes, this.head.seq)
     this.deletions.takeWrites(writes)
-    for (const published of [this.producers, this.sentKeys]) published.takeWrites(writes)
-    this.attachments.takeWrites(writes)
-    this.edits.takeWrites(writes)
-    this.reactions.takeWrites(writes)
-    this.scheduled.takeWrites(writes)
+    this.producers.takeWrites(writes)
+    this.#rare?.takeWrites(writes)
     this.#messages.takeWrites(writes)
     removeMessages(writes, swept) // behind the new ones, some of which may be among them
     this.#erasing.takeWrites(writes, along)
@@ -342,17 +337,13 @@ export class TopicState {
   /** Approximate bytes in memory, as measured with thousands of topics, members and producers. */
   weight(): number {
     return (
-      4_000 +
+      2_500 +
       this.#descriptionBytes +
       this.members.weight +
       this.deletions.weight +
-      this.producers.size * 1_500 +
-      this.sentKeys.weight +
+      this.producers.size * 1_000 +
       this.repeats.size * 120 +
-      this.attachments.weight +
-      this.edits.weight +
-      this.reactions.weight +
-      this.scheduled.weight
+      (this.#rare?.weight ?? 0)
     )
   }
 
@@ -361,14 +352,7 @@ export class TopicState {
     const { kept, seq } = this.head
     const there = withoutSpans(clipSpans(spans, kept, seq + 1), this.times.gaps)
     this.#erasing.add(there, isSlow)
-    this.#forget(there)
-  }
-
-  /** The messages in `spans` are gone for everybody, and so is what was known about them. */
-  #forget(spans: readonly Span[]): void {
-    this.attachments.release(spans)
-    this.edits.forget(spans)
-    this.reactions.forget(spans)
+    this.#rare?.forget(there)
   }
 
   /** The trimmed messages whose rows are removed now, at most `most`. */

@@ -15,20 +15,28 @@ import { dataMessage, infoMessage, presMessage } from './render.ts'
 import type { Reader } from './render.ts'
 
 /** What FanOut needs from the proxy topic. */
-export interface FanOutDeps {
-  /** The sessions of a user on this node that are attached to `me`. */
-  meSessions(uid: UserId): Iterable<Attachment>
-  isAttached(sid: SessionId, topic: TopicName): boolean
-  /** False for users who are hidden themselves. */
-  seesOthers(uid: UserId): boolean
+export interface FanOutTopic {
+  readonly name: TopicName
+  readonly sessions: AttachedSessions
+  readonly watchers: ReadonlyMap<UserId, Watcher>
   /** A watcher is told that somebody is on or off. False if that is what they were told last. */
   hears(uid: UserId, what: string): boolean
   /** The session reads too slowly. From `missed` on, messages are fetched at its own pace. */
   behind(attachment: Attachment, missed: DataEvent): void
 }
 
+/** What it needs from the other topics of the node. */
+export interface FanOutDeps {
+  /** The sessions of a user on this node that are attached to `me`. */
+  meSessions(uid: UserId): Iterable<Attachment>
+  isAttached(sid: SessionId, topic: TopicName): boolean
+  /** False for users who are hidden themselves. */
+  seesOthers(uid: UserId): boolean
+}
+
 /** Sends one event of a topic to all sessions of this node that it concerns. */
 export class FanOut {
+  readonly #topic: FanOutTopic
   readonly #name: TopicName
   readonly #sessions: AttachedSessions
   readonly #watchers: ReadonlyMap<UserId, Watcher>
@@ -37,16 +45,11 @@ export class FanOut {
   /** Messages that follow each other and were not sent yet. */
   #run: DataEvent[] = []
 
-  constructor(
-    name: TopicName,
-    sessions: AttachedSessions,
-    watchers: ReadonlyMap<UserId, Watcher>,
-    rights: MemberRights,
-    deps: FanOutDeps,
-  ) {
-    this.#name = name
-    this.#sessions = sessions
-    this.#watchers = watchers
+  constructor(topic: FanOutTopic, rights: MemberRights, deps: FanOutDeps) {
+    this.#topic = topic
+    this.#name = topic.name
+    this.#sessions = topic.sessions
+    this.#watchers = topic.watchers
     this.#rights = rights
     this.#deps = deps
   }
@@ -137,7 +140,7 @@ export class FanOut {
       if (isPresence(event) && (asChan || (event.needs !== 0 && !this.#deps.seesOthers(uid))))
         continue
       const { what } = event
-      if ((what === 'on' || what === 'off') && !this.#deps.hears(uid, what)) continue
+      if ((what === 'on' || what === 'off') && !this.#topic.hears(uid, what)) continue
       for (const me of this.#deps.meSessions(uid)) {
         if (me.subscriber.sid === event.skipSid) continue
         const here = this.#sessions.get(me.subscriber.sid)
@@ -166,7 +169,7 @@ export class FanOut {
     if (attachment.isBehind) return
     const { subscriber, uid, asChan } = attachment
     if (subscriber.isSlow && event.seq > attachment.since) {
-      return this.#deps.behind(attachment, event)
+      return this.#topic.behind(attachment, event)
     }
     if (!attachment.takes(event) || !this.#rights.mayRead(attachment)) return
     subscriber.deliver(frameFor(clientTopicName(this.#name, uid, asChan), asChan))

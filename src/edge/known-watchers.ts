@@ -5,15 +5,17 @@ import type { UserId } from '../ids/user-id.ts'
  * repeat that now and then, because they cannot know what has arrived.
  */
 export class KnownWatchers {
-  readonly #confirmed = new Set<UserId>()
+  /** Null: none, as in a topic that is only attached to. */
+  #confirmed: Set<UserId> | null = null
   /** Null: nobody was told anything yet, as in most topics. */
   #latest: Map<UserId, string> | null = null
 
   has(uid: UserId): boolean {
-    return this.#confirmed.has(uid)
+    return this.#confirmed?.has(uid) === true
   }
 
   confirm(uid: UserId): void {
+    this.#confirmed ??= new Set()
     this.#confirmed.add(uid)
   }
 
@@ -26,12 +28,12 @@ export class KnownWatchers {
   }
 
   forget(uid: UserId): void {
-    this.#confirmed.delete(uid)
+    this.#confirmed?.delete(uid)
     this.#latest?.delete(uid)
   }
 
   clear(): void {
-    this.#confirmed.clear()
+    this.#confirmed = null
     this.#latest = null
   }
 }

@@ -64,13 +64,15 @@ export class ProxyTopic {
     this.name = name
     this.partition = partition
     this.#deps = deps
-    this.#fanOut = new FanOut(name, this.sessions, this.watchers, this.#rights, {
-      meSessions: (uid) => deps.meSessions(uid),
-      isAttached: (sid, topic) => deps.isAttached(sid, topic),
-      seesOthers: (uid) => deps.seesOthers(uid),
-      hears: (uid, what) => this.#known.hears(uid, what),
-      behind: (attachment, missed) => deps.behind(this, attachment, missed),
-    })
+    this.#fanOut = new FanOut(this, this.#rights, deps)
+  }
+
+  hears(uid: UserId, what: string): boolean {
+    return this.#known.hears(uid, what)
+  }
+
+  behind(attachment: Attachment, missed: DataEvent): void {
+    this.#deps.behind(this, attachment, missed)
   }
 
   get isIdle(): boolean {

@@ -169,9 +169,9 @@ const doubtMs = 60_000
 interface Publisher {
   /** The producer for topics without numbers. */
   producer: string
-  /** The topic used last is the last. */
   readonly topics: Map<TopicName, Numbers>
-  latest: Numbers | null
+  /** Counts its publishes. */
+  uses: number
 }
 
 /**
@@ -196,17 +196,15 @@ export class Numbering {
   of(sid: SessionId, topic: TopicName): Numbers | undefined {
     let publisher = this.#sessions.get(sid)
     if (publisher === undefined) {
-      this.#sessions.set(sid, (publisher = { producer: sid, topics: new Map(), latest: null }))
+      this.#sessions.set(sid, (publisher = { producer: sid, topics: new Map(), uses: 0 }))
     }
     const { topics } = publisher
     let numbers = topics.get(topic)
-    if (numbers !== undefined && numbers === publisher.latest) return numbers
-    if (numbers !== undefined) topics.delete(topic)
-    else if (topics.size < maxTopics || this.#forgetSome(publisher)) {
-      numbers = new Numbers(publisher.producer, this.#clock)
-    } else return undefined
-    topics.set(topic, numbers)
-    publisher.latest = numbers
+    if (numbers === undefined) {
+      if (topics.size >= maxTopics && !this.#forgetSome(publisher)) return undefined
+      topics.set(topic, (numbers = new Numbers(publisher.producer, this.#clock)))
+    }
+    numbers.lastUse = ++publisher.uses
     return numbers
   }
 
@@ -217,10 +215,9 @@ export class Numbering {
   /** Forgets topics without publishes under way. Returns false if there are none. */
   #forgetSome(publisher: Publisher): boolean {
     const { topics } = publisher
-    for (const [topic, numbers] of topics) {
-      if (topics.size <= keptTopics) break
-      if (numbers.isSettled) topics.delete(topic)
-    }
+    const settled = [...topics].filter(([, numbers]) => numbers.isSettled)
+    settled.sort(([, a], [, b]) => a.lastUse - b.lastUse)
+    for (const [topic] of settled.slice(0, topics.size - keptTopics)) topics.delete(topic)
     if (topics.size >= maxTopics) return false
     sometimes(true, 'edge: a session that published to many topics became another producer')
     const before = producerIdTime(publisher.producer) ?? 0
@@ -236,12 +233,14 @@ export class Numbering {
  */
 export class Numbers {
   readonly producer: string
+  /** Higher for the topic in which the session has published later. */
+  lastUse = 0
   readonly #clock: Clock
   /** Those without an answer, ascending. Answers mostly come in this order. */
   readonly #open: number[] = []
   #last = 0
-  /** The last publish that got no answer, and when it was given up. */
-  #doubtful = { n: 0, at: -Infinity }
+  /** The last publish that got no answer, and when it was given up. Null: none may still be stored. */
+  #doubtful: { readonly n: number; readonly at: number } | null = null
 
   constructor(producer: string, clock: Clock) {
     this.producer = producer
@@ -250,7 +249,8 @@ export class Numbers {
 
   /** True if no publish is under way that may still be stored. */
   get isSettled(): boolean {
-    return this.#open.length === 0 && this.#clock.monotonic() >= this.#doubtful.at + doubtMs
+    if (this.#open.length > 0) return false
+    return this.#doubtful === null || this.#clock.monotonic() >= this.#doubtful.at + doubtMs
   }
 
   begin(): number {
@@ -261,13 +261,13 @@ export class Numbers {
   /** The owner has answered. From now on it refuses earlier numbers that it has not stored. */
   end(n: number): void {
     this.#close(n)
-    if (n > this.#doubtful.n) this.#doubtful.at = -Infinity
+    if (this.#doubtful !== null && n > this.#doubtful.n) this.#doubtful = null
   }
 
   /** No answer came. */
   giveUp(n: number): void {
     this.#close(n)
-    this.#doubtful = { n: Math.max(n, this.#doubtful.n), at: this.#clock.monotonic() }
+    this.#doubtful = { n: Math.max(n, this.#doubtful?.n ?? 0), at: this.#clock.monotonic() }
   }
 
   isFirst(n: number): boolean {

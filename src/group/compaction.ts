@@ -18,7 +18,7 @@ const calmGapMs = 5_000
  */
 const patience = 4
 /** With more bytes of entries in memory a group lets go of those that all members have, and that are applied here. */
-const releaseAboveBytes = 512 * 1024
+const releaseAboveBytes = 8 * 1024
 
 /**
  * Cuts the log of a group when it has grown by `compactEvery` entries. It cuts what is applied, on

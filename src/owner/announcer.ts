@@ -4,8 +4,8 @@ import type { Cancel, Timers } from '../ports.ts'
 /** What is announced as online or offline: a user, or the topic itself. */
 export type Subject = UserId | 'topic'
 
-export interface AnnouncerDeps {
-  readonly timers: Timers
+/** Knows who is online, and reaches those who must hear it. */
+export interface Audience {
   /** Should others see the subject online now? */
   isOn(subject: Subject): boolean
   tell(subject: Subject, isOn: boolean): void
@@ -16,14 +16,16 @@ export interface AnnouncerDeps {
  * if things are different when a delay is over. So a user who comes back within the grace was never offline.
  */
 export class Announcer {
-  readonly #deps: AnnouncerDeps
+  readonly #timers: Timers
+  readonly #audience: Audience
   /** The subjects that were last announced as online. */
   readonly #on = new Set<Subject>()
   /** Null: none yet, as in most topics. */
   #waiting: Map<Subject, Cancel> | null = null
 
-  constructor(deps: AnnouncerDeps) {
-    this.#deps = deps
+  constructor(timers: Timers, audience: Audience) {
+    this.#timers = timers
+    this.#audience = audience
   }
 
   /** True if no announcement is planned. */
@@ -34,14 +36,14 @@ export class Announcer {
   /** Looks at the subject in `ms` from now, and announces it if it changed. */
   check(subject: Subject, ms: number): void {
     this.#stopWaiting(subject)
-    if (this.#deps.isOn(subject) === this.#on.has(subject)) return
+    if (this.#audience.isOn(subject) === this.#on.has(subject)) return
     if (ms === 0) return this.#tell(subject)
     this.#waiting ??= new Map()
     this.#waiting.set(
       subject,
-      this.#deps.timers.after(ms, () => {
+      this.#timers.after(ms, () => {
         this.#waiting?.delete(subject)
-        if (this.#deps.isOn(subject) !== this.#on.has(subject)) this.#tell(subject)
+        if (this.#audience.isOn(subject) !== this.#on.has(subject)) this.#tell(subject)
       }),
     )
   }
@@ -77,12 +79,12 @@ export class Announcer {
 
   /** Tells others once more what they were told last. */
   repeat(subject: Subject): void {
-    this.#deps.tell(subject, this.#on.has(subject))
+    this.#audience.tell(subject, this.#on.has(subject))
   }
 
   #tell(subject: Subject): void {
     const isOn = !this.#on.delete(subject)
     if (isOn) this.#on.add(subject)
-    this.#deps.tell(subject, isOn)
+    this.#audience.tell(subject, isOn)
   }
 }

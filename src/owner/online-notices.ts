@@ -7,7 +7,7 @@ import type { TopicKind, TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import { Announcer } from './announcer.ts'
-import type { Subject } from './announcer.ts'
+import type { Audience, Subject } from './announcer.ts'
 import type { Presence } from './presence.ts'
 
 /** How long a background session must stay before others hear of it, ms (protocol.md 6.4). */
@@ -27,6 +27,12 @@ export interface OnlineNoticesDeps {
   readonly graceMs: number
   /** As in OwnerTopicDeps. */
   afterReports(task: () => void): Cancel
+}
+
+/** The topic that the notices are about. */
+export interface NoticedTopic {
+  readonly name: TopicName
+  readonly presence: Presence
   publish(events: readonly TopicEvent[]): void
 }
 
@@ -35,7 +41,8 @@ export interface OnlineNoticesDeps {
  * sessions on `me`. In a group the attached members hear about each other, and members on `me` hear whether
  * anybody is attached. A user without P in a p2p topic, or on `me`, is hidden and hears nothing.
  */
-export class OnlineNotices {
+export class OnlineNotices implements Audience {
+  readonly #topic: NoticedTopic
   readonly #name: TopicName
   readonly #kind: TopicKind
   readonly #presence: Presence
@@ -45,21 +52,18 @@ export class OnlineNotices {
   #inheriting: Cancel | null = null
   /** Members who have no P here. */
   #muted: Set<UserId> | null = null
-  /** The program of each user that others were last told. */
-  readonly #agents = new Map<UserId, string>()
+  /** The program of each user that others were last told. Null: of none. */
+  #agents: Map<UserId, string> | null = null
   /** So many members have the group open that nobody is told who. */
   #isCrowd = false
 
-  constructor(name: TopicName, presence: Presence, deps: OnlineNoticesDeps) {
-    this.#name = name
-    this.#kind = kindOf(name)
-    this.#presence = presence
+  constructor(topic: NoticedTopic, deps: OnlineNoticesDeps) {
+    this.#topic = topic
+    this.#name = topic.name
+    this.#kind = kindOf(topic.name)
+    this.#presence = topic.presence
     this.#deps = deps
-    this.#announcer = new Announcer({
-      timers: deps.timers,
-      isOn: (subject) => this.#isOn(subject),
-      tell: (subject, isOn) => this.#tell(subject, isOn),
-    })
+    this.#announcer = new Announcer(deps.timers, this)
   }
 
   get isIdle(): boolean {
@@ -102,8 +106,8 @@ export class OnlineNotices {
   /** A node has reported again that the user is here. The owner before this one has told the others. */
   wasHere(uid: UserId): void {
     if (this.#inheriting !== null) {
-      if (this.#isOn(uid)) this.#announcer.assume(uid)
-      if (this.#isOn('topic')) this.#announcer.assume('topic')
+      if (this.isOn(uid)) this.#announcer.assume(uid)
+      if (this.isOn('topic')) this.#announcer.assume('topic')
     }
     this.#check(uid, 0)
   }
@@ -136,7 +140,7 @@ export class OnlineNotices {
   tellAll(): void {
     if (this.#kind !== 'grp') return
     const uids = [...this.#announcer.allOn].filter((on): on is UserId => on !== 'topic')
-    this.#deps.publish([{ kind: 'present', uids }])
+    this.#topic.publish([{ kind: 'present', uids }])
   }
 
   /** Takes note of a member's rights. Returns true if the member became visible or hidden by that. */
@@ -156,18 +160,18 @@ export class OnlineNotices {
     const other = this.#kind === 'p2p' ? otherUser(this.#name, uid) : 'topic'
     if (!this.#announcer.isAnnounced(other)) return
     const notice = { onlyUser: uid, evenAttached: true }
-    this.#deps.publish([pres('watchers', isSeeing ? 'on' : 'off', notice)])
+    this.#topic.publish([pres('watchers', isSeeing ? 'on' : 'off', notice)])
   }
 
   /** A node has reported the program of a user. Others hear about it if it is another one. */
   agentChanged(uid: UserId, ua: string): void {
-    if (!this.#announcer.isAnnounced(uid) || this.#agents.get(uid) === ua) return
-    this.#agents.set(uid, ua)
+    if (!this.#announcer.isAnnounced(uid) || (this.#agents?.get(uid) ?? '') === ua) return
+    this.#noteAgent(uid, ua)
     const event =
       this.#kind === 'p2p'
         ? pres('watchers', 'ua', { ...this.#toPeerOf(uid), ua })
         : pres('attached', 'ua', { src: uid, ua, needs: R, exceptUser: uid })
-    this.#deps.publish([event])
+    this.#topic.publish([event])
   }
 
   #check(uid: UserId, ms: number): void {
@@ -186,7 +190,7 @@ export class OnlineNotices {
     for (const subject of concerned) if (subject !== 'topic') this.#announcer.check(subject, 0)
   }
 
-  #isOn(subject: Subject): boolean {
+  isOn(subject: Subject): boolean {
     const presence = this.#presence
     if (subject === 'topic') return this.#kind === 'grp' && presence.active
     if (this.#kind === 'grp') {
@@ -195,18 +199,23 @@ export class OnlineNotices {
     return presence.agentOf(subject) !== undefined && this.#muted?.has(subject) !== true
   }
 
-  #tell(subject: Subject, isOn: boolean): void {
+  tell(subject: Subject, isOn: boolean): void {
     const what = isOn ? 'on' : 'off'
     const ua = subject !== 'topic' && isOn ? (this.#presence.agentOf(subject) ?? '') : ''
-    if (subject !== 'topic') this.#agents.set(subject, ua)
+    if (subject !== 'topic') this.#noteAgent(subject, ua)
     if (subject === 'topic') {
-      this.#deps.publish([pres('watchers', what, { needs: P, evenAttached: true })])
+      this.#topic.publish([pres('watchers', what, { needs: P, evenAttached: true })])
     } else if (this.#kind === 'grp') {
       const whom = { src: subject, needs: R, exceptUser: subject }
-      this.#deps.publish([pres('attached', what, whom)])
+      this.#topic.publish([pres('attached', what, whom)])
     } else {
-      this.#deps.publish([pres('watchers', what, { ...this.#toPeerOf(subject), ua })])
+      this.#topic.publish([pres('watchers', what, { ...this.#toPeerOf(subject), ua })])
     }
+  }
+
+  #noteAgent(uid: UserId, ua: string): void {
+    if (ua === '') this.#agents?.delete(uid)
+    else (this.#agents ??= new Map()).set(uid, ua)
   }
 
   #toPeerOf(uid: UserId): Partial<PresEvent> {

@@ -58,16 +58,13 @@ export class OwnerTopic {
   #events: (TopicEvent | PageMessage)[] = []
   /** Nodes where perhaps nobody listens any more. They still get the collected events. */
   #leaving: Set<NodeIndex> | null = null
-  /** Null: none was there yet, as in most topics. */
+  /** Null: none, as in most topics. */
   #admissions: Set<Admission> | null = null
 
   constructor(name: TopicName, deps: OwnerTopicDeps) {
     this.name = name
     this.#deps = deps
-    this.#notices = new OnlineNotices(name, this.presence, {
-      ...deps,
-      publish: (events) => this.publish(events),
-    })
+    this.#notices = new OnlineNotices(this, deps)
   }
 
   close(): void {
@@ -171,6 +168,7 @@ export class OwnerTopic {
     this.#admissions.add(admission)
     return () => {
       this.#admissions?.delete(admission)
+      if (this.#admissions?.size === 0) this.#admissions = null
       return admission.attach
     }
   }

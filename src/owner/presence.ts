@@ -25,11 +25,11 @@ export interface Watching {
  */
 export class Presence {
   readonly #edges = new Map<NodeIndex, Edge>()
-  readonly #ghosts = new Map<NodeIndex, Edge>()
+  #ghosts: ReadonlyMap<NodeIndex, Edge> = noGhosts
   /** The number of attached sessions of each user, over all nodes. Every arrival needs it. */
   readonly #sessions = new Map<UserId, number>()
   /** Those of them who read a channel. Nobody is told when they come and go. */
-  readonly #readers = new Set<UserId>()
+  #readers: Set<UserId> | null = null
 
   /** Nodes that get the topic's stream. */
   get nodes(): Iterable<NodeIndex> {
@@ -97,7 +97,7 @@ export class Presence {
       }
     }
     this.#sessions.delete(uid)
-    this.#readers.delete(uid)
+    this.#readers?.delete(uid)
   }
 
   /**
@@ -156,12 +156,12 @@ export class Presence {
 
   /** Notes whether an attached user reads a channel. */
   reads(uid: UserId, reader: boolean): void {
-    if (reader && this.attached(uid)) this.#readers.add(uid)
-    else this.#readers.delete(uid)
+    if (reader && this.attached(uid)) (this.#readers ??= new Set()).add(uid)
+    else this.#readers?.delete(uid)
   }
 
   isReader(uid: UserId): boolean {
-    return this.#readers.has(uid)
+    return this.#readers?.has(uid) === true
   }
 
   /** How many sessions are attached, over all nodes. */
@@ -180,7 +180,7 @@ export class Presence {
 
   /** How many users are attached, apart from readers of a channel. */
   get attachedMembers(): number {
-    return this.#sessions.size - this.#readers.size
+    return this.#sessions.size - (this.#readers?.size ?? 0)
   }
 
   /** Users who are attached, readers included. */
@@ -198,15 +198,15 @@ export class Presence {
     const ghost = this.#ghosts.get(node) ?? newEdge()
     for (const [sid, uid] of edge?.sids ?? []) ghost.sids.set(sid, uid)
     for (const [uid, watching] of edge?.watchers ?? []) ghost.watchers.set(uid, watching)
-    if (ghost.sids.size === 0 && ghost.watchers.size === 0) return this.#ghosts.delete(node)
-    this.#ghosts.set(node, ghost)
+    if (ghost.sids.size === 0 && ghost.watchers.size === 0) return this.#dropGhosts(node)
+    this.#ghosts = new Map(this.#ghosts).set(node, ghost)
     return true
   }
 
   /** Removes the ghosts of a node. Returns the users to whom they belonged. */
   expire(node: NodeIndex): ReadonlySet<UserId> {
     const ghost = this.#ghosts.get(node)
-    this.#ghosts.delete(node)
+    this.#dropGhosts(node)
     const users = new Set(ghost?.sids.values() ?? [])
     for (const uid of ghost?.sids.values() ?? []) this.#count(uid, -1)
     for (const uid of ghost?.watchers.keys() ?? []) users.add(uid)
@@ -228,7 +228,7 @@ export class Presence {
     const ghost = this.#ghosts.get(node)
     if (ghost === undefined) return false
     if (ghost.sids.size > 0 || ghost.watchers.size > 0) return true
-    this.#ghosts.delete(node)
+    this.#dropGhosts(node)
     return false
   }
 
@@ -236,6 +236,14 @@ export class Presence {
   trim(node: NodeIndex): void {
     const edge = this.#edges.get(node)
     if (edge?.sids.size === 0 && edge.watchers.size === 0) this.#edges.delete(node)
+  }
+
+  /** Returns false if the node had none. */
+  #dropGhosts(node: NodeIndex): boolean {
+    if (!this.#ghosts.has(node)) return false
+    const others = [...this.#ghosts].filter(([other]) => other !== node)
+    this.#ghosts = others.length === 0 ? noGhosts : new Map(others)
+    return true
   }
 
   #enter(edge: Edge, node: NodeIndex, sid: SessionId, uid: UserId): void {
@@ -248,7 +256,7 @@ export class Presence {
     const count = (this.#sessions.get(uid) ?? 0) + by
     if (count > 0) return void this.#sessions.set(uid, count)
     this.#sessions.delete(uid)
-    this.#readers.delete(uid)
+    this.#readers?.delete(uid)
   }
 
   /** Somebody comes there, who may be allowed to read. */
@@ -259,6 +267,9 @@ export class Presence {
     return edge
   }
 }
+
+/** Nearly all topics share it, nearly always. */
+const noGhosts: ReadonlyMap<NodeIndex, Edge> = new Map()
 
 function newEdge(): Edge {
   return { sids: new Map(), watchers: new Map(), numbersOnly: false }

@@ -19,6 +19,8 @@ export interface Slot {
   lastIndex: Index
   /** True while the entity is part of the open batch. */
   touched: boolean
+  /** It was needed again since EntityMemory last looked. */
+  isUsed: boolean
   weight: number
   readonly cache: EntityCache
 }
@@ -44,7 +46,7 @@ export class EntityCache {
     return this.#slots.size
   }
 
-  /** Returns the slot of `name`, and makes it if there is none. It is now the one that was used last. */
+  /** Returns the slot of `name`, and makes it if there is none. */
   touch(name: string): Slot {
     let slot = this.#slots.get(name)
     if (slot === undefined) {
@@ -56,12 +58,13 @@ export class EntityCache {
         isRead: false,
         lastIndex: 0,
         touched: false,
+        isUsed: false,
         weight: 0,
         cache: this,
       }
       this.#slots.set(name, slot)
-    }
-    this.#memory.used(slot)
+      this.#memory.enter(slot)
+    } else slot.isUsed = true
     return slot
   }
 

@@ -44,15 +44,15 @@ const keptShare = 0.95
 
 /**
  * The memory for entities of one node. Its partitions hold very different numbers of them, so they
- * share one bound, and whatever was not used for longest goes first, in whichever partition.
+ * share one bound, and whatever has been here for longest goes first, in whichever partition. What was used
+ * meanwhile goes to the end of the line instead (second chance).
  */
 export class EntityMemory {
   readonly #maxBytes: number
-  /** Of all partitions; the one that was used last is the last. */
+  /** Of all partitions; the one that came last is the last. */
   readonly #slots = new Set<Slot>()
   readonly #gauge: Gauge
   readonly #evicted: Counter
-  #latest: Slot | null = null
   #bytes = 0
 
   /** `maxBytes`: by the entities' own estimates. */
@@ -72,10 +72,7 @@ export class EntityMemory {
     return this.#bytes
   }
 
-  used(slot: Slot): void {
-    if (slot === this.#latest) return
-    this.#latest = slot
-    this.#slots.delete(slot)
+  enter(slot: Slot): void {
     this.#slots.add(slot)
   }
 
@@ -86,7 +83,6 @@ export class EntityMemory {
   }
 
   remove(slot: Slot): void {
-    if (slot === this.#latest) this.#latest = null
     if (this.#slots.delete(slot)) this.add(-slot.weight)
   }
 
@@ -94,6 +90,12 @@ export class EntityMemory {
   settle(): void {
     if (this.#bytes <= this.#maxBytes) return
     for (const slot of this.#slots) {
+      if (slot.isUsed) {
+        slot.isUsed = false
+        this.#slots.delete(slot)
+        this.#slots.add(slot)
+        continue
+      }
       if (!slot.cache.drop(slot)) continue
       this.#evicted.add()
       sometimes(true, 'partition: an entity was dropped from memory')

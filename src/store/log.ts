@@ -64,7 +64,7 @@ export interface Log {
    */
   compact(group: GroupId, upTo: Index): void
   /**
-   * Nobody is expected to read entries up to `upTo` again, so they may leave memory, but for the latest. A log that is all in memory has no
+   * Nobody is expected to read entries up to `upTo` again, so they may leave memory. A log that is all in memory has no
    * such method.
    */
   release?(group: GroupId, upTo: Index): void

@@ -13,6 +13,8 @@ export interface Located extends Position {
   readonly to: Index
 }
 
+const placeNumbers = 3
+
 /**
  * Where the entries of one group are on disk: one position for each record, sorted by first index.
  * A record counts only up to the first index of the next one, because a later append overwrites
@@ -21,7 +23,8 @@ export interface Located extends Position {
  */
 export class PositionIndex {
   #firsts: Index[] = []
-  #positions: Position[] = []
+  /** Segment, offset and bytes of each. Not objects: a node may have a million, and V8 would visit each. */
+  #places: number[] = []
   #last: Index = 0
 
   /** The highest index that has a position. 0 if there is none. */
@@ -31,7 +34,7 @@ export class PositionIndex {
 
   /** The oldest segment that has an entry of the group. Null if none has. */
   get oldestSegment(): number | null {
-    return this.#positions[this.#oldest]?.segment ?? null
+    return this.#position(this.#oldest)?.segment ?? null
   }
 
   /**
@@ -40,7 +43,7 @@ export class PositionIndex {
    */
   get #oldest(): number {
     let at = 0
-    while (isBefore(this.#positions[at + 1], this.#positions[at])) at++
+    while (isBefore(this.#position(at + 1), this.#position(at))) at++
     return at
   }
 
@@ -48,7 +51,7 @@ export class PositionIndex {
   add(first: Index, last: Index, position: Position): void {
     this.#cutFrom(first)
     this.#firsts.push(first)
-    this.#positions.push(position)
+    this.#places.push(position.segment, position.offset, position.bytes)
     this.#last = last
   }
 
@@ -60,10 +63,11 @@ export class PositionIndex {
   relocate(first: Index, last: Index, position: Position): void {
     let drop = 0
     while (drop < this.#firsts.length && (this.#firsts[drop] as Index) <= last) drop++
-    const cut = this.#positions[drop - 1]
+    const cut = this.#position(drop - 1)
     const isCut = cut !== undefined && (this.#firsts[drop] ?? this.#last + 1) > last + 1
     this.#firsts.splice(0, drop, first, ...(isCut ? [last + 1] : []))
-    this.#positions.splice(0, drop, position, ...(isCut ? [cut] : []))
+    const places = (isCut ? [position, cut] : [position]).flatMap((it) => [it.segment, it.offset, it.bytes])
+    this.#places.splice(0, placeNumbers * drop, ...places)
     if (this.#firsts.length === 1) this.#last = Math.max(this.#last, last)
   }
 
@@ -74,12 +78,12 @@ export class PositionIndex {
     while (drop + 1 < this.#firsts.length && (this.#firsts[drop + 1] as Index) <= index + 1) drop++
     if (drop === 0) return
     this.#firsts.splice(0, drop)
-    this.#positions.splice(0, drop)
+    this.#places.splice(0, placeNumbers * drop)
   }
 
   clear(): void {
     this.#firsts = []
-    this.#positions = []
+    this.#places = []
     this.#last = 0
   }
 
@@ -91,7 +95,7 @@ export class PositionIndex {
       const from = this.#firsts[at] as Index
       if (from >= hi) return
       const to = (this.#firsts[at + 1] ?? this.#last + 1) - 1
-      if (to >= lo) yield { ...(this.#positions[at] as Position), from, to }
+      if (to >= lo) yield { ...(this.#position(at) as Position), from, to }
     }
   }
 
@@ -101,16 +105,24 @@ export class PositionIndex {
    */
   pinned(segment: number): { readonly to: Index; readonly bytes: number } | null {
     let end = this.#oldest
-    if (this.#positions[end]?.segment !== segment) return null
-    while (this.#positions[end]?.segment === segment) end++
-    const bytes = this.#positions.slice(0, end).reduce((sum, position) => sum + position.bytes, 0)
+    if (this.#position(end)?.segment !== segment) return null
+    while (this.#position(end)?.segment === segment) end++
+    let bytes = 0
+    for (let at = 0; at < end; at++) bytes += (this.#position(at) as Position).bytes
     return { to: (this.#firsts[end] ?? this.#last + 1) - 1, bytes }
+  }
+
+  #position(at: number): Position | undefined {
+    if (at < 0 || at >= this.#firsts.length) return undefined
+    const places = this.#places
+    const from = placeNumbers * at
+    return { segment: places[from]!, offset: places[from + 1]!, bytes: places[from + 2]! }
   }
 
   #cutFrom(index: Index): void {
     while (this.#firsts.length > 0 && (this.#firsts[this.#firsts.length - 1] as Index) >= index) {
       this.#firsts.pop()
-      this.#positions.pop()
+      this.#places.length -= placeNumbers
     }
   }
 }

@@ -240,7 +240,7 @@ export class SegmentedLog implements Log {
   release(group: GroupId, upTo: Index): void {
     const slot = this.#slots.get(group)
     if (slot === undefined) return
-    this.#memoryBytes -= evict(slot, slot.log.bytes - this.#bound.floorBytes, upTo)
+    this.#memoryBytes -= evict(slot, Infinity, upTo)
     this.#meters.memory.set(this.#memoryBytes)
   }
 

@@ -29,9 +29,9 @@ test.each<[string, () => unknown]>([
     'CHAT-1',
     () => {
       const state = group()
-      state.append({ from: anna, ts: 1, head: null, content: '1' }, undefined)
+      state.append({ from: anna, ts: 1, head: null, content: '1' })
       state.head.seq = 5
-      state.append({ from: anna, ts: 1, head: null, content: '1' }, undefined)
+      state.append({ from: anna, ts: 1, head: null, content: '1' })
     },
   ],
   ['CHAT-2', () => encodeMember(marked(2, 1), 9)],

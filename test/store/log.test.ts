@@ -174,7 +174,7 @@ test('a file that nobody waits for is made slowly, and at once when somebody doe
 
 test('entries that were released leave memory, and come back from the disk, many with each read', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'flotilla-release-'))
-  const log = await SegmentedLog.open(dir, { ...options, groupFloorBytes: 2_000 })
+  const log = await SegmentedLog.open(dir, options)
   const entries = run(1, 300, 1, 'x'.repeat(500))
   for (const entry of entries) {
     await store(log, 1, { hardState: state(1, 1, 0), entries: [entry] })
@@ -184,8 +184,7 @@ test('entries that were released leave memory, and come back from the disk, many
   log.release(1, 100)
   expect(log.group(1).heldFrom).toBe(101)
   log.release(1, 300)
-  expect(log.group(1).heldFrom).toBeGreaterThan(290)
-  expect(log.group(1).heldFrom).toBeLessThan(300)
+  expect(log.group(1).heldFrom).toBe(301)
   expect(log.stats().memoryBytes).toBeLessThan(held - 290 * 500)
   await log.load(1, 1, 290)
   const texts = (some: readonly { index: number; data: Uint8Array }[]) =>
