@@ -51,7 +51,7 @@ export class Producers {
   /** Null: none was retired yet. */
   #floors: ProducerFloors | null = null
   #count = 0
-  #dirty: Producer[] = []
+  readonly #dirty: Producer[] = []
   #gone: Uint8Array[] = []
 
   static open(rows: readonly Row[]): Producers {
@@ -114,7 +114,7 @@ export class Producers {
     }
     this.#floors?.takeWrites(to)
     if (this.#gone.length > 0) this.#gone = []
-    if (this.#dirty.length > 0) this.#dirty = []
+    this.#dirty.length = 0
   }
 
   #producer(uid: UserId, id: string): Producer {
@@ -157,7 +157,7 @@ export class Producers {
     if (own?.size === 0) this.#byUser.delete(producer.uid)
     this.#count--
     for (let slot = 0; slot < pageSlots; slot++) this.#gone.push(producer.key(slot))
-    this.#dirty = this.#dirty.filter((other) => other !== producer)
+    if (producer.dirty) this.#dirty.splice(this.#dirty.indexOf(producer), 1)
   }
 }
 

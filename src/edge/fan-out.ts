@@ -42,8 +42,8 @@ export class FanOut {
   readonly #watchers: ReadonlyMap<UserId, Watcher>
   readonly #rights: MemberRights
   readonly #deps: FanOutDeps
-  /** Messages that follow each other and were not sent yet. */
-  #run: DataEvent[] = []
+  /** Messages that follow each other and were not sent yet. Null: none (docs/internals/edge.md, "Garbage"). */
+  #run: DataEvent[] | null = null
 
   constructor(topic: FanOutTopic, rights: MemberRights, deps: FanOutDeps) {
     this.#topic = topic
@@ -56,15 +56,16 @@ export class FanOut {
 
   /** The message leaves with the next `flush`, which must come before any other event. */
   data(event: DataEvent): void {
-    this.#run.push(event)
+    if (this.#run === null) this.#run = [event]
+    else this.#run.push(event)
   }
 
   /** Sends the messages that have gathered. Most sessions get all of them, and nobody is asked for each. */
   flush(): void {
     const run = this.#run
-    const [first, last] = [run[0], run[run.length - 1]]
-    if (first === undefined || last === undefined) return
-    this.#run = []
+    if (run === null) return
+    this.#run = null
+    const [first, last] = [run[0] as DataEvent, run[run.length - 1] as DataEvent]
     const authors = new Set(run.map(({ skipSid }) => this.#sessions.get(skipSid as SessionId)))
     authors.delete(undefined)
     // Readers know a topic by two names at most.

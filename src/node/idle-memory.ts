@@ -22,7 +22,15 @@ const maxHeapBytes = 100 * 1024 * 1024
  * which also counts buffers, and V8 does not notice for a long time that there is much to do again. While a file was uploaded at 13 MB/s,
  * each node then stood still for 10 to 40 ms twice a second.
  */
-export const heapFlag = '--heap-growing-percent=200'
+const heapGrowth = '--heap-growing-percent=200'
+/**
+ * Where it has once seen objects survive, as the rows of a batch do while LevelDB writes it, V8 makes them in its old space from then on.
+ * There they keep all that they point to. With many topics three times as much became old, and all garbage was collected that much more often.
+ */
+const allYoung = '--no-allocation-site-pretenuring'
+
+/** What a node tells V8 when it starts. */
+export const heapFlags = `${heapGrowth} ${allYoung}`
 
 export interface IdleMemoryDeps {
   readonly clock: Clock

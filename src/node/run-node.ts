@@ -9,7 +9,7 @@ import type { NodeCertificates } from './certificate-watch.ts'
 import { DataNodeBeside } from './data-node-beside.ts'
 import { Lifecycle, runStartPlan, runStopPlan } from './lifecycle.ts'
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
-import { collectGarbage, heapFlag, IdleMemory, processCpuMs } from './idle-memory.ts'
+import { collectGarbage, heapFlags, IdleMemory, processCpuMs } from './idle-memory.ts'
 import { openLog } from './log.ts'
 import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
@@ -87,7 +87,7 @@ export class NodeRun {
     this.lifecycle.onStop((why) => this.#stop(why))
     try {
       await runStartPlan(this.startPlan(), this.#log)
-      setFlagsFromString(heapFlag)
+      setFlagsFromString(heapFlags)
       this.#memory = new IdleMemory({
         ...this.#system,
         cpuMs: processCpuMs,

@@ -55,7 +55,8 @@ export class OwnerTopic {
   readonly #deps: OwnerTopicDeps
   /** The timers after which the ghosts of a node expire. */
   #expiring: Map<NodeIndex, Cancel> | null = null
-  #events: (TopicEvent | PageMessage)[] = []
+  /** Null: none. An empty list would grow old, and keep all that it ever held until V8 collects all garbage. */
+  #events: (TopicEvent | PageMessage)[] | null = null
   /** Nodes where perhaps nobody listens any more. They still get the collected events. */
   #leaving: Set<NodeIndex> | null = null
   /** Null: none, as in most topics. */
@@ -75,7 +76,7 @@ export class OwnerTopic {
   }
 
   get isIdle(): boolean {
-    if (!this.presence.isEmpty || this.#events.length > 0) return false
+    if (!this.presence.isEmpty || this.#events !== null) return false
     return (
       (this.#expiring?.size ?? 0) === 0 && this.#notices.isIdle && this.#calls?.isIdle !== false
     )
@@ -92,7 +93,10 @@ export class OwnerTopic {
       }
       if (event.kind === 'account') continue
       if (event.kind === 'closed') this.#calls?.close()
-      if (!this.presence.isEmpty) this.#events.push(event.kind === 'data' ? flat(event) : event)
+      if (!this.presence.isEmpty) {
+ this.#events ??= []
+ this.#events.push(event.kind === 'data' ? flat(event) : event)
+}
       if (event.kind === 'modes') {
         this.#correct(event)
         this.presence.reads(event.uid, event.reader === true)
@@ -108,9 +112,8 @@ export class OwnerTopic {
 
   take(): readonly (TopicEvent | PageMessage)[] {
     const events = this.#events
-    if (events.length === 0) return events
-    this.#events = []
-    return events
+    this.#events = null
+    return events ?? []
   }
 
   /**

@@ -33,7 +33,7 @@ export class OwnerTopics {
   readonly #timers: Timers
   readonly #topicDeps: OwnerTopicDeps
   readonly #owned = new Map<GroupId, Owned>()
-  readonly #gathered = new Set<OwnerTopic>()
+  #gathered = new Set<OwnerTopic>()
   #planned = false
 
   constructor(deps: {
@@ -154,7 +154,7 @@ export class OwnerTopics {
       topic.sent()
       if (topic.isIdle) owned.topics.delete(topic.name)
     }
-    this.#gathered.clear()
+    this.#gathered = new Set()
   }
 
   #send({ name, presence }: OwnerTopic, term: Term, events: readonly Streamed[]): void {
