@@ -46,7 +46,9 @@ export function importReactions(
     }
     known.add(uid)
     const act = s.description.channel ? {} : { act: uid }
-    events.push(pres('attached', 'react', { seq, id2: s.rare.reactions.last, val, ...act, needs: R }))
+    events.push(
+      pres('attached', 'react', { seq, id2: s.rare.reactions.last, val, ...act, needs: R }),
+    )
   }
   return { response: refused, events, outbox: [] }
 }

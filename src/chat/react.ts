@@ -81,7 +81,8 @@ export function reactionsIn(
   if ((t.s.rareIfAny?.reactions.last ?? 0) === 0) return found
   for (const seq of newestOf(ranges, hidden)) {
     if (left-- === 0) break
-    if (t.s.rare.reactions.has(seq)) found.push([seq, t.s.rare.reactions.of(seq, onlyFor(t, member))])
+    if (t.s.rare.reactions.has(seq))
+      found.push([seq, t.s.rare.reactions.of(seq, onlyFor(t, member))])
   }
   return found
 }

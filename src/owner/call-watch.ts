@@ -2,11 +2,12 @@ import { sometimes } from '../assert.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { CallEvent } from '../chat/event.ts'
 import type { Cancel, Timers } from '../ports.ts'
+import type { Grace } from './grace.ts'
 
 export interface CallWatchDeps {
   readonly timers: Timers
-  /** Runs `task` when a session that has not come counts as gone. */
-  afterReports(task: () => void): Cancel
+  /** How long a session may be away before it counts as gone. */
+  readonly grace: Grace
   /** Is the session attached to the topic? */
   isHere(party: CallEvent['parties'][number]): boolean
   /** `isLate`: nobody has answered in time. Otherwise a session of the call is gone. */
@@ -46,7 +47,7 @@ export class CallWatch {
     if (parties.length === 0) return
     const { timers } = this.#deps
     if (ringsMs > 0) this.#ringing = timers.after(ringsMs, () => this.#deps.end(seq, true))
-    this.#early = this.#deps.afterReports(() => {
+    this.#early = this.#deps.grace.after(() => {
       this.#early = null
       this.check()
     })

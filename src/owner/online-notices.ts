@@ -8,6 +8,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import { Announcer } from './announcer.ts'
 import type { Audience, Subject } from './announcer.ts'
+import type { Grace } from './grace.ts'
 import type { Presence } from './presence.ts'
 
 /** How long a background session must stay before others hear of it, ms (protocol.md 6.4). */
@@ -25,8 +26,7 @@ export interface OnlineNoticesDeps {
   readonly timers: Timers
   /** How long after the last sign of a user the others learn that the user is offline, ms. */
   readonly graceMs: number
-  /** As in OwnerTopicDeps. */
-  afterReports(task: () => void): Cancel
+  readonly grace: Grace
 }
 
 /** The topic that the notices are about. */
@@ -119,7 +119,7 @@ export class OnlineNotices implements Audience {
    */
   inherit(): void {
     if (this.#kind !== 'p2p' && this.#kind !== 'grp') return
-    this.#inheriting ??= this.#deps.afterReports(() => {
+    this.#inheriting ??= this.#deps.grace.after(() => {
       this.#inheriting = null
       this.repeat()
       this.tellAll()

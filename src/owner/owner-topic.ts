@@ -6,10 +6,11 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Cancel, Timers } from '../ports.ts'
+import type { Cancel } from '../ports.ts'
 import type { PageMessage, Watcher } from '../wire/topic-messages.ts'
 import { flat } from '../wire/topic-messages.ts'
 import { CallWatch } from './call-watch.ts'
+import type { Grace, GraceDeps } from './grace.ts'
 import { isSeeing, OnlineNotices } from './online-notices.ts'
 import { Presence } from './presence.ts'
 import type { Watching } from './presence.ts'
@@ -28,12 +29,9 @@ interface Admission {
   attach: Attach
 }
 
-export interface OwnerTopicDeps {
-  readonly timers: Timers
-  /** How long after the last sign of a user the others learn that the user is offline, ms. */
-  readonly graceMs: number
-  /** Runs `task` after the grace, and not while nodes are still reporting who listens. */
-  readonly afterReports: (task: () => void) => Cancel
+export interface OwnerTopicDeps extends GraceDeps {
+  /** That of its partition. */
+  readonly grace: Grace
   /** There is something to send. */
   gathered(topic: OwnerTopic): void
   /** The last session of a user has left their `me`. */
@@ -94,9 +92,9 @@ export class OwnerTopic {
       if (event.kind === 'account') continue
       if (event.kind === 'closed') this.#calls?.close()
       if (!this.presence.isEmpty) {
- this.#events ??= []
- this.#events.push(event.kind === 'data' ? flat(event) : event)
-}
+        this.#events ??= []
+        this.#events.push(event.kind === 'data' ? flat(event) : event)
+      }
       if (event.kind === 'modes') {
         this.#correct(event)
         this.presence.reads(event.uid, event.reader === true)
@@ -271,7 +269,7 @@ export class OwnerTopic {
       this.#deps.gathered(this)
     }
     this.#expiring ??= new Map()
-    this.#expiring.set(node, this.#deps.afterReports(expire))
+    this.#expiring.set(node, this.#deps.grace.after(expire))
   }
 
   #newCallWatch(): CallWatch {

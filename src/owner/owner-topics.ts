@@ -5,10 +5,11 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Cancel, Timers } from '../ports.ts'
+import type { Clock, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Events, Interest, PageMessage, Post, Reporting } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
+import { Grace } from './grace.ts'
 import { OwnerTopic } from './owner-topic.ts'
 import type { OwnerTopicDeps } from './owner-topic.ts'
 
@@ -17,8 +18,6 @@ interface Owned {
   readonly term: Term
   readonly topics: Map<TopicName, OwnerTopic>
   readonly topicDeps: OwnerTopicDeps
-  /** Nodes that have not yet reported all who listen there (edge/reports.ts). */
-  readonly reporting: Set<NodeIndex>
   /** True at first, while nodes may still report who was here under the owner before. */
   isNew: boolean
 }
@@ -39,6 +38,7 @@ export class OwnerTopics {
   constructor(deps: {
     partitions: number
     post: Post
+    clock: Clock
     timers: Timers
     graceMs: number
     /** The last session of a user has left their `me`. */
@@ -52,7 +52,8 @@ export class OwnerTopics {
     this.#topicDeps = {
       timers: deps.timers,
       graceMs: deps.graceMs,
-      afterReports: (task) => deps.timers.after(deps.graceMs, task),
+      clock: deps.clock,
+      grace: new Grace(deps), // of topics whose partition has just been lost
       gathered: (topic) => this.#gather(topic),
       seen: deps.seen,
       endCall: deps.endCall,
@@ -61,34 +62,21 @@ export class OwnerTopics {
 
   begin(partition: GroupId, term: Term): void {
     this.end(partition)
-    const reporting = new Set<NodeIndex>()
-    const afterReports = (task: () => void): Cancel => this.#afterReports(reporting, task)
-    const topicDeps = { ...this.#topicDeps, afterReports }
-    const owned: Owned = { term, topics: new Map(), topicDeps, reporting, isNew: true }
+    const grace = new Grace(this.#topicDeps)
+    const topicDeps = { ...this.#topicDeps, grace }
+    const owned: Owned = { term, topics: new Map(), topicDeps, isNew: true }
     this.#owned.set(partition, owned)
-    afterReports(() => (owned.isNew = false))
-  }
-
-  #afterReports(reporting: ReadonlySet<NodeIndex>, task: () => void): Cancel {
-    const { afterReports } = this.#topicDeps
-    const look = (): void => {
-      if (reporting.size === 0) task()
-      else cancel = afterReports(look)
-    }
-    let cancel = afterReports(look)
-    return () => cancel()
+    grace.after(() => (owned.isNew = false))
   }
 
   /** A node says whether reports of it are still to come. */
   reporting(from: NodeIndex, [, partition, isLate]: Reporting): void {
-    const reporting = this.#owned.get(partition)?.reporting
-    if (isLate) reporting?.add(from)
-    else reporting?.delete(from)
+    this.#owned.get(partition)?.topicDeps.grace.setReporting(from, isLate)
   }
 
   end(partition: GroupId): void {
     for (const topic of this.#owned.get(partition)?.topics.values() ?? []) topic.close()
-    this.#owned.get(partition)?.reporting.clear()
+    this.#owned.get(partition)?.topicDeps.grace.close()
     this.#owned.delete(partition)
   }
 
@@ -130,15 +118,17 @@ export class OwnerTopics {
   /** The topic, if its next events must go to some node. */
   heard(name: string, partition = partitionOf(name, this.#count)): OwnerTopic | undefined {
     const owned = this.#owned.get(partition)
-    if (owned === undefined || owned.reporting.size === 0) return owned?.topics.get(name as TopicName)
+    if (owned === undefined) return undefined
+    const { reporting } = owned.topicDeps.grace
+    if (reporting.size === 0) return owned.topics.get(name as TopicName)
     const topic = this.open(partition, name as TopicName)
-    for (const node of owned.reporting) topic.include(node)
+    for (const node of reporting) topic.include(node)
     return topic
   }
 
   nodeDown(node: NodeIndex): void {
-    for (const { topics, reporting } of this.#owned.values()) {
-      reporting.delete(node)
+    for (const { topics, topicDeps } of this.#owned.values()) {
+      topicDeps.grace.setReporting(node, false)
       for (const topic of topics.values()) topic.nodeDown(node)
     }
   }

@@ -66,7 +66,11 @@ export class PositionIndex {
     const cut = this.#position(drop - 1)
     const isCut = cut !== undefined && (this.#firsts[drop] ?? this.#last + 1) > last + 1
     this.#firsts.splice(0, drop, first, ...(isCut ? [last + 1] : []))
-    const places = (isCut ? [position, cut] : [position]).flatMap((it) => [it.segment, it.offset, it.bytes])
+    const places = (isCut ? [position, cut] : [position]).flatMap((it) => [
+      it.segment,
+      it.offset,
+      it.bytes,
+    ])
     this.#places.splice(0, placeNumbers * drop, ...places)
     if (this.#firsts.length === 1) this.#last = Math.max(this.#last, last)
   }

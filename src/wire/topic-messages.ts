@@ -353,7 +353,9 @@ export type EdgeMessage =
 
 export type TopicMessage = OwnerMessage | EdgeMessage
 
-export const ownerKinds: readonly OwnerMessage[0][] = [20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42, 44]
+export const ownerKinds: readonly OwnerMessage[0][] = [
+  20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42, 44,
+]
 export const edgeKinds: readonly EdgeMessage[0][] = [
   22, 23, 24, 25, 27, 33, 35, 36, 37, 38, 40, 41, 43,
 ]

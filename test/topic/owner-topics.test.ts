@@ -13,10 +13,12 @@ const name = grpTopic(5, 6)
 /** The owner of a group to which node 2 listens, and what it sends. */
 function owner() {
   const sent: [to: number, message: TopicMessage][] = []
+  const time = new VirtualTime(1_800_000_000_000)
   const topics = new OwnerTopics({
     partitions: 4,
     post: (to, m) => sent.push([to, m]) > 0,
-    timers: new VirtualTime(1_800_000_000_000),
+    clock: time,
+    timers: time,
     graceMs: 0,
     endCall() {},
     seen() {},

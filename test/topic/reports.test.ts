@@ -1,0 +1,161 @@
+import { expect, test } from 'vitest'
+import { maxReports } from '../../src/edge/reports.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { Grace, maxDueAtOnce } from '../../src/owner/grace.ts'
+import { maxLoads } from '../../src/partition/entity-memory.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { TopicMessage } from '../../src/wire/topic-messages.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+import { account, Client, World } from './world.ts'
+
+/** With reads of 200 ms, the reports of so many topics take longer than the grace of 1 s. */
+const count = 10 * maxReports
+const readMs = 200
+
+/**
+ * One partition, owned by node 1. Anna on node 2 has many groups open; `quiet` is the one that she has not used for longest, and
+ * Ben on node 3 has that one open, too. Reads of node 4, the next owner, are slow.
+ */
+async function scene() {
+  const world = await new World(4, 10_000, 1).start(1)
+  const [anna, ben] = [2, 3].map(
+    (node) => new Client(world, node, userIdFromHalves(1, node), `s${node}`),
+  ) as [Client, Client]
+  await account(world, 2, anna.uid, 'anna')
+  await account(world, 3, ben.uid, 'ben')
+  const topics = Array.from({ length: count }, (_, i) => grpTopic(7, i + 1))
+  const quiet = topics[0] as TopicName
+  await ben.sub(quiet, { create: 'grp' }, 'new')
+  await anna.sub(quiet)
+  await world.settle(1_500)
+  for (const topic of topics.slice(1)) anna.send(topic, { kind: 'sub', create: 'grp' }, 'new')
+  await world.settle(2_000)
+  anna.got.length = ben.got.length = 0
+
+  const sent: { from: number; to: number; message: TopicMessage }[] = []
+  const post = world.post.bind(world)
+  world.post = (from, to, message) => (sent.push({ from, to, message }), post(from, to, message))
+  const reported = () =>
+    sent.flatMap(({ from, message }) =>
+      from === 2 && message[0] === topicKinds.interest ? [message[2]] : [],
+    )
+
+  const reads = { now: 0, most: 0 }
+  const { store } = world.node(4)
+  const range = store.range.bind(store)
+  const change = async (): Promise<void> => {
+    world.groups[1]!.elect(4)
+    store.range = async (query) => {
+      if (query.limit !== undefined) return range(query) // of the sweeper
+      reads.most = Math.max(reads.most, ++reads.now)
+      await new Promise<void>((resolve) => world.time.after(readMs, resolve))
+      reads.now--
+      return range(query)
+    }
+    await world.settle(readMs + 50)
+  }
+  return { world, anna, ben, topics, quiet, sent, reported, reads, change }
+}
+
+test('a new owner gets a few reports at a time, the topics that were used last first, and in the end all', async () => {
+  const { world, anna, topics, reported, change } = await scene()
+  anna.publish(topics[50]!, 'before')
+  await world.settle()
+  await change()
+  expect(reported()).toHaveLength(maxReports)
+  expect(reported()[0]).toBe(topics[50])
+  await world.settle(5_000)
+  expect(reported().toSorted()).toEqual(topics.toSorted())
+})
+
+test('what happens in a topic whose report still waits reaches its readers at once', async () => {
+  const { world, anna, ben, quiet, reported, change } = await scene()
+  await change()
+  ben.send(quiet, { kind: 'note', what: 'kp', seq: 0 })
+  ben.publish(quiet, 'hello')
+  await world.settle(3 * readMs)
+  expect(reported().length).toBeLessThan(count / 2)
+  expect(anna.data(quiet)).toEqual([[1, 'hello']])
+  expect(anna.got.filter((m) => m.info?.what === 'kp')).toHaveLength(1)
+})
+
+test('whoever was removed unheard gets no more messages, although the report still waited', async () => {
+  const { world, anna, ben, quiet, change } = await scene()
+  world.cut.add('1 2')
+  await ben.ask(quiet, { kind: 'del', what: 'sub', user: anna.uid, hard: false })
+  await change()
+  ben.publish(quiet, 'without her', false)
+  await world.settle(5_000)
+  expect(ben.data(quiet)).toEqual([[1, 'without her']])
+  expect(anna.data(quiet)).toEqual([])
+  expect(anna.got.filter((m) => m.ctrl?.code === 205)).toHaveLength(1)
+})
+
+test('when all reports have arrived, the node gets only the topics that it has named', async () => {
+  const { world, ben, sent, change } = await scene()
+  const own = grpTopic(8, 1)
+  await ben.sub(own, { create: 'grp' }, 'new')
+  const streamed = async (text: string): Promise<boolean> => {
+    sent.length = 0
+    ben.publish(own, text)
+    await world.settle(3 * readMs)
+    return sent.some(({ to, message: m }) => to === 2 && m[0] === topicKinds.events && m[1] === own)
+  }
+  await change()
+  expect(await streamed('early')).toBe(true)
+  await world.settle(5_000)
+  expect(await streamed('late')).toBe(false)
+})
+
+test('nobody is taken for gone because the report of their node came after the grace', async () => {
+  const { world, ben, quiet, reported, change } = await scene()
+  await change()
+  await world.settle(1_500)
+  expect(reported()).not.toContain(quiet)
+  await world.settle(5_000)
+  expect(ben.got.filter((m) => m.pres !== undefined)).toEqual([])
+})
+
+test('a node that dies before it has reported does not keep the grace from ending', async () => {
+  const { world, anna, ben, change } = await scene()
+  await change()
+  world.kill(2)
+  await world.settle(2_000)
+  expect(ben.pres('off').map(({ src }) => src)).toEqual([anna.uid])
+})
+
+test('few entities are read at once, and a client does not wait behind the questions about many others', async () => {
+  const { world, anna, ben, topics, quiet, reads, change } = await scene()
+  anna.gone()
+  ben.gone()
+  await change()
+  for (const topic of topics.slice(1)) {
+    void world.node(2).hub.ask(topic, { kind: 'row', uid: anna.uid })
+  }
+  await world.settle(10)
+  const again = new Client(world, 3, ben.uid, 'again')
+  const id = again.send(quiet, { kind: 'sub' })
+  await world.settle(3 * readMs)
+  expect(again.answer(id)?.code).toBe(200)
+  expect(reads.most).toBe(maxLoads)
+})
+
+test('graces that end together end a few at a time, in their order, and none that was called off', () => {
+  const time = new VirtualTime(0)
+  let turn = 0
+  const timers = Object.assign(Object.create(time) as VirtualTime, {
+    after: (ms: number, task: () => void) => time.after(ms, () => (turn++, task())),
+  })
+  const grace = new Grace({ clock: time, timers, graceMs: 100 })
+  const ended: [number, number][] = []
+  const cancels = Array.from({ length: maxDueAtOnce + 3 }, (_, i) =>
+    grace.after(() => ended.push([i, turn])),
+  )
+  cancels[0]?.()
+  time.advance(99)
+  expect(ended).toEqual([])
+  time.advance(10)
+  expect(ended).toEqual(cancels.slice(1).map((_, i) => [i + 1, i < maxDueAtOnce ? 1 : 2]))
+})
