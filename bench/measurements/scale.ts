@@ -12,6 +12,8 @@ import { measurement, number, timing, timingOf, value } from '../measurement.ts'
 import { publishLoad } from '../peers/publish-load.ts'
 import type { PublishFigures } from '../peers/publish-load.ts'
 import type { Connection } from '../peers/system.ts'
+import { failOverAtScale } from './scale-failover.ts'
+import type { ScaleFailover, Talker } from './scale-failover.ts'
 
 export interface ScaleSettings {
   /** How many topics are many, and how many members. */
@@ -33,6 +35,12 @@ export interface ScaleRow {
   readonly serverCpuUs: number | null
 }
 
+export interface ScaleResult {
+  readonly rows: readonly ScaleRow[]
+  /** Null: the cluster is too small to lose a node. */
+  readonly failover: ScaleFailover | null
+}
+
 type Publisher = Pick<Connection, 'publish'>
 
 interface Load {
@@ -48,16 +56,16 @@ const settleMs = 3_000
 
 /**
  * What a publish costs when there are many topics instead of one, and many members instead of few.
- * Nobody reads along, and members are away, so that nothing else differs. The loads take turns.
+ * Nobody reads along, and members are away, so that nothing else differs. The loads take turns. In the end a node is killed.
  */
 export async function benchScale(
   target: BenchTarget,
   settings: ScaleSettings,
-): Promise<readonly ScaleRow[]> {
+): Promise<ScaleResult> {
   const users = new BenchUsers(target.urls, sessionCount)
   const sessions: BenchSession[] = []
   await users.connectMany(sessionCount, (session, i) => void (sessions[i] = session))
-  const loads = await loadsOf(target, users, sessions, settings)
+  const { loads, talkers } = await loadsOf(target, users, sessions, settings)
   const rounds = new Map<string, PublishFigures[]>(loads.map(({ name }) => [name, []]))
   const round = async ({ name, publishers }: Load, seconds: number): Promise<PublishFigures> => {
     const load = { ...settings, seconds, mostPublishes: Infinity }
@@ -74,8 +82,13 @@ export async function benchScale(
       say(`  ${run}: ${load.name}: ${rounded(figures.acksPerS, 0)} acks/s`)
     }
   }
+  await pause(settleMs)
+  const nodes = target.urls.length
+  const staying = talkers.filter(({ topics }, i) => i % nodes !== nodes - 1 && topics.length > 0)
+  if (nodes >= 3) say('  killing a node')
+  const failover = nodes >= 3 ? await failOverAtScale(target, staying) : null
   for (const session of sessions) session.destroy()
-  return loads.map(({ name }) => {
+  const rows = loads.map(({ name }) => {
     const of = (key: keyof PublishFigures, digits: number) =>
       rounded(median((rounds.get(name) ?? []).map((one) => one[key])), digits)
     return {
@@ -86,6 +99,7 @@ export async function benchScale(
       serverCpuUs: of('serverCpuUs', 1),
     }
   })
+  return { rows, failover }
 }
 
 async function loadsOf(
@@ -93,7 +107,7 @@ async function loadsOf(
   users: BenchUsers,
   sessions: readonly BenchSession[],
   { topics, members }: ScaleSettings,
-): Promise<readonly Load[]> {
+): Promise<{ loads: readonly Load[]; talkers: readonly Talker[] }> {
   const joinAll = (topic: string) =>
     someAtOnce(outstandingRequests, sessions.length, (i) => sessions[i]!.attachToWrite(topic))
   const one = await users.newTopic(0)
@@ -112,12 +126,13 @@ async function loadsOf(
     name,
     publishers: sessions.map((session, i) => publisherIn(session, topicsOf(i))),
   })
-  return [
+  const loads = [
     load('one topic', () => [one]),
     load(`one topic with ${members} members`, () => [large]),
     load(`${sessions.length} topics`, (i) => own[i]!.slice(0, 1)),
     load(`${topics} topics`, (i) => own[i]!),
   ]
+  return { loads, talkers: sessions.map((session, i) => ({ session, topics: own[i]! })) }
 }
 
 /** Its members never log in. */
@@ -154,7 +169,7 @@ function publisherIn(session: BenchSession, topics: readonly string[]): Publishe
 
 export const scaleCommand = measurement(
   'scale',
-  'what a publish costs with many topics, and with many members; on a cluster of its own',
+  'what a publish costs with many topics, and with many members, and what the death of a node does then; on a cluster of its own',
   (y) =>
     y
       .option('many', number(100_000, 'topics'))
@@ -162,20 +177,27 @@ export const scaleCommand = measurement(
       .option('inflight', number(512, 'publishes outstanding'))
       .options(timing),
   async (target, argv) => {
-    const rows = await benchScale(target, {
+    const { rows, failover } = await benchScale(target, {
       topics: value(argv, 'many'),
       members: value(argv, 'members'),
       inflight: value(argv, 'inflight'),
       ...timingOf(argv),
     })
     return {
-      result: { rows },
-      clean: true,
-      show: () =>
+      result: { rows, failover },
+      clean: (failover?.failed ?? 0) === 0,
+      show: () => {
         printTable(
           ['', 'acks/s', 'p50 ms', 'p99 ms', 'server µs/publish'],
           rows.map((r) => [r.load, r.acksPerS, r.p50Ms, r.p99Ms, r.serverCpuUs]),
-        ),
+        )
+        if (failover === null) return
+        const { published, failed, p50Ms, p99Ms, longestMs, byTimeout } = failover
+        printTable(
+          ['', 'published', 'failed', 'live p50 ms', 'p99 ms', 'longest ms', 'elections by timeout'],
+          [['after kill -9 of a node', published, failed, p50Ms, p99Ms, longestMs, byTimeout]],
+        )
+      },
     }
   },
 )

@@ -93,6 +93,21 @@ test('whoever was removed unheard gets no more messages, although the report sti
   expect(anna.got.filter((m) => m.ctrl?.code === 205)).toHaveLength(1)
 })
 
+test('the same if somebody else enters there, and makes the node fetch what it has missed', async () => {
+  const { world, anna, ben, topics, quiet, change } = await scene()
+  world.cut.add('1 2').add('2 1')
+  await ben.ask(quiet, { kind: 'del', what: 'sub', user: anna.uid, hard: false })
+  ben.publish(quiet, 'without her')
+  await world.settle()
+  const second = new Client(world, 2, ben.uid, 'second')
+  const id = second.send(quiet, { kind: 'sub', background: true })
+  for (const topic of topics.slice(1, 5 * maxReports)) anna.send(topic, { kind: 'sub' })
+  await change()
+  await world.settle(5_000)
+  expect(second.answer(id)?.code).toBe(200)
+  expect(anna.data(quiet)).toEqual([])
+})
+
 test('when all reports have arrived, the node gets only the topics that it has named', async () => {
   const { world, ben, sent, change } = await scene()
   const own = grpTopic(8, 1)
