@@ -33,6 +33,8 @@ export interface ScaleRow {
   readonly p50Ms: number | null
   readonly p99Ms: number | null
   readonly serverCpuUs: number | null
+  /** Publishes that were refused or not answered, in all rounds and in the warm-up. */
+  readonly failed: number
 }
 
 export interface ScaleResult {
@@ -67,10 +69,11 @@ export async function benchScale(
   await users.connectMany(sessionCount, (session, i) => void (sessions[i] = session))
   const { loads, talkers } = await loadsOf(target, users, sessions, settings)
   const rounds = new Map<string, PublishFigures[]>(loads.map(({ name }) => [name, []]))
+  const failed = new Map<string, number>()
   const round = async ({ name, publishers }: Load, seconds: number): Promise<PublishFigures> => {
     const load = { ...settings, seconds, mostPublishes: Infinity }
     const figures = await publishLoad(target, publishers, load)
-    if (figures.errors > 0) throw new Error(`${name}: ${figures.errors} publishes failed`)
+    failed.set(name, (failed.get(name) ?? 0) + figures.errors)
     return figures
   }
   for (const load of loads) await round(load, settings.warmup)
@@ -97,6 +100,7 @@ export async function benchScale(
       p50Ms: of('p50Ms', 2),
       p99Ms: of('p99Ms', 2),
       serverCpuUs: of('serverCpuUs', 1),
+      failed: failed.get(name) ?? 0,
     }
   })
   return { rows, failover }
@@ -185,11 +189,11 @@ export const scaleCommand = measurement(
     })
     return {
       result: { rows, failover },
-      clean: (failover?.failed ?? 0) === 0,
+      clean: [...rows, failover].every((it) => (it?.failed ?? 0) === 0),
       show: () => {
         printTable(
-          ['', 'acks/s', 'p50 ms', 'p99 ms', 'server µs/publish'],
-          rows.map((r) => [r.load, r.acksPerS, r.p50Ms, r.p99Ms, r.serverCpuUs]),
+          ['', 'acks/s', 'p50 ms', 'p99 ms', 'server µs/publish', 'failed'],
+          rows.map((r) => [r.load, r.acksPerS, r.p50Ms, r.p99Ms, r.serverCpuUs, r.failed]),
         )
         if (failover === null) return
         const { published, failed, p50Ms, p99Ms, longestMs, byTimeout } = failover

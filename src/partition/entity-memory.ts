@@ -16,7 +16,7 @@ export interface PartitionMemory {
  * Entities whose rows are read at the same time. Above: they wait, and kinds of requests take turns. The log needs the same threads,
  * and a leader whose writes stand behind thousands of reads loses its term.
  */
-export const maxLoads = 16
+export const maxLoads = 128
 
 export interface PartitionMemoryBounds {
   readonly entityBytes: number

@@ -142,12 +142,12 @@ test('a node that dies before it has reported does not keep the grace from endin
 })
 
 test('few entities are read at once, and a client does not wait behind the questions about many others', async () => {
-  const { world, anna, ben, topics, quiet, reads, change } = await scene()
+  const { world, anna, ben, quiet, reads, change } = await scene()
   anna.gone()
   ben.gone()
   await change()
-  for (const topic of topics.slice(1)) {
-    void world.node(2).hub.ask(topic, { kind: 'row', uid: anna.uid })
+  for (let i = 1; i <= 5 * maxLoads; i++) {
+    void world.node(2).hub.ask(grpTopic(9, i), { kind: 'row', uid: anna.uid })
   }
   await world.settle(10)
   const again = new Client(world, 3, ben.uid, 'again')
