@@ -198,7 +198,15 @@ export const scaleCommand = measurement(
         if (failover === null) return
         const { published, failed, p50Ms, p99Ms, longestMs, byTimeout } = failover
         printTable(
-          ['', 'published', 'failed', 'live p50 ms', 'p99 ms', 'longest ms', 'elections by timeout'],
+          [
+            '',
+            'published',
+            'failed',
+            'live p50 ms',
+            'p99 ms',
+            'longest ms',
+            'elections by timeout',
+          ],
           [['after kill -9 of a node', published, failed, p50Ms, p99Ms, longestMs, byTimeout]],
         )
       },

@@ -105,9 +105,9 @@ export class PlacementLink {
 
   /** The link to a node has broken. Call it after `GroupHost.linkDown`. */
   down(node: NodeIndex): void {
-    const { self, meta, replicas } = this.#deps
+    const { meta, replicas } = this.#deps
     this.#forget(node)
-    succeed(self, node, replicas.groups(), meta.state()?.table ?? null)
+    succeed(this.#deps, node, replicas.groups(), meta.state()?.table ?? null)
   }
 
   /** The newest reports of the nodes. */

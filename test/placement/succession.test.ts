@@ -29,7 +29,7 @@ async function ledByFirst(): Promise<void> {
 function loseFirst(self: number): void {
   cluster.nodes.get(self)?.host.linkDown(1)
   const here = groups.map((group) => cluster.group(self, group))
-  succeed(self, 1, here, table)
+  succeed({ self, timers: cluster.time }, 1, here, table)
 }
 
 async function killFirst(): Promise<void> {
@@ -47,6 +47,17 @@ test.each([
   await cluster.time.advance(idleMs)
   await killFirst()
   await cluster.time.advance(20)
+  expect(leaders()).toEqual([2, 3, 2, 3])
+})
+
+test('the same if the other follower notices the break only after the campaign has come', async () => {
+  await ledByFirst()
+  cluster.kill(1)
+  await cluster.time.advance(2)
+  loseFirst(2)
+  await cluster.time.advance(5)
+  loseFirst(3)
+  await cluster.time.advance(30)
   expect(leaders()).toEqual([2, 3, 2, 3])
 })
 
@@ -75,6 +86,6 @@ test('a node that stops loses all links, and campaigns nowhere', async () => {
   await ledByFirst()
   const here = groups.map((group) => cluster.group(2, group))
   cluster.node(2).host.stop()
-  succeed(2, 1, here, table)
+  succeed({ self: 2, timers: cluster.time }, 1, here, table)
   expect(new Set(here.map((group) => group.status().role))).toEqual(new Set(['follower']))
 })
