@@ -42,7 +42,7 @@ export class FanOut {
   readonly #watchers: ReadonlyMap<UserId, Watcher>
   readonly #rights: MemberRights
   readonly #deps: FanOutDeps
-  /** Messages that follow each other and were not sent yet. Null: none (docs/internals/edge.md, "Garbage"). */
+  /** Messages that follow each other and were not sent yet. Null: none. An empty list would grow old, and keep them after it was replaced. */
   #run: DataEvent[] | null = null
 
   constructor(topic: FanOutTopic, rights: MemberRights, deps: FanOutDeps) {
