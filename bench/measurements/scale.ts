@@ -197,17 +197,17 @@ export const scaleCommand = measurement(
         )
         if (failover === null) return
         const { published, failed, p50Ms, p99Ms, longestMs, byTimeout } = failover
+        say('\nAfter kill -9 of a node, from a publish until its author got the message back:')
         printTable(
           [
-            '',
             'published',
             'failed',
-            'live p50 ms',
+            'p50 ms',
             'p99 ms',
             'longest ms',
-            'elections by timeout',
+            'elections for lack of heartbeats',
           ],
-          [['after kill -9 of a node', published, failed, p50Ms, p99Ms, longestMs, byTimeout]],
+          [[published, failed, p50Ms, p99Ms, longestMs, byTimeout]],
         )
       },
     }

@@ -25,6 +25,11 @@ export class Gate<M> {
     if (this.#waiting.length > maxWaiting) this.release()
   }
 
+  /** The link to a node broke. What waits of it is lost with the link: delivered afterwards, it would pass for news of a living node. */
+  drop(node: NodeIndex): void {
+    this.#waiting &&= this.#waiting.filter(([from]) => from !== node)
+  }
+
   hold(): void {
     this.#waiting ??= []
   }

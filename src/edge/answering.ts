@@ -2,6 +2,7 @@ import { pickColumns, putColumns, shownColumns } from '../chat/columns.ts'
 import type { GetQuery, Json, SessionId } from '../chat/command.ts'
 import type { HistoryPart, ListPart, ReplyPart } from '../chat/outcome.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Metrics, Timers } from '../ports.ts'
@@ -16,6 +17,7 @@ import { inOrder, meList } from './me-list.ts'
 import { findMessageAt } from './message-at.ts'
 import { searchTopic, searchTopics } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
+import type { Proxies } from './proxies.ts'
 import { historyQuery, readAs } from './reads.ts'
 import type { HistoryPage, ReadAnswer, TopicReader } from './reads.ts'
 import type { Addressee } from './render.ts'
@@ -44,6 +46,7 @@ export interface AnsweringDeps {
   readonly cards: Cards
   readonly ask: AskEntity
   readonly calls: Calls
+  readonly proxies: Pick<Proxies, 'get'>
   readonly timers: Timers
   readonly metrics: Metrics
   readonly debts: WorkDebts
@@ -214,7 +217,8 @@ export class Answering {
     debts.charge(payer, part.topics.length * 2 * work.question)
     const frames = new ListFrames(to, ts)
     let failed = 0
-    for await (const rows of meList(part, { uid, payer, cards, ask }, until)) {
+    const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
+    for await (const rows of meList(part, { uid, payer, cards, ask, offline }, until)) {
       if (rows !== undefined) {
         failed = 0
         yield frames.add(rows)
@@ -232,6 +236,11 @@ export class Answering {
     let rest: MetaPart | undefined = part
     while (rest !== undefined) {
       const rows = rest.value as readonly Row[]
+      const proxy = this.#deps.proxies.get(reader.topic)
+      for (const { user, online } of rows) {
+        if (typeof user === 'string' && online !== true)
+          proxy?.shownOffline(reader.subscriber.uid, user as UserId)
+      }
       for (let at = 0; at < rows.length; at += cardsAtOnce) {
         const some = rows.slice(at, at + cardsAtOnce)
         const isFirst = frames.count === 0

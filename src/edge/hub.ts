@@ -255,10 +255,10 @@ export class Hub implements Topics {
   receive(from: NodeIndex, m: EdgeMessage): void {
     switch (m[0]) {
       case topicKinds.events:
-        this.#proxies.streamed(m[1])?.events(m[2], m[3].map(expand))
+        this.#proxies.used(m[1])?.events(m[2], m[3].map(expand))
         break
       case topicKinds.passed:
-        this.#proxies.streamed(m[1])?.passed(m[2], m[3])
+        this.#proxies.used(m[1])?.passed(m[2], m[3])
         break
       case topicKinds.refused:
         this.#calls.refused(from, m)

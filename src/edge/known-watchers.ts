@@ -27,6 +27,11 @@ export class KnownWatchers {
     return true
   }
 
+  /** The user may believe `off` by now, whatever they were told. */
+  doubt(uid: UserId): void {
+    if (this.#latest?.get(uid) === 'on') this.#latest.delete(uid)
+  }
+
   forget(uid: UserId): void {
     this.#confirmed?.delete(uid)
     this.#latest?.delete(uid)

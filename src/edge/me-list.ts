@@ -18,6 +18,8 @@ type Item = ListPart['topics'][number]
 type Sight = { readonly ims: number | undefined; readonly hidden: boolean }
 
 export interface MeListDeps {
+  /** Hears of each topic whose row says that nobody is online. */
+  readonly offline?: (topic: TopicName) => void
   readonly uid: UserId
   /** As in {@link AskEntity}. */
   readonly payer: string
@@ -107,7 +109,7 @@ async function changeOf(
 async function rowOf(
   { topic, deleted }: Item,
   { ims, hidden }: Sight,
-  { uid, payer, ask, cards }: MeListDeps,
+  { uid, payer, ask, cards, offline }: MeListDeps,
   until: number | undefined,
 ): Promise<Json | null | undefined> {
   if (deleted !== undefined) {
@@ -123,6 +125,7 @@ async function rowOf(
   if (answer === undefined || card === undefined) return undefined
   const found = answer as MeRow | null
   if (found === null) return null // the user has left meanwhile; the user's list will soon say so, too
+  if (!found.online) offline?.(topic)
   const me = hidden ? { ...found, online: false } : found
   const updated = Math.max(me.updated, card?.updated ?? 0)
   if (ims === undefined || Math.max(updated, me.touched) > ims) {

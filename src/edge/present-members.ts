@@ -8,13 +8,23 @@ export class PresentMembers {
   /** Null while no session is here. */
   #uids: Set<UserId> | null = null
 
+  /** Those of them whom some session takes for gone. Null: none. */
+  #doubted: Set<UserId> | null = null
+
   forget(): void {
     this.#uids = null
+    this.#doubted = null
+  }
+
+  /** A session was shown that the member is not here. If the next list has them, they are announced again. */
+  doubt(uid: UserId): void {
+    if (this.#uids?.has(uid) === true) (this.#doubted ??= new Set()).add(uid)
   }
 
   /** Takes note of what sessions are told. */
   follow({ what, to, src }: PresEvent): void {
     if (to !== 'attached' || (what !== 'on' && what !== 'off')) return
+    this.#doubted?.delete(src as UserId)
     if (what === 'on') this.#uids?.add(src as UserId)
     else this.#uids?.delete(src as UserId)
   }
@@ -27,9 +37,11 @@ export class PresentMembers {
     const before = hasSessions ? this.#uids : null
     const now = new Set(present)
     this.#uids = now
+    const doubted = this.#doubted
+    this.#doubted = null
     if (before === null) return []
     const gone = [...before].filter((uid) => !now.has(uid))
-    const come = present.filter((uid) => !before.has(uid))
+    const come = present.filter((uid) => !before.has(uid) || doubted?.has(uid) === true)
     sometimes(gone.length + come.length > 0, 'topic: somebody came or went with an owner')
     return [...gone.map((uid) => news(uid, 'off')), ...come.map((uid) => news(uid, 'on'))]
   }

@@ -132,8 +132,8 @@ export class Proxies {
     return this.#proxies.get(topic)
   }
 
-  /** The same, for a part of its stream. */
-  streamed(topic: TopicName): ProxyTopic | undefined {
+  /** The same, when something is about to happen there. */
+  used(topic: TopicName): ProxyTopic | undefined {
     const proxy = this.#proxies.get(topic)
     if (proxy !== undefined) this.#reports.use(proxy)
     return proxy
@@ -200,7 +200,7 @@ export class Proxies {
     // node's sessions that lacks this one.
     const isLate = attachment.announcements !== proxy.announcements
     sometimes(isLate, 'topic: a session was let in while its owner was told who listens')
-    if (isLate || term < this.#calls.termOf(proxy.partition)) this.#reports.send(proxy)
+    if (isLate || term < this.#calls.termOf(proxy.partition)) this.#reports.repeat(proxy)
   }
 
   /**
@@ -249,7 +249,9 @@ export class Proxies {
 
   /** One session leaves one topic. */
   depart(sid: SessionId, topic: TopicName): void {
-    const attachment = this.#proxies.get(topic)?.leave(sid)
+    // The owner of `me` notes when the user was last seen, but only if it knows of the session.
+    const proxy = kindOf(topic) === 'me' ? this.used(topic) : this.#proxies.get(topic)
+    const attachment = proxy?.leave(sid)
     if (attachment === undefined) return
     // Also when it was not let in yet: an earlier `{sub}` of its may have been.
     this.#dropped(topic, attachment.subscriber)
@@ -335,6 +337,8 @@ export class Proxies {
       (m) => {
         if (m[0] !== topicKinds.page) return 'more'
         if (!this.#isCurrent(proxy)) return 'done'
+        this.#reports.use(proxy)
+        if (proxy.isUnconfirmed) return 'done' // fetched again when the rights are known
         const [, , messages, cutAt] = m
         // Owners of an earlier version send complete pages only.
         const more = cutAt === undefined ? messages.length >= limits.maxHistoryPage : cutAt !== null

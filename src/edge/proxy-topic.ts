@@ -47,6 +47,8 @@ export class ProxyTopic {
   announcements = 0
   /** Set by Reports: higher for the topic in which something has happened later. */
   lastUse = 0
+  /** Set by Reports: the rights here may be old until a new owner has answered. */
+  isUnconfirmed = false
   readonly #rights = new MemberRights()
   readonly #fanOut: FanOut
   readonly #deps: ProxyDeps
@@ -69,6 +71,12 @@ export class ProxyTopic {
 
   hears(uid: UserId, what: string): boolean {
     return this.#known.hears(uid, what)
+  }
+
+  /** A list has shown `uid` that nobody is online here, or that `member` is not. A new owner may not have known better yet. */
+  shownOffline(uid: UserId, member?: UserId): void {
+    if (member === undefined) this.#known.doubt(uid)
+    else this.#present.doubt(member)
   }
 
   behind(attachment: Attachment, missed: DataEvent): void {
@@ -176,6 +184,7 @@ export class ProxyTopic {
   attached(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (term < this.#term) return
     this.#term = term
+    this.isUnconfirmed = false
     for (const [uid, want, given, member, reader] of modes) {
       this.#modes(uid, want, given, member, reader)
       if (this.watchers.has(uid)) this.#known.confirm(uid)
@@ -248,14 +257,6 @@ export class ProxyTopic {
     if (more) return this.#deps.catchUp(this, this.cursor + 1, high)
     this.#cursor = Math.max(this.cursor, high - 1)
     this.#drain()
-  }
-
-  /**
-   * The missed messages did not come, because the owner has changed. The proxy will attach to the
-   * new one.
-   */
-  catchUpFailed(): void {
-    this.#backlog ??= []
   }
 
   #drain(): void {

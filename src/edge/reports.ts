@@ -27,7 +27,7 @@ interface Lane {
   waiting: Set<ProxyTopic>
   /** Goes through them. */
   turns: Iterator<ProxyTopic, undefined>
-  /** Reports without an answer. */
+  /** Those that have left `waiting`, and have no answer yet. */
   open: number
   /** The owner was told that reports wait here, and not yet that all have arrived. */
   isLate: boolean
@@ -84,20 +84,32 @@ export class Reports {
     proxy.lastUse = ++this.#uses
     if (this.#waiting === 0 || !this.#takeWaiting(proxy)) return
     sometimes(true, 'topic: a report left before its turn')
-    this.send(proxy)
+    this.#sendDue(proxy)
   }
 
-  /** Reports now who listens here. The proxy then fetches what it has missed. */
-  send(proxy: ProxyTopic): void {
+  /** Reports once more who listens here: the owner has missed a session. */
+  repeat(proxy: ProxyTopic): void {
+    this.#send(proxy, () => {})
+  }
+
+  /** The first report to this owner. Rights may have changed unheard, so the proxy passes nothing on until the answer. */
+  #sendDue(proxy: ProxyTopic): void {
     const lane = this.#lanes.get(proxy.partition)
-    if (lane === undefined || (proxy.watchers.size === 0 && sessionsOf(proxy).length === 0)) return
-    proxy.attaching()
-    proxy.announcements++
+    if (lane === undefined || !hasListeners(proxy)) return
+    proxy.isUnconfirmed = true
     lane.open++
-    const ended = (): void => {
+    this.#send(proxy, () => {
       lane.open--
       this.#goOn(proxy.partition, lane)
-    }
+    })
+  }
+
+  /** Asks until the owner has answered, or the proxy is gone, and then calls `ended`. */
+  #send(proxy: ProxyTopic, ended: () => void): void {
+    const isThere = (): boolean => this.#lanes.get(proxy.partition)?.proxies.has(proxy) === true
+    if (!isThere()) return ended()
+    proxy.attaching()
+    proxy.announcements++
     this.#deps.calls.call(
       proxy.partition,
       // Who is here when it is sent: it may wait for an owner, and some leave meanwhile.
@@ -105,16 +117,11 @@ export class Reports {
       limits.requestDeadlineMs,
       (m) => {
         if (m[0] !== topicKinds.interested) return 'more'
-        if (lane.proxies.has(proxy)) this.#deps.answered(proxy, m)
+        if (isThere()) this.#deps.answered(proxy, m)
         ended()
         return 'done'
       },
-      () => {
-        this.#deps.later(() => {
-          if (lane.proxies.has(proxy)) this.send(proxy)
-          ended()
-        })
-      },
+      () => this.#deps.later(() => this.#send(proxy, ended)),
     )
   }
 
@@ -123,16 +130,16 @@ export class Reports {
       const proxy = lane.turns.next().value
       if (proxy === undefined) break
       this.#takeWaiting(proxy)
-      this.send(proxy)
+      this.#sendDue(proxy)
     }
     if (lane.isLate && lane.open === 0) this.#sayLate(partition, lane, false)
   }
 
   #sayLate(partition: GroupId, lane: Lane, isLate: boolean): void {
     sometimes(isLate, 'topic: reports to a new owner waited for their turn')
-    lane.isLate = isLate
     const owner = this.#deps.calls.ownerOf(partition)
-    if (owner !== 0) this.#deps.post(owner, [topicKinds.reporting, partition, isLate])
+    const isSent = owner !== 0 && this.#deps.post(owner, [topicKinds.reporting, partition, isLate])
+    lane.isLate = isLate || !isSent // said again when the owner is back
   }
 
   /** False: its report was not waiting. */
@@ -146,6 +153,10 @@ export class Reports {
     this.#waiting += more
     this.#gauge.set(this.#waiting)
   }
+}
+
+function hasListeners(proxy: ProxyTopic): boolean {
+  return proxy.watchers.size > 0 || sessionsOf(proxy).length > 0
 }
 
 function sessionsOf({ sessions }: ProxyTopic): Interest[3] {

@@ -112,6 +112,7 @@ export class TopicLayer {
   }
 
   nodeDown(node: NodeIndex): void {
+    this.gate.drop(node)
     this.hub.nodeDown(node)
     this.owner.nodeDown(node)
   }

@@ -122,17 +122,17 @@ export class OnlineNotices implements Audience {
     this.#inheriting ??= this.#deps.grace.after(() => {
       this.#inheriting = null
       this.repeat()
-      this.tellAll()
     })
   }
 
   /**
-   * A node reports anew who is there, so it may have missed something. Tells members on `me` again what was told last;
+   * A node reports anew who is there, so it may have missed something. Tells members again what was told last;
    * nodes pass on only what their sessions do not know.
    */
   repeat(): void {
     if (this.#inheriting !== null) return
     if (this.#kind === 'grp') this.#announcer.repeat('topic')
+    this.tellAll()
     if (this.#kind === 'p2p') for (const uid of p2pUsers(this.#name)) this.#announcer.repeat(uid)
   }
 

@@ -126,6 +126,14 @@ export class OwnerTopics {
     return topic
   }
 
+  /** True if the user has a session that gets the topic's stream or news, or may have one that is not reported yet. */
+  mayBeHere(name: string, uid: UserId): boolean {
+    const owned = this.#owned.get(partitionOf(name, this.#count))
+    if (owned === undefined) return false
+    const isKnown = owned.topics.get(name as TopicName)?.presence.isHere(uid) === true
+    return isKnown || owned.topicDeps.grace.reporting.size > 0
+  }
+
   nodeDown(node: NodeIndex): void {
     for (const { topics, topicDeps } of this.#owned.values()) {
       topicDeps.grace.setReporting(node, false)

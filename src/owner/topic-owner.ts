@@ -127,7 +127,7 @@ export class TopicOwner implements PartitionListener {
   }
 
   isHere(entity: string, uid: string): boolean {
-    return this.#topics.find(entity)?.presence.isHere(uid as UserId) ?? false
+    return this.#topics.mayBeHere(entity, uid as UserId)
   }
 
   sessions(entity: string): number {
