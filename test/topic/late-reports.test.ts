@@ -105,6 +105,7 @@ test('after a broken link the node hears who has come and gone before its report
   const carl = await user(3, 4)
   await carl.sub(group)
   await carl.ask(group, leave)
+  await world.settle(2_000)
   await crowd()
   lag(100)
   anna.got.length = 0
@@ -129,16 +130,17 @@ test('a group that people keep entering does not keep the grace from ending', as
     for (let passed = 0; passed < ms; passed += 10) {
       inside.push(other.beside(`x${sessions++}`))
       inside.at(-1)?.send(grpTopic(7, 1), { kind: 'sub' })
-      if (inside.length > 20) inside.shift()?.gone()
+      if (inside.length > 40) inside.shift()?.gone()
       await world.settle(0)
     }
   }
   await churn(200)
   await change(0)
-  await churn(1_000)
+  await churn(6_000)
+  anna.got.length = 0
   world.kill(3)
-  await churn(9_000)
-  expect(onOff(anna, ben).at(-1)).toBe('off')
+  await churn(2_000)
+  expect(onOff(anna, ben)).toEqual(['off'])
 })
 
 test('reports that a backup held back do not outlive their node', async () => {
