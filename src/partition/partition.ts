@@ -313,9 +313,9 @@ export class Partition {
   #load(slot: Slot, done: () => void): void {
     if (slot.isRead || slot.cache !== this.#entities) return done()
     slot.isRead = true
-    this.#rows.readEntity(slot.key, this.#clock.now()).then(
+    const read = this.#rows.readEntity(slot.key, this.#clock.now())
+    read.finally(done).then(
       (rows) => {
-        done()
         if (slot.cache !== this.#entities) return // dropped meanwhile; its waiting tasks were called
         slot.entity = openEntity(slot.name, rows)
         slot.cache.reweigh(slot)
