@@ -73,7 +73,10 @@ class OperatorLane {
       const act = this.#prng.chance(0.5) ? 'suspend' : 'resume'
       await this.#record('administer', user, { act }, async (by) => {
         const { status, body } = await this.#ask('POST', `/v1/users/${user}/${act}`, by)
-        return { status, told: { act, changed: (body as { changed?: boolean }).changed } }
+        return {
+          status,
+          told: { act, changed: (body as { changed?: boolean } | undefined)?.changed },
+        }
       })
       await sleep(this.#prng.between(...restMs), until)
     }
