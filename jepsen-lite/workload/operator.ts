@@ -44,7 +44,8 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
   }
 }
 
-class OperatorLane {
+/** The operator: looks at a page, then suspends or resumes somebody, again and again. */
+export class OperatorLane {
   readonly #context: WorkloadContext
   readonly #ask: NonNullable<Administrator['ask']>
   readonly #suspects: readonly Seat[]
