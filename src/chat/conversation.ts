@@ -256,7 +256,6 @@ export class Conversation implements Entity {
     const member = s.live ? memberOrVisitor(s, uid) : undefined
     if (member === undefined) return null
     const { description, head, kind } = s
-    const mrrid = s.rareIfAny?.reactions.last ?? 0
     return {
       updated: Math.max(description.updated, member.updated, member.marked),
       touched: head.touched,
@@ -268,7 +267,7 @@ export class Conversation implements Entity {
       online: this.#isOnlineFor(member, env),
       ...(kind === 'grp' ? { subcnt: s.members.count } : {}),
       ...(kind === 'p2p' ? unseen(s, member) : {}),
-      ...(mrrid === 0 ? {} : { mrrid }),
+      ...(s.lastReaction === 0 ? {} : { mrrid: s.lastReaction }),
       ...pickColumns(description, shownColumns),
       ...pickColumns(member.own, ownColumns),
       ...(member.reader ? { chan: true } : {}),

@@ -38,7 +38,7 @@ export function getDesc(t: Turn, member: Member, ims: number | undefined): void 
     put(value, 'read', ownReadOf(s, member))
     put(value, 'recv', ownRecvOf(s, member))
     put(value, 'clear', Math.max(head.clear, member.clear))
-    put(value, 'mrrid', s.rareIfAny?.reactions.last ?? 0)
+    put(value, 'mrrid', s.lastReaction)
   }
   if (ims === undefined || ims < updated) {
     putColumns(value, { ...description, ...member.own }, descColumns)

@@ -78,7 +78,7 @@ export function reactionsIn(
 ): [seq: number, reactions: Json][] {
   const found: [number, Json][] = []
   let left = limit
-  if ((t.s.rareIfAny?.reactions.last ?? 0) === 0) return found
+  if (t.s.lastReaction === 0) return found
   for (const seq of newestOf(ranges, hidden)) {
     if (left-- === 0) break
     if (t.s.rare.reactions.has(seq))

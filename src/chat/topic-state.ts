@@ -102,6 +102,11 @@ export class TopicState {
     return this.#rare
   }
 
+  /** The number of the latest reaction; 0: there was none. */
+  get lastReaction(): number {
+    return this.#rare?.reactions.last ?? 0
+  }
+
   get description(): Description {
     return this.#description
   }
