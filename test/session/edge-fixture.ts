@@ -7,6 +7,7 @@ import type { AuthLevel } from '../../src/chat/command.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { realSystem } from '../../src/node/system.ts'
+import type { System } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import type { CertificateSource, Metrics } from '../../src/ports.ts'
 import type { ConnectionProtocol } from '../../src/session/client-protocol.ts'
@@ -18,6 +19,7 @@ import type { SessionOptions } from '../../src/session/session-options.ts'
 import { hashPassword } from '../../src/session/password.ts'
 import { TokenMint } from '../../src/session/token.ts'
 import type { TokenFacts } from '../../src/session/token.ts'
+import type { VirtualTime } from '../peer/virtual-time.ts'
 import { cardOf, MemoryTopics } from './memory-topics.ts'
 
 export const stockSalt = Buffer.from('T713/rYYgW7g4m3vG6zGRh7+FM1t0T8j13koXScOAj4=', 'base64')
@@ -45,13 +47,15 @@ export class TestEdge {
       certificate = undefined as CertificateSource | undefined,
       polls = undefined as PollRelay | undefined,
       protocols = [] as readonly ConnectionProtocol[],
+      time = undefined as VirtualTime | undefined,
     } = {},
   ) {
     const granted = <T>(id: T): T => {
       if (!canMint()) throw new Error('the clock is behind')
       return id
     }
-    const { clock, timers } = realSystem((error) => this.thrown.push(error))
+    const real = realSystem((error) => this.thrown.push(error))
+    const { clock, timers } = time === undefined ? real : pacedBy(time, real)
     this.edge = new ClientServer({
       topics: this.topics,
       options: { ...defaultSessionOptions, passwordCostLog2: testCost.costLog2, ...options },
@@ -120,6 +124,18 @@ export class TestEdge {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.edge.close()
+  }
+}
+
+/** Pings and limits follow `time`. The date, and the turns of the event loop, stay real. */
+function pacedBy(time: VirtualTime, { clock, timers }: System): Pick<System, 'clock' | 'timers'> {
+  return {
+    clock: { now: () => clock.now(), monotonic: () => time.monotonic() },
+    timers: {
+      after: (ms, task) => timers.after(ms, task),
+      every: (ms, task) => time.every(ms, task),
+      soon: (task) => timers.soon(task),
+    },
   }
 }
 

@@ -1,9 +1,11 @@
-import { once } from 'node:events'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { decode } from './msgpack-text.ts'
 import { codecs, packClient } from '../../src/wire/client-codec.ts'
 import { ServerMessage } from '../../src/edge/server-message.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, group, stockKey, TestClient, TestEdge } from './edge-fixture.ts'
 import { maskedFrame, RawClient, upgradeRequest } from './raw-client.ts'
 
@@ -162,34 +164,51 @@ describe('in time or not at all', () => {
 })
 
 describe('a client on a slow line', () => {
-  /** Takes what comes in sips of 64 KiB at most, for longer than the idle limit. */
-  async function sip(client: TestClient, until: () => boolean): Promise<void> {
-    const { socket } = client
-    while (!until() && socket.readyState === socket.OPEN) {
-      socket.resume()
-      await once((socket as any)._socket, 'data')
-      socket.pause()
-      await pause(200)
-    }
-    socket.resume()
+  const sipBytes = 16 * 1024
+  /** The 256 KiB between two pings take two thirds of the idle limit. */
+  const bytesPerMs = 400
+
+  /** A client, and the server's end of its connection. */
+  async function connected(edge: TestEdge): Promise<[TestClient, Socket]> {
+    const accepted: Socket[] = []
+    const note = (event: unknown): void => void accepted.push((event as { socket: Socket }).socket)
+    subscribe('net.server.socket', note)
+    const client = await edge.client(await edge.user('ann'))
+    unsubscribe('net.server.socket', note)
+    return [client, accepted[0]!]
+  }
+
+  /** Only bytes take time, so the speed of the machine does not count. */
+  async function sip(line: Socket, far: Socket, time: VirtualTime): Promise<void> {
+    await eventually(() => line.readableLength > 0)
+    const bytes = Math.min(line.readableLength, sipBytes)
+    time.advance(bytes / bytesPerMs)
+    line.read(bytes)
+    await eventually(() => far.bytesRead === line.bytesWritten)
   }
 
   test.for([
     ['one long message', 1, 1_000_000],
     ['many messages', 500, 2_000],
   ] as const)('lives while it takes %s', async ([, count, length]) => {
-    await using edge = await TestEdge.open({ idleMs: 1_000, queueBytes: 16_000_000 })
-    const client = await edge.client(await edge.user('ann'))
+    const time = new VirtualTime()
+    await using edge = new TestEdge({ idleMs: 1_000, queueBytes: 16_000_000 }, { time })
+    edge.port = (await edge.edge.listen('127.0.0.1', 0)).port
+    const [client, far] = await connected(edge)
     await client.ask({ sub: { topic: group(1) } })
     const text = 'x'.repeat(length)
     client.socket.pause()
     for (let n = 1; n <= count; n++) {
       edge.topics.broadcast(group(1), new ServerMessage(JSON.stringify({ data: { n, text } })))
     }
-    const began = performance.now()
-    await sip(client, () => client.heard.some((m) => m.data?.n === count))
+    const began = time.monotonic()
+    while (!client.heard.some((m) => m.data?.n === count)) {
+      await sip((client.socket as any)._socket, far, time)
+      expect(edge.counts.get('session_idle_timeouts_total')).toBeUndefined()
+    }
+    client.socket.resume()
     expect(client.heard.filter((m) => m.data)).toHaveLength(count)
-    expect(performance.now() - began).toBeGreaterThan(2_000)
+    expect(time.monotonic() - began).toBeGreaterThan(2_000)
     expect((await client.ask({ get: { topic: 'me', what: 'desc' } })).code).toBe(204)
   })
 
