@@ -34,7 +34,9 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
     },
     async finish(deadlineMs) {
       await chat.finish(deadlineMs)
-      for (const id of lane.chosen()) await lane.restore(id, chat.owner, chat.topics)
+      const chosen = lane.chosen()
+      await lane.lastRound(performance.now() + deadlineMs / 4)
+      for (const id of chosen) await lane.restore(id, chat.owner, chat.topics)
     },
   }
 }
@@ -56,6 +58,12 @@ export class BackupLane {
       await sleep(prng.between(...restMs), until)
       await this.create()
     }
+  }
+
+  /** After the last heal, which the last backup of `run` may have begun before: until one works or the time is up. */
+  async lastRound(until: number): Promise<void> {
+    while ((await this.create()) === undefined && performance.now() < until)
+      await sleep(restMs[0], until)
   }
 
   chosen(): string[] {

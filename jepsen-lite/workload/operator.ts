@@ -37,6 +37,7 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
     },
     async finish(deadlineMs) {
       const until = performance.now() + deadlineMs
+      await lane.lastRound(performance.now() + deadlineMs / 4)
       // The log gets its entries when they are committed elsewhere: by the end of this, all of them.
       await chat.finish(deadlineMs / 2)
       while (!(await lane.audit()) && performance.now() < until) await sleep(restMs[1])
@@ -65,22 +66,21 @@ export class OperatorLane {
 
   async run(until: number): Promise<void> {
     while (performance.now() < until) {
-      const path = this.#prng.pick(pages)
-      await this.#record('look', path, undefined, async (by) => {
-        const { status } = await this.#ask('GET', path, by)
-        return { status }
-      })
+      await this.#look(this.#prng.pick(pages))
       const { user } = this.#prng.pick(this.#suspects)
-      const act = this.#prng.chance(0.5) ? 'suspend' : 'resume'
-      await this.#record('administer', user, { act }, async (by) => {
-        const { status, body } = await this.#ask('POST', `/v1/users/${user}/${act}`, by)
-        return {
-          status,
-          told: { act, changed: (body as { changed?: boolean } | undefined)?.changed },
-        }
-      })
+      await this.#administer(user, this.#prng.chance(0.5) ? 'suspend' : 'resume')
       await sleep(this.#prng.between(...restMs), until)
     }
+  }
+
+  /** After the last heal: every page and every suspect, once at least, and again until it works or the time is up. */
+  async lastRound(until: number): Promise<void> {
+    const steps = [
+      ...pages.map((path) => () => this.#look(path)),
+      ...this.#suspects.map((seat) => () => this.#administer(seat.user, 'resume')),
+    ]
+    for (const step of steps)
+      while ((await step()) !== 'ok' && performance.now() < until) await sleep(restMs[1], until)
   }
 
   /** Reads the whole log; whether that worked. */
@@ -96,6 +96,23 @@ export class OperatorLane {
       }
     })
     return outcome === 'ok'
+  }
+
+  #look(path: string): Promise<Outcome> {
+    return this.#record('look', path, undefined, async (by) => {
+      const { status } = await this.#ask('GET', path, by)
+      return { status }
+    })
+  }
+
+  #administer(user: string, act: 'suspend' | 'resume'): Promise<Outcome> {
+    return this.#record('administer', user, { act }, async (by) => {
+      const { status, body } = await this.#ask('POST', `/v1/users/${user}/${act}`, by)
+      return {
+        status,
+        told: { act, changed: (body as { changed?: boolean } | undefined)?.changed },
+      }
+    })
   }
 
   /** Each operation is a process of its own, which is also the name of the operator. */
