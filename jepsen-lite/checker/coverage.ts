@@ -63,9 +63,14 @@ function checkThroughput(history: History, options: CheckOptions, findings: Find
   const perSecond = throughputBeforeFaults(history)
   findings.count('ops-per-second-before-faults', perSecond)
   if (perSecond < options.minThroughput)
-    findings.doubt(
-      `${perSecond} operations per second before the first fault; ${options.minThroughput} are due`,
-    )
+    findings.doubt(`${perSecond} ${tooSlow}; ${options.minThroughput} are due`)
+}
+
+const tooSlow = 'operations per second before the first fault'
+
+/** Whether this doubt says that the run was under its floor of throughput. */
+export function isAboutThroughput(doubt: string): boolean {
+  return doubt.includes(tooSlow)
 }
 
 function checkFinalReads(history: History, findings: Findings): void {

@@ -19,6 +19,7 @@ import { workloads } from '../workload/registry.ts'
 interface MatrixArguments {
   readonly workloads: string
   readonly families: string
+  readonly quick: boolean
   readonly time: number
   readonly nodes: number
   readonly rate: number
@@ -47,6 +48,11 @@ export const matrixCommand: CommandModule<object, MatrixArguments> = {
         type: 'string',
         default: '',
         describe: `with commas; all when empty: ${families.map(({ name }) => name).join(', ')}`,
+      })
+      .option('quick', {
+        type: 'boolean',
+        default: false,
+        describe: 'half of the cells, as on a checkerboard: each workload and each family occurs',
       })
       .option('time', { type: 'number', default: 60, describe: 'seconds with faults, of a cell' })
       .option('nodes', { type: 'number', default: 5, describe: 'servers of a cell' })
@@ -154,6 +160,7 @@ function begun(argv: MatrixArguments): Matrix {
     nemeses,
     seconds: time,
     pace: usualPace(time),
+    isQuick: argv.quick,
   })
   return {
     startedAt: new Date().toISOString(),

@@ -1,3 +1,4 @@
+import { isAboutThroughput } from '../checker/coverage.ts'
 import type { RunSummary } from '../report/run-summary.ts'
 import type { Attempt } from './cell.ts'
 
@@ -18,6 +19,8 @@ export function attemptOf(run: RunOutput, seconds: number): Attempt {
   const behind = result === 'valid' ? [] : verdicts.filter((verdict) => verdict.result === result)
   const [first] = behind
   const says = result === 'invalid' ? first?.anomalies[0]?.says : first?.doubts[0]
+  const wasSlow =
+    result === 'unknown' && behind.some(({ doubts }) => doubts.some(isAboutThroughput))
   return {
     result,
     seed: run.seed,
@@ -28,6 +31,7 @@ export function attemptOf(run: RunOutput, seconds: number): Attempt {
     faults: Object.fromEntries(faults),
     checkers: behind.map(({ checker }) => checker),
     says: says ?? '',
+    ...(wasSlow && { wasSlow }),
     folder: run.folder,
   }
 }

@@ -26,6 +26,8 @@ export interface Attempt {
   readonly checkers: readonly string[]
   /** The first anomaly, the first doubt, or why there was no verdict. */
   readonly says: string
+  /** It is unknown, and was under the floor of throughput. */
+  readonly wasSlow?: true
   /** Of the run; empty: it did not get so far. */
   readonly folder: string
 }

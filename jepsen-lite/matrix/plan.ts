@@ -13,6 +13,8 @@ export interface PlanOptions {
   /** Of a cell, with faults. */
   readonly seconds: number
   readonly pace: Pace
+  /** Only half of the pairs. */
+  readonly isQuick?: boolean
 }
 
 /** Nodes that were hit serve again after about so long, ms. */
@@ -27,7 +29,7 @@ export function planOf(options: PlanOptions): PlannedCell[] {
   const queues = new Map(
     options.families.map((family) => [family, [...nemesesOf(family, options.nemeses)]]),
   )
-  return diagonals(options.workloads, options.families).map(([workload, family]) => {
+  return pairsOf(options).map(([workload, family]) => {
     const at = { workload, family: family.name }
     const queue = queues.get(family) ?? []
     const { able, why } = withoutClashes(queue, workload)
@@ -40,6 +42,18 @@ export function planOf(options: PlanOptions): PlannedCell[] {
     if (names.length > 0) return { ...at, nemeses: names }
     return { ...at, nemeses: [], why: why ?? `none of its faults fits into ${options.seconds} s` }
   })
+}
+
+/**
+ * The quick half is the squares of a checkerboard that have the colour of the first. A single row or
+ * column stays whole: each of its cells is the only one of its family, or of its workload.
+ */
+function pairsOf({ workloads, families, isQuick }: PlanOptions): [string, Family][] {
+  const all = diagonals(workloads, families)
+  if (isQuick !== true || workloads.length === 1 || families.length === 1) return all
+  return all.filter(
+    ([row, column]) => (workloads.indexOf(row) + families.indexOf(column)) % 2 === 0,
+  )
 }
 
 function diagonals<A, B>(rows: readonly A[], columns: readonly B[]): [A, B][] {

@@ -13,6 +13,7 @@ export function matrixPage(matrix: Matrix): string {
     '# Workloads under faults',
     `Begun ${matrix.startedAt}: ${time} s of faults a cell, ${nodes} nodes, ${rate} operations per second asked for, seed ${seed}.`,
     tally(matrix),
+    ...cure(matrix),
     grid(matrix),
     '✓ valid, ✗ invalid, ? unknown, · not run yet, – not to be judged',
     ...dashes(matrix),
@@ -31,7 +32,23 @@ export function matrixText(matrix: Matrix): string {
     if (!attempt || attempt.result === 'valid') return []
     return [`${markOf(cell)} ${nameOf(cell)}: ${findingOf(attempt)} (${attempt.folder})`]
   })
-  return [grid(matrix), '', ...findings, tally(matrix)].join('\n')
+  return [grid(matrix), '', ...findings, tally(matrix), ...cure(matrix)].join('\n')
+}
+
+/** Two cores reach so many operations per second with two cells at once. */
+const floorOfTwoCores = 20
+
+/** What to do about cells for which the machine was too slow; nothing if there are none. */
+function cure({ cells, options: { minThroughput } }: Matrix): string[] {
+  const slow = cells.filter(({ attempts }) => attempts.at(-1)?.wasSlow).length
+  if (slow === 0) return []
+  const how =
+    minThroughput > floorOfTwoCores
+      ? `On two cores begin a new campaign with \`--jobs 2 --min-throughput ${floorOfTwoCores}\`; a resumed one keeps its floor.`
+      : 'Run them with `--resume DIR --again --jobs 1` when the machine has nothing else to do.'
+  return [
+    `The machine was too slow for ${slow} of the unknown cells (\`--min-throughput ${minThroughput}\`). ${how}`,
+  ]
 }
 
 export function nameOf({ workload, family }: Pick<Cell, 'workload' | 'family'>): string {

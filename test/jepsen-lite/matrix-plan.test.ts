@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { isRunnable } from '../../jepsen-lite/matrix/cell.ts'
 import { clashes, families, familiesOf, nemesesOf } from '../../jepsen-lite/matrix/families.ts'
 import type { Family } from '../../jepsen-lite/matrix/families.ts'
 import { planOf } from '../../jepsen-lite/matrix/plan.ts'
@@ -92,6 +93,53 @@ describe('the plan of everything', () => {
       expect(costly.filter(({ name }) => names.includes(name)).length).toBeLessThan(2)
       if (names.includes('everything')) expect(names).toEqual(['everything'])
     }
+  })
+})
+
+describe('the quick plan', () => {
+  const quick = (rows: readonly string[], columns: readonly Family[]) =>
+    planOf({
+      workloads: rows,
+      families: columns,
+      nemeses,
+      seconds: 60,
+      pace: usualPace(60),
+      isQuick: true,
+    })
+
+  test('is a checkerboard', () => {
+    const cells = quick(['a', 'b', 'c'], families.slice(0, 3))
+    expect(cells.map(({ workload, family }) => `${workload} ${family}`).toSorted()).toEqual([
+      'a clients',
+      'a processes',
+      'b links',
+      'c clients',
+      'c processes',
+    ])
+  })
+
+  test('is half of everything', () => {
+    expect(quick(allWorkloads, families)).toHaveLength(Math.ceil(full(60).length / 2))
+  })
+
+  test.for([
+    [allWorkloads.length, families.length],
+    [2, 2],
+    [1, 4],
+    [4, 1],
+  ] as const)('runs each of %i workloads and of %i families', ([rows, columns]) => {
+    const cells = quick(allWorkloads.slice(0, rows), families.slice(0, columns)).filter(isRunnable)
+    expect(new Set(cells.map(({ workload }) => workload)).size).toBe(rows)
+    expect(new Set(cells.map(({ family }) => family)).size).toBe(columns)
+  })
+
+  test('uses every nemesis but those that the README names', () => {
+    const used = new Set(quick(allWorkloads, families).flatMap((cell) => cell.nemeses))
+    expect(nemeses.filter(({ name }) => !used.has(name)).map(({ name }) => name)).toEqual([
+      'rebalance',
+      'grow-shrink',
+      'flood',
+    ])
   })
 })
 

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
+import { coverage as coverageChecker } from '../../jepsen-lite/checker/coverage.ts'
 import type { Result, Verdict } from '../../jepsen-lite/checker/verdict.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { attemptOf, attemptWithoutVerdict } from '../../jepsen-lite/matrix/attempt.ts'
@@ -15,6 +16,7 @@ import {
   saveMatrix,
 } from '../../jepsen-lite/matrix/folder.ts'
 import { grid, matrixPage, matrixText, tally } from '../../jepsen-lite/matrix/tables.ts'
+import { judge } from './story.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'matrix-'))
 afterAll(() => rmSync(home, { recursive: true }))
@@ -208,6 +210,13 @@ describe('an attempt', () => {
     })
   })
 
+  test('knows that the machine was too slow, whatever else is doubted', () => {
+    const slow = judge(coverageChecker, [], { minThroughput: 100 })
+    expect(seen('unknown', verdict('liveness', 'unknown'), slow).wasSlow).toBe(true)
+    expect(seen('invalid', order, slow).wasSlow).toBeUndefined()
+    expect(seen('unknown', coverage).wasSlow).toBeUndefined()
+  })
+
   test('a run without a verdict is unknown', () => {
     const attempt = attemptWithoutVerdict('9', 3, 'n1 did not become ready')
     expect(attempt).toMatchObject({
@@ -261,6 +270,19 @@ describe('tables', () => {
     expect(page).toContain('- admin × processes is not run: it makes no sense.')
     expect(page).toMatch(/^\| processes +\| kill×2 +\| drain +\|$/m)
     expect(page).not.toContain('ids × processes')
+  })
+
+  test('both name the cure for a machine that is too slow, and only then', () => {
+    const slow = tried('unknown', { wasSlow: true })
+    const still = matrixOf({ ...cell(), attempts: [slow] })
+    const cured = matrixOf({ ...cell(), attempts: [slow, tried('valid')] })
+    for (const written of [matrixText, matrixPage]) {
+      expect(written(still)).toContain('--jobs 2 --min-throughput 20')
+      expect(written({ ...still, options: { ...options, minThroughput: 20 } })).toContain(
+        '--jobs 1',
+      )
+      expect(written(cured)).not.toContain('too slow')
+    }
   })
 
   test('the text names what is not valid, with its folder', () => {
