@@ -16,6 +16,10 @@ export interface Op {
   readonly value?: unknown
   /** The node that was asked. */
   readonly node?: string
+  /** Of an invocation: the account whose session asks. */
+  readonly user?: string
+  /** Of an invocation: accounts and topics besides its key whose partitions may have to answer. */
+  readonly needs?: readonly string[]
   readonly error?: string
 }
 
@@ -38,7 +42,7 @@ export function parseOp(line: string, last?: Op): Op | string {
   if (read instanceof SyntaxError) return `not JSON (${read.message})`
   if (typeof read !== 'object' || read === null || Array.isArray(read)) return 'not a JSON object'
   const row = read as Record<string, unknown>
-  const { process, type, f, key, value, node, error } = row
+  const { process, type, f, key, value, node, user, needs, error } = row
   const { index = last ? last.index + 1 : 0, time = last?.time ?? 0 } = row
   if (!isCount(index)) return 'index is not a whole number from 0'
   if (typeof time !== 'number' || !(time >= 0) || !(time < 2 ** 53))
@@ -49,6 +53,8 @@ export function parseOp(line: string, last?: Op): Op | string {
   if (key !== undefined && typeof key !== 'string' && typeof key !== 'number')
     return 'key is no text and no number'
   if (node !== undefined && typeof node !== 'string') return 'node is no text'
+  if (user !== undefined && typeof user !== 'string') return 'user is no text'
+  if (needs !== undefined && !isTexts(needs)) return 'needs is no list of texts'
   return {
     index,
     time,
@@ -58,6 +64,8 @@ export function parseOp(line: string, last?: Op): Op | string {
     ...(key !== undefined && { key: String(key) }),
     ...(value !== undefined && { value }),
     ...(node !== undefined && { node }),
+    ...(user !== undefined && { user }),
+    ...(needs !== undefined && { needs }),
     ...(error !== undefined && { error: asText(error) }),
   }
 }
@@ -72,6 +80,10 @@ function parsed(line: string): unknown {
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
+}
+
+function isTexts(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((one) => typeof one === 'string')
 }
 
 function asText(value: unknown): string {

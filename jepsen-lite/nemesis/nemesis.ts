@@ -36,6 +36,8 @@ export interface NemesisContext {
   readonly stepMs: number
   /** Topics that clients have written to so far. */
   readonly topics?: () => readonly string[]
+  /** Accounts that have asked for something so far, and what their operations needed besides their keys. */
+  readonly needed?: () => readonly string[]
 }
 
 /** A fault in force. */

@@ -95,6 +95,7 @@ export class Schedule {
       prng,
       stepMs,
       topics: () => this.#topics(),
+      needed: () => this.#needed(),
       ...(load && { load }),
     })
     if (!fault) return false
@@ -123,6 +124,11 @@ export class Schedule {
       ({ f, type }) => f === 'publish' && type === 'ok',
     )
     return [...new Set(writes.flatMap(({ key }) => key ?? []))]
+  }
+
+  #needed(): string[] {
+    const { ops } = this.#options.history
+    return [...new Set(ops.flatMap(({ user, needs = [] }) => needs.concat(user ?? [])))]
   }
 
   /** How long it took until all serve, ms. */

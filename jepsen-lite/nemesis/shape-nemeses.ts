@@ -27,6 +27,8 @@ interface Seen {
   readonly groups: Roles['groups']
   /** Topic → its group, of those that clients use. */
   readonly homes: ReadonlyMap<string, string>
+  /** The same of accounts, and of whatever else their operations need. */
+  readonly needed: ReadonlyMap<string, string>
 }
 
 /**
@@ -72,6 +74,7 @@ function shaped(name: string, says: string, draw: Draw, fewest = fewestNodes): N
       if (!shape) return undefined
       const reach = reachOf(world, shape.pairs)
       const expected = forecast(seen.groups, reach)
+      const homes = new Map([...seen.homes, ...seen.needed])
       const kind = prng.chance(0.5) ? 'cut' : 'blackhole'
       for (const [a, b] of shape.pairs)
         for (const link of [world.link(a, b), world.link(b, a)]) link?.setFault({ kind })
@@ -80,7 +83,14 @@ function shaped(name: string, says: string, draw: Draw, fewest = fewestNodes): N
         // Not even where all groups have a majority does every node hear every owner. What must be
         // served nevertheless, and where, is said apart.
         scope: 'majority',
-        how: { kind, about: shape.about, lost: expected.lost, serves: servesOf(expected, seen) },
+        how: {
+          kind,
+          about: shape.about,
+          lost: expected.lost,
+          cut: shape.pairs,
+          homes: Object.fromEntries(homes),
+          serves: servesOf(expected, homes),
+        },
         // Long enough that what must be served can be told from what comes back.
         carryOut: () => sleep(3 * stepMs),
         effect: () => told(world, expected.lost),
@@ -92,17 +102,23 @@ function shaped(name: string, says: string, draw: Draw, fewest = fewestNodes): N
   }
 }
 
-async function look({ world, topics }: NemesisContext): Promise<Seen> {
+async function look({ world, topics, needed }: NemesisContext): Promise<Seen> {
   const { groups } = await world.roles()
-  const homes = new Map<string, string>()
-  for (const topic of topics?.() ?? []) {
-    const home = await world.locate(topic)
-    if (home !== undefined) homes.set(topic, home)
-  }
-  return { groups, homes }
+  const homes = await homesOf(world, topics?.() ?? [])
+  // An account lies where its topic `me` does, whose name is the user's id.
+  return { groups, homes, needed: await homesOf(world, needed?.() ?? []) }
 }
 
-function servesOf({ kept }: Forecast, { homes }: Seen): Record<string, readonly string[]> {
+async function homesOf(world: World, names: readonly string[]): Promise<Map<string, string>> {
+  const homes = new Map<string, string>()
+  for (const name of names) {
+    const home = await world.locate(name)
+    if (home !== undefined) homes.set(name, home)
+  }
+  return homes
+}
+
+function servesOf({ kept }: Forecast, homes: Seen['homes']): Record<string, readonly string[]> {
   return Object.fromEntries(
     [...homes].flatMap(([topic, home]) => {
       const nodes = kept[home]

@@ -31,6 +31,8 @@ export interface Operation {
   readonly asked?: (process: string) => unknown
   /** Topics to be attached to first; not being let in is a certain failure of the operation. */
   readonly topics?: readonly string[]
+  /** Accounts and topics besides the key whose partitions may have to answer. */
+  readonly needs?: readonly string[]
 }
 
 const reconnectMs = [20, 250] as const
@@ -71,7 +73,7 @@ export class Lane {
 
   /** Records the operation, does it, records what became of it. */
   async operate(
-    { f, key, asked, topics = [] }: Operation,
+    { f, key, asked, topics = [], needs }: Operation,
     act: (client: ChatClient, asked: unknown) => Promise<Answer>,
   ): Promise<Answer> {
     const { history } = this.#context
@@ -79,7 +81,8 @@ export class Lane {
     const process = `${this.name}/${this.#life}`
     const at = { process, f, key, ...(client && { node: client.node }) }
     const value = asked?.(process)
-    history.record({ ...at, type: 'invoke', ...(value !== undefined && { value }) })
+    const who = { user: this.#seat.user, ...(needs && { needs }) }
+    history.record({ ...at, type: 'invoke', ...who, ...(value !== undefined && { value }) })
     // Nothing was asked yet, so an obstacle is a certain failure.
     const obstacle = client ? await this.#attach(client, topics) : 'not connected'
     const answer: Answer =

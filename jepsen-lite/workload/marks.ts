@@ -108,7 +108,8 @@ class Marker {
   #look(topic: string, from: 'marks' | 'unread'): Promise<Answer> {
     const asked = (): object => ({ user: this.#user })
     const topics = from === 'marks' ? [topic] : ['me']
-    return this.#lane.operate({ f: 'marks', key: topic, topics, asked }, async (client) =>
+    const needs = from === 'marks' ? [] : [this.#user]
+    return this.#lane.operate({ f: 'marks', key: topic, topics, needs, asked }, async (client) =>
       this.#seen(
         topic,
         from === 'marks' ? await described(client, topic) : await row(client, topic),

@@ -1,3 +1,4 @@
+import { chatName } from '../client/chat-name.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 import { finalReads } from './final-reads.ts'
@@ -110,7 +111,9 @@ class Admin {
     const { topic } = this
     const banned = this.#banned.has(member)
     const f = banned ? 'admit' : this.#lane.prng.pick(['expel', 'ban', 'ban'])
-    const operation = { f, key: topic, topics: [topic], asked: () => ({ member }) }
+    // Rights for somebody who has left are an invitation: the server asks for his card, and whether he blocks us.
+    const needs = f === 'expel' ? [] : [member, chatName(this.#seat.user, member)]
+    const operation = { f, key: topic, topics: [topic], needs, asked: () => ({ member }) }
     const { outcome } = await this.#lane.operate(operation, (client) => {
       if (f === 'expel') return client.expel(topic, member)
       return client.grant(topic, member, f === 'ban' ? 'N' : 'JRWPS')

@@ -72,12 +72,12 @@ export class Publisher {
     body: MessageBody,
     key: IdempotencyKey | undefined,
   ): Promise<Pick<CallResult, 'outcome'>> {
-    const { context, name, prng } = this.#options
+    const { context, name, seat, prng } = this.#options
     const client = await this.#connected()
     const process = `${name}/${this.#life}`
     const value = { id: body.id, sender: process, n: this.#count }
     const at = { process, f: 'publish', key: topic, ...(client && { node: client.node }) } as const
-    context.history.record({ ...at, type: 'invoke', value })
+    context.history.record({ ...at, type: 'invoke', user: seat.user, value })
     // Nothing was published yet, so this is a certain failure whatever became of the attach.
     const obstacle = client ? await this.#attach(client, topic) : 'not connected'
     if (!client || obstacle !== undefined) {

@@ -74,6 +74,17 @@ test('meta-cut: either meta has no majority and partitions have one, or the othe
   expect(lost).toEqual(new Set(['meta', 'partition']))
 })
 
+test('a shape tells what it cuts, where accounts lie, and who hears them', async () => {
+  const world = new ToyWorld(5)
+  const nemesis = shapeNemeses.find(({ name }) => name === 'bridge')
+  const context = { world, prng: new Prng(1), stepMs: 1, needed: () => ['usrAnn'] }
+  const { cut, homes, serves } = (await nemesis?.start(context))?.how ?? {}
+  const links = (cut as string[][]).flatMap(([a, b]) => [`${a}→${b}`, `${b}→${a}`])
+  expect(links.toSorted()).toEqual(world.faulty.toSorted())
+  expect(homes).toEqual({ usrAnn: await world.locate('usrAnn') })
+  expect(serves).toEqual({ usrAnn: expect.arrayContaining([expect.any(String)]) })
+})
+
 test('with fewer than five nodes that are not out, only a bridge is possible', async () => {
   const { fault } = await started('bridge', 1, new ToyWorld(3))
   expect(fault?.how?.['lost']).toEqual([])
