@@ -42,6 +42,8 @@ interface Lane {
 export class Reports {
   readonly #deps: ReportsDeps
   readonly #lanes = new Map<GroupId, Lane>()
+  /** Proxies whose report is being repeated. True: another one is due. */
+  readonly #repeats = new Map<ProxyTopic, boolean>()
   readonly #gauge: Gauge
   #waiting = 0
   #uses = 0
@@ -87,9 +89,21 @@ export class Reports {
     this.#sendDue(proxy)
   }
 
-  /** Reports once more who listens here: the owner has missed a session. */
+  /**
+   * Reports once more who listens here: the owner has missed a session. Each report misses those who are just entering, so in a
+   * crowd each would cause many more. Therefore only one is under way, and all who enter meanwhile share the next, after a pause.
+   */
   repeat(proxy: ProxyTopic): void {
-    this.#send(proxy, () => {})
+    const isUnderWay = this.#repeats.has(proxy)
+    this.#repeats.set(proxy, isUnderWay)
+    if (isUnderWay) return
+    this.#send(proxy, () =>
+      this.#deps.later(() => {
+        const isDue = this.#repeats.get(proxy) === true
+        this.#repeats.delete(proxy)
+        if (isDue) this.repeat(proxy)
+      }),
+    )
   }
 
   /** The first report to this owner. Rights may have changed unheard, so the proxy passes nothing on until the answer. */

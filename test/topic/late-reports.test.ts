@@ -178,3 +178,23 @@ test('a page that was asked of the old owner lets nothing through under the old 
   expect(ben.data(group).at(-1)).toEqual([4, 'without her'])
   expect(anna.data(group)).toEqual([[1, 'one']])
 })
+
+test('a crowd that enters a group while its owner changes causes few reports, and the owner knows all', async () => {
+  const { world, anna, group, lag } = await scene()
+  lag(30)
+  const post = world.post.bind(world)
+  let reports = 0
+  world.post = (from, to, m) => {
+    if (m[0] === topicKinds.interest && m[2] === group && from === 2) reports++
+    return post(from, to, m)
+  }
+  const before = world.node(1).owner.sessions(group)
+  for (let step = 0; step < 50; step++) {
+    for (let i = 0; i < 6; i++) anna.beside(`crowd${step}x${i}`).send(group, { kind: 'sub' })
+    if (step === 5) world.groups[1]!.elect(4)
+    await world.settle(0)
+  }
+  await world.settle(8_000)
+  expect(reports).toBeLessThan(15)
+  expect(world.node(4).owner.sessions(group)).toBe(before + 300)
+})
