@@ -1,7 +1,10 @@
+import { errors } from '../errors.ts'
 import type { FlotillaClient, PublishOptions } from './client.ts'
 import type { CallOutcome } from './outcome.ts'
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 import { datedProducer, sendDeadlineMs, untilKnown, type DatedProducer } from './until-known.ts'
+
+const retired = errors['key-retired'].text
 
 /**
  * Publishes so that each message is stored exactly once (P3). Each has an idempotency key, and is
@@ -20,7 +23,8 @@ export class Publisher {
 
   /**
    * The outcome is unknown only if the deadline passed without an answer. The topic then goes on
-   * with a new producer, so that the message in doubt cannot hold up the next ones.
+   * with a new producer, so that the message in doubt cannot hold up the next ones. So it does
+   * when the topic has retired the producer.
    */
   async publish(
     topic: string,
@@ -53,7 +57,8 @@ export class Publisher {
       deadlineMs,
     )
     if (outcome.kind === 'ok') lane.n++
-    if (outcome.kind === 'unknown') Object.assign(lane, this.#newProducer())
+    if (outcome.kind === 'unknown' || outcome.text === retired)
+      Object.assign(lane, this.#newProducer())
     return outcome
   }
 

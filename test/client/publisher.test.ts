@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest'
+import { Publisher } from '../../src/client/client.ts'
+import type { FlotillaClient, PublishOptions } from '../../src/client/client.ts'
+
+test.each([
+  ['permission denied', true],
+  ['key retired', false],
+])('after "%s" the next message has the same producer: %s', async (text, isSame) => {
+  const producers: unknown[] = []
+  const client = {
+    clusterTime: Date.now(),
+    publish: async (_topic: string, _content: unknown, { key }: PublishOptions) => {
+      producers.push(key?.producer)
+      return { kind: 'fail', code: isSame ? 403 : 409, text, params: {} }
+    },
+  }
+  const publisher = new Publisher(client as unknown as FlotillaClient)
+  for (const content of ['one', 'two']) await publisher.publish('slf', content)
+  expect([producers.length, producers[0] === producers[1]]).toEqual([2, isSame])
+})
