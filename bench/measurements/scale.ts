@@ -58,7 +58,7 @@ const settleMs = 3_000
 
 /**
  * What a publish costs when there are many topics instead of one, and many members instead of few.
- * Nobody reads along, and members are away, so that nothing else differs. The loads take turns. In the end a node is killed.
+ * Members are away. In one topic nobody reads along; each of many topics is read by its author. The loads take turns. In the end a node is killed.
  */
 export async function benchScale(
   target: BenchTarget,

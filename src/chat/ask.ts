@@ -90,10 +90,10 @@ export type EntityRequest =
     }
   /** Unique name: → its holder | null */
   | { readonly kind: 'name-find' }
-  /**
-   * Topic: removes rows of deleted messages, as many as one batch may. → true while some are left
-   */
+  /** Topic: removes rows of deleted messages, as many as one batch may. → true while some are left */
   | { readonly kind: 'sweep' }
+  /** Conversation: nothing more can come from this producer, so it is forgotten. → true */
+  | { readonly kind: 'producer-end'; readonly uid: UserId; readonly producer: string }
   /** p2p: a call has rung for too long (`isLate`), or has lost one of its sessions. → true */
   | { readonly kind: 'call-end'; readonly seq: number; readonly isLate: boolean }
   | CodeRequest
@@ -157,10 +157,7 @@ export interface EntityRequestRow {
   readonly grows?: true
 }
 
-/**
- * The one table of requests. `again`: it only reads, carries a key, or leads to the same result
- * twice.
- */
+/** The one table of requests. `again`: it only reads, carries a key, or leads to the same result twice. */
 export const entityRequests = {
   card: { of: ['user'], repeat: 'again' },
   row: { of: ['conversation', 'user'], repeat: 'again' },
@@ -184,6 +181,7 @@ export const entityRequests = {
   'name-find': { of: ['name'], repeat: 'again' },
   blocks: { of: ['conversation'], repeat: 'again' },
   sweep: { of: ['conversation'], repeat: 'again' },
+  'producer-end': { of: ['conversation'], repeat: 'again' },
   'call-end': { of: ['conversation'], repeat: 'again' },
   'invitation-create': { of: ['invitations'], repeat: 'again', grows: true },
   'invitation-list': { of: ['invitations'], repeat: 'again' },

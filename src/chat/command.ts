@@ -3,9 +3,9 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { DescColumns, ShownColumns } from './columns.ts'
+import type { FoundInMessages } from './message-look-up.ts'
 import type { NoteCommand } from './note-command.ts'
 import type { MessageOfCall } from './sent-keys.ts'
-import type { Span } from './seq-ranges.ts'
 
 /**
  * What a session asks of a topic's owner, and what nodes and partitions ask each other. These are
@@ -395,6 +395,6 @@ export interface DelCommand extends Keyed {
   readonly user?: UserId
   readonly cred?: Credential
   readonly hard: boolean
-  /** Set by the owner of the topic: the messages that the user has written, of those in Outcome.authorOf. */
-  readonly own?: readonly Span[]
+  /** Set by the owner of the topic, when the rule has asked for it (Outcome.lookUp). */
+  readonly found?: FoundInMessages
 }

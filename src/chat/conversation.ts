@@ -148,6 +148,9 @@ export class Conversation implements Entity {
         return this.#tellingFiles(answerSchedule(this.#state, ask, env))
       case 'import-reactions':
         return importReactions(this.#state, ask)
+      case 'producer-end':
+        this.#state.producers.end(ask.uid, ask.producer)
+        return respond(true)
       case 'sweep':
         this.#state.trim(env.now, env.limits)
         return this.#tellingFiles(respond(this.#state.erase()))

@@ -2,6 +2,7 @@ import { sometimes } from '../assert.ts'
 import { D, J, P, R } from './access-mode.ts'
 import type { DelCommand } from './command.ts'
 import { maxDeletions } from './deletion-log.ts'
+import type { MessageLookUp } from './message-look-up.ts'
 import { malformedReply, ok, policy, replies } from './replies.ts'
 import {
   clipSpans,
@@ -37,17 +38,17 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
     return void d.parts.push(policy(`a topic remembers at most ${maxDeletions} deletions`))
   }
 
-  let hard = command.hard && (member.mode & D) !== 0
-  const unsure = command.hard && !hard ? ofUnknownAuthor(s, asked) : []
-  if (unsure.length > 0) {
-    if (command.own === undefined) return void (d.authorOf = unsure)
-    hard = withoutSpans(unsure, command.own).length === 0
-  }
+  const hasRight = command.hard && (member.mode & D) !== 0
+  const authorOf = command.hard && !hasRight ? ofUnknownAuthor(s, asked) : []
+  const ageOf = hasRight || authorOf.length > 0 ? ageLimit(t, asked) : null
+  const isUnsure = authorOf.length > 0 || ageOf !== null
+  if (isUnsure && command.found === undefined) return void (d.lookUp = { authorOf, ageOf })
+  const { own = [], youngFrom = 1 } = command.found ?? {}
+  const hard = hasRight || (authorOf.length > 0 && withoutSpans(authorOf, own).length === 0)
   sometimes(command.hard && !hard, 'chat: a hard deletion became a soft one')
-  const owner = s.description.owner === actor.uid
-  const from = hard && !owner ? s.ages.youngFrom(env.now, env.limits.messageDeleteAgeS) : 1
   const end = s.head.seq + 1
-  const whole = s.rare.edits.withEdits(from === 1 ? asked : clipSpans(asked, from, end), end)
+  const from = ageOf !== null && s.head.touched <= ageOf.since ? end : youngFrom
+  const whole = s.rare.edits.withEdits(hard ? clipSpans(asked, from, end) : asked, end)
   // All of it is too old. If the answer were "done", clients would drop what others still see.
   if (whole.length === 0) return void d.parts.push(replies.denied)
   // The topic remembers each deletion, so nobody may fill it by deleting the same again and again.
@@ -85,6 +86,13 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
     const whose = { onlyUser: other.uid, evenAttached: true, needs: J | R | P }
     d.events.push(pres('watchers', 'read', { ...whose, seq: ownReadOf(s, other) }))
   }
+}
+
+/** Null: the user may delete messages of any age for everybody. */
+function ageLimit({ s, actor, env }: Turn, asked: readonly Span[]): MessageLookUp['ageOf'] {
+  const ageS = env.limits.messageDeleteAgeS
+  if (ageS === 0 || s.description.owner === actor.uid) return null
+  return { span: [asked[0]![0], asked.at(-1)![1]], since: env.now - ageS * 1_000 }
 }
 
 /**

@@ -132,6 +132,21 @@ export function decodeMessage(value: Uint8Array): StoredMessage {
   }
 }
 
+/** What a row says besides its texts, which stay undecoded. `n` and `hash` are 0 if it has none. */
+export function messageFacts(
+  value: Uint8Array,
+): Required<Pick<StoredMessage, 'from' | 'ts' | 'n' | 'hash'>> {
+  knowRow(value)
+  const flags = value[1] ?? 0
+  const ts = readTime(value, 2)
+  const from = flags & flag.from ? userIdFromBytes(value.subarray(8, 16)) : ''
+  if ((flags & flag.producer) === 0) return { from, ts, n: 0, hash: 0 }
+  let at = from === '' ? 8 : 16
+  if (flags & flag.head) at += 4 + readWord(value, at)
+  at += 1 + (value[at] ?? 0)
+  return { from, ts, n: readTime(value, at), hash: readWord(value, at + 6) }
+}
+
 /** Returns the end, or -1 if it does not fit. Short ASCII text is copied by hand, because a call into the encoder takes longer. */
 export function writeText(bytes: Uint8Array, at: number, text: string): number {
   const length = text.length

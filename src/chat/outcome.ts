@@ -5,7 +5,7 @@ import type { AccessMode } from './access-mode.ts'
 import type { Claims, GetQuery, Json, SeqRange, SessionId } from './command.ts'
 import type { TopicEvent } from './event.ts'
 import type { Fact } from './fact.ts'
-import type { Span } from './seq-ranges.ts'
+import type { MessageLookUp } from './message-look-up.ts'
 
 /**
  * One row of an entity's state. `table` orders the rows, and `key` is unique in it. A null value
@@ -134,10 +134,10 @@ export interface Outcome {
    */
   readonly claims?: Claims
   /**
-   * The rule must know first which of these messages the user has written, and has changed nothing. The owner looks at
-   * their rows, and repeats the command with `own`. No other node sees this.
+   * The rule must know this first, and has changed nothing. The owner looks at the rows of the messages, and repeats
+   * the command with `found`. No other node sees this.
    */
-  readonly authorOf?: readonly Span[]
+  readonly lookUp?: MessageLookUp
   /** Every node gets this after the commit. */
   readonly revoked?: Revocation
   /** How long the evaluation took, ms. Missing: not long. */

@@ -48,6 +48,11 @@ export class ProducerWindow {
     return page?.seqs[page.seqs.length - 1] ?? 0
   }
 
+  /** Its rows are among the first so many slots. */
+  get slots(): number {
+    return Math.min(pageSlots, Math.floor(this.last / pageEntries) + 1)
+  }
+
   look(n: number): Verdict {
     if (this.pages.length === 0 || n === this.last + 1) return next
     if (n > this.last) return gap

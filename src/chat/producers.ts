@@ -5,7 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Row } from './entity.ts'
 import { writeText } from './message-row.ts'
 import type { Write } from './outcome.ts'
-import { ProducerWindow, pageSlot, pageSlots } from './producer-window.ts'
+import { ProducerWindow, pageSlot } from './producer-window.ts'
 import type { Verdict } from './producer-window.ts'
 import { tables } from './tables.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
@@ -97,6 +97,12 @@ export class Producers {
     if (this.#count > maxProducers) this.#retireOne(now)
   }
 
+  /** Forgets a producer of which nothing more can come. Unlike a retired one it raises no floor. */
+  end(uid: UserId, id: string): void {
+    const producer = this.#byUser.get(uid)?.get(id)
+    if (producer !== undefined) this.#forget(producer)
+  }
+
   takeWrites(to: Write[]): void {
     const table = tables.producer
     for (const key of this.#gone) to.push({ table, key, value: null })
@@ -156,7 +162,7 @@ export class Producers {
     own?.delete(producer.id)
     if (own?.size === 0) this.#byUser.delete(producer.uid)
     this.#count--
-    for (let slot = 0; slot < pageSlots; slot++) this.#gone.push(producer.key(slot))
+    for (let slot = 0; slot < producer.window.slots; slot++) this.#gone.push(producer.key(slot))
     if (producer.dirty) this.#dirty.splice(this.#dirty.indexOf(producer), 1)
   }
 }

@@ -1,6 +1,6 @@
 import type { UserId } from '../ids/user-id.ts'
 import type { Row } from './entity.ts'
-import { decodeMessage } from './message-row.ts'
+import { messageFacts } from './message-row.ts'
 import { numberFromKey } from './row-bytes.ts'
 
 /** How long a publish that comes again under the same id is taken for the same message, ms. */
@@ -35,11 +35,9 @@ export class Repeats {
   /** `rows`: the latest messages, in any order. */
   static open(rows: readonly Row[]): Repeats {
     const repeats = new Repeats()
-    const messages = rows.map(({ key, value }) => ({
-      seq: numberFromKey(key),
-      ...decodeMessage(value),
-    }))
-    for (const { seq, from, ts, n = 0, hash = 0 } of messages.sort((a, b) => a.seq - b.seq)) {
+    const messages = rows.map(({ key, value }) => [numberFromKey(key), value] as const)
+    for (const [seq, value] of messages.sort(([a], [b]) => a - b)) {
+      const { from, ts, n, hash } = messageFacts(value)
       if (n > 0) repeats.add(from, n, hash, seq, ts)
     }
     return repeats

@@ -10,7 +10,7 @@ import type { ChatLimits, EntityResult } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import type { Outcome, OutboxItem, ReplyPart, Revocation } from './outcome.ts'
 import { maxJsonDepth } from './json-merge.ts'
-import type { Span } from './seq-ranges.ts'
+import type { MessageLookUp } from './message-look-up.ts'
 
 export type CtrlPart = Extract<ReplyPart, { kind: 'ctrl' }>
 
@@ -110,7 +110,7 @@ export interface Draft {
   detach?: boolean
   needs?: readonly UserId[]
   claims?: Claims
-  authorOf?: readonly Span[]
+  lookUp?: MessageLookUp
   revoked?: Revocation
 }
 

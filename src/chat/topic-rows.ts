@@ -11,7 +11,7 @@ import type { Span } from './seq-ranges.ts'
 export const selfKeys = {
   head: new Uint8Array(0),
   description: Uint8Array.of(1),
-  ages: Uint8Array.of(2),
+  // 2 is taken: versions up to 0.2.0 note there when messages were written.
   erasing: Uint8Array.of(3),
   times: Uint8Array.of(4),
   call: Uint8Array.of(5),

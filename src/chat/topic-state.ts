@@ -3,7 +3,6 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicKind, TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { O } from './access-mode.ts'
-import { AgeMarks } from './age-marks.ts'
 import { DeletionLog } from './deletion-log.ts'
 import { isEditing } from './edits.ts'
 import type { ChatLimits, Row } from './entity.ts'
@@ -50,7 +49,6 @@ export class TopicState {
   readonly members: Members
   readonly deletions: DeletionLog
   readonly producers: Producers
-  readonly ages: AgeMarks
   readonly times: TimeMarks
   #rare: RareTables | null
   #call: MediaCall | null
@@ -81,7 +79,6 @@ export class TopicState {
       description === undefined ? emptyDescription() : decodeDescription(description.value)
     this.#descriptionBytes = description?.value.length ?? 0
     this.#erasing = new Erasing(row(selfKeys.erasing))
-    this.ages = AgeMarks.open(row(selfKeys.ages))
     this.times = TimeMarks.open(row(selfKeys.times))
     this.members = Members.open(of(tables.member))
     this.deletions = DeletionLog.open(of(tables.deletion))
@@ -170,7 +167,6 @@ export class TopicState {
   /** Keeps the books on a message that was stored, and trims what is not kept any more. */
   written(seq: number, head: string | null, now: number, limits: ChatLimits): void {
     if (head !== null && isEditing(head)) this.rare.edits.add(seq, head)
-    this.ages.wrote(seq, now, limits.messageDeleteAgeS)
     this.times.wrote(seq, now, this.#touchedBefore, limits)
     this.trim(now, limits)
   }
@@ -315,10 +311,6 @@ export class TopicState {
       writes.push({ table, key: selfKeys.description, value })
       this.#descriptionBytes = value.length
       this.#descriptionDirty = false
-    }
-    if (this.ages.dirty) {
-      writes.push({ table, key: selfKeys.ages, value: this.ages.encode() })
-      this.ages.dirty = false
     }
     if (this.times.dirty) {
       writes.push({ table, key: selfKeys.times, value: this.times.encode() })

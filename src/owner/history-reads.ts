@@ -1,6 +1,7 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
-import type { Span } from '../chat/seq-ranges.ts'
+import type { FoundInMessages, MessageLookUp } from '../chat/message-look-up.ts'
+import { lookUpMessages } from '../partition/look-up.ts'
 import type { OwnerError } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -68,22 +69,20 @@ export class OwnerReads {
     this.#page(read, after, pageBytes, (rows) => rows.history(entityKey(topic), part, pageBytes))
   }
 
-  /**
-   * Finds which messages of `spans` the user of a request has written, and calls `again` with the request that says so.
-   */
-  authors(
+  /** Finds what a deletion must know of its messages, and calls `again` with the request that says so. */
+  lookUp(
     from: NodeIndex,
     [kind, call, topic, actor, command, ...page]: Request,
     partition: Partition,
-    spans: readonly Span[],
+    wanted: MessageLookUp,
     after: number,
     again: (request: Request) => void,
   ): void {
     const read: OpenRead = { from, call, partition }
-    const find = (rows: PartitionRows): Promise<Span[]> =>
-      rows.writtenBy(entityKey(topic), actor[0], spans)
-    this.#read(read, after, find, (own) => {
-      const known = command.kind === 'del' ? { ...command, own } : command
+    const find = (rows: PartitionRows): Promise<FoundInMessages> =>
+      lookUpMessages(rows, entityKey(topic), actor[0], wanted)
+    this.#read(read, after, find, (found) => {
+      const known = command.kind === 'del' ? { ...command, found } : command
       again([kind, call, topic, actor, known, ...page])
     })
   }

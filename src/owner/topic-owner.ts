@@ -236,9 +236,9 @@ export class TopicOwner implements PartitionListener {
     const { term } = partition
     partition.command(topic, actor, command, {
       released: (outcome, receipts, after) => {
-        const { authorOf } = outcome
-        if (authorOf !== undefined)
-          return this.#reads.authors(from, m, partition, authorOf, after, (it) =>
+        const { lookUp } = outcome
+        if (lookUp !== undefined)
+          return this.#reads.lookUp(from, m, partition, lookUp, after, (it) =>
             this.#request(from, it),
           )
         if (outcome.attach !== undefined || outcome.detach === true) this.#topics.flush()

@@ -1,17 +1,14 @@
-import { decodeMessage, messageKey } from '../chat/message-row.ts'
+import { decodeMessage, messageFacts, messageKey } from '../chat/message-row.ts'
 import type { StoredMessage } from '../chat/message-row.ts'
 import { messageFinder } from '../chat/find-text.ts'
 import { repeatMs, rereadMessages } from '../chat/repeats.ts'
 import type { Row } from '../chat/entity.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
-import { joinSpans } from '../chat/seq-ranges.ts'
-import type { Span } from '../chat/seq-ranges.ts'
 import { tables } from '../chat/tables.ts'
 import { decodeHead, emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { groupPrefix } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
-import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
 import { withoutBlocks } from '../store/message-blocks.ts'
@@ -62,10 +59,10 @@ export interface FoundConversation {
 }
 
 /**
- * The latest messages that are read first when a topic is opened. While all were recent, twice as many more are read: most
+ * The latest messages that are read first when a topic is opened. While all were recent, three times as many more are read: most
  * topics are not that busy.
  */
-const firstLatest = 32
+const firstLatest = 6
 /** Bytes of all of them; the last one may pass them. */
 const latestBytes = 256 * 1024
 
@@ -186,7 +183,7 @@ export class PartitionRows {
     let before = join(this.prefix, lt)
     const latest: Row[] = []
     let maxBytes = latestBytes
-    for (let limit = firstLatest; latest.length < rereadMessages; limit *= 2) {
+    for (let limit = firstLatest; latest.length < rereadMessages; limit *= 3) {
       const found = await this.#store.range({
         gte: from,
         lt: before,
@@ -197,7 +194,7 @@ export class PartitionRows {
       latest.push(...found.map((row) => this.#row(row)))
       const oldest = found.at(-1)
       if (oldest === undefined || found.length < limit) break
-      if (decodeMessage(oldest[1]).ts <= since) break
+      if (messageFacts(oldest[1]).ts <= since) break
       before = oldest[0]
       maxBytes -= found.reduce((sum, [, value]) => sum + value.length, 0)
       if (maxBytes <= 0) break
@@ -265,24 +262,6 @@ export class PartitionRows {
     const last = messages[messages.length - 1]?.seq ?? high
     const bytes = messages.reduce((sum, past) => sum + past.bytes, 0)
     return { messages, cutAt: last + 1 < high ? last : null, bytes }
-  }
-
-  /** Which messages of `spans` the user has written. Stops at the first that somebody else has. */
-  async writtenBy(entity: Uint8Array, uid: UserId, spans: readonly Span[]): Promise<Span[]> {
-    const own: Span[] = []
-    for (const [low, high] of spans) {
-      let from = low
-      while (from < high) {
-        const part = { limit: limits.maxHistoryPage, maxBytes: limits.historyPageBytes }
-        const { messages, cutAt } = await this.ascending(entity, from, high, part)
-        for (const { seq, message } of messages) {
-          if (message.from !== uid) return joinSpans(own)
-          own.push([seq, seq + 1])
-        }
-        from = cutAt === null ? high : cutAt + 1
-      }
-    }
-    return joinSpans(own)
   }
 
   /**

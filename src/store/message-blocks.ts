@@ -19,6 +19,8 @@ const blockRows = 16
 const maxBlockBytes = 8 * 1024
 /** Blocks that are split in one batch. */
 const maxSplitBlocks = 64
+/** So many rows are read in one step even if they may be blocks: a second step would cost more. */
+const fewRows = 8
 const allRows = 2 ** blockRows - 1
 const lengthsBytes = 2 * blockRows
 const numberAt = 21
@@ -192,7 +194,8 @@ export class RowCursor {
   /** About `count` rows, perhaps none. Null: the range has been read. */
   async next(count: number): Promise<Pair[] | null> {
     if (this.#rest === null) return null
-    const raw = await this.#raw.next(this.#expectsBlocks ? Math.ceil(count / blockRows) : count)
+    const few = Math.max(Math.min(count, fewRows), Math.ceil(count / blockRows))
+    const raw = await this.#raw.next(this.#expectsBlocks ? few : count)
     const range = this.#cover(this.#rest, raw.at(-1)?.[0])
     if (this.#isReverse) raw.reverse()
     this.#expectsBlocks = raw.some(([key]) => isBlockKey(key))

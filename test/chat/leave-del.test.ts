@@ -225,7 +225,7 @@ describe('deleting messages', () => {
       publish(w, anna, chat, n)
       w.now += 300_000
     }
-    // 1,200, 900, 600 and 300 s old: the third is within one step of the limit.
+    w.now -= 1 // 1,200, 900, 600 and 300 s old, less a millisecond
     const outcome = w.run(ben, chat, del({ delseq: [{ low: 1, hi: 5 }], hard: true }))
     expect(outcome.events.slice(0, 2)).toMatchObject([{ delseq: [{ low: 3, hi: 5 }] }, {}])
     expect(codes(w.run(ben, chat, del({ delseq: [{ low: 1 }], hard: true })))).toEqual([403])

@@ -1,7 +1,12 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BrokenInvariant } from '../../src/assert.ts'
-import { decodeMessage, encodeMessage, messageKey } from '../../src/chat/message-row.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  messageFacts,
+  messageKey,
+} from '../../src/chat/message-row.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { anna } from './world.ts'
 
@@ -34,6 +39,8 @@ test('a message survives its row', () => {
       (message, key) => {
         const whole = { ...message, ...key }
         expect(decodeMessage(encodeMessage(whole))).toEqual(whole)
+        const { from, ts, n = 0, hash = 0 } = decodeMessage(encodeMessage(whole))
+        expect(messageFacts(encodeMessage(whole))).toEqual({ from, ts, n, hash })
       },
     ),
     { numRuns: 200 },

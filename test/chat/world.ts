@@ -9,6 +9,7 @@ import { openEntity } from '../../src/chat/open.ts'
 import type { Outcome, OutboxItem, Write } from '../../src/chat/outcome.ts'
 import { rereadMessages } from '../../src/chat/repeats.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
+import type { FoundInMessages, MessageLookUp } from '../../src/chat/message-look-up.ts'
 import { isIn, joinSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -156,17 +157,25 @@ export class World {
   /** Asked of a copy: the command itself is evaluated once. */
   #withFacts(name: string, actor: Actor, command: Command): Command {
     if (command.kind === 'pub') return command
-    const { needs, authorOf } = this.reopened(name).evaluate(actor, command, this.env(name))
-    if (authorOf !== undefined && command.kind === 'del') {
-      const own = [...(this.rows.get(name)?.values() ?? [])]
-        .filter(
-          ({ table, value }) =>
-            table === tables.messages && decodeMessage(value).from === actor.uid,
-        )
-        .map(({ key }): Span => [numberFromKey(key), numberFromKey(key) + 1])
-      return { ...command, own: joinSpans(own.filter(([seq]) => isIn(authorOf, seq))) }
+    const { needs, lookUp } = this.reopened(name).evaluate(actor, command, this.env(name))
+    if (lookUp !== undefined && command.kind === 'del') {
+      return { ...command, found: this.#found(name, actor, lookUp) }
     }
     return needs === undefined ? command : ({ ...command, facts: this.facts(needs) } as Command)
+  }
+
+  #found(name: string, { uid }: Actor, { authorOf, ageOf }: MessageLookUp): FoundInMessages {
+    const messages = [...(this.rows.get(name)?.values() ?? [])]
+      .filter(({ table }) => table === tables.messages)
+      .map(({ key, value }) => ({ seq: numberFromKey(key), ...decodeMessage(value) }))
+    const own = messages.filter(({ seq, from }) => from === uid && isIn(authorOf, seq))
+    const old = messages.filter(
+      ({ seq, ts }) => ageOf && isIn([ageOf.span], seq) && ts <= ageOf.since,
+    )
+    return {
+      own: joinSpans(own.map(({ seq }): Span => [seq, seq + 1])),
+      youngFrom: 1 + Math.max(0, ...old.map(({ seq }) => seq)),
+    }
   }
 
   #tell<T extends Outcome | EntityResult>(name: string, rule: (entity: Entity, env: Env) => T): T {

@@ -1,0 +1,62 @@
+import type { FoundInMessages, MessageLookUp } from '../chat/message-look-up.ts'
+import { joinSpans } from '../chat/seq-ranges.ts'
+import type { Span } from '../chat/seq-ranges.ts'
+import type { UserId } from '../ids/user-id.ts'
+import { limits } from '../limits.ts'
+import type { PartitionRows } from './partition-rows.ts'
+
+type Messages = Pick<PartitionRows, 'ascending'>
+
+/** Reads what a deletion by `uid` must know of the messages of `entity`. */
+export async function lookUpMessages(
+  rows: Messages,
+  entity: Uint8Array,
+  uid: UserId,
+  { authorOf, ageOf }: MessageLookUp,
+): Promise<FoundInMessages> {
+  return {
+    own: await writtenBy(rows, entity, uid, authorOf),
+    youngFrom: ageOf === null ? 1 : await youngFrom(rows, entity, ageOf.span, ageOf.since),
+  }
+}
+
+/** Which messages of `spans` the user has written. Stops at the first that somebody else has. */
+async function writtenBy(
+  rows: Messages,
+  entity: Uint8Array,
+  uid: UserId,
+  spans: readonly Span[],
+): Promise<Span[]> {
+  const own: Span[] = []
+  for (const [low, high] of spans) {
+    let from = low
+    while (from < high) {
+      const part = { limit: limits.maxHistoryPage, maxBytes: limits.historyPageBytes }
+      const { messages, cutAt } = await rows.ascending(entity, from, high, part)
+      for (const { seq, message } of messages) {
+        if (message.from !== uid) return joinSpans(own)
+        own.push([seq, seq + 1])
+      }
+      from = cutAt === null ? high : cutAt + 1
+    }
+  }
+  return joinSpans(own)
+}
+
+/**
+ * The seq behind the last message of [low, high) that was written at `since` (ms) or before; `low` if there is none.
+ * Times rise with numbers, so each read halves the range. Mostly the first message is young, and one read is enough.
+ */
+async function youngFrom(
+  rows: Messages,
+  entity: Uint8Array,
+  [low, high]: Span,
+  since: number,
+): Promise<number> {
+  for (let at = low; low < high; at = Math.floor((low + high) / 2)) {
+    const [next] = (await rows.ascending(entity, at, high, { limit: 1 })).messages
+    if (next === undefined || next.message.ts > since) high = at
+    else low = next.seq + 1
+  }
+  return low
+}
