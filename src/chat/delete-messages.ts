@@ -1,4 +1,5 @@
 import { sometimes } from '../assert.ts'
+import type { UserId } from '../ids/user-id.ts'
 import { D, J, P, R } from './access-mode.ts'
 import type { DelCommand } from './command.ts'
 import { maxDeletions } from './deletion-log.ts'
@@ -47,14 +48,13 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   const hard = hasRight || (authorOf.length > 0 && withoutSpans(authorOf, own).length === 0)
   sometimes(command.hard && !hard, 'chat: a hard deletion became a soft one')
   const end = s.head.seq + 1
-  const from = ageOf !== null && s.head.touched <= ageOf.since ? end : youngFrom
-  const whole = s.rare.edits.withEdits(hard ? clipSpans(asked, from, end) : asked, end)
-  // All of it is too old. If the answer were "done", clients would drop what others still see.
-  if (whole.length === 0) return void d.parts.push(replies.denied)
+  const whole = s.rare.edits.withEdits(hard ? clipSpans(asked, youngFrom, end) : asked, end)
   // The topic remembers each deletion, so nobody may fill it by deleting the same again and again.
-  const [low, high] = [whole[0]![0], whole.at(-1)![1]]
-  const spans = withoutSpans(whole, s.hiddenFrom(hard ? '' : actor.uid, low, high))
+  const viewer = hard ? '' : actor.uid
+  const spans = shownTo(s, viewer, whole)
   if (spans.length === 0) {
+    // What is left is too old. If the answer were "done", clients would drop what others still see.
+    if (shownTo(s, viewer, asked).length > 0) return void d.parts.push(replies.denied)
     return void d.parts.push(ok({ del: Math.max(s.head.clear, hard ? 0 : member.clear) }))
   }
 
@@ -62,7 +62,7 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   const others = hard ? [...s.members.all()].filter(({ uid }) => env.isHere(uid)) : [member]
   const last = (spans.at(-1)?.[1] ?? 0) - 1
   const unread = others.filter((other) => !other.reader && readOf(s, other) < last)
-  const clear = s.hide(hard ? '' : actor.uid, spans)
+  const clear = s.hide(viewer, spans)
   if (!hard) {
     member.clear = clear
     s.members.touch(member)
@@ -88,6 +88,12 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   }
 }
 
+/** Those of `spans` that are not hidden from the user; '': from everybody. */
+function shownTo(s: TopicState, uid: UserId | '', spans: readonly Span[]): Span[] {
+  if (spans.length === 0) return []
+  return withoutSpans(spans, s.hiddenFrom(uid, spans[0]![0], spans.at(-1)![1]))
+}
+
 /** Null: the user may delete messages of any age for everybody. */
 function ageLimit({ s, actor, env }: Turn, asked: readonly Span[]): MessageLookUp['ageOf'] {
   const ageS = env.limits.messageDeleteAgeS
@@ -101,7 +107,6 @@ function ageLimit({ s, actor, env }: Turn, asked: readonly Span[]): MessageLookU
  */
 function ofUnknownAuthor(s: TopicState, asked: readonly Span[]): Span[] {
   if (s.kind !== 'grp') return []
-  const there = withoutSpans(asked, s.hiddenFrom('', asked[0]![0], asked.at(-1)![1]))
-  const spans = s.rare.edits.withoutEdits(there)
+  const spans = s.rare.edits.withoutEdits(shownTo(s, '', asked))
   return countIds(spans) > maxDeletedIds ? [] : spans
 }

@@ -97,10 +97,15 @@ export class Producers {
     if (this.#count > maxProducers) this.#retireOne(now)
   }
 
-  /** Forgets a producer of which nothing more can come. Unlike a retired one it raises no floor. */
+  /**
+   * Forgets a producer of which nothing more can come. Unlike a retired one it raises no floor. The last one leaves an empty floor
+   * behind, because owners of all versions take a topic without rows here for one in which no message can come again (repeats.ts).
+   */
   end(uid: UserId, id: string): void {
     const producer = this.#byUser.get(uid)?.get(id)
-    if (producer !== undefined) this.#forget(producer)
+    if (producer === undefined) return
+    this.#forget(producer)
+    if (this.#count === 0) this.#floors ??= ProducerFloors.empty()
   }
 
   takeWrites(to: Write[]): void {
@@ -217,6 +222,13 @@ export class ProducerFloors {
   /** Holds for everybody. */
   #common = ''
   #commonDirty = false
+
+  /** Retires nobody, but has a row. */
+  static empty(): ProducerFloors {
+    const floors = new ProducerFloors()
+    floors.#commonDirty = true
+    return floors
+  }
 
   /** `uid` null: the floor for everybody. */
   restore(uid: UserId | null, value: Uint8Array): void {

@@ -141,7 +141,7 @@ export class Numbers {
     return this.#last
   }
 
-  /** No more publishes begin. Calls `then` when every attempt has its answer, which may be never. */
+  /** Calls `then` when every attempt has its answer, which may be never. Begin no publish after this. */
   whenAllAnswered(then: () => void): void {
     this.#onAllAnswered = then
     if (this.#open.length === 0 && !this.#hasStray) then()
@@ -152,16 +152,13 @@ export class Numbers {
    * had no answer.
    */
   end(n: number, isDoubtful: boolean): void {
-    this.#hasStray ||= isDoubtful
-    this.#close(n)
-    if (this.#open.length === 0 && !this.#hasStray) this.#onAllAnswered?.()
+    this.#close(n, isDoubtful)
     if (this.#doubtful !== null && n > this.#doubtful.n) this.#doubtful = null
   }
 
-  /** No answer came. */
-  giveUp(n: number): void {
-    this.#hasStray = true
-    this.#close(n)
+  /** It has failed. `isDoubtful`: nobody knows what became of some attempt. */
+  giveUp(n: number, isDoubtful: boolean): void {
+    this.#close(n, isDoubtful)
     this.#doubtful = { n: Math.max(n, this.#doubtful?.n ?? 0), at: this.#clock.monotonic() }
   }
 
@@ -169,9 +166,11 @@ export class Numbers {
     return this.#open[0] === n
   }
 
-  #close(n: number): void {
+  #close(n: number, isDoubtful: boolean): void {
     const at = this.#open.indexOf(n)
     if (at === 0) this.#open.shift()
     else if (at > 0) this.#open.splice(at, 1)
+    this.#hasStray ||= isDoubtful
+    if (this.#open.length === 0 && !this.#hasStray) this.#onAllAnswered?.()
   }
 }

@@ -105,7 +105,7 @@ export class Publishes {
           // An earlier publish went to an owner that is gone. It reaches the new owner first, so
           // repeat this one.
           if (reply.error === 'out-of-order' && !isNumbered) return 'again'
-          // No attempt has stored it, and the session could never publish here again.
+          // No attempt has stored it, so it may go under a new producer; once, because that may be refused as well.
           if (reply.error === 'key-retired' && numbers && !isDoubtful && producer === first) {
             producer = this.#numbering.renew(numbers, first)
             return 'again'
@@ -117,7 +117,7 @@ export class Publishes {
         return 'done'
       },
       (why) => {
-        numbers?.giveUp(n)
+        numbers?.giveUp(n, why === 'no-answer' || why === 'internal')
         from.deliver(errorMessage(to, why, this.#clock.now()))
         done()
       },

@@ -1,4 +1,4 @@
-import { epochMs } from './snowflake.ts'
+import { epochMs, idsPerMs } from './snowflake.ts'
 
 /**
  * A producer id (P3) is a snowflake in base 36. The node of a session mints one for the session;
@@ -24,9 +24,12 @@ export function producerIdTime(id: string): number | null {
   return Number(valueOf(id) >> BigInt(randomBits)) + epochMs
 }
 
-/** An id as if `id` had been made at `ms`: what tells its maker from others stays. */
+/**
+ * Another id of the node that has minted `id`, as if made at `ms`. It has the last counter of that millisecond, which the
+ * node would only mint with its 4,096th id.
+ */
 export function producerIdAt(id: string, ms: number): string {
-  return makeProducerId(ms, Number(valueOf(id) & randomMask))
+  return makeProducerId(ms, Number(valueOf(id) & randomMask) | (idsPerMs - 1))
 }
 
 function valueOf(id: string): bigint {

@@ -183,7 +183,8 @@ export class PartitionRows {
     let before = join(this.prefix, lt)
     const latest: Row[] = []
     let maxBytes = latestBytes
-    for (let limit = firstLatest; latest.length < rereadMessages; limit *= 3) {
+    for (let step = firstLatest; latest.length < rereadMessages; step *= 3) {
+      const limit = Math.min(step, rereadMessages - latest.length)
       const found = await this.#store.range({
         gte: from,
         lt: before,

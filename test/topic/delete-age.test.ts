@@ -26,4 +26,6 @@ test('the times in the rows of messages say which may be deleted for everybody, 
   expect((await remove(1, 5)).code).toBe(200)
   expect(ben.pres('del').map(({ delseq }) => delseq)).toEqual([[{ low: 3, hi: 5 }]])
   expect((await remove(3, 4)).code).toBe(200)
+  // Only old ones are left of these, and others go on seeing them.
+  expect((await remove(1, 5)).code).toBe(403)
 })

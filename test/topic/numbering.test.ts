@@ -70,9 +70,21 @@ test('P3: numbers stay while a publish is open, or may be stored late', () => {
     return i - from
   }
   expect(fill(0)).toBe(4_096)
-  for (let i = 0; i < 4_096; i++) numbering.of(session(sid), topic(i))!.giveUp(1)
+  for (let i = 0; i < 4_096; i++) numbering.of(session(sid), topic(i))!.giveUp(1, true)
   expect(numbering.of(session(sid), topic(5_000))).toBeUndefined()
   time.advance(60_000)
   expect(numbering.of(session(sid), topic(5_000))!.producer).not.toBe(sid)
   expect(numbering.of(session(sid), topic(0))!.producer).not.toBe(sid)
+})
+
+test('a new producer is not the session that its node begins in the same millisecond', () => {
+  const time = new VirtualTime(1_800_000_000_000)
+  const numbering = new Numbering(time, () => {})
+  const firstOfNodeThree = (): string => makeProducerId(time.now(), 3 << 12)
+  const sid = firstOfNodeThree()
+  const numbers = numbering.of(session(sid), topic(1))!
+  time.advance(1_000)
+  const renewed = numbering.renew(numbers, sid)
+  expect(producerIdTime(renewed)).toBe(time.now())
+  expect(renewed).not.toBe(firstOfNodeThree())
 })

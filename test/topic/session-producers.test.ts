@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { maxProducers } from '../../src/chat/producers.ts'
+import { rereadMessages } from '../../src/chat/repeats.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { EndedProducers, maxEnded, maxEnding } from '../../src/edge/ended-producers.ts'
 import { makeProducerId } from '../../src/ids/producer-id.ts'
@@ -33,7 +34,8 @@ async function scene() {
   const producerRows = async (): Promise<number> => {
     await world.settle()
     const { rows } = world.node(3).partition(1)
-    return (await rows.read(entityKey(group), tables.producer, tables.producer + 1)).length
+    const found = await rows.read(entityKey(group), tables.producer, tables.producer + 1)
+    return found.filter(({ key }) => key.length > 0).length // without the floor
   }
   const texts = (): unknown[] => reader.data(group).map(([, text]) => text)
   /** As many programs of Anna publish as the topic keeps producers. */
@@ -44,7 +46,7 @@ async function scene() {
     }
     await world.settle()
   }
-  return { world, attached, producerRows, texts, crowd }
+  return { world, reader, attached, producerRows, texts, crowd }
 }
 
 test.each([1, 40, 400])('a topic forgets a session that wrote %i and is gone', async (count) => {
@@ -70,6 +72,57 @@ test('if it goes before its answers, that happens when they have come', async ()
   world.groups[1]!.commit()
   expect([await producerRows(), texts()]).toEqual([0, ['one', 'two']])
 })
+
+test('or when the last was refused for certain', async () => {
+  const { world, attached, producerRows } = await scene()
+  const client = await attached()
+  client.publish(group, 'stored')
+  await world.settle()
+  world.isFull = true
+  client.publish(group, 'refused')
+  client.gone()
+  expect(await producerRows()).toBe(0)
+})
+
+/** As a stock client sends it. */
+const withRequestId = (requestHash: number) =>
+  ({
+    kind: 'pub',
+    producer: '',
+    n: 0,
+    hash: 7,
+    head: null,
+    content: '"once"',
+    noecho: true,
+    requestHash,
+  }) as const
+
+test('the next owner knows a message that its client sends again, although all producers have ended', async () => {
+  const { world, attached, producerRows, texts } = await scene()
+  const client = await attached()
+  client.send(group, withRequestId(42))
+  client.gone()
+  expect(await producerRows()).toBe(0)
+  world.groups[1]!.elect(3)
+  await world.settle()
+  const answer = await (await attached()).ask(group, withRequestId(42))
+  expect([answer.params.seq, texts()]).toEqual([1, ['once']])
+})
+
+test.each([3, 6, 7, 900])(
+  'for that it reads %i recent messages, up to its bound',
+  async (count) => {
+    const { world, reader } = await scene()
+    for (let i = 1; i <= count; i++) reader.send(group, withRequestId(i))
+    await world.settle()
+    const rows = await world
+      .node(3)
+      .partition(1)
+      .rows.readEntity(entityKey(group), world.time.now())
+    const messages = rows.filter(({ table }) => table === tables.messages)
+    expect(messages).toHaveLength(Math.min(count, rereadMessages))
+  },
+)
 
 test('P3: a publish that is sent again after its session has gone is stored once', async () => {
   const { world, attached, texts } = await scene()
