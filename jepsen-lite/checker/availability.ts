@@ -86,6 +86,8 @@ const notCounted: ReadonlySet<string> = new Set([
   'remove',
   'settle',
 ])
+/** It fills several slices although all is well, so it counts only for the gaps of its key. */
+const takesSeconds = 'backup'
 /** One or two that were not served may have gone to a node that had just died. */
 const fewestRefusals = 5
 
@@ -113,7 +115,9 @@ interface Window {
 }
 
 function availabilityWindows(history: History, options: CheckOptions): Window[] {
-  const operations = history.operations.filter(isCounted)
+  const operations = history.operations.filter(
+    (it) => isCounted(it) && it.invoke.f !== takesSeconds,
+  )
   const start = operations[0]?.invoke.time ?? 0
   const last = operations.at(-1)
   const end = last ? endTime(last) : start

@@ -23,13 +23,15 @@ export const files: Checker = {
       if (upload.outcome === 'ok' && url !== undefined) uploads.set(url, upload)
     }
     const nodes = new Set(history.named('fetch').map(({ invoke }) => invoke.node))
+    // Nobody can ask a node that is gone for good. What it said before still counts.
+    for (const { f, node } of history.facts) if (f === 'out') nodes.delete(node)
     const served = new Set<string>()
     for (const fetched of history.named('fetch')) {
       const found = toldBy(fetched)
       const upload = uploads.get(found.url ?? '')
       if (fetched.outcome !== 'ok' || upload === undefined) continue
       findings.count('fetches')
-      served.add(`${found.url} ${fetched.invoke.node}`)
+      if (nodes.has(fetched.invoke.node)) served.add(`${found.url} ${fetched.invoke.node}`)
       const kind = faultOf(upload, fetched, found)
       if (kind === undefined) continue
       findings.anomaly({

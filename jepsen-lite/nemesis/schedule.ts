@@ -44,6 +44,8 @@ export function recordComplaint(
 export class Schedule {
   readonly #options: ScheduleOptions
   #inForce = 'none'
+  /** How long the cluster needed after each fault the last time, ms. So much is left free at the end of the run. */
+  readonly #recoveryMs = new Map<Nemesis, number>()
 
   constructor(options: ScheduleOptions) {
     this.#options = options
@@ -54,7 +56,7 @@ export class Schedule {
     return this.#inForce
   }
 
-  /** Settles at `until` (of the monotonic clock, ms), healed. */
+  /** Settles at `until` (of the monotonic clock, ms), healed; later if the nodes do not serve by then. */
   async run(until: number): Promise<void> {
     const {
       nemeses,
@@ -72,8 +74,9 @@ export class Schedule {
     while (nemeses.length > 0 && performance.now() + faultMs[0] < until) {
       if (round.length === 0) round = prng.shuffled(nemeses)
       const next = round.shift() as Nemesis
-      const fits = performance.now() + (next.lastsMs ?? 0) < until
-      if (fits && (await this.#once(next, until))) missing.delete(next)
+      const latest = until - (this.#recoveryMs.get(next) ?? 0)
+      const fits = performance.now() + Math.max(next.lastsMs ?? 0, faultMs[0]) < latest
+      if (fits && (await this.#once(next, latest))) missing.delete(next)
       await sleep(prng.between(...restMs), until)
     }
     await sleep(until - performance.now())
@@ -113,7 +116,8 @@ export class Schedule {
     if (!isLarge) this.#log('stop', name)
     this.#inForce = 'none'
     if (this.#options.isBeside === true) return true
-    const afterMs = await this.#recovery(until)
+    const afterMs = await this.#recovery()
+    this.#recoveryMs.set(nemesis, afterMs)
     if (isLarge) this.#log('stop', name)
     this.#log('recovered', name, { afterMs })
     return true
@@ -132,10 +136,10 @@ export class Schedule {
   }
 
   /** How long it took until all serve, ms. */
-  async #recovery(until: number): Promise<number> {
+  async #recovery(): Promise<number> {
     const { world } = this.#options
     const from = performance.now()
-    await allReady(world, Math.min(until, from + recoveryDeadlineMs))
+    await allReady(world, from + recoveryDeadlineMs)
     return Math.round(performance.now() - from)
   }
 

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Outcome } from '../operations.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
+import { nodesLeft } from './final-reads.ts'
 import { paceOf } from './pace.ts'
 import { makeSeats } from './seats.ts'
 import type { Seat } from './seats.ts'
@@ -36,7 +37,7 @@ const deadlineTimes = 3
 type Kind = keyof typeof mix
 
 async function prepare(context: WorkloadContext): Promise<Prepared> {
-  const { prng, lanes, load, world } = context
+  const { prng, lanes, load } = context
   const seats = await makeSeats(context, accounts)
   const known: string[] = []
   const clients = Array.from({ length: load.lanes }, (_, i) => {
@@ -58,16 +59,20 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
     },
     async finish(deadlineMs) {
       const until = performance.now() + deadlineMs
-      const left = known.flatMap((url) => world.nodes.map((node) => ({ url, node })))
+      const left = known.flatMap((url) => nodesLeft(context).map((node) => ({ url, node })))
       await Promise.all(
         clients.slice(0, lanes).map(async ({ client }) => {
           for (let next = left.pop(); next !== undefined; next = left.pop())
-            while (!(await client.fetch(next.url, next.node)) && performance.now() < until);
+            while (!(await client.fetch(next.url, next.node)) && performance.now() < until)
+              await sleep(retryMs, until)
         }),
       )
     },
   }
 }
+
+/** Before a node is asked for a file again in the end, ms. */
+const retryMs = 50
 
 interface Answer {
   readonly outcome: Outcome

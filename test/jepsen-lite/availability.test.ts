@@ -88,6 +88,21 @@ table(availability, [
     [],
     floor,
   ],
+  [
+    'in the end one write takes seconds',
+    inOrder(every(1, 0, 20), every(9, 21, 22, { takes: 3 })),
+    ['unavailable'],
+    floor,
+  ],
+  [
+    'or a backup',
+    inOrder(
+      every(1, 0, 20),
+      every(9, 21, 22, { takes: 3 }).map((line) => ({ ...line, f: 'backup' })),
+    ),
+    [],
+    floor,
+  ],
   ['every key is served', dead(20, 20), [], floor],
   ['one key is not, without any fault', dead(20, 40), bad, floor],
   ['one key is not, for less than 15 s', dead(20, 34), [], floor],

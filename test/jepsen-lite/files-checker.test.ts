@@ -7,6 +7,8 @@ const upload = (type: 'ok' | 'info' = 'ok'): [Line, Line] =>
   call('upload', type, 'files', { size: 3, hash: 'x' }, type === 'ok' ? sent : undefined)
 const fetched = (told: object, type: 'ok' | 'fail' = 'ok'): [Line, Line] =>
   call('fetch', type, 'files', { url: '/a' }, told)
+const atFour = (lines: readonly Line[]): Line[] => lines.map((line) => ({ ...line, node: 'n4' }))
+const fourIsOut: Line = { process: 'observer', type: 'ok', f: 'out', node: 'n4' }
 
 table(files, [
   ['whole', [...upload(), ...fetched(sent)], []],
@@ -16,4 +18,14 @@ table(files, [
   ['another', [...upload(), ...fetched({ ...sent, hash: 'y' })], ['damaged-file']],
   ['not there yet', around(upload(), fetched({ url: '/a', absent: true })), []],
   ['a node never answered', [...upload(), ...fetched({ url: '/a' }, 'fail')], 'unknown'],
+  [
+    'but it is gone for good',
+    [...upload(), ...atFour(fetched({ url: '/a' }, 'fail')), fourIsOut],
+    [],
+  ],
+  [
+    'and had lost it before',
+    [...upload(), ...atFour(fetched({ url: '/a', absent: true })), fourIsOut],
+    ['lost-file'],
+  ],
 ])

@@ -196,3 +196,17 @@ test('equal seeds draw equal faults', async () => {
   expect(await drawn(1)).toEqual(await drawn(1))
   expect(await drawn(1)).not.toEqual(await drawn(2))
 })
+
+test('that holds for the last fault of a run, too', async () => {
+  const [world, history] = [new ToyWorld(3), new HistoryWriter()]
+  const until = performance.now() + 500
+  let wasReady = false
+  world.isReady = async () => (wasReady = performance.now() > until + 150)
+  const pace = { quietMs: 1, faultMs: [5, 6], restMs: [1, 2], stepMs: 1 } as const
+  const big = bare('big', {}, { scope: 'all' })
+  await new Schedule({ world, nemeses: [big], history, prng: new Prng(7), ...pace }).run(until)
+  expect([wasReady, history.ops.map(({ f }) => f)]).toEqual([
+    true,
+    ['start', 'effect', 'stop', 'recovered', 'heal'],
+  ])
+})
