@@ -1,10 +1,10 @@
-import { errors } from '../errors.ts'
 import type { FlotillaClient, PublishOptions } from './client.ts'
 import type { CallOutcome } from './outcome.ts'
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 import { datedProducer, sendDeadlineMs, untilKnown, type DatedProducer } from './until-known.ts'
 
-const retired = errors['key-retired'].text
+/** As in the table of errors, which is too large for a browser's bundle. */
+const retired = 'key retired'
 
 /**
  * Publishes so that each message is stored exactly once (P3). Each has an idempotency key, and is

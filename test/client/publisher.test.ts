@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
 import { Publisher } from '../../src/client/client.ts'
 import type { FlotillaClient, PublishOptions } from '../../src/client/client.ts'
+import { errors } from '../../src/errors.ts'
 
 test.each([
   ['permission denied', true],
-  ['key retired', false],
+  [errors['key-retired'].text, false],
 ])('after "%s" the next message has the same producer: %s', async (text, isSame) => {
   const producers: unknown[] = []
   const client = {
