@@ -68,3 +68,8 @@ function statesOf(op: Op, before: ReadonlySet<string>): GroupState[] {
 function numberOf(value: unknown): number | undefined {
   return typeof value === 'number' ? value : undefined
 }
+
+/** Nodes that are gone for good, by a fault that no node has to survive. */
+export function nodesOut({ facts }: History): ReadonlySet<string | undefined> {
+  return new Set(facts.flatMap((op) => (op.f === 'out' ? [op.node] : [])))
+}

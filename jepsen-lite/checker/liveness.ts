@@ -1,7 +1,7 @@
 import type { Op } from '../op.ts'
 import type { History, Operation } from '../operations.ts'
 import type { Checker, CheckOptions } from './checker.ts'
-import { clusterStates } from './cluster-states.ts'
+import { clusterStates, nodesOut } from './cluster-states.ts'
 import type { GroupState } from './cluster-states.ts'
 import { faultBands, lastHeal } from './fault-bands.ts'
 import { fields } from './topic-log.ts'
@@ -77,7 +77,7 @@ function checkGroups(history: History, options: CheckOptions, findings: Findings
     last.set(state.group, nodes.set(state.node, state))
   }
   findings.count('groups', last.size)
-  const out = new Set(history.facts.flatMap((op) => (op.f === 'out' ? [op.node] : [])))
+  const out = nodesOut(history)
   for (const [group, nodes] of last) {
     const states = [...nodes.values()]
     const ops = states.map((state) => state.op.index)

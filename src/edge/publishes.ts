@@ -3,6 +3,7 @@ import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { replies } from '../chat/replies.ts'
 import type { CtrlPart } from '../chat/replies.ts'
 import type { NewScheduled } from '../chat/scheduled.ts'
+import { errors } from '../errors.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -117,7 +118,7 @@ export class Publishes {
         return 'done'
       },
       (why) => {
-        numbers?.giveUp(n, why === 'no-answer' || why === 'internal')
+        numbers?.giveUp(n, !errors[why].definite)
         from.deliver(errorMessage(to, why, this.#clock.now()))
         done()
       },
