@@ -14,6 +14,7 @@ import { sleep } from './sleep.ts'
 import { writeJson } from './store.ts'
 import type { RunFolder } from './store.ts'
 import { Load } from './workload/load.ts'
+import { workloads } from './workload/registry.ts'
 import { RevokedAccounts } from './workload/revoked-accounts.ts'
 import type { Prepared, Workload } from './workload/workload.ts'
 import { allReady } from './world/all-ready.ts'
@@ -233,15 +234,29 @@ export function judge(
     minThroughput,
     minAvailability,
   }: Pick<RunOptions, 'workload' | 'minThroughput' | 'minAvailability'>,
+  searchMs = defaultCheckOptions.searchMs,
 ): Judgement {
   const { mustSucceed, cost = 1 } = workload
   const due = { minThroughput: minThroughput / cost, minAvailability, mustSucceed }
-  const options = { ...defaultCheckOptions, ...due }
+  const options = { ...defaultCheckOptions, ...due, searchMs }
   try {
     return runCheckers(checkers, history, options)
   } catch (error) {
     throw asCouldNotRun(error)
   }
+}
+
+/** The verdict of a run once more, with its options. Undefined: its summary does not have them. */
+export function judgeAgain(
+  history: History,
+  { config }: RunSummary,
+  searchMs: number,
+): Judgement | undefined {
+  const workload = workloads.find(({ name }) => name === config['workload'])
+  const { 'min-throughput': minThroughput, 'min-availability': minAvailability } = config
+  return workload && typeof minThroughput === 'number' && typeof minAvailability === 'number'
+    ? judge(history, { workload, minThroughput, minAvailability }, searchMs)
+    : undefined
 }
 
 function summaryOf(options: RunOptions, judgement: Judgement, historyFrom: number): RunSummary {

@@ -1,6 +1,16 @@
-import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { basename, join } from 'node:path'
 import { makeFolder } from '../src/store/make-folder.ts'
+import { CouldNotRun } from './could-not-run.ts'
+import type { RunSummary } from './report/run-summary.ts'
 
 /** Everything of one run lies in one folder; `latest` beside it points at the newest. */
 export interface RunFolder {
@@ -50,6 +60,16 @@ export function runFolder(path: string): RunFolder {
 /** What nodes stored, and the notes about their disks, are hundreds of MiB; nobody looks for a fault in them when all was well. */
 export function dropData({ path, nodes }: RunFolder): void {
   for (const bulk of [nodes, join(path, 'notes')]) rmSync(bulk, { recursive: true, force: true })
+}
+
+/** What the run in this folder says about itself. Undefined: it is no folder of a run. Throws CouldNotRun. */
+export function readSummary(folder: string): RunSummary | undefined {
+  const path = runFolder(folder).summary
+  if (!existsSync(path)) return undefined
+  const read = JSON.parse(readFileSync(path, 'utf8')) as Partial<RunSummary>
+  if (!read.judgement || !read.versions || !read.config)
+    throw new CouldNotRun(`${path} is no summary of a run`)
+  return read as RunSummary
 }
 
 export function writeJson(path: string, value: unknown): void {

@@ -5,6 +5,8 @@ import type { ModelName } from '../checker/registry.ts'
 import { checkHistory, loadHistory } from '../check-history.ts'
 import { exitCodeOf } from '../exit-code.ts'
 import { judgementText } from '../judgement-text.ts'
+import { judgeAgain } from '../run.ts'
+import { readSummary } from '../store.ts'
 
 interface CheckArguments {
   readonly history: string
@@ -15,7 +17,8 @@ interface CheckArguments {
 
 export const checkCommand: CommandModule<object, CheckArguments> = {
   command: 'check <history>',
-  describe: 'judge a history, or the history of a run’s folder; from here or from elsewhere',
+  describe:
+    'judge the data in a history from anywhere; or a run’s folder once more, as the run did',
   builder: (y) =>
     y
       .positional('history', {
@@ -35,8 +38,12 @@ export const checkCommand: CommandModule<object, CheckArguments> = {
       })
       .option('json', { type: 'boolean', default: false, describe: 'verdicts as JSON' }) as never,
   handler: async ({ history: path, model, json, 'search-seconds': seconds }) => {
-    const options = { ...defaultCheckOptions, searchMs: seconds * 1000 }
-    const judgement = checkHistory(await loadHistory(path), model, options)
+    const searchMs = seconds * 1000
+    const history = await loadHistory(path)
+    const run = model === undefined ? readSummary(path) : undefined
+    const again = run && judgeAgain(history, run, searchMs)
+    if (!again) console.error('only the data are judged: not the cluster, nor whether it served')
+    const judgement = again ?? checkHistory(history, model, { ...defaultCheckOptions, searchMs })
     console.log(json ? JSON.stringify(judgement, null, 2) : judgementText(judgement))
     process.exitCode = exitCodeOf(judgement.result)
   },

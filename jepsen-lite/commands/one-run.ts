@@ -137,6 +137,8 @@ export async function oneRun(argv: RunArguments, plan: RunPlan): Promise<Done> {
       rate,
       lanes,
       topics,
+      'min-throughput': argv['min-throughput'],
+      'min-availability': argv['min-availability'],
     },
     progress: (line) => console.error(line),
   }).finally(release)

@@ -79,6 +79,8 @@ export class LocalNode {
     this.process = new NodeProcess({
       command,
       environment: {
+        // The server sets this itself, but to load a module before it starts the pool with four threads.
+        UV_THREADPOOL_SIZE: process.env['UV_THREADPOOL_SIZE'] ?? '8',
         ...options.environment,
         JEPSEN_LITE_REDIRECT: this.#redirects,
         JEPSEN_LITE_STALL: this.#stall,

@@ -1,5 +1,13 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
@@ -9,7 +17,7 @@ import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { exitCodeOf } from '../../jepsen-lite/exit-code.ts'
 import { judgementText } from '../../jepsen-lite/judgement-text.ts'
 import type { OpDraft } from '../../jepsen-lite/op.ts'
-import { createRunFolder } from '../../jepsen-lite/store.ts'
+import { createRunFolder, writeJson } from '../../jepsen-lite/store.ts'
 import { writeReport } from '../../jepsen-lite/write-report.ts'
 import { final, publish, story } from './story.ts'
 
@@ -102,6 +110,17 @@ test.runIf(existsSync(program))(
     expect(run('check', join(folder, 'none'))).toMatchObject({ status: 3, stdout: '' })
     expect(run('check', path, '--model', 'nonsense')).toMatchObject({ status: 3 })
     expect(run('run', '--nemesis', 'nonsense').stderr).toMatch(/no nemesis nonsense/)
+    expect(json.stderr).toMatch(/only the data are judged/)
+
+    // The data are right, but the run was too slow to prove anything.
+    const slow = createRunFolder(join(folder, 'slow'), 'publish', new Date())
+    copyFileSync(file([...publish('a.1', 1), ...final(['a.1'])]), slow.history)
+    const config = { workload: 'publish', 'min-throughput': 1e9, 'min-availability': 0.5 }
+    writeJson(slow.summary, { config, versions: {}, judgement: {} })
+    expect(run('check', slow.history)).toMatchObject({ status: 0 })
+    const again = run('check', slow.path)
+    expect(again).toMatchObject({ status: 2, stderr: '' })
+    expect(again.stdout).toContain('1000000000 are due')
     expect(run('list').stdout).toMatch(/kill .*SIGKILL/)
   },
   60_000,
