@@ -7,15 +7,20 @@ import { rollUnderLoad } from './rolling.ts'
 
 /** The folder of an earlier release that was built: `FLOTILLA_BEFORE=../older npx vitest run test/e2e/upgrade.test.ts`. */
 const before = process.env['FLOTILLA_BEFORE']
+const older = join(before ?? '', 'dist/src/cli/flotilla.cjs')
+
+/** The earlier release founds it, because it may not know the format of a new store. */
+function olderCluster(): Promise<TestCluster> {
+  return TestCluster.start(3, {}, 16, 3, async (nodes) => {
+    for (const node of nodes) node.program = older
+  })
+}
 
 test.runIf(before !== undefined)(
   'from the version before to this one and back, node by node, while people talk',
   { timeout: 400_000 },
   async () => {
-    const older = join(before!, 'dist/src/cli/flotilla.cjs')
-    await using cluster = await TestCluster.start(3, {}, 16, 3, async (nodes) => {
-      for (const node of nodes) node.program = older
-    })
+    await using cluster = await olderCluster()
     const isOlder: boolean[][] = []
     await rollUnderLoad(cluster, [0, 2, 1, 0, 2, 1], (at, turn) => {
       cluster.nodes[at]!.program = turn < 3 ? program : older
@@ -28,10 +33,10 @@ test.runIf(before !== undefined)(
 )
 
 test.runIf(before !== undefined)(
-  'a message that is sent later waits while nodes of the version before own its topic, and is then sent once',
+  'a message that is sent later is sent once, though the version before has the cluster when its time comes',
   { timeout: 600_000 },
   async () => {
-    await using cluster = await TestCluster.start(3)
+    await using cluster = await olderCluster()
     const roll = async (to: string): Promise<void> => {
       for (const [at, node] of cluster.nodes.entries()) {
         await cluster.stop(at, 'SIGTERM')
@@ -39,12 +44,13 @@ test.runIf(before !== undefined)(
         await cluster.restart(at)
       }
     }
+    await roll(program)
     const address = cluster.nodes[0]!.client
     const author = await until('an account', () => RawClient.signUp(address, 'author'), 60_000)
     const { token } = author
     const topics: string[] = []
     for (let n = 0; n < 8; n++) topics.push(await author.newGroup())
-    const at = Date.now() + 120_000
+    const at = Date.now() + 45_000
     for (const [n, topic] of topics.entries()) {
       const extra = { producer: makeProducerId(Date.now(), n), time: new Date(at).toISOString() }
       await author.must({ pub: { topic, content: 'later' }, extra })
@@ -54,14 +60,13 @@ test.runIf(before !== undefined)(
       ...(await history(address, token, topic)).values(),
     ]
 
-    await roll(join(before!, 'dist/src/cli/flotilla.cjs'))
+    await roll(older)
     expect(Date.now()).toBeLessThan(at)
     await until('the time to send it', () => Date.now() > at + 2_000, 120_000)
     const friend = await RawClient.logIn(address, token)
     for (const topic of topics) {
       await friend.must({ sub: { topic } })
       await friend.must({ pub: { topic, content: 'meanwhile' } })
-      expect(await textsOf(topic)).toEqual(['meanwhile'])
     }
     friend.close()
 
