@@ -5,6 +5,7 @@ import { CommandFailed, exitCodes } from '../src/cli/exit-codes.ts'
 import { endWithReader, say } from '../src/cli/output.ts'
 import { apiCommand } from './api/api-command.ts'
 import { measurements } from './measurements/commands.ts'
+import { agedCommand } from './measurements/aged.ts'
 import { scaleCommand } from './measurements/scale.ts'
 import { peersCommand } from './peers/peers-command.ts'
 
@@ -17,6 +18,7 @@ try {
     .scriptName('npm run bench --')
     .usage('$0 <command>\n\nMeasures a cluster: a temporary one, or one that runs already.')
     .command(scaleCommand)
+    .command(agedCommand)
     .command(peersCommand)
     .command(apiCommand)
     .demandCommand(1, 'Say what to measure; --help has the list.')

@@ -31,6 +31,10 @@ export class Attachments {
     this.#pages = new MessagePages(tables.attachment, rows)
   }
 
+  read(rows: readonly Row[]): void {
+    this.#pages.read(rows)
+  }
+
   get weight(): number {
     return this.#pages.weight
   }

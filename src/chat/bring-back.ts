@@ -75,6 +75,7 @@ export function bringBackTopic(
     else kept.set(keyOf({ table, key }), { table, key, value })
   }
   before.deletions.clear()
+  before.rare.reactions.forget([[1, head.kept]]) // a sweep may not have come to them yet
   const writes = [...before.takeWrites(), ...kept.values()]
   const state = new TopicState(name, [...kept.values()], isNew ? undefined : before)
   const { description } = state

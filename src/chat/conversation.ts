@@ -51,6 +51,10 @@ export class Conversation implements Entity {
     this.#state = new TopicState(name, rows)
   }
 
+  read(rows: readonly Row[]): void {
+    this.#state.read(rows)
+  }
+
   evaluate(actor: Actor, command: Command, env: Env): Outcome {
     const outcome = this.#tellingFiles(this.#evaluate(actor, command, env))
     return actor.realUser === undefined
@@ -183,8 +187,8 @@ export class Conversation implements Entity {
       // Who is gone neither blocks anybody any more, nor has to be kept out.
       for (const it of s.members.all()) s.members.remove(it)
     }
+    if (fact.state === 'del' && s.live) return this.#userGone(fact, env)
     if (member === undefined || !s.live) return respond(null)
-    if (fact.state === 'del') return this.#userGone(fact.uid, env)
     const { description } = s
     const others = description.suspended.filter((uid) => uid !== fact.uid)
     const suspended = fact.state === 'susp' ? [...others, fact.uid] : others
@@ -205,8 +209,8 @@ export class Conversation implements Entity {
     return this.#state.weight()
   }
 
-  unswept(): number {
-    return this.#state.unswept
+  needsSweep(): boolean {
+    return this.#state.needsSweep
   }
 
   isLimited(): boolean {
@@ -304,22 +308,24 @@ export class Conversation implements Entity {
    * An account is gone: the user's p2p topics are deleted, and so are groups that no admin takes over. Elsewhere the user
    * stops being a member (protocol.md 5.4).
    */
-  #userGone(uid: UserId, env: Env): EntityResult {
+  #userGone(fact: Extract<Fact, { kind: 'user-state' }>, env: Env): EntityResult {
     const s = this.#state
+    const { uid } = fact
+    const member = s.members.get(uid)
     const actor: Actor = { uid, level: 'auth', sid: '', node: 0, asChan: false, attached: false }
     const t: Turn = { s, actor, env, d: draft() }
-    const heir = s.description.owner === uid ? heirOf(s) : undefined
-    if (heir !== undefined) appoint({ ...t, actor: { ...actor, uid: heir.uid } }, heir)
-    if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
-    else {
-      const member = s.members.get(uid)
-      if (member !== undefined) {
+    if (member !== undefined) {
+      const heir = s.description.owner === uid ? heirOf(s) : undefined
+      if (heir !== undefined) appoint({ ...t, actor: { ...actor, uid: heir.uid } }, heir)
+      if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
+      else {
         s.members.remove(member)
         s.deletions.forget(uid)
-        s.rare.reactions.forgetUser(uid)
         if (member.subscribed) t.d.events.push({ ...modesOf(member), member: false })
       }
     }
+    const isDone = !s.live || (s.rareIfAny?.reactions.forgetUser(uid) ?? true)
+    if (!isDone) t.d.outbox.push({ to: this.name, fact })
     return { response: null, events: t.d.events, outbox: t.d.outbox }
   }
 }

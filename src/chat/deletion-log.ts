@@ -38,13 +38,18 @@ export class DeletionLog {
 
   static open(rows: readonly Row[]): DeletionLog {
     const log = new DeletionLog()
-    for (const { key, value } of rows) {
-      const { uid, spans } = fromJsonRow(value) as Omit<Deletion, 'id'>
-      log.#entries.push({ id: numberFromKey(key), uid, spans })
-      log.#spans += spans.length
-    }
+    log.read(rows)
     log.#entries.sort((a, b) => a.id - b.id)
     return log
+  }
+
+  /** Takes stored rows that follow those before, ascending. Nothing has been asked yet. */
+  read(rows: readonly Row[]): void {
+    for (const { key, value } of rows) {
+      const { uid, spans } = fromJsonRow(value) as Omit<Deletion, 'id'>
+      this.#entries.push({ id: numberFromKey(key), uid, spans })
+      this.#spans += spans.length
+    }
   }
 
   get size(): number {

@@ -22,6 +22,10 @@ export class Edits {
     this.#pages = new MessagePages(tables.edit, rows)
   }
 
+  read(rows: readonly Row[]): void {
+    this.#pages.read(rows)
+  }
+
   get weight(): number {
     return this.#pages.weight
   }

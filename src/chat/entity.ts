@@ -14,6 +14,8 @@ import type { Outcome, OutboxItem, Revocation, Write } from './outcome.ts'
 export interface Entity {
   /** The internal name of the topic, or `nam:…`, `tag:…` and so on. */
   readonly name: string
+  /** Takes more of its rows, before anything is evaluated (open.ts). */
+  read?(rows: readonly Row[]): void
   evaluate(actor: Actor, command: Command, env: Env): Outcome
   ask(ask: EntityRequest, env: Env): EntityResult
   fact(fact: Fact, env: Env): EntityResult
@@ -24,8 +26,8 @@ export interface Entity {
   takeWrites(): readonly Write[]
   /** Approximate bytes in memory, for the bound of the cache. */
   weight(): number
-  /** The number of rows of hidden messages that are still stored. `sweep` removes some. */
-  unswept?(): number
+  /** Rows of hidden messages are still stored, and cannot wait for its next batches. `sweep` removes some. */
+  needsSweep?(): boolean
   /** The members let it keep messages only for a time. */
   isLimited?(): boolean
   /** When it has to send a message by itself, ms. Infinity: nothing waits. */

@@ -12,6 +12,8 @@ import { decodeErasing, encodeErasing, selfKeys } from './topic-rows.ts'
  */
 export const maxErased = 4_096
 
+const none: readonly Span[] = []
+
 /** Messages hidden from everybody whose rows are not removed yet. */
 export class Erasing {
   #spans: Span[]
@@ -42,15 +44,15 @@ export class Erasing {
     return true
   }
 
-  /** `along`: the most rows that a batch with another purpose removes. */
-  takeWrites(writes: Write[], along: number): void {
-    const isAlong = writes.length > 0 && !this.isEmpty
-    if (this.#isDue) this.#take(writes, maxErased)
-    else if (isAlong) this.#take(writes, along)
+  /** `along`: the most rows that a batch with another purpose removes. Returns the messages whose rows are removed. */
+  takeWrites(writes: Write[], along: number): readonly Span[] {
+    if (this.#isDue) return this.#take(writes, maxErased)
+    return writes.length > 0 && !this.isEmpty ? this.#take(writes, along) : none
   }
 
-  #take(writes: Write[], most: number): void {
+  #take(writes: Write[], most: number): Span[] {
     this.#isDue = false
+    const taken: Span[] = []
     let left = most
     while (left > 0) {
       const span = this.#spans.pop()
@@ -58,11 +60,13 @@ export class Erasing {
       const [low, high] = span
       const from = Math.max(low, high - left)
       removeMessages(writes, [from, high])
+      taken.push([from, high])
       left -= high - from
       if (from > low) this.#spans.push([low, from])
     }
     const value = this.isEmpty ? null : encodeErasing(this.#spans)
     writes.push({ table: tables.self, key: selfKeys.erasing, value })
+    return taken
   }
 }
 

@@ -33,18 +33,23 @@ export class Members {
 
   static open(rows: readonly Row[]): Members {
     const members = new Members()
+    members.read(rows)
+    return members
+  }
+
+  /** Takes stored rows. A member's own columns must not come in an earlier call than the member. */
+  read(rows: readonly Row[]): void {
     for (const row of rows) {
-      if (row.key.length === keyBytes) members.#insert(decodeMember(row.key, row.value))
+      if (row.key.length === keyBytes) this.#insert(decodeMember(row.key, row.value))
     }
     for (const row of rows) {
       if (row.key.length === keyBytes) continue
-      const member = members.#byUser.get(userIdFromBytes(row.key.subarray(0, keyBytes)))
+      const member = this.#byUser.get(userIdFromBytes(row.key.subarray(0, keyBytes)))
       if (member === undefined) continue
       member.own = decodeOwn(row.value)
       member.ownBytes = row.value.length
-      members.#ownBytes += row.value.length
+      this.#ownBytes += row.value.length
     }
-    return members
   }
 
   get(uid: UserId): Member | undefined {

@@ -28,6 +28,11 @@ export class MessagePages<V> {
 
   constructor(table: number, rows: readonly Row[]) {
     this.#table = table
+    this.read(rows)
+  }
+
+  /** Takes stored rows that follow those before. */
+  read(rows: readonly Row[]): void {
     for (const { key, value } of rows) this.#put(numberFromKey(key), value)
   }
 
@@ -43,13 +48,13 @@ export class MessagePages<V> {
   /** `seq` must be the newest message. */
   add(seq: number, value: V): void {
     const page = Math.floor(seq / pageMessages)
-    this.#write(page, [...this.#read(page), [seq % pageMessages, value]])
+    this.#write(page, [...this.#entries(page), [seq % pageMessages, value]])
   }
 
   /** Everything that is known about the messages in `spans`, in their order. */
   *in(spans: readonly Span[]): Iterable<readonly [seq: number, value: V]> {
     for (const page of this.#pagesIn(spans)) {
-      for (const [offset, value] of this.#read(page)) {
+      for (const [offset, value] of this.#entries(page)) {
         const seq = page * pageMessages + offset
         if (isIn(spans, seq)) yield [seq, value]
       }
@@ -63,7 +68,7 @@ export class MessagePages<V> {
     const taken: V[] = []
     for (const page of this.#pagesIn(spans)) {
       if (isEnough(taken)) return { taken, isAll: false }
-      const entries = this.#read(page)
+      const entries = this.#entries(page)
       const kept = entries.filter(([offset]) => !isIn(spans, page * pageMessages + offset))
       if (kept.length === entries.length) continue
       for (const entry of entries) if (!kept.includes(entry)) taken.push(entry[1])
@@ -95,7 +100,7 @@ export class MessagePages<V> {
     return found
   }
 
-  #read(page: number): readonly Entry<V>[] {
+  #entries(page: number): readonly Entry<V>[] {
     const row = this.#pages?.get(page)
     return row === undefined ? [] : (fromJsonRow(row) as Entry<V>[])
   }

@@ -1,3 +1,4 @@
+import { assert } from '../assert.ts'
 import { AppKeys } from './app-keys.ts'
 import { AuditLog } from './audit.ts'
 import { Conversation } from './conversation.ts'
@@ -8,11 +9,33 @@ import { IdempotencyKeys } from './idempotency-keys.ts'
 import { Invitations } from './invitations.ts'
 import { Name } from './name.ts'
 import { SearchState } from './search-state.ts'
+import { tables } from './tables.ts'
 import { Tag } from './tag.ts'
 import { User } from './user.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+
+/** Rows that an entity takes in one step while it is opened. Between steps its node does other work. */
+export const rowsPerStep = 4_096
+
+const { member, deletion, carrier, attachment, edit, reaction } = tables
+/** The tables that can have a hundred thousand rows. */
+const growing: readonly number[] = [member, deletion, carrier, attachment, edit, reaction]
+
+/** As {@link openEntity}, for very many rows, which are in the order of their keys. Yields between steps. */
+export function* openInSteps(name: string, rows: readonly Row[]): Generator<void, Entity> {
+  const first: Row[] = []
+  const later: Row[] = []
+  for (const row of rows) (growing.includes(row.table) ? later : first).push(row)
+  const entity = openEntity(name, first)
+  for (let at = 0; at < later.length; at += rowsPerStep) {
+    yield
+    assert(entity.read !== undefined, 'CHAT-10', { name })
+    entity.read(later.slice(at, at + rowsPerStep))
+  }
+  return entity
+}
 
 /** Opens an entity from its rows: all tables below messages, and the latest messages. Without rows it is new. */
 export function openEntity(name: string, rows: readonly Row[]): Entity {

@@ -42,11 +42,10 @@ export class RareTables {
     return this.#all.reduce((sum, { weight }) => sum + weight, 1_300)
   }
 
-  /** The messages in `spans` are gone for everybody, and so is what was known about them. */
+  /** The messages in `spans` are gone for everybody, and so is what was known about them. Reactions go later, with their rows. */
   forget(spans: readonly Span[]): void {
     this.attachments.release(spans)
     this.edits.forget(spans)
-    this.reactions.forget(spans)
   }
 
   takeWrites(writes: Write[]): void {

@@ -3,8 +3,8 @@ import type { Json } from './command.ts'
 import type { Row } from './entity.ts'
 import { clearMark, isObject } from './json-merge.ts'
 import type { Write } from './outcome.ts'
-import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
-import { isIn } from './seq-ranges.ts'
+import { fromJsonRow, jsonRow, knowRow, numberFromKey, numberKey } from './row-bytes.ts'
+import { countIds, isIn } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
@@ -12,6 +12,8 @@ import { tables } from './tables.ts'
 export const maxReactions = 1_024
 /** Characters of a reaction: an emoji, or the answer to a poll. Longer: refused. */
 export const maxReactionLength = 32
+/** Messages from which the reactions of a deleted account are removed in one entry. For the others the topic sends itself a message. */
+export const maxForgotten = 1_024
 
 /** The answers of a poll in a message, `head.poll`. Members vote by reacting with one of these, whatever else is allowed. */
 export const votes = ['1️⃣', '2️⃣', '3️⃣', '4️⃣', '5️⃣', '6️⃣', '7️⃣', '8️⃣', '9️⃣', '🔟']
@@ -21,7 +23,7 @@ type Reacted = readonly [val: string, ...users: (readonly [UserId, number])[]]
 
 /**
  * The reactions to the messages of a topic (protocol.md 13.3). They stay encoded in memory, because most are
- * never asked for again.
+ * never asked for again. An old topic has a hundred thousand rows, so nothing here parses all of them.
  */
 export class Reactions {
   readonly #byMessage = new Map<number, { readonly row: Uint8Array; readonly last: number }>()
@@ -31,6 +33,11 @@ export class Reactions {
   #bytes = 0
 
   constructor(rows: readonly Row[]) {
+    this.read(rows)
+  }
+
+  /** Takes stored rows. */
+  read(rows: readonly Row[]): void {
     for (const { key, value } of rows) {
       const seq = numberFromKey(key)
       if (seq === 0) this.#last = fromJsonRow(value) as number
@@ -52,7 +59,7 @@ export class Reactions {
    * reactions to this message.
    */
   set(seq: number, uid: UserId, val: string | null): boolean {
-    const others = without(this.#read(seq), uid, val)
+    const others = without(this.#reacted(seq), uid, val)
     const count = others.reduce((sum, [, ...users]) => sum + users.length, 0)
     if (val !== null && count >= maxReactions) return false
     this.#last++
@@ -69,7 +76,7 @@ export class Reactions {
    * how they did themselves.
    */
   of(seq: number, only?: UserId): Json[] {
-    return this.#read(seq).map(([val, ...reacted]) => {
+    return this.#reacted(seq).map(([val, ...reacted]) => {
       const users = reacted.map(([uid]) => uid)
       const shown = only === undefined ? users : users.filter((uid) => uid === only)
       const mrrid = Math.max(...reacted.map(([, number]) => number))
@@ -79,7 +86,7 @@ export class Reactions {
 
   /** Who has reacted to the message. */
   users(seq: number): Set<UserId> {
-    return new Set(this.#read(seq).flatMap(([, ...reacted]) => reacted.map(([uid]) => uid)))
+    return new Set(this.#reacted(seq).flatMap(([, ...reacted]) => reacted.map(([uid]) => uid)))
   }
 
   has(seq: number): boolean {
@@ -88,31 +95,44 @@ export class Reactions {
 
   /** The messages in `spans` that have reactions, the newest first. */
   in(spans: readonly Span[]): number[] {
-    const found = [...this.#byMessage.keys()].filter((seq) => isIn(spans, seq))
+    const found: number[] = []
+    if (countIds(spans) > this.#byMessage.size) {
+      for (const seq of this.#byMessage.keys()) if (isIn(spans, seq)) found.push(seq)
+    } else {
+      for (const [low, high] of spans)
+        for (let seq = low; seq < high; seq++) if (this.has(seq)) found.push(seq)
+    }
     return found.sort((a, b) => b - a)
   }
 
   /** The messages whose latest reaction is in [since, before), the newest reaction first. */
   between(since: number, before: number): number[] {
-    return [...this.#byMessage]
-      .filter(([, { last }]) => last >= since && last < before)
-      .sort(([, a], [, b]) => b.last - a.last)
-      .map(([seq]) => seq)
+    const found: { seq: number; last: number }[] = []
+    this.#byMessage.forEach(({ last }, seq) => {
+      if (last >= since && last < before) found.push({ seq, last })
+    })
+    return found.sort((a, b) => b.last - a.last).map(({ seq }) => seq)
   }
 
-  /** The messages in `spans` are gone for everybody. */
+  /** The rows of the messages in `spans` are removed. Until then, rules hide their reactions with them. */
   forget(spans: readonly Span[]): void {
-    if (this.#byMessage.size === 0) return
     for (const seq of this.in(spans)) this.#write(seq, [])
   }
 
-  /** The user's account is gone. */
-  forgetUser(uid: UserId): void {
-    for (const seq of this.between(0, Infinity)) {
-      const reacted = this.#read(seq)
-      const isTheirs = reacted.some(([, ...users]) => users.some(([user]) => user === uid))
-      if (isTheirs) this.#write(seq, without(reacted, uid))
+  /** The user's account is gone. False: it has to be called again, because of `maxForgotten`. */
+  forgetUser(uid: UserId): boolean {
+    const name = new TextEncoder().encode(uid)
+    const found: number[] = []
+    this.#byMessage.forEach(({ row }, seq) => {
+      if (holds(row, name)) found.push(seq)
+    })
+    let left = maxForgotten
+    for (const seq of found.sort((a, b) => b - a)) {
+      if (!this.users(seq).has(uid)) continue // a value can look like that, too
+      if (left-- === 0) return false
+      this.#write(seq, without(this.#reacted(seq), uid))
     }
+    return true
   }
 
   takeWrites(writes: Write[]): void {
@@ -124,28 +144,48 @@ export class Reactions {
     this.#dirty = null
   }
 
-  #read(seq: number): readonly Reacted[] {
+  #reacted(seq: number): readonly Reacted[] {
     const known = this.#byMessage.get(seq)
     return known === undefined ? [] : (fromJsonRow(known.row) as Reacted[])
   }
 
   #write(seq: number, reacted: readonly Reacted[]): void {
     this.#bytes -= this.#byMessage.get(seq)?.row.length ?? 0
-    this.#byMessage.delete(seq)
     this.#dirty ??= new Set()
     this.#dirty.add(seq)
-    if (reacted.length > 0) this.#put(seq, jsonRow(reacted), reacted)
+    if (reacted.length > 0) this.#put(seq, jsonRow(reacted))
+    else this.#byMessage.delete(seq)
   }
 
-  #put(
-    seq: number,
-    row: Uint8Array,
-    reacted: readonly Reacted[] = fromJsonRow(row) as Reacted[],
-  ): void {
-    const numbers = reacted.flatMap(([, ...users]) => users.map(([, n]) => n))
-    this.#byMessage.set(seq, { row, last: Math.max(...numbers) })
+  #put(seq: number, row: Uint8Array): void {
+    this.#byMessage.set(seq, { row, last: highestNumber(row) })
     this.#bytes += row.length
   }
+}
+
+function holds(row: Uint8Array, part: Uint8Array): boolean {
+  const first = part[0] as number
+  for (let at = row.indexOf(first); at >= 0; at = row.indexOf(first, at + 1)) {
+    if (part.every((byte, i) => row[at + i] === byte)) return true
+  }
+  return false
+}
+
+const [quote, backslash, zero, nine] = [0x22, 0x5c, 0x30, 0x39]
+
+/** The number of the latest reaction in a row: no other numbers stand outside of its strings. */
+function highestNumber(row: Uint8Array): number {
+  knowRow(row)
+  let highest = 0
+  let number = 0
+  for (let at = 1; at < row.length; at++) {
+    const byte = row[at] as number
+    number = byte >= zero && byte <= nine ? number * 10 + (byte - zero) : 0
+    if (number > highest) highest = number
+    if (byte !== quote) continue
+    for (at++; at < row.length && row[at] !== quote; at++) if (row[at] === backslash) at++
+  }
+  return highest
 }
 
 /** What others reacted. `val` keeps its place, because the user is about to react with that. */

@@ -21,6 +21,10 @@ export class Tag implements Entity {
 
   constructor(name: string, rows: readonly Row[]) {
     this.name = name
+    this.read(rows)
+  }
+
+  read(rows: readonly Row[]): void {
     for (const { key } of rows) this.#carriers.add(topicFromKey(key))
   }
 

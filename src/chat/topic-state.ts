@@ -37,6 +37,8 @@ import type { Description, Head } from './topic-rows.ts'
 export const maxSwept = 512
 /** Rows that a batch with another purpose removes, besides two for each new message. */
 export const sweptAlong = 16
+/** So many rows of trimmed messages are worth a sweep of their own. */
+const worthSweeping = 64
 
 /**
  * The whole state of a conversation, and which of its rows have changed. Rules read it freely, and
@@ -87,6 +89,16 @@ export class TopicState {
     const call = row(selfKeys.call)
     this.#call = call === undefined ? null : (fromJsonRow(call.value) as MediaCall)
     this.repeats = Repeats.open(of(tables.messages))
+  }
+
+  /** Takes more rows of the tables that grow, which follow those that it has. */
+  read(rows: readonly Row[]): void {
+    const of = (table: number): Row[] => rows.filter((row) => row.table === table)
+    this.members.read(of(tables.member))
+    this.deletions.read(of(tables.deletion))
+    this.rare.attachments.read(of(tables.attachment))
+    this.rare.edits.read(of(tables.edit))
+    this.rare.reactions.read(of(tables.reaction))
   }
 
   /** Makes them, if the topic has none yet. */
@@ -248,9 +260,9 @@ export class TopicState {
     this.#erase([gone.fresh], true)
   }
 
-  /** The number of rows of trimmed and deleted messages that are still stored. */
-  get unswept(): number {
-    return this.head.kept - this.head.swept + this.#erasing.count
+  /** Rows of deleted messages are still stored, or many of trimmed ones. */
+  get needsSweep(): boolean {
+    return this.isErasing || this.head.kept - this.head.swept >= worthSweeping
   }
 
   /** Numbers the next delete transaction and hides `spans` from `uid`; '' means everybody. */
@@ -324,10 +336,11 @@ export class TopicState {
     this.members.takeWrites(writes, this.head.seq)
     this.deletions.takeWrites(writes)
     this.producers.takeWrites(writes)
-    this.#rare?.takeWrites(writes)
     this.#messages.takeWrites(writes)
     removeMessages(writes, swept) // behind the new ones, some of which may be among them
-    this.#erasing.takeWrites(writes, along)
+    const erased = this.#erasing.takeWrites(writes, along)
+    this.#rare?.reactions.forget(joinSpans([swept, ...erased]))
+    this.#rare?.takeWrites(writes)
     return writes
   }
 

@@ -1,4 +1,4 @@
-import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
+import type { EntityRequest } from '../chat/ask.ts'
 import type { Actor, Command } from '../chat/command.ts'
 import type { Outcome } from '../chat/outcome.ts'
 import { draft, replies } from '../chat/replies.ts'
@@ -269,7 +269,6 @@ export class TopicOwner implements PartitionListener {
         // A later `{sub}` may be answered in this turn. This detach must not undo it.
         if (outcome.detach === true) this.#topics.flush()
         this.#placed(actor, topic, command, outcome)
-        if (command.kind === 'del') this.#sweep(topic)
       },
       refused: (why) => {
         this.#refuse(from, call, topic, why)
@@ -298,20 +297,10 @@ export class TopicOwner implements PartitionListener {
     topic.trim(from)
   }
 
-  /** Removes rows of deleted messages in batches. A new owner goes on at the next deletion. */
-  #sweep(topic: TopicName): void {
-    this.#askSelf(topic, { kind: 'sweep' }, (isLeft) => {
-      if (isLeft === true) this.#sweep(topic)
-    })
-  }
-
   /** Asks an entity for what the owner does by itself. If there is another owner now, that one finds it out. */
-  #askSelf(name: TopicName, ask: EntityRequest, then?: (response: EntityResponse) => void): void {
+  #askSelf(name: TopicName, ask: EntityRequest): void {
     this.#partitions.get(partitionOf(name, this.#count))?.ask(name, ask, {
-      released: ({ response, events }) => {
-        this.#topics.tell(name, events)
-        then?.(response)
-      },
+      released: ({ events }) => this.#topics.tell(name, events),
       refused: () => undefined,
     })
   }

@@ -3,6 +3,7 @@ import type { StoredMessage } from '../chat/message-row.ts'
 import { messageFinder } from '../chat/find-text.ts'
 import { repeatMs, rereadMessages } from '../chat/repeats.ts'
 import type { Row } from '../chat/entity.ts'
+import { rowsPerStep } from '../chat/open.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
 import { tables } from '../chat/tables.ts'
 import { decodeHead, emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
@@ -11,6 +12,7 @@ import { groupPrefix } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
 import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
+import { keyAfter } from '../store/keys.ts'
 import { withoutBlocks } from '../store/message-blocks.ts'
 import type { Store } from '../store/store.ts'
 import { knowEffects } from './effect.ts'
@@ -169,11 +171,24 @@ export class PartitionRows {
    * to be sent again. `now`: ms.
    */
   async readEntity(entity: Uint8Array, now: number): Promise<Row[]> {
-    const rows = await this.read(entity, 0, tables.messages)
+    const rows = await this.#belowMessages(entity)
     if (!rows.some((row) => row.table === tables.producer)) return rows // nobody has published here
     const head = rows.find((row) => row.table === tables.self && row.key.length === 0)
     if (head === undefined || decodeHead(head.value).touched + repeatMs <= now) return rows
-    return [...rows, ...(await this.#latest(entity, now - repeatMs))]
+    return rows.concat(await this.#latest(entity, now - repeatMs))
+  }
+
+  /** In steps, because they may be very many. Nobody writes them meanwhile: the entity is not open. */
+  async #belowMessages(entity: Uint8Array): Promise<Row[]> {
+    const { gte, lt } = tableRange(entity, 0, tables.messages)
+    const rest = { gte: join(this.prefix, gte), lt: join(this.prefix, lt), limit: rowsPerStep }
+    const rows: Row[] = []
+    for (;;) {
+      const found = await this.#store.range({ ...rest })
+      for (const row of found) rows.push(this.#row(row))
+      if (found.length < rowsPerStep) return rows
+      rest.gte = keyAfter(found[rowsPerStep - 1]![0])
+    }
   }
 
   /** The latest messages back to `since` (ms) and some before, newest first. */
@@ -277,8 +292,7 @@ export class PartitionRows {
     })
     if (row === undefined) return null
     const entity = entityOf(row[0].subarray(this.prefix.length))
-    const key = join(this.prefix, rowKey(entity, tables.self, selfKeys.head))
-    const head = (await this.#store.get(key)) ?? encodeHead(emptyHead())
+    const head = (await this.ownRow(entity, selfKeys.head)) ?? encodeHead(emptyHead())
     return { name: topicFromKey(entity), entity, head, after: behindEntity(entity) }
   }
 
@@ -293,9 +307,9 @@ export class PartitionRows {
     return found.map(([key, value]) => [key.subarray(this.prefix.length), value])
   }
 
-  /** The stored times of a topic's messages. Undefined if none were ever stored. */
-  timesOf(entity: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#store.get(join(this.prefix, rowKey(entity, tables.self, selfKeys.times)))
+  /** One of a topic's own rows, by its key in `selfKeys`. Undefined if it is not stored. */
+  ownRow(entity: Uint8Array, key: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.#store.get(join(this.prefix, rowKey(entity, tables.self, key)))
   }
 
   /** Fills the outbox and inbox of a new owner. False: a restore writes here, so nobody may own the partition. */

@@ -2,7 +2,6 @@ import { sometimes } from '../assert.ts'
 import type { EntityRequest } from '../chat/ask.ts'
 import type { Actor, Command } from '../chat/command.ts'
 import type { Entity, Env, EntityResult } from '../chat/entity.ts'
-import { openEntity } from '../chat/open.ts'
 import type { Outcome, OutboxMessage } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
@@ -22,6 +21,7 @@ import { IncomingFacts } from './facts.ts'
 import { Inbox } from './inbox.ts'
 import { partitionMeters } from './meters.ts'
 import type { PartitionMeters } from './meters.ts'
+import { entityFrom } from './open-entity.ts'
 import { Outbox } from './outbox.ts'
 import type { SendOutbox } from './outbox.ts'
 import type { PartitionDeps, PartitionGroup, PartitionListener } from './partition-deps.ts'
@@ -246,10 +246,8 @@ export class Partition {
 
   /** The open batch. A new one closes at the end of this turn. */
   #batch(): OpenBatch {
-    const open = this.#open
-    if (open !== null) return open
-    const batch = new OpenBatch()
-    this.#open = batch
+    if (this.#open !== null) return this.#open
+    const batch = (this.#open = new OpenBatch())
     this.#timers.soon(() => {
       if (this.#open === batch) this.#close(batch)
     })
@@ -315,9 +313,11 @@ export class Partition {
     slot.isRead = true
     const read = this.#rows.readEntity(slot.key, this.#clock.now())
     read.finally(done).then(
-      (rows) => {
+      async (rows) => {
         if (slot.cache !== this.#entities) return // dropped meanwhile; its waiting tasks were called
-        slot.entity = openEntity(slot.name, rows)
+        const entity = await entityFrom(slot.name, rows, this.#timers)
+        if (slot.cache !== this.#entities) return
+        slot.entity = entity
         slot.cache.reweigh(slot)
         this.#meters.opened.add()
         for (const task of slot.waiting.splice(0)) task()

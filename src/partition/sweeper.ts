@@ -1,6 +1,7 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import type { ChatLimits, Entity, EntityResult } from '../chat/entity.ts'
 import { sweepOf } from '../chat/retention.ts'
+import { selfKeys } from '../chat/topic-rows.ts'
 import type { Cancel, Clock, Timers } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import { DueTopics } from './due-topics.ts'
@@ -9,21 +10,19 @@ import type { Sink } from './evaluation.ts'
 import type { PartitionRows } from './partition-rows.ts'
 
 /**
- * Time between two looks, ms. Each look sweeps at most one topic, and of that at most maxSwept rows
- * (chat/topic-state.ts).
+ * Time between two looks, ms. Each look sweeps at most one topic, and of that at most maxSwept rows of trimmed messages
+ * (chat/topic-state.ts) and maxErased of deleted ones (chat/erasing.ts).
  */
 const lookEveryMs = 500
-/** Idle topics that one look examines, with two short reads each. */
+/** Idle topics that one look examines, with four short reads each. */
 const topicsPerLook = 4
 /** Topics that are known to have many rows left. Above: the round finds the others. */
 const maxKnown = 1_024
-/** A topic with so many rows left is worth a sweep of its own. */
-const worthSweeping = 64
 
 const sweep: EntityRequest = { kind: 'sweep' }
 
 /**
- * Removes messages that retention no longer keeps and that do not go with the topic's own batches:
+ * Removes hidden messages that do not go with the topic's own batches: the rest of a large deletion,
  * rows that a lower limit has left over, and messages of idle topics. While this node owns the
  * partition, it goes round all its topics with messages, at a bounded rate. If nothing limits what is kept,
  * one round is enough. Its timer also has scheduled messages sent ({@link DueTopics}).
@@ -75,7 +74,7 @@ export class Sweeper {
   /** A topic has written its rows, with that entry. */
   noticed(
     name: string,
-    topic: Pick<Entity, 'unswept' | 'isLimited' | 'dueAt'>,
+    topic: Pick<Entity, 'needsSweep' | 'isLimited' | 'dueAt'>,
     index: Index,
   ): void {
     this.#due.noticed(topic.dueAt?.() ?? Infinity, index)
@@ -84,7 +83,7 @@ export class Sweeper {
       this.#mayHaveLimits = this.#hasLimits = true
       this.#tick()
     }
-    if ((topic.unswept?.() ?? 0) < worthSweeping || this.#known.size >= maxKnown) return
+    if (topic.needsSweep?.() !== true || this.#known.size >= maxKnown) return
     this.#known.add(name)
     this.#tick()
   }
@@ -140,9 +139,10 @@ export class Sweeper {
         this.#hasLimits = false
         break
       }
-      const times = await this.#rows.timesOf(found.entity)
+      const times = await this.#rows.ownRow(found.entity, selfKeys.times)
+      const erasing = await this.#rows.ownRow(found.entity, selfKeys.erasing)
       const { isDue, isLimited } = sweepOf(found.head, times, this.#clock.now(), this.#limits)
-      if (isDue) due.push(found.name)
+      if (isDue || erasing !== undefined) due.push(found.name)
       this.#hasLimits ||= isLimited
     }
     return due

@@ -3,10 +3,14 @@ import { BrokenInvariant } from '../../src/assert.ts'
 import { DeletionLog } from '../../src/chat/deletion-log.ts'
 import { Member, decodeMember, encodeMember } from '../../src/chat/member.ts'
 import { encodeMessage } from '../../src/chat/message-row.ts'
+import { openInSteps } from '../../src/chat/open.ts'
 import { ProducerWindow } from '../../src/chat/producer-window.ts'
 import { RowReader, fromJsonRow } from '../../src/chat/row-bytes.ts'
+import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
 import { anna, team } from './world.ts'
+
+const none = new Uint8Array(0)
 
 function marked(read: number, recv: number): Member {
   const member = new Member(anna)
@@ -34,6 +38,7 @@ test.each<[string, () => unknown]>([
       state.append({ from: anna, ts: 1, head: null, content: '1' })
     },
   ],
+  ['CHAT-10', () => [...openInSteps('nam:x', [{ table: tables.member, key: none, value: none }])]],
   ['CHAT-2', () => encodeMember(marked(2, 1), 9)],
   ['CHAT-2', () => encodeMember(marked(2, 3), 2)],
   ['CHAT-3', () => group().takeWrites()],

@@ -76,12 +76,13 @@ describe('by number', () => {
     publish(w, 1)
     expect(head(w)).toMatchObject({ seq: 1_501, kept: 1_402 })
     expect(removed(w)).toBe(sweptAlong + 2)
-    expect(w.entity(team).unswept?.()).toBe(1_401 - sweptAlong - 2)
+    expect(head(w).kept - head(w).swept).toBe(1_401 - sweptAlong - 2)
     for (const left of [871, 359, 0]) {
       w.written = []
       expect(w.ask(team, { kind: 'sweep' })).toBe(false)
       expect(removed(w)).toBeLessThanOrEqual(maxSwept)
-      expect(w.entity(team).unswept?.()).toBe(left)
+      expect(head(w).kept - head(w).swept).toBe(left)
+      expect(w.entity(team).needsSweep?.()).toBe(left > 0)
     }
     expect(seqs(w)).toHaveLength(100)
     expect(sweepOf(encodeHead(head(w)), undefined, w.now, w.limits).isDue).toBe(false)

@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { maxErased } from '../../src/chat/erasing.ts'
+import { Conversation } from '../../src/chat/conversation.ts'
+import { rowsPerStep } from '../../src/chat/open.ts'
 import { tables } from '../../src/chat/tables.ts'
 import type { ChatLimits } from '../../src/chat/entity.ts'
 import type { Actor, Command } from '../../src/chat/command.ts'
@@ -98,8 +100,8 @@ function life(
       void ask(topic, { kind: 'pub', ...key, head: null, content: `"${n}"`, noecho: false })
     }
   }
-  const count = async (topic: string): Promise<number> =>
-    (await rows.read(entityKey(topic), tables.messages, tables.messages + 1)).length
+  const count = async (topic: string, table: number = tables.messages): Promise<number> =>
+    (await rows.read(entityKey(topic), table, table + 1)).length
   const lead = async (): Promise<void> => {
     partition.lead(1)
     await pass(0)
@@ -159,6 +161,61 @@ test('members who want their messages gone need no limit of the cluster, nor any
   await next.lead()
   await next.pass(10_000)
   expect(await Promise.all(topics.map((it) => next.count(it)))).toEqual([20, 20, 20, 20, 20])
+})
+
+/** The first topic has so many messages, and all are deleted. Returns when the deletion is answered. */
+async function deleted(messages: number) {
+  const it = await filled(1)
+  const topic = topics[0]!
+  it.publish(topic, 2, messages)
+  await it.pass(0)
+  const delseq = [{ low: 1, hi: messages + 1 }]
+  const answer = it.ask(topic, { kind: 'del', what: 'msg', delseq, hard: true })
+  await it.pass(0)
+  expect(await answer).toBe('200')
+  return it
+}
+
+test('the rows of a large deletion go a slice at a time, down to the last', async () => {
+  const it = await deleted(2 * maxErased + 3)
+  const left: number[] = []
+  for (let n = 0; n < 3; n++) {
+    left.push(await it.count(topics[0]!))
+    await it.pass(500)
+  }
+  expect(left).toEqual([maxErased + 3, 3, 0])
+})
+
+test('a new owner removes what the last one has left of a deletion, though nobody comes to the topic', async () => {
+  const next = (await deleted(maxErased + 3)).restart({})
+  expect(await next.count(topics[0]!)).toBe(3)
+  await next.lead()
+  await next.pass(5_000)
+  expect(await next.count(topics[0]!)).toBe(0)
+})
+
+test('a topic with very many rows is opened over several turns, and has them all', async () => {
+  const first = await filled(1)
+  const topic = topics[0]!
+  const total = 2 * rowsPerStep + 5
+  first.publish(topic, 2, total)
+  for (let seq = 1; seq <= total; seq++)
+    void first.ask(topic, { kind: 'set', react: { seq, val: '👍' } })
+  await first.pass(0)
+
+  const next = first.restart({})
+  await next.lead()
+  const read = vi.spyOn(Conversation.prototype, 'read')
+  const delseq = [{ low: 1, hi: total + 1 }]
+  const answer = next.ask(topic, { kind: 'del', what: 'msg', delseq, hard: true })
+  for (let n = 0; n < 5; n++) await next.pass(0)
+  expect(read).not.toHaveBeenCalled() // no time has passed
+  await next.pass(5_000)
+  expect(await answer).toBe('200')
+  // The member, the number of the latest reaction, and the reactions.
+  expect(read.mock.calls.map(([rows]) => rows.length)).toEqual([rowsPerStep, rowsPerStep, 7])
+  read.mockRestore()
+  expect(await next.count(topic, tables.reaction)).toBe(1)
 })
 
 test('without limits nobody looks, and who does not own does not sweep', async () => {

@@ -1,0 +1,138 @@
+import fc from 'fast-check'
+import { expect, test, vi } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import type { Row } from '../../src/chat/entity.ts'
+import { maxErased } from '../../src/chat/erasing.ts'
+import type { Write } from '../../src/chat/outcome.ts'
+import { maxForgotten, Reactions } from '../../src/chat/reactions.ts'
+import { numberFromKey } from '../../src/chat/row-bytes.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { maxSwept } from '../../src/chat/topic-state.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
+import { anna, ben, carl, codes, limits, people, pub, team } from './world.ts'
+import type { World } from './world.ts'
+
+/** A group with so many messages. Ben has reacted to each. */
+function reacted(messages: number): World {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, { kind: 'sub' })
+  w.shadowed = false
+  for (let seq = 1; seq <= messages; seq++) {
+    w.run(anna, team, pub('x'))
+    react(w, seq, ben)
+  }
+  w.shadowed = true
+  return w
+}
+
+function react(w: World, seq: number, uid: UserId): void {
+  expect(w.ask(team, { kind: 'import-reactions', seq, reactions: [{ uid, val: '👍' }] })).toBe(0)
+}
+
+const rowsOf = (w: World): Row[] => [...(w.rows.get(team)?.values() ?? [])]
+/** The messages that have a row of reactions. */
+const stored = (w: World): number[] =>
+  rowsOf(w)
+    .filter(({ table }) => table === tables.reaction)
+    .map(({ key }) => numberFromKey(key))
+    .filter((seq) => seq > 0)
+const getReactions = { kind: 'get', query: { what: ['react'] } } as Command
+
+test('the latest reaction of a row is found without parsing it, whatever people react with', () => {
+  const users = [anna, ben, carl]
+  const tricky = fc.constantFrom('"', '\\', '",', '99999', ']]', `["${ben}",`, '👍')
+  const val = fc.array(tricky, { minLength: 1, maxLength: 4 }).map((parts) => parts.join(''))
+  const step = fc.tuple(fc.integer({ min: 1, max: 5 }), fc.constantFrom(...users), fc.option(val))
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
+      const reactions = new Reactions([])
+      /** By message and user: the number of the reaction. */
+      const model = new Map<number, Map<UserId, number>>()
+      for (const [n, [seq, uid, value]] of steps.entries()) {
+        reactions.set(seq, uid, value)
+        const own = model.get(seq) ?? new Map<UserId, number>()
+        if (value === null) own.delete(uid)
+        else own.set(uid, n + 1)
+        model.set(seq, own)
+      }
+      const newestFirst = (): number[] =>
+        [...model]
+          .filter(([, own]) => own.size > 0)
+          .sort(([, a], [, b]) => Math.max(...b.values()) - Math.max(...a.values()))
+          .map(([seq]) => seq)
+      const writes: Write[] = []
+      reactions.takeWrites(writes)
+      const reopened = new Reactions(writes.filter(({ value }) => value !== null) as Row[])
+      expect(reopened.between(0, steps.length + 1)).toEqual(newestFirst())
+
+      expect(reopened.forgetUser(ben)).toBe(true)
+      const changed: Write[] = []
+      reopened.takeWrites(changed)
+      expect(changed).toHaveLength([...model.values()].filter((own) => own.delete(ben)).length)
+      expect(reopened.between(0, Infinity)).toEqual(newestFirst())
+    }),
+  )
+})
+
+test('to open a topic, and to delete an account that has not reacted there, parses no reactions', () => {
+  const rows = rowsOf(reacted(100)).filter(({ table }) => table === tables.reaction)
+  const parse = vi.spyOn(JSON, 'parse')
+  new Reactions(rows).forgetUser(carl)
+  const calls = parse.mock.calls.length
+  parse.mockRestore()
+  expect(calls).toBe(1) // the number of the latest
+})
+
+test('reactions of a long history are hidden at once, and go in pieces with their messages', () => {
+  const total = maxErased + 50
+  const w = reacted(total)
+  w.run(anna, team, { kind: 'del', what: 'msg', delseq: [{ low: 1, hi: total + 1 }], hard: true })
+  expect(stored(w)).toHaveLength(50)
+  expect(codes(w.run(ben, team, getReactions))).toEqual([204])
+  w.ask(team, { kind: 'sweep' })
+  expect(stored(w)).toEqual([])
+})
+
+test('so do those of messages that are no longer kept', () => {
+  const w = reacted(3 * maxSwept)
+  w.limits = { ...limits, keepMessages: 1 }
+  w.ask(team, { kind: 'sweep' })
+  expect(stored(w)).toHaveLength(2 * maxSwept)
+  const [shown] = w.run(ben, team, getReactions).parts
+  for (let n = 0; n < 2; n++) w.ask(team, { kind: 'sweep' })
+  expect(stored(w).length).toBeLessThan(maxSwept)
+  expect(shown).toMatchObject({
+    value: stored(w)
+      .map((seq) => ({ seq }))
+      .reverse(),
+  })
+})
+
+test('a topic that comes back from a backup has none of the reactions that no sweep had come to', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  const rows = rowsOf(w)
+  const later = reacted(3 * maxSwept)
+  later.limits = { ...limits, keepMessages: 1 }
+  later.ask(team, { kind: 'sweep' })
+  later.ask(team, { kind: 'close-topic', admin: 'root' })
+  expect(stored(later)).not.toEqual([])
+  expect(later.ask(team, { kind: 'restore-topic', rows, claimed: [], admin: 'root' })).toBe('ok')
+  expect(stored(later)).toEqual([])
+})
+
+test('the reactions of a deleted account go in pieces, and those of others stay', () => {
+  const w = reacted(2 * maxForgotten + 10)
+  react(w, 7, anna)
+  const gone = { kind: 'user-state', uid: ben, state: 'del' } as const
+  const copy = w.reopened(team)
+  expect(copy.fact(gone, w.env(team)).outbox).toEqual([{ to: team, fact: gone }])
+  const writes = copy.takeWrites().filter(({ table }) => table === tables.reaction)
+  expect(writes).toHaveLength(maxForgotten)
+
+  w.fact(team, gone)
+  expect(stored(w)).toEqual([7])
+  const [shown] = w.run(anna, team, getReactions).parts
+  expect(shown).toMatchObject({ value: [{ seq: 7, reacts: [{ count: 1, users: [anna] }] }] })
+})
