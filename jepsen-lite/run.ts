@@ -13,10 +13,11 @@ import type { RunSummary } from './report/run-summary.ts'
 import { sleep } from './sleep.ts'
 import { writeJson } from './store.ts'
 import type { RunFolder } from './store.ts'
+import { warmUp } from './warm-up.ts'
 import { Load } from './workload/load.ts'
 import { workloads } from './workload/registry.ts'
 import { RevokedAccounts } from './workload/revoked-accounts.ts'
-import type { Prepared, Workload } from './workload/workload.ts'
+import type { Deadline, Prepared, Workload } from './workload/workload.ts'
 import { allReady } from './world/all-ready.ts'
 import type { World } from './world/world.ts'
 
@@ -106,7 +107,7 @@ async function drive(options: RunOptions, history: HistoryWriter): Promise<void>
     load,
     prng: prng.split('nemesis'),
     ...pace,
-    quietMs: pace.quietMs + (beside.length === 0 ? 0 : besideMs[1]),
+    quietMs: beside.length === 0 ? 0 : besideMs[1],
     stepMs,
   })
   const besides = new Schedule({
@@ -114,7 +115,7 @@ async function drive(options: RunOptions, history: HistoryWriter): Promise<void>
     nemeses: beside,
     history,
     prng: prng.split('beside'),
-    quietMs: pace.quietMs,
+    quietMs: 0,
     faultMs: besideMs,
     restMs: besideMs,
     stepMs,
@@ -122,24 +123,41 @@ async function drive(options: RunOptions, history: HistoryWriter): Promise<void>
   })
   for (const { name, why } of skipped)
     history.record({ process: 'nemesis', type: 'info', f: 'skip', key: name, value: { why } })
-  const until = performance.now() + seconds * 1000
+  const until = { at: performance.now() + seconds * 1000 }
+  const faults = async (): Promise<void> => {
+    await sleep(pace.quietMs, until.at)
+    if (able.length > 0) await warmUp(history, dueOf(options), until, progress)
+    await Promise.all([schedule.run(until.at), besides.run(until.at)])
+  }
   const watching = new AbortController()
   const watch = observe(world, history, watching.signal)
   const stalls = noteStalls(history, watching.signal)
   const report = reportProgress(options, { history, schedule, until }, watching.signal)
   try {
-    await Promise.all([
-      clients.run(until + options.afterHealMs),
-      schedule.run(until),
-      besides.run(until),
-      revoked?.run(until),
-    ])
+    const last = later(until, options.afterHealMs)
+    await Promise.all([clients.run(last), faults(), revoked?.run(until.at)])
     await finish(options, clients)
   } finally {
     watching.abort()
   }
   await Promise.all([watch, stalls, report])
   for (const fact of await lastLook(world)) history.record(fact)
+}
+
+function later(deadline: Deadline, ms: number): Deadline {
+  return {
+    get at() {
+      return deadline.at + ms
+    },
+  }
+}
+
+/** Operations per second that must end before the first fault. */
+function dueOf({
+  workload,
+  minThroughput,
+}: Pick<RunOptions, 'workload' | 'minThroughput'>): number {
+  return minThroughput / (workload.cost ?? 1)
 }
 
 function loadOf({ rate, lanes, nemeses, workload: { withoutLoad } }: RunOptions): Load {
@@ -206,7 +224,7 @@ async function noteStalls(history: HistoryWriter, over: AbortSignal): Promise<vo
 interface Watched {
   readonly history: HistoryWriter
   readonly schedule: Schedule
-  readonly until: number
+  readonly until: Deadline
 }
 
 async function reportProgress(
@@ -220,7 +238,7 @@ async function reportProgress(
     const ops = history.ops.slice(from)
     from += ops.length
     const of = (type: string): number => ops.filter((op) => op.type === type && !isFact(op)).length
-    const at = Math.round(seconds - (until - performance.now()) / 1000)
+    const at = Math.round(seconds - (until.at - performance.now()) / 1000)
     const phase = at < seconds ? `fault: ${schedule.inForce}` : 'after the last heal'
     progress(`${at} s  ${of('ok')} ok/s, ${of('fail')} fail, ${of('info')} unknown  ${phase}`)
   }
@@ -236,8 +254,8 @@ export function judge(
   }: Pick<RunOptions, 'workload' | 'minThroughput' | 'minAvailability'>,
   searchMs = defaultCheckOptions.searchMs,
 ): Judgement {
-  const { mustSucceed, cost = 1 } = workload
-  const due = { minThroughput: minThroughput / cost, minAvailability, mustSucceed }
+  const { mustSucceed } = workload
+  const due = { minThroughput: dueOf({ workload, minThroughput }), minAvailability, mustSucceed }
   const options = { ...defaultCheckOptions, ...due, searchMs }
   try {
     return runCheckers(checkers, history, options)

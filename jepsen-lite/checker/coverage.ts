@@ -46,12 +46,12 @@ function checkFaults(history: History, findings: Findings): void {
 }
 
 /** Processes that have just started are slow; so only the end of the quiet time counts. ns */
-const measured = 3e9
+export const throughputWindowNs = 3e9
 
 /** Operations that ended per second, in the last seconds before the first fault began. */
 export function throughputBeforeFaults(history: History): number {
   const to = history.derived(faultBands)[0]?.from ?? history.end
-  const from = Math.max(history.operations[0]?.invoke.time ?? 0, to - measured)
+  const from = Math.max(history.operations[0]?.invoke.time ?? 0, to - throughputWindowNs)
   const done = history.operations.filter((operation) => {
     const time = returnTime(operation)
     return time > from && time <= to

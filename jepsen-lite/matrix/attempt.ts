@@ -1,4 +1,5 @@
 import { isAboutThroughput } from '../checker/coverage.ts'
+import { noTurn } from '../nemesis/schedule.ts'
 import type { RunSummary } from '../report/run-summary.ts'
 import type { Attempt } from './cell.ts'
 
@@ -19,8 +20,9 @@ export function attemptOf(run: RunOutput, seconds: number): Attempt {
   const behind = result === 'valid' ? [] : verdicts.filter((verdict) => verdict.result === result)
   const [first] = behind
   const says = result === 'invalid' ? first?.anomalies[0]?.says : first?.doubts[0]
-  const wasSlow =
-    result === 'unknown' && behind.some(({ doubts }) => doubts.some(isAboutThroughput))
+  const doubts = result === 'unknown' ? behind.flatMap((verdict) => verdict.doubts) : []
+  const wasSlow = doubts.some(isAboutThroughput)
+  const wasShort = doubts.some((doubt) => doubt.includes(noTurn))
   return {
     result,
     seed: run.seed,
@@ -32,6 +34,7 @@ export function attemptOf(run: RunOutput, seconds: number): Attempt {
     checkers: behind.map(({ checker }) => checker),
     says: says ?? '',
     ...(wasSlow && { wasSlow }),
+    ...(wasShort && { wasShort }),
     folder: run.folder,
   }
 }

@@ -4,6 +4,7 @@ import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { attemptOf, attemptWithoutVerdict } from './attempt.ts'
 import type { RunOutput } from './attempt.ts'
+import { secondsOf } from './cell.ts'
 import type { Attempt, Cell, MatrixOptions } from './cell.ts'
 import type { MatrixFolder } from './folder.ts'
 
@@ -32,7 +33,8 @@ export async function runCell(
   options: CellRunOptions,
 ): Promise<Attempt | undefined> {
   const began = performance.now()
-  const { told, tail } = await childRun(argumentsOf(cell, seed, options), seed, options)
+  const own = { ...options, matrix: { ...options.matrix, time: secondsOf(cell, options.matrix) } }
+  const { told, tail } = await childRun(argumentsOf(cell, seed, own), seed, own)
   if (options.over.aborted) return undefined
   const seconds = Math.round((performance.now() - began) / 1000)
   const run = parsed(told)

@@ -28,6 +28,8 @@ export interface Attempt {
   readonly says: string
   /** It is unknown, and was under the floor of throughput. */
   readonly wasSlow?: true
+  /** It is unknown, and a fault has had no turn. */
+  readonly wasShort?: true
   /** Of the run; empty: it did not get so far. */
   readonly folder: string
 }
@@ -81,6 +83,11 @@ export function isDoubted(cell: Cell, before: number): boolean {
   if (resultOf(cell) !== 'unknown') return false
   const now = cell.attempts.length - before
   return now === 0 ? cell.attempts.length < attemptsUntilUnknown : now < attemptsUntilUnknown
+}
+
+/** Seconds with faults for the next attempt. On a slow machine faults take longer than the plan thinks. */
+export function secondsOf({ attempts }: Cell, { time }: MatrixOptions): number {
+  return attempts.some(({ wasShort }) => wasShort) ? 2 * time : time
 }
 
 /** An attempt has a seed of its own: the same one would find nothing to hit once more. */

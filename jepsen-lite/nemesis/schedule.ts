@@ -26,6 +26,9 @@ export interface ScheduleOptions {
   readonly stepMs: number
 }
 
+/** Why a fault of the schedule was never in force. */
+export const noTurn = 'it found nothing to hit, or the time was up before its turn'
+
 const pollMs = 100
 /** A restarted node must serve again before the next fault, or a minority grows into a majority. Above: on with it. */
 const recoveryDeadlineMs = 30_000
@@ -81,10 +84,7 @@ export class Schedule {
     }
     await sleep(until - performance.now())
     if (!isBeside) await heal(world)
-    for (const { name } of missing)
-      this.#log('skip', name, {
-        why: 'it found nothing to hit, or the time was up before its turn',
-      })
+    for (const { name } of missing) this.#log('skip', name, { why: noTurn })
     if (nemeses.length > 0 && !isBeside)
       history.record({ process: 'nemesis', type: 'info', f: 'heal', key: 'all' })
   }

@@ -5,7 +5,7 @@ import { sleep } from '../sleep.ts'
 import { ChangeRefused } from '../world/world.ts'
 import type { Administrator } from '../world/world.ts'
 import { preparePublish } from './publish.ts'
-import type { Prepared, Workload, WorkloadContext } from './workload.ts'
+import type { Deadline, Prepared, Workload, WorkloadContext } from './workload.ts'
 
 /**
  * W10: members come and go and partitions move while W1 runs. Its promises must not notice. Each
@@ -64,13 +64,13 @@ class AdminLane {
     this.#base = context.world.nodes.length
   }
 
-  async run(until: number): Promise<void> {
-    while (performance.now() < until) {
-      await sleep(this.#prng.between(...restMs), until)
-      if (performance.now() >= until) return
+  async run(until: Deadline): Promise<void> {
+    while (performance.now() < until.at) {
+      await sleep(this.#prng.between(...restMs), until.at)
+      if (performance.now() >= until.at) return
       await this.#buryLost()
       await this.#change(this.#next())
-      await this.#settle(Math.min(until, performance.now() + settleMs))
+      await this.#settle(Math.min(until.at, performance.now() + settleMs))
     }
   }
 

@@ -6,7 +6,7 @@ import { messageRow } from './message-row.ts'
 import { preparePublish } from './publish.ts'
 import { insist, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
-import type { Prepared, Workload, WorkloadContext } from './workload.ts'
+import type { Deadline, Prepared, Workload, WorkloadContext } from './workload.ts'
 
 /**
  * W13: backups are taken while W1 and the faults run. At the end some of them are restored, each into a cluster of its own of
@@ -52,10 +52,10 @@ export class BackupLane {
     this.#backups = backups
   }
 
-  async run(until: number): Promise<void> {
+  async run(until: Deadline): Promise<void> {
     const prng = this.#context.prng.split('backups')
-    while (performance.now() < until) {
-      await sleep(prng.between(...restMs), until)
+    while (performance.now() < until.at) {
+      await sleep(prng.between(...restMs), until.at)
       await this.create()
     }
   }

@@ -49,8 +49,8 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
     async run(until) {
       await Promise.all(
         clients.map(async ({ client, pace }) => {
-          while (performance.now() < until) {
-            const kind = await pace.step(until)
+          while (performance.now() < until.at) {
+            const kind = await pace.step(until.at)
             if (kind === 'upload' || (kind === 'fetch' && known.length === 0)) await client.upload()
             else if (kind === 'fetch') await client.fetch(client.prng.pick(known))
           }

@@ -6,7 +6,7 @@ import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 import { doorsOf, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
-import type { WorkloadContext } from './workload.ts'
+import type { Deadline, WorkloadContext } from './workload.ts'
 
 export interface LaneOptions {
   readonly context: WorkloadContext
@@ -59,14 +59,14 @@ export class Lane {
     this.#onClose = onClose
   }
 
-  /** Takes steps until `until` (of the monotonic clock, ms). */
+  /** Takes steps until then. */
   async run<Kind extends string>(
     generator: Generator<Kind>,
-    until: number,
+    until: Deadline,
     act: (kind: Kind) => Promise<unknown>,
   ): Promise<void> {
-    while (performance.now() < until) {
-      const kind = await generator.step(until)
+    while (performance.now() < until.at) {
+      const kind = await generator.step(until.at)
       if (kind !== undefined) await act(kind)
     }
   }

@@ -3,7 +3,7 @@ import type { Account } from '../client/chat-client.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 import type { Answer } from './lane.ts'
-import type { WorkloadContext } from './workload.ts'
+import type { Deadline, WorkloadContext } from './workload.ts'
 
 const loginNames = 3
 const restMs = [50, 400] as const
@@ -26,10 +26,10 @@ export class LoginLane {
     this.#prng = prng
   }
 
-  async run(until: number): Promise<void> {
-    while (performance.now() < until) {
+  async run(until: Deadline): Promise<void> {
+    while (performance.now() < until.at) {
       await this.#oneLife(`jlogin${this.#prng.below(loginNames)}`)
-      await sleep(this.#prng.between(...restMs), until)
+      await sleep(this.#prng.between(...restMs), until.at)
     }
   }
 

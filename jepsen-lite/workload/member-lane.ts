@@ -5,7 +5,7 @@ import { sleep } from '../sleep.ts'
 import { Lane } from './lane.ts'
 import type { LaneOptions } from './lane.ts'
 import { messageRow } from './message-row.ts'
-import type { WorkloadContext } from './workload.ts'
+import type { Deadline, WorkloadContext } from './workload.ts'
 
 export type MemberStep = 'send' | 'history' | 'leave'
 
@@ -29,7 +29,7 @@ export class MemberLane {
     this.#lane = new Lane({ ...options, onClose: () => this.#detached('lost') })
   }
 
-  run(generator: Generator<MemberStep>, until: number, roomNow: () => string): Promise<void> {
+  run(generator: Generator<MemberStep>, until: Deadline, roomNow: () => string): Promise<void> {
     return this.#lane.run(generator, until, async (kind) => {
       const topic = roomNow()
       if (this.#place && this.#place.topic !== topic) this.#lane.leave()

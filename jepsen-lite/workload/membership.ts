@@ -8,7 +8,7 @@ import type { MemberStep } from './member-lane.ts'
 import { paceOf } from './pace.ts'
 import { insist, makeSeats, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
-import type { Prepared, Workload, WorkloadContext } from './workload.ts'
+import type { Deadline, Prepared, Workload, WorkloadContext } from './workload.ts'
 
 /** W7: who may see what. Finds rights that outlive their end, and newcomers who miss something. */
 export const membership: Workload = {
@@ -80,12 +80,12 @@ class Admin {
     return this.topics.at(-1) ?? '?'
   }
 
-  async run(until: number): Promise<void> {
+  async run(until: Deadline): Promise<void> {
     const { prng } = this.#lane
     let moveAt = performance.now() + roomMs
-    while (performance.now() < until) {
-      await sleep(prng.between(...adminRestMs), until)
-      if (performance.now() >= until) return
+    while (performance.now() < until.at) {
+      await sleep(prng.between(...adminRestMs), until.at)
+      if (performance.now() >= until.at) return
       if (performance.now() > moveAt && (await this.move())) moveAt = performance.now() + roomMs
       else await this.#once(prng.pick(this.members))
     }

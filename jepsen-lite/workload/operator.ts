@@ -6,7 +6,7 @@ import type { AdminAnswer, Administrator } from '../world/world.ts'
 import { preparePublish } from './publish.ts'
 import { makeSeats } from './seats.ts'
 import type { Seat } from './seats.ts'
-import type { Prepared, Workload, WorkloadContext } from './workload.ts'
+import type { Deadline, Prepared, Workload, WorkloadContext } from './workload.ts'
 
 /**
  * W12: an operator has the console open and suspends users, and lets them in again, while W1 runs. All that was
@@ -64,12 +64,12 @@ export class OperatorLane {
     this.#prng = context.prng.split('operator')
   }
 
-  async run(until: number): Promise<void> {
-    while (performance.now() < until) {
+  async run(until: Deadline): Promise<void> {
+    while (performance.now() < until.at) {
       await this.#look(this.#prng.pick(pages))
       const { user } = this.#prng.pick(this.#suspects)
       await this.#administer(user, this.#prng.chance(0.5) ? 'suspend' : 'resume')
-      await sleep(this.#prng.between(...restMs), until)
+      await sleep(this.#prng.between(...restMs), until.at)
     }
   }
 

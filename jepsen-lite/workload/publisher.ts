@@ -7,7 +7,7 @@ import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 import { doorsOf, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
-import type { WorkloadContext } from './workload.ts'
+import type { Deadline, WorkloadContext } from './workload.ts'
 
 export interface PublisherOptions {
   readonly context: WorkloadContext
@@ -43,17 +43,17 @@ export class Publisher {
     this.#producer = producerId(Date.now(), options.prng.below(2 ** 22))
   }
 
-  async run(until: number): Promise<void> {
+  async run(until: Deadline): Promise<void> {
     const { context, generator, prng, topics, retries } = this.#options
-    while (performance.now() < until) {
-      if (!(await generator.step(until))) continue
+    while (performance.now() < until.at) {
+      if (!(await generator.step(until.at))) continue
       const topic = context.load.pick(prng, topics)
       const id = `${this.#options.name}.${++this.#count}`
       // A retry under a key must carry the same body, so it is drawn once.
       const padBytes = prng.chance(0.02) ? prng.below(maxPadBytes) : 0
       const body = context.load.body(prng, id, padBytes)
       if (!retries) await this.#attempt(topic, body, undefined)
-      else await this.#untilStored(topic, body, until)
+      else await this.#untilStored(topic, body, until.at)
     }
     this.#client?.close()
   }

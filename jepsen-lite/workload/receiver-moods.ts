@@ -2,7 +2,7 @@ import { CouldNotRun } from '../could-not-run.ts'
 import { sleep } from '../sleep.ts'
 import type { ReceiverMood, WorldReceiver } from '../world/world.ts'
 import type { PreparedChat } from './publish.ts'
-import type { Prepared, WorkloadContext } from './workload.ts'
+import type { Deadline, Prepared, WorkloadContext } from './workload.ts'
 
 const moods: readonly ReceiverMood[] = ['away', 'failing', 'hanging', 'forgetful']
 /** Of each mood, and of the good time between two. Pauses of the nodes grow with it, so it is short. ms */
@@ -35,13 +35,13 @@ export function besideMoods(
   lastMood: 'well' | 'reluctant',
 ): Prepared {
   const prng = context.prng.split('receiver')
-  const comeAndGo = async (until: number): Promise<void> => {
-    while (performance.now() < until - lastMs) {
-      await sleep(prng.between(...moodMs), until - lastMs)
+  const comeAndGo = async (until: Deadline): Promise<void> => {
+    while (performance.now() < until.at - lastMs) {
+      await sleep(prng.between(...moodMs), until.at - lastMs)
       const value = prng.pick(moods)
       receiver.mood = value
       context.history.record({ process: 'receiver', type: 'info', f: 'mood', value })
-      await sleep(prng.between(...moodMs), until - lastMs)
+      await sleep(prng.between(...moodMs), until.at - lastMs)
       receiver.mood = 'well'
     }
     receiver.mood = lastMood

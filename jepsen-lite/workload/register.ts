@@ -6,7 +6,7 @@ import { hotShare } from './load.ts'
 import { paceOf } from './pace.ts'
 import { doorsOf, makeSeats, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
-import type { Prepared, Workload, WorkloadContext } from './workload.ts'
+import type { Deadline, Prepared, Workload, WorkloadContext } from './workload.ts'
 
 const noMessages = 'nobody sends messages'
 
@@ -115,9 +115,9 @@ class RegisterLane {
     this.#options = options
   }
 
-  async run(generator: Generator<'read' | 'write'>, until: number): Promise<void> {
-    while (performance.now() < until) {
-      const kind = await generator.step(until)
+  async run(generator: Generator<'read' | 'write'>, until: Deadline): Promise<void> {
+    while (performance.now() < until.at) {
+      const kind = await generator.step(until.at)
       if (kind !== undefined) await this.#once(kind, this.#choose())
     }
   }

@@ -37,9 +37,15 @@ export interface WorkloadContext {
   readonly callDeadlineMs: number
 }
 
+/** When clients stop. It is put off while the cluster warms up, so ask for it anew each time. */
+export interface Deadline {
+  /** Of the monotonic clock, ms. */
+  readonly at: number
+}
+
 export interface Prepared {
-  /** Runs all lanes until `until` (of the monotonic clock, ms). */
-  run(until: number): Promise<void>
+  /** Runs all lanes until then. */
+  run(until: Deadline): Promise<void>
   /** After the last heal: final reads, catching up. Within `deadlineMs`, done or not. */
   finish(deadlineMs: number): Promise<void>
 }

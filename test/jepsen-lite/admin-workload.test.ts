@@ -82,7 +82,7 @@ test('members change beside publishing, and everybody is active in the end', asy
   await world.start()
   const context = contextOf(world)
   const prepared = await admin.prepare(context)
-  await prepared.run(performance.now() + 6_000)
+  await prepared.run({ at: performance.now() + 6_000 })
   await prepared.finish(2_000)
   await world.stop()
   const history = new History(context.history.ops)

@@ -7,7 +7,7 @@ import type { Result, Verdict } from '../../jepsen-lite/checker/verdict.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { attemptOf, attemptWithoutVerdict } from '../../jepsen-lite/matrix/attempt.ts'
 import { campaign, span } from '../../jepsen-lite/matrix/campaign.ts'
-import { isDoubted, isDue, seedOf } from '../../jepsen-lite/matrix/cell.ts'
+import { isDoubted, isDue, secondsOf, seedOf } from '../../jepsen-lite/matrix/cell.ts'
 import type { Attempt, Cell, Matrix } from '../../jepsen-lite/matrix/cell.ts'
 import {
   createMatrixFolder,
@@ -16,6 +16,7 @@ import {
   saveMatrix,
 } from '../../jepsen-lite/matrix/folder.ts'
 import { grid, matrixPage, matrixText, tally } from '../../jepsen-lite/matrix/tables.ts'
+import { noTurn } from '../../jepsen-lite/nemesis/schedule.ts'
 import { judge } from './story.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'matrix-'))
@@ -215,6 +216,17 @@ describe('an attempt', () => {
     expect(seen('unknown', verdict('liveness', 'unknown'), slow).wasSlow).toBe(true)
     expect(seen('invalid', order, slow).wasSlow).toBeUndefined()
     expect(seen('unknown', coverage).wasSlow).toBeUndefined()
+  })
+
+  test('gets twice the time when a fault has had no turn, and only then', () => {
+    const skip = (why: string) =>
+      judge(coverageChecker, [
+        { process: 'nemesis', type: 'info', f: 'skip', key: 'kill', value: { why } },
+      ])
+    const after = (attempt: Attempt): number =>
+      secondsOf({ ...cell(), attempts: [attempt] }, options)
+    expect(after(seen('unknown', skip(noTurn)))).toBe(2 * options.time)
+    expect(after(seen('unknown', skip('there is no C compiler')))).toBe(options.time)
   })
 
   test('a run without a verdict is unknown', () => {

@@ -11,7 +11,7 @@ test('what an operator asks of a dead node has an unknown outcome, and the run g
   const context = { history, prng: new Prng(1) } as unknown as WorkloadContext
   const seats = [{ user: 'usrAnna' }] as unknown as Seat[]
   const lane = new OperatorLane(context, () => Promise.resolve({ status: 0 }), seats)
-  await lane.run(performance.now() + 50)
+  await lane.run({ at: performance.now() + 50 })
   expect(lines.slice(2, 4)).toMatchObject([
     { f: 'administer', type: 'invoke' },
     { f: 'administer', type: 'info', error: 'no answer' },
