@@ -59,11 +59,14 @@ interface BroughtBack<S> {
  */
 export function bringBackTopic(
   before: TopicState,
-  { rows, claimed, admin }: Order<'restore-topic'>,
+  { rows: all, claimed, admin }: Order<'restore-topic'>,
   env: Env,
 ): BroughtBack<TopicState> {
   const { name, head } = before
   const isNew = head.state === 'none'
+  // Reactions may be very many, and stay as they are.
+  const reactions = all.filter(({ table }) => table === tables.reaction)
+  const rows = all.filter(({ table }) => table !== tables.reaction)
   const saved = new TopicState(name, rows).head
   const by = Math.max(head.seq - saved.seq, head.deletions - saved.deletions, 0) + 1
   const kept = new Map<string, Row>()
@@ -75,9 +78,9 @@ export function bringBackTopic(
     else kept.set(keyOf({ table, key }), { table, key, value })
   }
   before.deletions.clear()
-  before.rare.reactions.forget([[1, head.kept]]) // a sweep may not have come to them yet
-  const writes = [...before.takeWrites(), ...kept.values()]
-  const state = new TopicState(name, [...kept.values()], isNew ? undefined : before)
+  const back = [...kept.values(), ...reactions]
+  const writes = [...before.takeWrites(), ...back]
+  const state = new TopicState(name, back, isNew ? undefined : before)
   const { description } = state
   description.tags = description.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
   description.epoch = (description.epoch ?? 0) + 1
@@ -164,5 +167,5 @@ export function lastWrites(writes: readonly Write[]): readonly Write[] {
 }
 
 function keyOf({ table, key }: Pick<Row, 'table' | 'key'>): string {
-  return `${table} ${key.join()}`
+  return String.fromCharCode(table, ...key)
 }

@@ -126,14 +126,14 @@ export class Conversation implements Entity {
       case 'restore-messages':
       case 'restore-topic': {
         if (this.#state.live) return respond('live')
-        if (this.#state.isErasing) return respond('erasing')
+        if (this.#state.hasHiddenRows) return respond('erasing')
         if (ask.kind === 'restore-messages') {
           this.#restored.push(...ask.rows)
           return respond('ok')
         }
         const { state, writes, result } = bringBackTopic(this.#state, ask, env)
         this.#state = state
-        this.#restored.push(...writes)
+        this.#restored = this.#restored.concat(writes)
         return result
       }
       case 'restore-member':
@@ -151,7 +151,7 @@ export class Conversation implements Entity {
       case 'send-scheduled':
         return this.#tellingFiles(answerSchedule(this.#state, ask, env))
       case 'import-reactions':
-        return importReactions(this.#state, ask)
+        return importReactions(this.#state, ask, env.now)
       case 'producer-end':
         this.#state.producers.end(ask.uid, ask.producer)
         return respond(true)
@@ -311,21 +311,21 @@ export class Conversation implements Entity {
   #userGone(fact: Extract<Fact, { kind: 'user-state' }>, env: Env): EntityResult {
     const s = this.#state
     const { uid } = fact
+    // The member goes last: only then would an owner of 0.2.0 do the rest.
+    const below = s.rareIfAny?.reactions.forgetUser(uid, fact.below) ?? null
+    if (below !== null) return respond(null, [{ to: this.name, fact: { ...fact, below } }])
     const member = s.members.get(uid)
+    if (member === undefined) return respond(null)
     const actor: Actor = { uid, level: 'auth', sid: '', node: 0, asChan: false, attached: false }
     const t: Turn = { s, actor, env, d: draft() }
-    if (member !== undefined) {
-      const heir = s.description.owner === uid ? heirOf(s) : undefined
-      if (heir !== undefined) appoint({ ...t, actor: { ...actor, uid: heir.uid } }, heir)
-      if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
-      else {
-        s.members.remove(member)
-        s.deletions.forget(uid)
-        if (member.subscribed) t.d.events.push({ ...modesOf(member), member: false })
-      }
+    const heir = s.description.owner === uid ? heirOf(s) : undefined
+    if (heir !== undefined) appoint({ ...t, actor: { ...actor, uid: heir.uid } }, heir)
+    if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
+    else {
+      s.members.remove(member)
+      s.deletions.forget(uid)
+      if (member.subscribed) t.d.events.push({ ...modesOf(member), member: false })
     }
-    const isDone = !s.live || (s.rareIfAny?.reactions.forgetUser(uid) ?? true)
-    if (!isDone) t.d.outbox.push({ to: this.name, fact })
     return { response: null, events: t.d.events, outbox: t.d.outbox }
   }
 }

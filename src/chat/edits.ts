@@ -41,12 +41,12 @@ export class Edits {
   withEdits(spans: readonly Span[], end: number): Span[] {
     const first = spans[0]
     if (this.#pages.isEmpty || first === undefined) return [...spans]
-    let found: readonly Span[] = spans
+    const edits = new Set<number>()
     for (const [seq, edited] of this.#pages.in([[first[0] + 1, end]])) {
       // An edit comes after what it edits, so one pass is enough.
-      if (isIn(found, edited) && !isIn(found, seq)) found = joinSpans([...found, [seq, seq + 1]])
+      if (isIn(spans, edited) || edits.has(edited)) edits.add(seq)
     }
-    return [...found]
+    return joinSpans([...spans, ...[...edits].map((seq): Span => [seq, seq + 1])])
   }
 
   /** `spans` without those messages that edit others of them. */

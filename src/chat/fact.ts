@@ -46,7 +46,13 @@ export type Fact =
   /** To a tag: `target` has the tag now, or has it no longer. */
   | { readonly kind: 'tag'; readonly target: TopicName; readonly gone: boolean }
   /** To a p2p topic or group: the account of this user was deleted, suspended or restored. */
-  | { readonly kind: 'user-state'; readonly uid: UserId; readonly state: 'ok' | 'susp' | 'del' }
+  | {
+      readonly kind: 'user-state'
+      readonly uid: UserId
+      readonly state: 'ok' | 'susp' | 'del'
+      /** From the topic itself: messages under this may still have reactions of the deleted account. */
+      readonly below?: number
+    }
   /** To a p2p topic: the public card of this user (public, trusted) has changed. */
   | { readonly kind: 'card-changed'; readonly uid: UserId }
   /** To a unique name: its holder has given up what was claimed up to this epoch. Missing: 0. */

@@ -30,9 +30,10 @@ export interface ReactionsRequest {
 export function importReactions(
   s: TopicState,
   { seq, reactions }: Omit<ReactionsRequest, 'kind'>,
+  now: number,
 ): EntityResult {
   const isThere = s.live && seq >= 1 && seq <= s.head.seq
-  if (!isThere || s.hiddenFrom('', seq, seq + 1).length > 0) return respond(false)
+  if (!isThere || s.goneFor('', seq, seq + 1, now).length > 0) return respond(false)
   const known = s.rare.reactions.users(seq)
   const events: TopicEvent[] = []
   let refused = 0

@@ -49,5 +49,5 @@ function topicRows(name: TopicName, rows: readonly Row[], { by, now }: Leap): re
   }
   s.description.updated = now
   s.touchDescription()
-  return s.takeWrites()
+  return s.takeWrites(false) // the rows that it would remove may be written after these
 }

@@ -217,6 +217,12 @@ export class Members {
     this.#dirty.length = 0
   }
 
+  /** Removes all others. */
+  keepOnly(isKept: (member: Member) => boolean): void {
+    this.#newest = null // or each would be searched for in it
+    for (const member of this.all()) if (!isKept(member)) this.remove(member)
+  }
+
   #insert(member: Member): void {
     this.#byUser.set(member.uid, member)
     if (member.left === 0) this.#count(member)

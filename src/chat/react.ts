@@ -27,7 +27,7 @@ export function setReaction(
   if (val.length > maxReactionLength) {
     return malformedReply(`react.val has at most ${maxReactionLength} characters`)
   }
-  const isThere = seq <= s.head.seq && s.hiddenFrom(actor.uid, seq, seq + 1).length === 0
+  const isThere = seq <= s.head.seq && s.goneFor(actor.uid, seq, seq + 1, env.now).length === 0
   if (!isThere) return replies.notFound
   const isGone = val === clearMark
   const allowed = allowedReactions(s.description.aux, env.limits.reactions)
@@ -60,7 +60,7 @@ export function getReactions(t: Turn, member: Member, { react = {} }: GetQuery):
     ranges === undefined
       ? s.rare.reactions.between(since, before === 0 ? Infinity : before)
       : s.rare.reactions.in(spansOf(ranges))
-  const hidden = s.hiddenFrom(member.uid, 1, end)
+  const hidden = s.goneFor(member.uid, 1, end, t.env.now)
   const isShown = (seq: number): boolean => !isIn(hidden, seq)
   const shown = (member.mode & R) === 0 ? [] : found.filter(isShown)
   const most = atMost(limit, limits.maxListRows)

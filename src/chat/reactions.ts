@@ -12,8 +12,13 @@ import { tables } from './tables.ts'
 export const maxReactions = 1_024
 /** Characters of a reaction: an emoji, or the answer to a poll. Longer: refused. */
 export const maxReactionLength = 32
-/** Messages from which the reactions of a deleted account are removed in one entry. For the others the topic sends itself a message. */
-export const maxForgotten = 1_024
+/**
+ * Bytes of rows that one step looks through for the reactions of a deleted account: some 5 ms. For the others the topic sends
+ * itself a message.
+ */
+export const maxLookedBytes = 512 * 1024
+/** A row that has to be written anew counts so many times. */
+const changeCost = 12
 
 /** The answers of a poll in a message, `head.poll`. Members vote by reacting with one of these, whatever else is allowed. */
 export const votes = ['1️⃣', '2️⃣', '3️⃣', '4️⃣', '5️⃣', '6️⃣', '7️⃣', '8️⃣', '9️⃣', '🔟']
@@ -119,20 +124,24 @@ export class Reactions {
     for (const seq of this.in(spans)) this.#write(seq, [])
   }
 
-  /** The user's account is gone. False: it has to be called again, because of `maxForgotten`. */
-  forgetUser(uid: UserId): boolean {
+  /**
+   * The user's account is gone: removes its reactions to messages under `below`, the newest first. Returns `below` for the
+   * next step; null: none is needed.
+   */
+  forgetUser(uid: UserId, below = Infinity): number | null {
     const name = new TextEncoder().encode(uid)
-    const found: number[] = []
-    this.#byMessage.forEach(({ row }, seq) => {
-      if (holds(row, name)) found.push(seq)
-    })
-    let left = maxForgotten
-    for (const seq of found.sort((a, b) => b - a)) {
-      if (!this.users(seq).has(uid)) continue // a value can look like that, too
-      if (left-- === 0) return false
-      this.#write(seq, without(this.#reacted(seq), uid))
+    let left = maxLookedBytes
+    for (const seq of this.in([[1, below]])) {
+      if (left <= 0) return seq + 1
+      const { row } = this.#byMessage.get(seq)!
+      left -= row.length
+      if (!holds(row, name)) continue // so most rows need not be parsed
+      left -= changeCost * row.length
+      const reacted = this.#reacted(seq)
+      const isTheirs = reacted.some(([, ...users]) => users.some(([user]) => user === uid))
+      if (isTheirs) this.#write(seq, without(reacted, uid))
     }
-    return true
+    return null
   }
 
   takeWrites(writes: Write[]): void {

@@ -203,6 +203,13 @@ export class TopicState {
     return trimmed.length === 0 ? deleted : joinSpans([...trimmed, ...deleted])
   }
 
+  /** As `hiddenFrom`, and what members wanted to be gone by `now` (ms), even if nothing has removed it yet. */
+  goneFor(uid: UserId | '', low: number, high: number, now: number): Span[] {
+    const hidden = this.hiddenFrom(uid, low, high)
+    const expired = this.times.expired(this.head, now)
+    return expired === null ? hidden : joinSpans([...hidden, ...clipSpans([expired], low, high)])
+  }
+
   /** How many messages `uid` must not see in [low, high). */
   countHidden(uid: UserId, low: number, high: number): number {
     const from = Math.min(high, Math.max(low, this.head.kept))
@@ -262,7 +269,7 @@ export class TopicState {
 
   /** Rows of deleted messages are still stored, or many of trimmed ones. */
   get needsSweep(): boolean {
-    return this.isErasing || this.head.kept - this.head.swept >= worthSweeping
+    return !this.#erasing.isEmpty || this.head.kept - this.head.swept >= worthSweeping
   }
 
   /** Numbers the next delete transaction and hides `spans` from `uid`; '' means everybody. */
@@ -287,7 +294,7 @@ export class TopicState {
     const all: Span[] = head.seq === 0 ? [] : [[1, head.seq + 1]]
     this.deletions.replaceBy({ id, uid: '', spans: all })
     this.#erase(all)
-    for (const member of this.members.all()) if (!kept(member)) this.members.remove(member)
+    this.members.keepOnly(kept)
     this.#description = emptyDescription()
     this.#descriptionDirty = true
     this.times.keepFor(0, head.seq + 1, 0)
@@ -296,9 +303,9 @@ export class TopicState {
     this.setCall(null)
   }
 
-  /** Rows of deleted messages are still there. */
-  get isErasing(): boolean {
-    return !this.#erasing.isEmpty
+  /** Rows of deleted or trimmed messages are still there. */
+  get hasHiddenRows(): boolean {
+    return !this.#erasing.isEmpty || this.head.swept < this.head.kept
   }
 
   /** Removes more rows of deleted messages. Returns false if none were left. */
@@ -307,11 +314,13 @@ export class TopicState {
     return this.#erasing.goOn()
   }
 
-  takeWrites(): Write[] {
+  /** `mayRemove` false: rows of hidden messages stay, for later batches. */
+  takeWrites(mayRemove = true): Write[] {
     const writes: Write[] = []
     const table = tables.self
     const along = sweptAlong + 2 * this.#messages.count
-    const swept = this.#sweep(this.#sweeping ? maxSwept : this.#headDirty ? along : 0)
+    const most = this.#sweeping ? maxSwept : this.#headDirty ? along : 0
+    const swept = this.#sweep(mayRemove ? most : 0)
     this.#sweeping = false
     if (this.#headDirty) {
       writes.push({ table, key: selfKeys.head, value: encodeHead(this.head) })
@@ -338,7 +347,7 @@ export class TopicState {
     this.producers.takeWrites(writes)
     this.#messages.takeWrites(writes)
     removeMessages(writes, swept) // behind the new ones, some of which may be among them
-    const erased = this.#erasing.takeWrites(writes, along)
+    const erased = mayRemove ? this.#erasing.takeWrites(writes, along) : []
     this.#rare?.reactions.forget(joinSpans([swept, ...erased]))
     this.#rare?.takeWrites(writes)
     return writes

@@ -38,10 +38,10 @@ export class Sweeper {
   readonly #known = new Set<string>()
   /** Where the round continues; null: at the first topic. */
   #next: Uint8Array | null = null
-  /** There may be topics whose members have limited how long messages are kept. */
-  #mayHaveLimits = false
-  /** This round has found one. */
-  #hasLimits = false
+  /** There may be topics whose members have limited how long messages are kept, or that need a sweep and are not known. */
+  #mayFindMore = false
+  /** There has been one during this round. */
+  #needsAnother = false
   #ticking: Cancel | null = null
   #isBusy = false
 
@@ -58,7 +58,7 @@ export class Sweeper {
   /** This node owns the partition now. Nothing happens before this call or after `stop`. */
   start(): void {
     this.#next = null
-    this.#mayHaveLimits = true
+    this.#mayFindMore = true
     this.#due.start()
     this.#tick()
   }
@@ -80,17 +80,18 @@ export class Sweeper {
     this.#due.noticed(topic.dueAt?.() ?? Infinity, index)
     if (this.#due.isWaiting) this.#tick()
     if (topic.isLimited?.() === true) {
-      this.#mayHaveLimits = this.#hasLimits = true
+      this.#mayFindMore = this.#needsAnother = true
       this.#tick()
     }
-    if (topic.needsSweep?.() !== true || this.#known.size >= maxKnown) return
-    this.#known.add(name)
+    if (topic.needsSweep?.() !== true) return
+    if (this.#known.size < maxKnown) this.#known.add(name)
+    else this.#mayFindMore = this.#needsAnother = true
     this.#tick()
   }
 
   get #goesRound(): boolean {
     const { keepMessages, keepMessagesS } = this.#limits
-    return keepMessages > 0 || keepMessagesS > 0 || this.#mayHaveLimits
+    return keepMessages > 0 || keepMessagesS > 0 || this.#mayFindMore
   }
 
   #tick(): void {
@@ -122,11 +123,12 @@ export class Sweeper {
   #sweep(name: string): void {
     const ticking = this.#ticking
     this.#isBusy = true
-    const done = (): void => {
-      if (this.#ticking === ticking) this.#isBusy = false
+    const done = (isLeft: boolean): void => {
+      if (this.#ticking !== ticking) return // the term has ended; the next owner makes its own round
+      this.#isBusy = false
+      if (isLeft) this.#known.add(name)
     }
-    // If it is refused the owner is changing, and the next one makes its own round.
-    this.#ask(name, sweep, { released: done, refused: done })
+    this.#ask(name, sweep, { released: () => done(false), refused: () => done(true) })
   }
 
   async #findDue(): Promise<string[]> {
@@ -135,15 +137,15 @@ export class Sweeper {
       const found = await this.#rows.nextConversation(this.#next)
       this.#next = found?.after ?? null
       if (found === null) {
-        this.#mayHaveLimits = this.#hasLimits
-        this.#hasLimits = false
+        this.#mayFindMore = this.#needsAnother
+        this.#needsAnother = false
         break
       }
       const times = await this.#rows.ownRow(found.entity, selfKeys.times)
       const erasing = await this.#rows.ownRow(found.entity, selfKeys.erasing)
       const { isDue, isLimited } = sweepOf(found.head, times, this.#clock.now(), this.#limits)
       if (isDue || erasing !== undefined) due.push(found.name)
-      this.#hasLimits ||= isLimited
+      this.#needsAnother ||= isLimited
     }
     return due
   }

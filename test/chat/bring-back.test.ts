@@ -1,9 +1,11 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { Row } from '../../src/chat/entity.ts'
+import { maxErased } from '../../src/chat/erasing.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { maxSwept } from '../../src/chat/topic-state.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
-import { anna, ben, carl, chat, people, pub, team } from './world.ts'
+import { anna, ben, carl, chat, limits, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const admin = 'operator root'
@@ -24,12 +26,14 @@ beforeEach(() => {
   for (const text of ['later', 'and later']) w.run(anna, team, pub(text))
 })
 
-function restore(topic: TopicName): unknown {
+/** `meanwhile`: when the messages are written, and the topic is not back yet. */
+function restore(topic: TopicName, meanwhile?: () => void): unknown {
   const rows = backup.get(topic)!
   const messages = rows.filter((row) => row.table === tables.messages)
   while (w.ask(topic, { kind: 'restore-messages', rows: messages }) === 'erasing') {
     w.ask(topic, { kind: 'sweep' })
   }
+  meanwhile?.()
   const small = rows.filter((row) => row.table < tables.messages)
   return w.ask(topic, { kind: 'restore-topic', rows: small, claimed: [], admin })
 }
@@ -86,4 +90,47 @@ test('a deleted user is back, in the groups that others have kept, and with the 
   expect(lists(anna)).toEqual(expect.arrayContaining([chat, team]))
   w.run(ben, team, { kind: 'sub' })
   expect(w.run(ben, team, pub('hello again')).parts[0]).toMatchObject({ code: 202 })
+})
+
+/** The team has so many messages. */
+function longHistory(total: number): void {
+  w.shadowed = false
+  for (let n = 6; n <= total; n++) w.run(anna, team, pub('x'))
+}
+
+const backUp = () => backup.set(team, [...w.rows.get(team)!.values()])
+const sweepAll = (): void => {
+  for (let n = 0; n < 5; n++) w.ask(team, { kind: 'sweep' })
+}
+
+test('a sweep that is still removing trimmed messages of the deleted topic takes none that come back', () => {
+  longHistory(4 * maxSwept)
+  backUp()
+  w.limits = { ...limits, keepMessages: 10 }
+  w.ask(team, { kind: 'sweep' })
+  w.limits = limits
+  w.ask(team, { kind: 'close-topic', admin })
+  expect(restore(team, sweepAll)).toBe('ok')
+  expect(stored(team)).toHaveLength(4 * maxSwept)
+})
+
+test('of a deletion that was under way during the backup nothing is left in the end', () => {
+  const total = maxErased + 100
+  longHistory(total)
+  w.run(anna, team, { kind: 'del', what: 'msg', delseq: [{ low: 1, hi: total + 1 }], hard: true })
+  backUp()
+  w.ask(team, { kind: 'close-topic', admin })
+  expect(restore(team)).toBe('ok')
+  sweepAll()
+  expect(stored(team)).toEqual([])
+})
+
+test('reactions come back', () => {
+  w.run(anna, team, { kind: 'set', react: { seq: 2, val: '👍' } })
+  backUp()
+  w.ask(team, { kind: 'close-topic', admin })
+  restore(team)
+  w.run(ben, team, { kind: 'sub' })
+  const [part] = w.run(ben, team, { kind: 'get', query: { what: ['react'] } } as never).parts
+  expect(part).toMatchObject({ value: [{ seq: 2, reacts: [{ users: [anna] }] }] })
 })

@@ -4,8 +4,8 @@ import type { Command } from '../../src/chat/command.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import { maxErased } from '../../src/chat/erasing.ts'
 import type { Write } from '../../src/chat/outcome.ts'
-import { maxForgotten, Reactions } from '../../src/chat/reactions.ts'
-import { numberFromKey } from '../../src/chat/row-bytes.ts'
+import { maxLookedBytes, Reactions } from '../../src/chat/reactions.ts'
+import { jsonRow, numberFromKey, numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxSwept } from '../../src/chat/topic-state.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -66,7 +66,7 @@ test('the latest reaction of a row is found without parsing it, whatever people 
       const reopened = new Reactions(writes.filter(({ value }) => value !== null) as Row[])
       expect(reopened.between(0, steps.length + 1)).toEqual(newestFirst())
 
-      expect(reopened.forgetUser(ben)).toBe(true)
+      expect(reopened.forgetUser(ben)).toBeNull()
       const changed: Write[] = []
       reopened.takeWrites(changed)
       expect(changed).toHaveLength([...model.values()].filter((own) => own.delete(ben)).length)
@@ -109,30 +109,45 @@ test('so do those of messages that are no longer kept', () => {
   })
 })
 
-test('a topic that comes back from a backup has none of the reactions that no sweep had come to', () => {
-  const w = people()
-  w.run(anna, team, { kind: 'sub', create: 'grp' })
-  const rows = rowsOf(w)
-  const later = reacted(3 * maxSwept)
-  later.limits = { ...limits, keepMessages: 1 }
-  later.ask(team, { kind: 'sweep' })
-  later.ask(team, { kind: 'close-topic', admin: 'root' })
-  expect(stored(later)).not.toEqual([])
-  expect(later.ask(team, { kind: 'restore-topic', rows, claimed: [], admin: 'root' })).toBe('ok')
-  expect(stored(later)).toEqual([])
+test('reactions go out of sight with a message whose time is over, before anything removes it', () => {
+  const w = reacted(0)
+  w.run(anna, team, { kind: 'set', aux: { keep: 60 } })
+  w.run(anna, team, pub('x'))
+  react(w, 1, ben)
+  expect(codes(w.run(anna, team, getReactions))).not.toEqual([204])
+  w.now += 120_000
+  expect(codes(w.run(anna, team, getReactions))).toEqual([204])
+  expect(codes(w.run(anna, team, { kind: 'set', react: { seq: 1, val: '👍' } }))).toEqual([404])
+  expect(w.ask(team, { kind: 'import-reactions', seq: 1, reactions: [] })).toBe(false)
 })
 
 test('the reactions of a deleted account go in pieces, and those of others stay', () => {
-  const w = reacted(2 * maxForgotten + 10)
+  const w = reacted(4_000)
   react(w, 7, anna)
   const gone = { kind: 'user-state', uid: ben, state: 'del' } as const
   const copy = w.reopened(team)
-  expect(copy.fact(gone, w.env(team)).outbox).toEqual([{ to: team, fact: gone }])
-  const writes = copy.takeWrites().filter(({ table }) => table === tables.reaction)
-  expect(writes).toHaveLength(maxForgotten)
+  const { outbox } = copy.fact(gone, w.env(team))
+  const writes = copy.takeWrites()
+  expect(writes.length).toBeLessThan(2_000)
+  expect(outbox).toEqual([{ to: team, fact: { ...gone, below: 4_001 - writes.length } }])
+  // The member goes last.
+  expect(writes.filter(({ table }) => table !== tables.reaction)).toEqual([])
 
   w.fact(team, gone)
   expect(stored(w)).toEqual([7])
   const [shown] = w.run(anna, team, getReactions).parts
   expect(shown).toMatchObject({ value: [{ seq: 7, reacts: [{ count: 1, users: [anna] }] }] })
+})
+
+test('a step is bounded by bytes, also where many have reacted, and where the account has not', () => {
+  const users = Array.from({ length: 500 }, (_, n) => [n === 0 ? ben : anna, n + 1])
+  const value = jsonRow([['👍', ...users]])
+  const rows = Array.from({ length: 200 }, (_, n) => ({
+    table: tables.reaction,
+    key: numberKey(n + 1),
+    value,
+  }))
+  const looked = (uid: UserId): number => 201 - (new Reactions(rows).forgetUser(uid) ?? 0)
+  expect(looked(carl)).toBe(Math.ceil(maxLookedBytes / value.length))
+  expect(looked(ben)).toBeLessThan(looked(carl) / 10)
 })

@@ -44,6 +44,7 @@ function life(
   let index = applied
   let largest = 0
   const entries: Entry[] = []
+  const memory = ampleMemory()
   const partition = new Partition({
     id: 1,
     group: {
@@ -63,7 +64,7 @@ function life(
     clock: time,
     logger: silentLogger,
     metrics: noMetrics,
-    memory: ampleMemory(),
+    memory,
     limits: { ...limits, ...more },
     listener: {
       owned() {},
@@ -108,7 +109,7 @@ function life(
   }
   const restart = (other: Partial<ChatLimits>, laterMs = 0) =>
     life(other, store, partition.applied(), time.now() + laterMs)
-  return { partition, pass, ask, publish, count, lead, restart, largest: () => largest }
+  return { memory, partition, pass, ask, publish, count, lead, restart, largest: () => largest }
 }
 
 const topics = [1, 2, 3, 4, 5].map((n) => grpTopic(n, n))
@@ -166,6 +167,7 @@ test('members who want their messages gone need no limit of the cluster, nor any
 /** The first topic has so many messages, and all are deleted. Returns when the deletion is answered. */
 async function deleted(messages: number) {
   const it = await filled(1)
+  await it.pass(5_000) // the owner's first round is over
   const topic = topics[0]!
   it.publish(topic, 2, messages)
   await it.pass(0)
@@ -184,6 +186,15 @@ test('the rows of a large deletion go a slice at a time, down to the last', asyn
     await it.pass(500)
   }
   expect(left).toEqual([maxErased + 3, 3, 0])
+})
+
+test('a sweep that is refused, because too much waits for its commit, is tried again', async () => {
+  const it = await deleted(2 * maxErased + 3)
+  it.memory.uncommitted.add(1e12)
+  await it.pass(1_000)
+  it.memory.uncommitted.add(-1e12)
+  await it.pass(2_000)
+  expect(await it.count(topics[0]!)).toBe(0)
 })
 
 test('a new owner removes what the last one has left of a deletion, though nobody comes to the topic', async () => {
