@@ -50,7 +50,8 @@ export class Listener {
       if (!this.#client?.isOpen) await this.#connect()
       const leaveAt = performance.now() + prng.exponential(stayMs)
       while (!over() && this.#client?.isOpen && performance.now() < leaveAt) await sleep(pollMs)
-      if (!over()) this.#leave('leaves')
+      // A connection that the node ends in order is not open some time before it is closed.
+      if (!over()) this.#leave(this.#client?.isOpen ? 'leaves' : 'lost')
     }
   }
 

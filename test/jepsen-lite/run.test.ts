@@ -8,6 +8,7 @@ import { Prng } from '../../jepsen-lite/prng.ts'
 import type { RunSummary } from '../../jepsen-lite/report/run-summary.ts'
 import { runOne } from '../../jepsen-lite/run.ts'
 import type { RunOptions } from '../../jepsen-lite/run.ts'
+import { sleep } from '../../jepsen-lite/sleep.ts'
 import { createRunFolder } from '../../jepsen-lite/store.ts'
 import { workloads } from '../../jepsen-lite/workload/registry.ts'
 import { ToyWorld } from './toy-world.ts'
@@ -62,6 +63,20 @@ test.for(['publish', 'retry', 'history', 'append', 'register', 'readers', 'marks
     expect(existsSync(run.folder.history)).toBe(true)
   },
 )
+
+test('edges that send their clients away in order, while the nodes behind them are restarted, are caught', async () => {
+  class Impatient extends ToyWorld {
+    override async terminate(): Promise<void> {
+      this.toy.sendAllAway()
+      await sleep(200)
+    }
+  }
+  const restart = nemeses.find(({ name }) => name === 'restart-nodes')!
+  const run = options('publish', new Impatient(3, ['e1']))
+  const summary = await runOne({ ...run, nemeses: [{ ...restart, lastsMs: 0 }] })
+  const verdict = summary.judgement.verdicts.find(({ checker }) => checker === 'connections')
+  expect(verdict?.result).toBe('invalid')
+})
 
 class Liar extends ToyWorld {
   override async start(): Promise<void> {

@@ -53,6 +53,14 @@ export class ToyServer {
     for (const socket of this.#server.clients) socket.terminate()
   }
 
+  /** Sends close frames, and does not read the answers: so the connections are long in closing. */
+  sendAllAway(): void {
+    for (const socket of this.#server.clients) {
+      socket.close(1012)
+      socket.pause()
+    }
+  }
+
   stop(): void {
     this.dropAll()
     this.#server.close()
