@@ -135,7 +135,7 @@ async function drive(options: RunOptions, history: HistoryWriter): Promise<void>
   const report = reportProgress(options, { history, schedule, until }, watching.signal)
   try {
     const last = later(until, options.afterHealMs)
-    await Promise.all([clients.run(last), faults(), revoked?.run(until.at)])
+    await Promise.all([clients.run(last), faults(), revoked?.run(until)])
     await finish(options, clients)
   } finally {
     watching.abort()

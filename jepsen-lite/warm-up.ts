@@ -28,7 +28,7 @@ export async function warmUp(
   }
 }
 
-/** Operations that ended per second, as `coverage` counts them. */
+/** Operations that were ok, per second, as `coverage` counts them. */
 function latestRate({ ops }: Pick<HistoryWriter, 'ops'>): number {
   const to = ops.at(-1)?.time ?? 0
   const from = Math.max(
@@ -36,6 +36,6 @@ function latestRate({ ops }: Pick<HistoryWriter, 'ops'>): number {
     to - throughputWindowNs,
   )
   const latest = ops.slice(ops.findLastIndex(({ time }) => time <= from) + 1)
-  const ended = latest.filter((op) => op.type !== 'invoke' && !isFact(op))
+  const ended = latest.filter((op) => op.type === 'ok' && !isFact(op))
   return to > from ? ended.length / ((to - from) / 1e9) : 0
 }

@@ -1,7 +1,7 @@
 import { endTime } from '../operations.ts'
 import type { History, Operation } from '../operations.ts'
 import type { Checker, CheckOptions } from './checker.ts'
-import { throughputBeforeFaults } from './coverage.ts'
+import { throughputBeforeFaults, warmFrom } from './coverage.ts'
 import { faultBands } from './fault-bands.ts'
 import { isLarge, keyGaps } from './key-gaps.ts'
 import { Findings } from './verdict.ts'
@@ -10,8 +10,8 @@ import type { Anomaly } from './verdict.ts'
 /**
  * A window is cut into slices; its share is that of the slices with at least one ok among those in
  * which anybody wanted anything. Counting operations would count mostly the impatience of clients
- * that are cut off and fail fast. Windows in which more than a minority was hit are exempt, and so is the first one
- * before any fault, because processes that have just started are slow; those of faults that hit clients alone are not. That is the cluster as a whole. A single key, for one dead partition
+ * that are cut off and fail fast. Windows in which more than a minority was hit are exempt, and so are those
+ * of the warm-up before any fault, because processes that have just started are slow; those of faults that hit clients alone are not. That is the cluster as a whole. A single key, for one dead partition
  * among many does not show there, must not go unserved for long. A run that was below its floor of throughput before any
  * fault proves nothing here, and neither does a time in which the harness itself stood still.
  */
@@ -126,6 +126,7 @@ function availabilityWindows(history: History, options: CheckOptions): Window[] 
   const faults = history.derived(faultBands)
   const bands = faults.filter(isLarge)
   const isCold = faults[0] !== undefined && faults[0].from >= start + length
+  const warm = warmFrom(history)
   const windows: Window[] = []
   for (let i = 0; start + i * length < end; i++) {
     const [from, to] = [start + i * length, start + (i + 1) * length]
@@ -140,7 +141,9 @@ function availabilityWindows(history: History, options: CheckOptions): Window[] 
         wanted.length > 0 ? wanted.filter((slice) => slice.ok).length / wanted.length : undefined,
       // One window of grace behind a large fault: clients need time to find their way back.
       exempt:
-        (i === 0 && isCold) || bands.some((band) => band.from < to && band.to + length > from),
+        (i === 0 && isCold) ||
+        to <= warm ||
+        bands.some((band) => band.from < to && band.to + length > from),
       ops: wanted.flatMap((slice) => slice.ops),
     })
   }

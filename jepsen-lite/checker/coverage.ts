@@ -48,7 +48,13 @@ function checkFaults(history: History, findings: Findings): void {
 /** Processes that have just started are slow; so only the end of the quiet time counts. ns */
 export const throughputWindowNs = 3e9
 
-/** Operations that ended per second, in the last seconds before the first fault began. */
+/** Until then the cluster may have been warming up, ns. 0: there was no fault. */
+export function warmFrom(history: History): number {
+  const [first] = history.derived(faultBands)
+  return first === undefined ? 0 : first.from - throughputWindowNs
+}
+
+/** Operations that were ok, per second, in the last seconds before the first fault began. */
 export function throughputBeforeFaults(history: History): number {
   const to = history.derived(faultBands)[0]?.from ?? history.end
   const from = Math.max(history.operations[0]?.invoke.time ?? 0, to - throughputWindowNs)

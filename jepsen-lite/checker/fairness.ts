@@ -1,7 +1,7 @@
 import type { History } from '../operations.ts'
 import { isCounted } from './availability.ts'
 import type { Checker } from './checker.ts'
-import { throughputBeforeFaults } from './coverage.ts'
+import { throughputBeforeFaults, warmFrom } from './coverage.ts'
 import { faultBands } from './fault-bands.ts'
 import { Findings } from './verdict.ts'
 
@@ -103,12 +103,13 @@ function partsOf(
   attacks: readonly Attack[],
 ): { readonly quiet: readonly Part[]; readonly attacked: readonly Part[] } {
   const others = history.derived(faultBands).filter(({ name }) => !isHostile(name))
+  const warm = warmFrom(history)
   // The n-th quiet part is the one before the n-th attack.
   const quiet: Done[][] = [[], ...attacks.map(() => [])]
   const attacked: Done[][] = attacks.map(() => [])
   for (const operation of history.operations) {
     const { invoke, complete, outcome } = operation
-    if (!complete || !isCounted(operation)) continue
+    if (!complete || !isCounted(operation) || invoke.time < warm) continue
     const [from, to] = [invoke.time, complete.time]
     if (others.some((band) => band.from < to && band.to + afterFault > from)) continue
     const done = { ms: (to - from) / 1e6, isAnswered: outcome !== 'info' }

@@ -1,5 +1,5 @@
 import type { Checker } from './checker.ts'
-import { attemptIndexes, fields, isRefused, messageOf, topicLogs } from './topic-log.ts'
+import { attemptIndexes, fields, messageOf, topicLogs } from './topic-log.ts'
 import type { Message, TopicLog } from './topic-log.ts'
 import { Findings } from './verdict.ts'
 
@@ -48,18 +48,18 @@ function checkOne(log: TopicLog, seen: Sighting, findings: Findings): void {
   findings.count('sightings')
   const { id, seq } = seen.message
   const attempts = log.byId.get(id)
-  const [first] = attempts ?? []
+  const first = attempts?.find(({ operation }) => operation.outcome !== 'fail')
   let kind: string | undefined
   let says = ''
-  if (attempts === undefined || first === undefined) {
+  if (attempts === undefined) {
     kind = 'never-sent'
     says = 'nobody sent it to this topic'
-  } else if (isRefused(attempts)) {
+  } else if (first === undefined) {
     kind = 'refused-but-there'
     says = 'every attempt to send it failed for certain'
   } else if (seen.time < first.operation.invoke.time) {
     kind = 'before-sending'
-    says = 'that was before it was sent'
+    says = 'that was before it was sent, or while every attempt had failed for certain'
   }
   if (kind === undefined) return
   findings.anomaly({

@@ -13,6 +13,7 @@ import { events } from './events.ts'
 import { fairness } from './fairness.ts'
 import { fifo } from './fifo.ts'
 import { files } from './files.ts'
+import { frames } from './frames.ts'
 import { gapless } from './gapless.ts'
 import { idsUnique } from './ids-unique.ts'
 import { kv } from './kv.ts'
@@ -84,6 +85,7 @@ export const checkers: readonly Checker[] = [
   backups,
   events,
   notices,
+  frames,
   ...clusterCheckers,
   liveness,
   availability,

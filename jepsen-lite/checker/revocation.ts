@@ -43,6 +43,8 @@ export const revocation: Checker = {
       findings.count('latest-accepted-ms', Math.round(latest / 1e6))
       if (tries === 0) findings.doubt('nobody tried anything with a revoked login')
     }
+    const failed = history.facts.filter(({ f }) => f === 'not-revoked').length
+    if (revoked.size === 0 && failed > 0) findings.doubt(`none of ${failed} revocations was done`)
     return findings.verdict()
   },
 }

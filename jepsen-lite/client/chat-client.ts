@@ -2,7 +2,7 @@ import { Connection } from './connection.ts'
 import type { CallOptions, CallResult, ClientAddress, ConnectionEvents } from './connection.ts'
 import type { Outcome } from '../operations.ts'
 import { readBody } from './message-body.ts'
-import { parted } from './page.ts'
+import { falls, parted } from './page.ts'
 import type { PageRequest } from './page.ts'
 import type { Ctrl, DataFrame, Meta } from './server-message.ts'
 
@@ -46,11 +46,19 @@ export class ChatClient {
   readonly #listeners = new Map<string, (frame: DataFrame) => void>()
   /** By topic, the last live message; at first the topic's last message when we were let in, if told. */
   readonly #places = new Map<string, number>()
+  /** Topics to which we have ever asked to be attached. */
+  readonly #asked = new Set<string>()
+  readonly #onViolation: ConnectionEvents['onViolation']
   user: string | undefined
   /** Told when the server takes us out of a topic. */
   onEvicted: ((topic: string) => void) | undefined
 
-  private constructor(connection: Connection, deadlineMs: number) {
+  private constructor(
+    connection: Connection,
+    deadlineMs: number,
+    onViolation: ConnectionEvents['onViolation'],
+  ) {
+    this.#onViolation = onViolation
     this.#connection = connection
     this.#deadlineMs = deadlineMs
   }
@@ -59,12 +67,12 @@ export class ChatClient {
   static async open(
     address: ClientAddress,
     deadlineMs: number,
-    onClose?: (why: string) => void,
+    told: Pick<ConnectionEvents, 'onClose' | 'onViolation'> = {},
   ): Promise<ChatClient | undefined> {
-    const events: ConnectionEvents = onClose ? { onClose } : {}
+    const events: ConnectionEvents = { ...told }
     const connection = await Connection.open(address, deadlineMs, events)
     if (!connection) return undefined
-    const client = new ChatClient(connection, deadlineMs)
+    const client = new ChatClient(connection, deadlineMs, told.onViolation)
     events.onData = (frame) => client.#take(frame)
     events.onNotice = ({ code, topic }) => {
       if (code === 205 && topic !== undefined) client.onEvicted?.(topic)
@@ -81,10 +89,6 @@ export class ChatClient {
 
   get node(): string {
     return this.#connection.node
-  }
-
-  get protocolErrors(): number {
-    return this.#connection.protocolErrors
   }
 
   /** Creates an account and logs in with it. */
@@ -128,12 +132,15 @@ export class ChatClient {
   }
 
   /** A new group; its name is in `topic` of the result. Anybody may join, read and write. */
-  createGroup(name: string): Promise<CallResult> {
+  async createGroup(name: string): Promise<CallResult> {
     const desc = { public: { fn: name }, defacs: { auth: 'JRWPS', anon: 'N' } }
-    return this.#call('sub', { topic: `new${name}`, set: { desc } })
+    const result = await this.#call('sub', { topic: `new${name}`, set: { desc } })
+    if (result.topic !== undefined) this.#asked.add(result.topic)
+    return result
   }
 
   subscribe(topic: string): Promise<CallResult> {
+    this.#asked.add(topic)
     this.#places.delete(topic)
     return this.#call('sub', { topic })
   }
@@ -144,6 +151,7 @@ export class ChatClient {
    * for later can be told from it. Needs that nothing of ours is published there without an echo.
    */
   async subscribeFrom(topic: string, cursor: number): Promise<CallResult> {
+    this.#asked.add(topic)
     this.#places.delete(topic)
     const options = { deadlineMs: this.#deadlineMs, extra: { cursor } }
     const result = await this.#connection.call('sub', { topic }, options)
@@ -290,6 +298,9 @@ export class ChatClient {
     const result = await this.#call('get', { topic, what, data: request }, endsWithCtrl)
     this.#collecting.delete(topic)
     const count = typeof result.params['count'] === 'number' ? result.params['count'] : 0
+    if (result.outcome === 'ok' && frames.length === count && !falls(frames)) {
+      this.#onViolation?.(`a page of ${topic} that is not newest first`)
+    }
     const { page, live } = parted(frames, request, { count, place: this.#places.get(topic) })
     for (const frame of live) this.#hear(frame)
     return { ...result, messages: page.map(stored) }
@@ -304,6 +315,9 @@ export class ChatClient {
   }
 
   #take(frame: DataFrame): void {
+    if (!this.#asked.has(frame.topic)) {
+      this.#onViolation?.(`a message of ${frame.topic} to a session that has never asked for it`)
+    }
     const collecting = this.#collecting.get(frame.topic)
     if (collecting) collecting.push(frame)
     else this.#hear(frame)

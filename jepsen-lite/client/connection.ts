@@ -44,12 +44,18 @@ export interface ConnectionEvents {
   onNotice?: (ctrl: Ctrl) => void
   /** Once, when the connection is over, whoever ended it. */
   onClose?: (why: string) => void
+  /** The server has sent what the protocol does not allow. */
+  onViolation?: (says: string) => void
 }
+
+/** Why a connection is over that was open until we closed it. */
+export const closedByUs = 'closed by us'
 
 /** Calls open at a time on one connection. Above: a call fails without being sent. */
 const maxOpenCalls = 1_024
 
 interface OpenCall {
+  readonly verb: string
   readonly options: CallOptions
   readonly settle: (result: CallResult) => void
   readonly timer: NodeJS.Timeout
@@ -60,11 +66,11 @@ interface OpenCall {
 /** One WebSocket connection with numbered requests. Written from the protocol's description alone. */
 export class Connection {
   readonly node: string
-  /** Frames that were no message of the protocol. */
-  protocolErrors = 0
   #socket: ClientSocket | undefined
   readonly #events: ConnectionEvents
   readonly #calls = new Map<string, OpenCall>()
+  /** Ids of the publishes that have been answered. */
+  readonly #published = new Set<string>()
   #nextId = 1
   #closed: string | undefined
 
@@ -109,7 +115,7 @@ export class Connection {
         this.#calls.delete(id)
         settle(ended({ kind: 'timeout' }, 'timeout'))
       }, options.deadlineMs)
-      this.#calls.set(id, { options, settle, timer, ctrls: [], metas: [] })
+      this.#calls.set(id, { verb, options, settle, timer, ctrls: [], metas: [] })
       this.#socket?.send(JSON.stringify({ [verb]: { id, ...body }, extra: options.extra }))
     })
   }
@@ -123,14 +129,14 @@ export class Connection {
 
   /** Ends it at once; open calls become unknown. May be called twice. */
   close(): void {
-    this.#end('closed by us')
+    this.#end(this.isOpen ? closedByUs : 'closed by the node')
     this.#socket?.destroy()
   }
 
   #receive(text: string): void {
     if (text === '0') return
     const message = parseServerMessage(text)
-    if (!message) this.protocolErrors++
+    if (!message) this.#events.onViolation?.(`a frame that is no message: ${text.slice(0, 100)}`)
     else if (message.data) this.#events.onData?.(message.data)
     else this.#answer(message)
   }
@@ -139,8 +145,12 @@ export class Connection {
     const answer = ctrl ?? meta
     if (ctrl && ctrl.id === undefined) this.#events.onNotice?.(ctrl)
     if (!answer || answer.id === undefined) return
+    if (this.#published.has(answer.id)) {
+      this.#events.onViolation?.(`a second answer to a publish: ${JSON.stringify(answer)}`)
+    }
     const call = this.#calls.get(answer.id)
     if (!call) return
+    if (call.verb === 'pub' && this.#events.onViolation) this.#published.add(answer.id)
     if (ctrl) call.ctrls.push(ctrl)
     if (meta) call.metas.push(meta)
     const refused = ctrl !== undefined && ctrl.code >= 400

@@ -56,7 +56,7 @@ function without(frames: readonly DataFrame[], taken: readonly DataFrame[]): Dat
   return [...rest]
 }
 
-function falls(frames: readonly DataFrame[]): boolean {
+export function falls(frames: readonly DataFrame[]): boolean {
   return frames.every(({ seq }, i) => seq < (frames[i - 1]?.seq ?? Infinity))
 }
 

@@ -31,7 +31,7 @@ export interface Meta {
   readonly tags?: readonly string[]
 }
 
-/** The message in `text`; undefined when it is none, which the caller counts as a protocol error. */
+/** The message in `text`; undefined when it is none, which the caller reports. */
 export function parseServerMessage(text: string): ServerMessage | undefined {
   let value: unknown
   try {

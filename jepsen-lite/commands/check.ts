@@ -3,10 +3,11 @@ import { defaultCheckOptions } from '../checker/checker.ts'
 import { models } from '../checker/registry.ts'
 import type { ModelName } from '../checker/registry.ts'
 import { checkHistory, loadHistory } from '../check-history.ts'
+import { CouldNotRun } from '../could-not-run.ts'
 import { exitCodeOf } from '../exit-code.ts'
 import { judgementText } from '../judgement-text.ts'
 import { judgeAgain } from '../run.ts'
-import { readSummary } from '../store.ts'
+import { readSummary, runFolder } from '../store.ts'
 
 interface CheckArguments {
   readonly history: string
@@ -42,6 +43,11 @@ export const checkCommand: CommandModule<object, CheckArguments> = {
     const history = await loadHistory(path)
     const run = model === undefined ? readSummary(path) : undefined
     const again = run && judgeAgain(history, run, searchMs)
+    if (run && !again) {
+      throw new CouldNotRun(
+        `the options of this run are not known; name ${runFolder(path).history} to judge its data alone`,
+      )
+    }
     if (!again) console.error('only the data are judged: not the cluster, nor whether it served')
     const judgement = again ?? checkHistory(history, model, { ...defaultCheckOptions, searchMs })
     console.log(json ? JSON.stringify(judgement, null, 2) : judgementText(judgement))

@@ -14,7 +14,7 @@ export interface LaneOptions {
   readonly seat: Seat
   readonly prng: Prng
   /** Whenever the connection in use is over, whoever ended it. */
-  readonly onClose?: () => void
+  readonly onClose?: (why: string) => void
 }
 
 /** How an operation ended; `told` is the value of its completion. */
@@ -46,7 +46,7 @@ export class Lane {
   readonly prng: Prng
   readonly #context: WorkloadContext
   readonly #seat: Seat
-  readonly #onClose: (() => void) | undefined
+  readonly #onClose: LaneOptions['onClose']
   readonly #attached = new Set<string>()
   #client: ChatClient | undefined
   #life = 0

@@ -49,7 +49,11 @@ export class Listener {
     while (!over()) {
       if (!this.#client?.isOpen) await this.#connect()
       const leaveAt = performance.now() + prng.exponential(stayMs)
-      while (!over() && this.#client?.isOpen && performance.now() < leaveAt) await sleep(pollMs)
+      const stays = (): boolean => !over() && this.#client?.isOpen === true
+      while (stays() && performance.now() < leaveAt) await sleep(pollMs)
+      // Only with a message: if the server has forgotten him, he is still attached at the end, and that shows.
+      const cursor = this.#cursor
+      while (stays() && this.#cursor === cursor) await sleep(pollMs)
       // A connection that the node ends in order is not open some time before it is closed.
       if (!over()) this.#leave(this.#client?.isOpen ? 'leaves' : 'lost')
     }

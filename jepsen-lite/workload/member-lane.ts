@@ -1,5 +1,6 @@
 import type { ChatClient } from '../client/chat-client.ts'
 import { endOfTopic, stored } from '../client/chat-client.ts'
+import { closedByUs } from '../client/connection.ts'
 import type { Generator } from '../generator.ts'
 import { sleep } from '../sleep.ts'
 import { Lane } from './lane.ts'
@@ -26,7 +27,8 @@ export class MemberLane {
     const { context, seat } = options
     this.user = seat.user
     this.#context = context
-    this.#lane = new Lane({ ...options, onClose: () => this.#detached('lost') })
+    const onClose = (why: string): void => this.#detached(why === closedByUs ? 'leaves' : 'lost')
+    this.#lane = new Lane({ ...options, onClose })
   }
 
   run(generator: Generator<MemberStep>, until: Deadline, roomNow: () => string): Promise<void> {
@@ -61,7 +63,8 @@ export class MemberLane {
       this.#place = { client, topic }
       const result = await client.subscribeFrom(topic, endOfTopic)
       if (result.outcome !== 'ok' && this.#place?.client === client) this.#place = undefined
-      return result
+      const { outcome: ended, error, params } = result
+      return { outcome: ended, error, told: { ...who, seq: params['seq'] } }
     })
     if (outcome === 'fail') await sleep(this.#lane.prng.between(...knockMs))
   }

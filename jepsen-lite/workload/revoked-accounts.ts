@@ -4,7 +4,7 @@ import { sleep } from '../sleep.ts'
 import { ChangeRefused } from '../world/world.ts'
 import { insist, makeSeats, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
-import type { WorkloadContext } from './workload.ts'
+import type { Deadline, WorkloadContext } from './workload.ts'
 
 /** How an account, or the logins that it has, are revoked. */
 const ways = ['new password', 'deletion', 'suspension'] as const
@@ -41,19 +41,18 @@ export class RevokedAccounts {
     return new RevokedAccounts(context, seats, topic)
   }
 
-  /** Until `until` (of the monotonic clock, ms). */
-  async run(until: number): Promise<void> {
+  async run(until: Deadline): Promise<void> {
     const begin = performance.now()
-    const span = Math.max(0, until - begin - watchedMs)
     await Promise.all(
       this.#seats.map(async (seat, i) => {
-        await sleep((span * i) / this.#seats.length, until)
+        const due = (): number => begin + ((until.at - begin - watchedMs) * i) / this.#seats.length
+        while (performance.now() < due()) await sleep(Infinity, due())
         await this.#revoke(seat, ways[i % ways.length] ?? 'deletion', until)
       }),
     )
   }
 
-  async #revoke(seat: Seat, how: Way, until: number): Promise<void> {
+  async #revoke(seat: Seat, how: Way, until: Deadline): Promise<void> {
     const { world, history } = this.#context
     const old = new Map<string, ChatClient>()
     for (const node of world.nodes) {
@@ -61,15 +60,10 @@ export class RevokedAccounts {
       if (client) old.set(node, client)
     }
     const isDone = await this.#carryOut(seat, how)
+    const f = isDone ? 'revoked' : 'not-revoked'
+    history.record({ process: 'observer', type: 'ok', f, key: seat.user, value: { how } })
     if (isDone) {
-      history.record({
-        process: 'observer',
-        type: 'ok',
-        f: 'revoked',
-        key: seat.user,
-        value: { how },
-      })
-      const end = Math.min(until, performance.now() + watchedMs)
+      const end = Math.min(until.at, performance.now() + watchedMs)
       await Promise.all(world.nodes.map((each) => this.#try(seat, each, old.get(each), end)))
     }
     for (const client of old.values()) client.close()

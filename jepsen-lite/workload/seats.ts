@@ -45,12 +45,15 @@ export function doorsOf({ nodes, edges = [] }: WorkloadContext['world']): readon
 
 /** Logged in and attached to `topics`, at `node`; undefined when that did not work out. */
 export async function sitDown(
-  { world, callDeadlineMs }: WorkloadContext,
+  { world, callDeadlineMs, history }: WorkloadContext,
   seat: Seat,
-  options: { node: string; topics: readonly string[]; onClose?: () => void },
+  options: { node: string; topics: readonly string[]; onClose?: (why: string) => void },
 ): Promise<ChatClient | undefined> {
   const { node, topics, onClose } = options
-  const client = await ChatClient.open(world.clientAddress(node), callDeadlineMs, onClose)
+  const onViolation = (says: string): void =>
+    void history.record({ process: 'observer', type: 'ok', f: 'violation', node, value: { says } })
+  const told = { onViolation, ...(onClose && { onClose }) }
+  const client = await ChatClient.open(world.clientAddress(node), callDeadlineMs, told)
   if (!client) return undefined
   const results = [await client.resume(seat.token)]
   for (const topic of topics) {

@@ -77,6 +77,11 @@ test.for([
     ],
     'valid',
   ],
+  [
+    'a cold start excuses nothing',
+    [...load(0, 10, 900), ...load(10, 15, 20), ...fault('hostile', 15, 20), ...load(15, 20, 90)],
+    'invalid',
+  ],
   ['too few operations', [...load(0, 5, 20), ...fault('hostile', 5, 6)], 'unknown'],
 ] as const)('fairness: %s', ([, lines, result]) => {
   expect(fairness.check(history(lines), defaultCheckOptions).result).toBe(result)
@@ -92,6 +97,7 @@ const accepted = (time: number, tookMs = 5) =>
 test.for([
   ['nothing is accepted', [revoked, observed(20, 'refused-revoked', { count: 9 })], 'valid'],
   ['nothing was tried', [revoked], 'unknown'],
+  ['no revocation was done', [observed(10, 'not-revoked', { how: 'deletion' })], 'unknown'],
   ['within the bound', [revoked, accepted(11)], 'valid'],
   ['asked within the bound, answered later', [revoked, accepted(14, 3_500)], 'valid'],
   ['too late', [revoked, accepted(13)], 'invalid'],

@@ -1,8 +1,11 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
+import { ChatClient } from '../../jepsen-lite/client/chat-client.ts'
+import { closedByUs } from '../../jepsen-lite/client/connection.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
+import { HistoryWriter } from '../../jepsen-lite/history.ts'
 import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import type { RunSummary } from '../../jepsen-lite/report/run-summary.ts'
@@ -10,7 +13,12 @@ import { runOne } from '../../jepsen-lite/run.ts'
 import type { RunOptions } from '../../jepsen-lite/run.ts'
 import { sleep } from '../../jepsen-lite/sleep.ts'
 import { createRunFolder } from '../../jepsen-lite/store.ts'
+import { Listener } from '../../jepsen-lite/workload/listener.ts'
 import { workloads } from '../../jepsen-lite/workload/registry.ts'
+import { makeSeats } from '../../jepsen-lite/workload/seats.ts'
+import type { Seat } from '../../jepsen-lite/workload/seats.ts'
+import type { WorkloadContext } from '../../jepsen-lite/workload/workload.ts'
+import { ToyServer } from './toy-server.ts'
 import { ToyWorld } from './toy-world.ts'
 
 const store = mkdtempSync(join(tmpdir(), 'jepsen-lite-'))
@@ -76,6 +84,68 @@ test('edges that send their clients away in order, while the nodes behind them a
   const summary = await runOne({ ...run, nemeses: [{ ...restart, lastsMs: 0 }] })
   const verdict = summary.judgement.verdicts.find(({ checker }) => checker === 'connections')
   expect(verdict?.result).toBe('invalid')
+})
+
+/** A world whose toy is changed so before any client comes. */
+function worldWith(change: (toy: ToyServer) => void): ToyWorld {
+  return new (class extends ToyWorld {
+    override async start(): Promise<void> {
+      await super.start()
+      change(this.toy)
+    }
+  })(3)
+}
+
+const afterAck = (more: (ack: object) => string) => (toy: ToyServer) => {
+  toy.also = (_, body) => (body['code'] === 202 ? [more(body)] : [])
+}
+
+test.concurrent.for<[string, (toy: ToyServer) => void]>([
+  ['no message', afterAck(() => '{"data":{"topic":"x","se')],
+  ['never asked', afterAck(() => JSON.stringify({ data: { topic: 'grpOther', seq: 1 } }))],
+  ['second answer', afterAck((ack) => JSON.stringify({ ctrl: { ...ack, code: 403 } }))],
+  ['not newest first', (toy) => (toy.isOldestFirst = true)],
+])('wrong frames are caught: %s', async ([says, change]) => {
+  const { judgement } = await runOne({ ...options('publish', worldWith(change)), nemeses: [] })
+  const verdict = judgement.verdicts.find(({ checker }) => checker === 'frames')
+  expect(verdict?.anomalies[0]?.says).toContain(says)
+})
+
+test('a subscriber who gets nothing does not leave by himself, so that it shows in the end', async () => {
+  const world = worldWith((toy) => (toy.isLate = true))
+  await world.start()
+  const history = new HistoryWriter({ path: join(store, 'deaf.jsonl') })
+  const prng = new Prng(1)
+  const context = { world, history, prng, callDeadlineMs: 5_000 } as unknown as WorkloadContext
+  const [seat] = (await makeSeats(context, 1)) as [Seat]
+  const own = { name: 's', topic: 'grpT', via: 'cursor', stayMs: 1 } as const
+  const listener = new Listener({ ...own, context, seat, prng })
+  const detaches = (): number => history.ops.filter(({ f }) => f === 'detach').length
+  let looks = 0
+  let before = -1
+  await listener.run(() => {
+    if (++looks === 10) {
+      before = detaches()
+      world.toy.send('grpT', 1)
+    }
+    return looks > 10 && detaches() > 0
+  })
+  expect(before).toBe(0)
+  listener.close()
+  await Promise.all([history.close(), world.stop()])
+})
+
+test('members who close their connections themselves have not lost them', async () => {
+  const closes: string[] = []
+  const toy = await ToyServer.start()
+  const open = () => ChatClient.open(toy.address, 5_000, { onClose: (why) => closes.push(why) })
+  ;(await open())?.close()
+  const sentAway = await open()
+  toy.sendAllAway()
+  await vi.waitUntil(() => sentAway?.isOpen === false)
+  sentAway?.close()
+  toy.stop()
+  expect(closes.map((why) => why === closedByUs)).toEqual([true, false])
 })
 
 class Liar extends ToyWorld {

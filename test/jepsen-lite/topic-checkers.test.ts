@@ -251,6 +251,11 @@ table(phantom, [
     [...publish('a.1', 'fail'), ...publish('a.1', 1), ...final(['a.1'])],
     [],
   ],
+  [
+    'refused, seen, and then acknowledged',
+    [...publish('a.1', 'fail'), ...deliver(1, 'a.1'), ...publish('a.1', 1)],
+    ['before-sending'],
+  ],
   ['seen before it was sent', [...deliver(1, 'a.1'), ...publish('a.1', 1)], ['before-sending']],
   ['damaged', [...publish('a.1', 1), ...lines('deliver', hurt, 's')], ['damaged']],
   ['damaged where it is stored', [...publish('a.1', 1), ...lines('read-all', [hurt])], ['damaged']],

@@ -36,6 +36,10 @@ export class ToyServer {
   amidPage: (() => void) | undefined
   /** Nothing is sent live but by `send`. */
   isLate = false
+  /** What is sent behind each frame. */
+  also: ((part: string, body: Body) => readonly string[]) | undefined
+  /** Pages begin with their oldest message. */
+  isOldestFirst = false
 
   static async start(): Promise<ToyServer> {
     const toy = new ToyServer()
@@ -91,6 +95,7 @@ export class ToyServer {
 
   #send(socket: WebSocket, part: string, body: object): void {
     socket.send(JSON.stringify({ [part]: body }))
+    for (const text of this.also?.(part, body) ?? []) socket.send(text)
   }
 
   #serve(socket: WebSocket): void {
@@ -223,6 +228,7 @@ export class ToyServer {
     const end = Math.min(log.length, (data.before ?? Infinity) - 1)
     const rows: number[] = []
     for (let seq = end; seq >= data.since && rows.length < data.limit; seq--) rows.push(seq)
+    if (this.isOldestFirst) rows.reverse()
     this.beforePage?.()
     for (const seq of rows) {
       this.#send(socket, 'data', { topic, seq, content: log[seq - 1]?.content })
