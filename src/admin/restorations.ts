@@ -16,6 +16,8 @@ import { orderFrom } from './order-from.ts'
 
 /** Turns in which the rows of a deleted topic are removed. Each takes thousands. */
 const maxSweeps = 100_000
+/** Nothing names the files of a topic until it is back. They are kept so long for that, ms. */
+const holdMs = 24 * 3_600_000
 
 /** A name by which a user logs in: here, or at another system. */
 interface SavedName extends Pick<LoginRecord, 'secret' | 'level'> {
@@ -103,8 +105,13 @@ export class Restorations {
     return made
   }
 
-  /** → true: the cluster has the file, so its bytes need not be sent. */
+  /**
+   * → true: the cluster has the file, so its bytes need not be sent. Either way no round removes it, or the bytes that
+   * come, before its topic is back.
+   */
   async hasFile(file: FileId): Promise<AdminAnswer<boolean>> {
+    const held = await orderFrom(this.#topics, file, { kind: 'file-begin', uid: '', holdMs })
+    if (!held.ok) return held
     const found = await orderFrom(this.#topics, file, { kind: 'file-find' })
     return found.ok
       ? { ok: true, value: typeof found.value === 'object' && found.value !== null }

@@ -52,6 +52,7 @@ export class SingleRestore {
   readonly #to: RunningCluster
   readonly #listener: BackupProgress
   readonly #counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
+  readonly #stored: ReadonlyMap<FileId, StoredFile>
   #files = 0
 
   constructor(
@@ -61,6 +62,7 @@ export class SingleRestore {
     listener: BackupProgress,
   ) {
     this.#manifest = manifest
+    this.#stored = new Map(manifest.files.map((file) => [file.id, file]))
     this.#from = from
     this.#to = to
     this.#listener = listener
@@ -140,7 +142,7 @@ export class SingleRestore {
 
   async #fetchFiles(files: Iterable<FileId>): Promise<void> {
     for (const id of new Set(files)) {
-      const file = this.#manifest.files.find((it) => it.id === id)
+      const file = this.#stored.get(id)
       if (file === undefined || (await this.#to.hasFile(id))) continue
       const from = this.#from
       const parts = async function* () {
@@ -222,7 +224,13 @@ class OpenTopic {
     if (!this.#isWanted) return false
     await this.#send()
     const { files = [], public: card } = state.description
-    await this.#deps.files([...files, ...shownFiles(card), ...state.rare.attachments.all()])
+    const { attachments, scheduled } = state.rare
+    await this.#deps.files([
+      ...files,
+      ...shownFiles(card),
+      ...attachments.all(),
+      ...scheduled.files(),
+    ])
     await this.#deps.to.topic(this.name, encodeEffects(this.#small))
     return true
   }

@@ -60,6 +60,11 @@ export class Attachments {
     return [...this.#pages.in([[0, Infinity]])].flatMap(([, files]) => files)
   }
 
+  /** The files of these messages were told in another life of the topic that they are gone. */
+  forget(spans: readonly Span[]): void {
+    this.#pages.take(spans)
+  }
+
   /** The messages in `spans` are gone for everybody. */
   release(spans: readonly Span[]): void {
     if (!this.#pages.isEmpty) this.#gone = joinSpans([...this.#gone, ...spans])

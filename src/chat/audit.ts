@@ -62,12 +62,13 @@ export function withAudit(
  */
 export class AuditLog implements Entity {
   readonly name: string
-  readonly #entries: AuditEntry[] = []
+  /** They stay encoded: a migration makes a hundred thousand, and few are ever read. */
+  readonly #entries: Uint8Array[]
   #written: number
 
   constructor(name: string, rows: readonly Row[]) {
     this.name = name
-    for (const { value } of rows) this.#entries.push(fromJsonRow(value) as AuditEntry)
+    this.#entries = rows.map(({ value }) => value)
     this.#written = this.#entries.length
   }
 
@@ -78,25 +79,26 @@ export class AuditLog implements Entity {
   ask(ask: EntityRequest): EntityResult {
     if (!isRequestOf('audit', ask)) return respond(null)
     if (ask.kind === 'audit-add') {
-      this.#entries.push(ask.entry)
+      this.#entries.push(jsonRow(ask.entry))
       return respond(true)
     }
     const end = Math.max(0, this.#entries.length - ask.skip)
-    return respond(this.#entries.slice(Math.max(0, end - ask.limit), end).toReversed())
+    const page = this.#entries.slice(Math.max(0, end - ask.limit), end).toReversed()
+    return respond(page.map((row) => fromJsonRow(row) as AuditEntry))
   }
 
   fact(fact: Fact): EntityResult {
-    if (fact.kind === 'audit') this.#entries.push(fact.entry)
+    if (fact.kind === 'audit') this.#entries.push(jsonRow(fact.entry))
     return respond(null)
   }
 
   takeWrites(): readonly Write[] {
     const from = this.#written
     this.#written = this.#entries.length
-    return this.#entries.slice(from).map((entry, i) => {
+    return this.#entries.slice(from).map((value, i) => {
       const key = new Uint8Array(4)
       new DataView(key.buffer).setUint32(0, from + i)
-      return { table: tables.entry, key, value: jsonRow(entry) }
+      return { table: tables.entry, key, value }
     })
   }
 

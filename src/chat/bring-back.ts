@@ -81,6 +81,8 @@ export function bringBackTopic(
   const back = [...kept.values(), ...reactions]
   const writes = [...before.takeWrites(), ...back]
   const state = new TopicState(name, back, isNew ? undefined : before)
+  state.rare.reactions.skipTo(before.lastReaction)
+  state.rare.attachments.forget(state.hiddenFrom('', 1, saved.seq + 1))
   const { description } = state
   description.tags = description.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
   description.epoch = (description.epoch ?? 0) + 1

@@ -141,7 +141,7 @@ export class Conversation implements Entity {
       case 'call-end': {
         const t = ownTurn(this.#state, env)
         endCall(t, ask.seq, ask.isLate)
-        return { response: true, events: t.d.events, outbox: t.d.outbox }
+        return this.#tellingFiles({ response: true, events: t.d.events, outbox: t.d.outbox })
       }
       case 'notice-readers':
         return respond(noticeReaders(this.#state, ask.seq, ask.from))
@@ -156,7 +156,8 @@ export class Conversation implements Entity {
         this.#state.producers.end(ask.uid, ask.producer)
         return respond(true)
       case 'sweep':
-        this.#state.trim(env.now, env.limits)
+        // A topic that is not there may be getting its messages back.
+        if (this.#state.live) this.#state.trim(env.now, env.limits)
         return this.#tellingFiles(respond(this.#state.erase()))
       default:
         return unreachable(ask)

@@ -2,7 +2,7 @@ import { sometimes } from '../assert.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { D, J, P, R } from './access-mode.ts'
 import type { DelCommand } from './command.ts'
-import { maxDeletions } from './deletion-log.ts'
+import { maxDeletedSpans, maxDeletions } from './deletion-log.ts'
 import type { MessageLookUp } from './message-look-up.ts'
 import { malformedReply, ok, policy, replies } from './replies.ts'
 import {
@@ -20,6 +20,8 @@ import type { Turn } from './turn.ts'
 import { ownReadOf, readOf } from './read-marks.ts'
 
 const badSpans = `delseq lists numbers of messages that are there, as {"low": 5} or {"low": 5, "hi": 8} without the last; at most ${maxDeletedIds}, unless they follow each other`
+
+const tooManySpans = `a topic remembers at most ${maxDeletedSpans} deleted ranges; delete one range at a time`
 
 /**
  * `{del msg}` (protocol.md 5.8): deletes for everybody if the user has D or has written all of it, otherwise only for
@@ -51,11 +53,17 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   const whole = s.rare.edits.withEdits(hard ? clipSpans(asked, youngFrom, end) : asked, end)
   // The topic remembers each deletion, so nobody may fill it by deleting the same again and again.
   const viewer = hard ? '' : actor.uid
-  const spans = shownTo(s, viewer, whole)
-  if (spans.length === 0) {
+  const fresh = shownTo(s, viewer, whole)
+  if (fresh.length === 0) {
     // What is left is too old. If the answer were "done", clients would drop what others still see.
     if (shownTo(s, viewer, asked).length > 0) return void d.parts.push(replies.denied)
     return void d.parts.push(ok({ del: Math.max(s.head.clear, hard ? 0 : member.clear) }))
+  }
+
+  // Earlier deletions can cut one range into any number of pieces.
+  const spans = fresh.length > maxDeletedIds ? whole : fresh
+  if (spans.length > 1 && s.deletions.spans + spans.length > maxDeletedSpans) {
+    return void d.parts.push(policy(tooManySpans))
   }
 
   // Those who are away see it in their list when they come.

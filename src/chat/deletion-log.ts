@@ -3,7 +3,13 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Row } from './entity.ts'
 import type { Write } from './outcome.ts'
 import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
-import { countIds, firstEndingAbove, highestOutside, joinSpans, spansWithin } from './seq-ranges.ts'
+import {
+  firstEndingAbove,
+  highestOutside,
+  joinSpans,
+  spansWithin,
+  withSpans,
+} from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
@@ -11,6 +17,8 @@ import { tables } from './tables.ts'
 const maxListed = 8_192
 /** Delete transactions that a topic keeps. Above: refused as `policy`. */
 export const maxDeletions = 100_000
+/** Spans of all of them. Above: only deletions of a single span are taken. */
+export const maxDeletedSpans = 200_000
 
 /** Transactions that are forgotten each time the topic is trimmed. */
 const maxDropped = 64
@@ -36,24 +44,37 @@ export class DeletionLog {
   #gone: number[] = []
   #spans = 0
 
-  static open(rows: readonly Row[]): DeletionLog {
+  static open(rows: readonly Row[], last = Infinity): DeletionLog {
     const log = new DeletionLog()
-    log.read(rows)
+    log.read(rows, last)
     log.#entries.sort((a, b) => a.id - b.id)
     return log
   }
 
-  /** Takes stored rows that follow those before, ascending. Nothing has been asked yet. */
-  read(rows: readonly Row[]): void {
+  /**
+   * Takes stored rows that follow those before, ascending. Nothing has been asked yet. `last`: the topic's last transaction. A row
+   * above it is the gap of a restore that was broken off and repeated with a smaller leap, and is removed.
+   */
+  read(rows: readonly Row[], last: number): void {
     for (const { key, value } of rows) {
+      const id = numberFromKey(key)
+      if (id > last) {
+        this.#gone.push(id)
+        continue
+      }
       const { uid, spans } = fromJsonRow(value) as Omit<Deletion, 'id'>
-      this.#entries.push({ id: numberFromKey(key), uid, spans })
+      this.#entries.push({ id, uid, spans })
       this.#spans += spans.length
     }
   }
 
   get size(): number {
     return this.#entries.length
+  }
+
+  /** The spans of all transactions, counted. */
+  get spans(): number {
+    return this.#spans
   }
 
   /** Approximate bytes in memory. */
@@ -72,7 +93,7 @@ export class DeletionLog {
     this.#fresh.push(deletion)
     this.#before = null
     const known = this.#hidden?.get(deletion.uid) ?? []
-    this.#hidden?.set(deletion.uid, joinSpans([...known, ...deletion.spans]))
+    this.#hidden?.set(deletion.uid, withSpans(known, deletion.spans))
   }
 
   /** Adds a transaction that says all that an earlier one did, and more. */
@@ -133,9 +154,15 @@ export class DeletionLog {
   }
 
   /** How many messages `uid` must not see in [low, high). Quick, because it is asked for each member. */
-  countHidden(uid: UserId, low: number, high: number): number {
-    if (this.#union(uid).length > 0) return countIds(this.hiddenFrom(uid, low, high))
-    return low < high ? this.#countBelow(high) - this.#countBelow(low) : 0
+  countHidden(uid: UserId | '', low: number, high: number): number {
+    if (low >= high) return 0
+    let count = this.#countBelow(high) - this.#countBelow(low)
+    const own = uid === '' ? none : this.#union(uid)
+    if (own.length === 0) return count
+    for (const [from, to] of spansWithin(own, low, high)) {
+      count += to - from - (this.#countBelow(to) - this.#countBelow(from))
+    }
+    return count
   }
 
   /** How many messages below `seq` are hidden from everybody. */
@@ -175,7 +202,7 @@ export class DeletionLog {
       if (entry === undefined || entry.id < since) break
       if (entry.id >= before || (entry.uid !== '' && entry.uid !== uid)) continue
       clear = Math.max(clear, entry.id)
-      spans.push(...entry.spans)
+      for (const span of entry.spans) spans.push(span)
       left--
     }
     return { clear, spans: joinSpans(spans) }
@@ -210,7 +237,7 @@ export class DeletionLog {
     for (const { uid, spans: more } of this.#entries) {
       const known = spans.get(uid)
       if (known === undefined) spans.set(uid, [...more])
-      else known.push(...more)
+      else for (const span of more) known.push(span)
     }
     for (const [uid, all] of spans) spans.set(uid, joinSpans(all))
     return spans

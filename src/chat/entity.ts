@@ -47,6 +47,8 @@ export interface Env {
   /** Wall clock in ms. Within one owner's term it goes back by more than 5 s or not at all. */
   readonly now: number
   readonly limits: ChatLimits
+  /** The partition has very many messages for others that have not arrived. What would add many more is refused. */
+  readonly isOutboxLong?: boolean
   /**
    * True if a member is online for this topic: attached to it (group), or to their own `me` (p2p).
    */

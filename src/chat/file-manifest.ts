@@ -27,7 +27,7 @@ export interface Manifest {
   readonly shown: number
   /** Something named it once, and nothing does now. So it was deleted, and readers do not get it any more. */
   readonly isDeleted?: true
-  /** When it was registered, or when the last message or description that named it went, ms. */
+  /** When it was registered, or when the last message or description that named it went, ms. Later, while a restore holds it. */
   readonly since: number
 }
 
@@ -54,10 +54,13 @@ export class FileManifest implements Entity {
     if (!isRequestOf('file', ask)) return respond(null)
     const manifest = this.#manifest
     switch (ask.kind) {
-      case 'file-begin':
+      case 'file-begin': {
         // The same request again is a retry.
-        if (manifest === null) this.#set({ uid: ask.uid, named: 0, shown: 0, since: env.now })
+        const since = env.now + (ask.holdMs ?? 0)
+        if (manifest === null) this.#set({ uid: ask.uid, named: 0, shown: 0, since })
+        else if (ask.holdMs !== undefined) this.#set({ ...manifest, since })
         return respond('ok')
+      }
       case 'file-commit':
         return this.#commit(ask.file)
       case 'file-find':

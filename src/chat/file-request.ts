@@ -5,9 +5,9 @@ import type { FileFacts } from './ask.ts'
 export type FileRequest =
   /**
    * File: it is about to be sent to the nodes that store it. `uid` is empty for an upload at
-   * sign-up. → 'ok'
+   * sign-up. `holdMs`: it stays so much longer while nothing names it, also if it is there already. → 'ok'
    */
-  | { readonly kind: 'file-begin'; readonly uid: UserId | '' }
+  | { readonly kind: 'file-begin'; readonly uid: UserId | ''; readonly holdMs?: number }
   /**
    * File: a majority of the nodes that store it have it. → 'ok' | 'gone' (too late: the upload was
    * given up)

@@ -42,6 +42,7 @@ function topicRows(name: TopicName, rows: readonly Row[], { by, now }: Leap): re
   head.seq += by
   head.deletions += by
   s.times.leap(gap)
+  if (s.lastReaction > 0) s.rare.reactions.skipTo(s.lastReaction + by)
   s.hide('', [gap])
   for (const member of s.members.all()) {
     member.updated = now

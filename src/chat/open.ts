@@ -19,9 +19,9 @@ import type { UserId } from '../ids/user-id.ts'
 /** Rows that an entity takes in one step while it is opened. Between steps its node does other work. */
 export const rowsPerStep = 4_096
 
-const { member, deletion, carrier, attachment, edit, reaction } = tables
+const { member, deletion, list, carrier, attachment, edit, reaction } = tables
 /** The tables that can have a hundred thousand rows. */
-const growing: readonly number[] = [member, deletion, carrier, attachment, edit, reaction]
+const growing: readonly number[] = [member, deletion, list, carrier, attachment, edit, reaction]
 
 /** As {@link openEntity}, for very many rows, which are in the order of their keys. Yields between steps. */
 export function* openInSteps(name: string, rows: readonly Row[]): Generator<void, Entity> {

@@ -89,6 +89,14 @@ export class Reactions {
     })
   }
 
+  /** The next reaction gets a number above this one, which clients may have seen. */
+  skipTo(number: number): void {
+    if (number <= this.#last) return
+    this.#last = number
+    this.#dirty ??= new Set()
+    this.#dirty.add(0)
+  }
+
   /** Who has reacted to the message. */
   users(seq: number): Set<UserId> {
     return new Set(this.#reacted(seq).flatMap(([, ...reacted]) => reacted.map(([uid]) => uid)))

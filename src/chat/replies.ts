@@ -35,6 +35,7 @@ export const replies = {
   tooLarge: refused('too-large'),
   notImplemented: refused('not-implemented'),
   busy: refused('busy'),
+  overloaded: refused('queue-full'),
   /** Whether it was done at an earlier try, nobody can say any more. */
   unknown: refused('no-answer'),
 } as const satisfies Record<string, CtrlPart>

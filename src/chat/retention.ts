@@ -225,6 +225,6 @@ export function sweepOf(
   const marks = TimeMarks.open(row)
   const isOver =
     keptFrom(decoded, marks, now, limits) > kept || marks.expired(decoded, now) !== null
-  const isDue = swept < kept || isOver
+  const isDue = swept < kept || (isOver && decoded.state === 'live')
   return { isDue, isLimited: marks.isLimited }
 }

@@ -21,6 +21,13 @@ export function joinSpans(spans: readonly Span[]): Span[] {
   return joined
 }
 
+/** The same for two lists, of which the first may be very long: only the part of it that `more` touches is looked at. */
+export function withSpans(spans: readonly Span[], more: readonly Span[]): Span[] {
+  const from = firstEndingAbove(spans, (more[0]?.[0] ?? Infinity) - 1)
+  const to = Math.max(from, firstEndingAbove(spans, more.at(-1)?.[1] ?? 0) + 1)
+  return spans.slice(0, from).concat(joinSpans(spans.slice(from, to).concat(more)), spans.slice(to))
+}
+
 export function isIn(spans: readonly Span[], seq: number): boolean {
   const span = spans[firstEndingAbove(spans, seq)]
   return span !== undefined && span[0] <= seq

@@ -83,7 +83,7 @@ export class TopicState {
     this.#erasing = new Erasing(row(selfKeys.erasing))
     this.times = TimeMarks.open(row(selfKeys.times))
     this.members = Members.open(of(tables.member))
-    this.deletions = DeletionLog.open(of(tables.deletion))
+    this.deletions = DeletionLog.open(of(tables.deletion), this.head.deletions)
     this.producers = before?.producers ?? Producers.open(of(tables.producer))
     this.#rare = RareTables.open(rows, before?.rare.sentKeys)
     const call = row(selfKeys.call)
@@ -95,7 +95,7 @@ export class TopicState {
   read(rows: readonly Row[]): void {
     const of = (table: number): Row[] => rows.filter((row) => row.table === table)
     this.members.read(of(tables.member))
-    this.deletions.read(of(tables.deletion))
+    this.deletions.read(of(tables.deletion), this.head.deletions)
     this.rare.attachments.read(of(tables.attachment))
     this.rare.edits.read(of(tables.edit))
     this.rare.reactions.read(of(tables.reaction))
@@ -187,8 +187,7 @@ export class TopicState {
   enter(uid: UserId, now: number, reader: boolean): Member {
     const member = this.members.enter(uid, now, reader)
     const { seq } = this.head
-    const [hidden] = this.hiddenFrom('', 1, seq + 1)
-    if (hidden !== undefined && hidden[0] === 1 && hidden[1] === seq + 1) {
+    if (seq > 0 && this.countHidden('', 1, seq + 1) === seq) {
       member.read = seq
       member.recv = seq
       this.members.rose(member)
@@ -211,7 +210,7 @@ export class TopicState {
   }
 
   /** How many messages `uid` must not see in [low, high). */
-  countHidden(uid: UserId, low: number, high: number): number {
+  countHidden(uid: UserId | '', low: number, high: number): number {
     const from = Math.min(high, Math.max(low, this.head.kept))
     return from - low + this.deletions.countHidden(uid, from, high)
   }

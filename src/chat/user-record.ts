@@ -94,12 +94,18 @@ export class UserRecord {
         this.#accountBytes = row.value.length
       } else if (row.table === tables.self && row.key[0] === key.seen[0]) {
         this.seen = fromJsonRow(row.value) as { when: number; ua: string }
-      } else if (row.table === tables.list) {
-        const reader = new RowReader(row.value)
-        const listed = { updated: reader.varint(), left: reader.varint() }
-        this.list.set(topicFromKey(row.key), listed)
-        if (listed.left > 0) this.#gone++
       }
+    }
+    this.read(rows.filter(({ table }) => table === tables.list))
+  }
+
+  /** Takes stored rows of the list. */
+  read(rows: readonly Row[]): void {
+    for (const row of rows) {
+      const reader = new RowReader(row.value)
+      const listed = { updated: reader.varint(), left: reader.varint() }
+      this.list.set(topicFromKey(row.key), listed)
+      if (listed.left > 0) this.#gone++
     }
   }
 

@@ -1,4 +1,5 @@
 import { fndTopic, kindOf } from '../ids/topic-name.ts'
+import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, P, selfTopicMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
@@ -16,6 +17,11 @@ import { listFiles, tellShown } from './shown-files.ts'
 import { setTags } from './set-tags.ts'
 import { pres } from './turn.ts'
 import type { Account, UserRecord } from './user-record.ts'
+
+/** Topics that hear of a new card of a user. Above: groups first, because the others only pass the news on. */
+export const maxCardTopics = 16_384
+/** A user with more topics must wait with a new card while the partition has much to tell. */
+const fewTopics = 16
 
 /** A command on `me` that is being evaluated. */
 export interface MeTurn {
@@ -112,6 +118,8 @@ function setDesc(t: MeTurn, said: SetDesc, files: SetCommand['files']): CtrlPart
     { owner: true, member: true, root: actor.level === 'root' },
   )
   if ('code' in change) return change
+  const mayTellMany = record.topics > fewTopics && shownColumns.some((name) => name in said)
+  if (mayTellMany && env.isOutboxLong === true) return replies.overloaded
   if (listFiles(d.outbox, account, files)) record.touchAccount()
   account.defaults = change.defaults
   const isShown = applyChange(account, change.columns, shownColumns)
@@ -129,9 +137,15 @@ function setDesc(t: MeTurn, said: SetDesc, files: SetCommand['files']): CtrlPart
 
 /** Others hear of it from the topics that they share with the user. */
 function tellContacts({ uid, record, d }: MeTurn): void {
+  const groups: TopicName[] = []
+  const chats: TopicName[] = []
   for (const [topic, { left }] of record.list) {
-    if (left > 0 || !['p2p', 'grp'].includes(kindOf(topic))) continue
-    d.outbox.push({ to: topic, fact: { kind: 'card-changed', uid } })
+    const kind = left > 0 ? undefined : kindOf(topic)
+    if (kind === 'grp') groups.push(topic)
+    else if (kind === 'p2p') chats.push(topic)
+  }
+  for (const to of groups.concat(chats).slice(0, maxCardTopics)) {
+    d.outbox.push({ to, fact: { kind: 'card-changed', uid } })
   }
 }
 

@@ -38,6 +38,10 @@ export class User implements Entity {
     this.#record = new UserRecord(rows)
   }
 
+  read(rows: readonly Row[]): void {
+    this.#record.read(rows)
+  }
+
   evaluate(actor: Actor, command: Command, env: Env): Outcome {
     const { account } = this.#record
     if (account === null || account.state === 'del') return refuse(command, replies.userNotFound)

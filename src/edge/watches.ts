@@ -10,6 +10,9 @@ const listRetryMs = 500
 /** How long a user must work with another program before others hear about it, ms. */
 const agentPauseMs = 5_000
 
+/** Topics of one user whose owners are told in one turn. A bot may have a hundred thousand. */
+export const topicsPerTurn = 4_096
+
 /** A user with a session on `me` here. */
 interface Watching {
   readonly sessions: Map<SessionId, Subscriber>
@@ -24,6 +27,8 @@ interface Watching {
   /** The program of the latest request, if others still see another one. */
   nextAgent: string | undefined
   isHidden: boolean
+  /** How often all owners were to be told anew. Only the latest goes on. */
+  renewals: number
   /**
    * Topics that changed while the list is being read. The list may be older than these changes. Null if
    * it is not being read.
@@ -85,6 +90,7 @@ export class Watches {
         agent: it.isAlone ? userAgent : '',
         nextAgent: undefined,
         isHidden: it.isHidden,
+        renewals: 0,
         changed: null,
         waiting: [],
       }
@@ -191,9 +197,14 @@ export class Watches {
       watching.unknown.delete(topic)
       this.#deps.unwatch(topic, uid)
     }
-    watching.changed = null
-    for (const topic of topics) if (!changed.has(topic)) this.#add(uid, watching, topic, since)
-    this.#allKnown(watching)
+    this.#inTurns(topics.values(), {
+      isWanted: () => this.#watchers.get(uid) === watching && watching.changed === changed,
+      each: (topic) => changed.has(topic) || this.#add(uid, watching, topic, since),
+      done: () => {
+        watching.changed = null
+        this.#allKnown(watching)
+      },
+    })
   }
 
   #add(
@@ -213,7 +224,25 @@ export class Watches {
   /** Tells all owners what others may see of the user now. */
   #renew(uid: UserId, watching: Watching): void {
     const face = faceOf(uid, watching)
-    for (const topic of watching.topics) this.#deps.watch(topic, face)
+    const renewal = ++watching.renewals
+    this.#inTurns([...watching.topics].values(), {
+      isWanted: () => this.#watchers.get(uid) === watching && watching.renewals === renewal,
+      each: (topic) => watching.topics.has(topic) && this.#deps.watch(topic, face),
+    })
+  }
+
+  /** The first topics at once, and the others in later turns for as long as that is wanted. */
+  #inTurns(
+    topics: Iterator<TopicName, undefined>,
+    work: { isWanted(): boolean; each(topic: TopicName): unknown; done?(): void },
+  ): void {
+    if (!work.isWanted()) return
+    for (let n = 0; n < topicsPerTurn; n++) {
+      const { done, value } = topics.next()
+      if (done === true) return work.done?.()
+      work.each(value)
+    }
+    this.#deps.after(1, () => this.#inTurns(topics, work))
   }
 
   #whenKnown(watching: Watching, withinMs: number, ready: () => void): void {

@@ -82,13 +82,15 @@ export class RuleEnv implements Env {
   readonly #presence: OnlineUsers
   #name = ''
   now = 0
+  isOutboxLong = false
 
   constructor(limits: ChatLimits, presence: OnlineUsers) {
     this.limits = limits
     this.#presence = presence
   }
 
-  at(name: string, now: number): this {
+  at(name: string, now: number, isOutboxLong = false): this {
+    this.isOutboxLong = isOutboxLong
     this.#name = name
     // Hide small steps back of the clock. After a large one the time before was wrong.
     if (now > this.now || this.now - now > maxStepBackMs) this.now = now

@@ -24,6 +24,8 @@ export type SendOutbox = (
  * replicated state.
  */
 const maxMessagesInFlight = 256
+/** With so many messages waiting the outbox is long, and rules refuse what would add many more. */
+export const longOutbox = 16_384
 /** Pause before a delivery without an answer is repeated, ms. */
 const retryMs = 50
 
@@ -134,6 +136,10 @@ export class Outbox {
   takeArrived(effects: Effect[]): void {
     for (const effect of this.#arrived) effects.push(effect)
     this.#arrived = []
+  }
+
+  get isLong(): boolean {
+    return this.#messages >= longOutbox
   }
 
   get hasArrived(): boolean {

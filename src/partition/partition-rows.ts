@@ -14,7 +14,7 @@ import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
 import { keyAfter } from '../store/keys.ts'
 import { withoutBlocks } from '../store/message-blocks.ts'
-import type { Store } from '../store/store.ts'
+import type { KeyRange, Pair, Store } from '../store/store.ts'
 import { knowEffects } from './effect.ts'
 import type { Inbox } from './inbox.ts'
 import type { Outbox } from './outbox.ts'
@@ -178,16 +178,21 @@ export class PartitionRows {
     return rows.concat(await this.#latest(entity, now - repeatMs))
   }
 
-  /** In steps, because they may be very many. Nobody writes them meanwhile: the entity is not open. */
+  /** Nobody writes them meanwhile: the entity is not open. */
   async #belowMessages(entity: Uint8Array): Promise<Row[]> {
-    const { gte, lt } = tableRange(entity, 0, tables.messages)
-    const rest = { gte: join(this.prefix, gte), lt: join(this.prefix, lt), limit: rowsPerStep }
     const rows: Row[] = []
-    for (;;) {
-      const found = await this.#store.range({ ...rest })
-      for (const row of found) rows.push(this.#row(row))
-      if (found.length < rowsPerStep) return rows
-      rest.gte = keyAfter(found[rowsPerStep - 1]![0])
+    await this.#inSteps(tableRange(entity, 0, tables.messages), (row) => rows.push(this.#row(row)))
+    return rows
+  }
+
+  /** Gives `take` all rows of a range, which may be very many, a bounded number in each turn. */
+  async #inSteps(range: KeyRange, take: (row: Pair) => void): Promise<void> {
+    const lt = join(this.prefix, range.lt)
+    for (let gte = join(this.prefix, range.gte); ;) {
+      const found = await this.#store.range({ gte, lt, limit: rowsPerStep })
+      for (const row of found) take(row)
+      if (found.length < rowsPerStep) return
+      gte = keyAfter(found[rowsPerStep - 1]![0])
     }
   }
 
@@ -315,16 +320,12 @@ export class PartitionRows {
   /** Fills the outbox and inbox of a new owner. False: a restore writes here, so nobody may own the partition. */
   async readMail(outbox: Outbox, inbox: Inbox): Promise<boolean> {
     if ((await this.#store.get(join(this.prefix, restoringKey))) !== undefined) return false
-    const found = await this.#store.range({
-      gte: join(this.prefix, mailRange.gte),
-      lt: join(this.prefix, mailRange.lt),
-    })
-    for (const [key, value] of found) {
+    await this.#inSteps(mailRange, ([key, value]) => {
       const row = readMailRow(key.subarray(this.prefix.length), value)
       if (row.kind === 'counter') outbox.restoreCounter(row.target, row.counter)
       else if (row.kind === 'item') outbox.restoreItem(row.target, row.counter, value)
       else inbox.restore(row.source, row.counter)
-    }
+    })
     return true
   }
 

@@ -201,7 +201,7 @@ export class Partition {
     this.#meters.evaluations.add()
     let result: T
     try {
-      result = it.rule(entity, this.#env.at(name, this.#clock.now()))
+      result = it.rule(entity, this.#env.at(name, this.#clock.now(), this.#outbox?.isLong))
     } catch (error) {
       this.#logger.error({ partition: this.id, entity: name, error }, 'a rule failed')
       this.#meters.broken.add()

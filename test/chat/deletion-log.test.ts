@@ -1,8 +1,15 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { DeletionLog } from '../../src/chat/deletion-log.ts'
-import { countIds } from '../../src/chat/seq-ranges.ts'
-import { anna, ben } from './world.ts'
+import type { SeqRange } from '../../src/chat/command.ts'
+import { DeletionLog, maxDeletedSpans } from '../../src/chat/deletion-log.ts'
+import type { Row } from '../../src/chat/entity.ts'
+import { jsonRow, numberKey } from '../../src/chat/row-bytes.ts'
+import { countIds, joinSpans, withSpans } from '../../src/chat/seq-ranges.ts'
+import type { Span } from '../../src/chat/seq-ranges.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { TopicState } from '../../src/chat/topic-state.ts'
+import { anna, ben, codes, people, team } from './world.ts'
+import type { World } from './world.ts'
 
 const deletion = fc.record({
   uid: fc.constantFrom('' as const, anna),
@@ -23,4 +30,60 @@ test('what is hidden is counted as it is listed', () => {
       }
     }),
   )
+})
+
+test('spans that are added to a long list are joined as all would be', () => {
+  const span = fc.tuple(fc.nat(80), fc.nat(5)).map(([low, length]): Span => [low, low + length])
+  const spans = fc.array(span).map(joinSpans)
+  fc.assert(
+    fc.property(spans, spans, (known, more) => {
+      expect(withSpans(known, more)).toEqual(joinSpans([...known, ...more]))
+    }),
+    { numRuns: 1_000 },
+  )
+})
+
+/** The odd numbers from `first` on, so many. */
+const odd = (first: number, count: number): Span[] =>
+  Array.from({ length: count }, (_, n) => [first + 2 * n, first + 2 * n + 1])
+
+test('a transaction of very many spans, as earlier versions stored it, can be read', () => {
+  const rows = [[[2, 3]], odd(1, 200_000)].map((spans, n) => {
+    return { table: tables.deletion, key: numberKey(n + 1), value: jsonRow({ uid: anna, spans }) }
+  })
+  const log = DeletionLog.open(rows)
+  expect(log.countHidden(anna, 1, 1e6)).toBe(200_001)
+  expect(log.since(anna, 0, 9, 9).clear).toBe(2)
+})
+
+/** A group with so many messages, as far as its head says. */
+function longGroup(seq: number, deleted: readonly Span[]): World {
+  const w = people()
+  w.shadowed = false
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  const state = new TopicState(team, [...w.rows.get(team)!.values()])
+  state.head.seq = seq
+  state.hide(anna, deleted)
+  for (const row of state.takeWrites() as Row[]) {
+    w.rows.get(team)!.set(`${row.table}:${Buffer.from(row.key).toString('hex')}`, row)
+  }
+  w.open(team)
+  return w
+}
+
+const remove = (w: World, ...delseq: SeqRange[]) =>
+  w.run(anna, team, { kind: 'del', what: 'msg', delseq, hard: false })
+
+test('a range that earlier deletions cut into very many pieces is stored as one', () => {
+  const w = longGroup(5_000, odd(1, 2_500))
+  expect(remove(w, { low: 1, hi: 5_001 }).events[0]).toMatchObject({
+    delseq: [{ low: 1, hi: 5_001 }],
+  })
+})
+
+test('when a topic remembers very many ranges, it takes only one at a time', () => {
+  const w = longGroup(1e6, odd(101, maxDeletedSpans - 2))
+  expect(codes(remove(w, { low: 1 }, { low: 3 }))).toEqual([200])
+  expect(codes(remove(w, { low: 5 }, { low: 7 }))).toEqual([422])
+  expect(codes(remove(w, { low: 5, hi: 8 }))).toEqual([200])
 })

@@ -239,3 +239,16 @@ test('references are what is there, whatever is done', () => {
     { numRuns: 40 },
   )
 })
+
+test('a file hears that its message has expired also if the end of a call brought that about', () => {
+  const world = people()
+  chatting(world)
+  upload(world, file(1))
+  world.run(anna, chat, { kind: 'set', aux: { keep: 60 } })
+  world.run(anna, chat, pub('x', { files: [file(1)] }))
+  world.now += 40_000
+  world.run(anna, chat, pub('call', { head: '{"webrtc":"started"}' }))
+  world.now += 30_000
+  world.ask(chat, { kind: 'call-end', seq: 2, isLate: true })
+  expect(survives(world, file(1))).toBe(false)
+})

@@ -91,7 +91,7 @@ export function world(deliveries: DeliveryOptions | null = null) {
     deliveries,
   })
   const run = async (): Promise<void> => {
-    for (let i = 0; i < 10; i++) {
+    for (let i = 0; i < 20; i++) {
       time.advance(0)
       await Promise.resolve()
     }

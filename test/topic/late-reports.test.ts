@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { rowsPerStep } from '../../src/chat/open.ts'
 import { maxReports } from '../../src/edge/reports.ts'
 import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -43,7 +44,7 @@ async function scene() {
     const range = store.range.bind(store)
     world.groups[1]!.elect(4)
     store.range = async (query) => {
-      const isEntity = query.limit === undefined
+      const isEntity = query.limit === rowsPerStep
       if (isEntity) await new Promise<void>((resolve) => world.time.after(readMs, resolve))
       return range(query)
     }

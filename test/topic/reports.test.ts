@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { rowsPerStep } from '../../src/chat/open.ts'
 import { maxReports } from '../../src/edge/reports.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -48,7 +49,7 @@ async function scene() {
   const change = async (): Promise<void> => {
     world.groups[1]!.elect(4)
     store.range = async (query) => {
-      if (query.limit !== undefined) return range(query) // of the sweeper
+      if (query.limit !== rowsPerStep) return range(query) // of the sweeper
       reads.most = Math.max(reads.most, ++reads.now)
       await new Promise<void>((resolve) => world.time.after(readMs, resolve))
       reads.now--

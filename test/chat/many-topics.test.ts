@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import type { Entity, Row } from '../../src/chat/entity.ts'
+import { openInSteps, rowsPerStep } from '../../src/chat/open.ts'
+import { RowWriter } from '../../src/chat/row-bytes.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { maxCardTopics } from '../../src/chat/user-set.ts'
+import { topicKey } from '../../src/ids/topic-key.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { anna, codes, people, team } from './world.ts'
+
+const w = people()
+const rename: Command = { kind: 'set', desc: { public: { fn: 'Bot' } } }
+
+/** Anna with so many chats, and last of all one group; and in how many steps she was opened. */
+function bot(chats: number): { user: Entity; steps: number } {
+  const value = new RowWriter().varint(1).varint(0).done()
+  const topics = Array.from({ length: chats }, (_, n) => p2pName(anna, userIdFromHalves(9, n)))
+  const list = [...topics, team].map((it): Row => ({
+    table: tables.list,
+    key: topicKey(it),
+    value,
+  }))
+  const opening = openInSteps(anna, [...w.rows.get(anna)!.values(), ...list])
+  for (let steps = 0; ; steps++) {
+    const step = opening.next()
+    if (step.done === true) return { user: step.value, steps }
+  }
+}
+
+test('a user with very many topics is opened in steps; a new card goes to a bounded number, groups first', () => {
+  const { user, steps } = bot(maxCardTopics + 9)
+  expect(steps).toBe(maxCardTopics / rowsPerStep + 1)
+  expect(user.ask({ kind: 'list' }, w.env(anna)).response).toHaveLength(maxCardTopics + 10)
+  const { outbox } = user.evaluate(w.actor(anna, anna), rename, w.env(anna))
+  expect([outbox.length, outbox[0]?.to]).toEqual([maxCardTopics, team])
+})
+
+test('while the outbox is long, only what would add much to it is refused, and changes nothing', () => {
+  const env = { ...w.env(anna), isOutboxLong: true }
+  const answer = (user: Entity, command: Command) =>
+    codes(user.evaluate(w.actor(anna, anna), command, env))
+  const { user } = bot(100)
+  expect(answer(user, rename)).toEqual([503])
+  expect(user.takeWrites()).toEqual([])
+  expect(answer(user, { kind: 'set', desc: { private: { note: 'x' } } })).toEqual([200])
+  expect(answer(bot(3).user, rename)).toEqual([200])
+})

@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest'
+import type { Subscriber } from '../../src/edge/topics.ts'
+import { topicsPerTurn, Watches } from '../../src/edge/watches.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import type { Watcher } from '../../src/wire/topic-messages.ts'
+import { anna } from '../chat/world.ts'
+
+const topics = Array.from({ length: 2 * topicsPerTurn + 5 }, (_, n) => grpTopic(1, n))
+
+/** Anna has come to `me`, and her list has just been read. */
+async function arrived() {
+  const told = new Map<TopicName, Watcher>()
+  const later: (() => void)[] = []
+  const state = { isReady: false }
+  const watches: Watches = new Watches({
+    list: async () => topics,
+    watch(topic, watcher) {
+      told.set(topic, watcher)
+      watches.known(anna, topic)
+    },
+    unwatch: (topic) => void told.delete(topic),
+    agent() {},
+    after: (ms, task) => void (ms === 1 && later.push(task)),
+  })
+  const session = { uid: anna, sid: 's', userAgent: 'a', isBackground: false } as Subscriber
+  watches.arrive(
+    session,
+    { isAlone: true, isHidden: false, ts: 0 },
+    4_000,
+    () => (state.isReady = true),
+  )
+  await Promise.resolve()
+  const finish = (): void => {
+    while (later.length > 0) later.shift()?.()
+  }
+  return { watches, told, state, finish }
+}
+
+test('very many topics are watched over several turns, and the session is ready after the last', async () => {
+  const { watches, told, state, finish } = await arrived()
+  expect([told.size, state.isReady]).toEqual([topicsPerTurn, false])
+  watches.changed(anna, topics.at(-1)!, true)
+  finish()
+  expect([told.size, told.has(topics.at(-1)!), state.isReady]).toEqual([
+    topics.length - 1,
+    false,
+    true,
+  ])
+})
+
+test('whoever goes meanwhile is watched nowhere', async () => {
+  const { watches, told, finish } = await arrived()
+  watches.depart(anna, 's')
+  finish()
+  expect(told.size).toBe(0)
+})
+
+test('all owners end up with what others may see last', async () => {
+  const { watches, told, finish } = await arrived()
+  finish()
+  watches.agentChanged(anna, 'b')
+  expect([...told.values()].filter(([, agent]) => agent === 'b')).toHaveLength(topicsPerTurn)
+  watches.hide(anna, true)
+  finish()
+  expect(new Set([...told.values()].map(String))).toEqual(new Set([`${anna},b,hidden`]))
+})
