@@ -73,7 +73,7 @@ export class MemberLane {
     const n = ++this.#count
     const body = this.#context.load.body(this.#lane.prng, `${this.#lane.name}.${n}`)
     const asked = (sender: string): object => ({ id: body.id, sender, n, member: this.user })
-    const { outcome } = await this.#lane.operate(
+    const { outcome, error } = await this.#lane.operate(
       { f: 'publish', key: topic, asked },
       async (client, value) => {
         if (client !== this.#place?.client) return notAttached
@@ -83,13 +83,13 @@ export class MemberLane {
         return { outcome: 'ok', told: { ...(value as object), seq: result.params['seq'] } }
       },
     )
-    if (outcome === 'fail') this.#detached('refused')
+    if (outcome === 'fail') this.#refused(error)
   }
 
   async #history(topic: string): Promise<void> {
     const request = { since: 1, limit: pageLimit }
     const asked = (): object => ({ level: 'strong', member: this.user, ...request })
-    const { outcome } = await this.#lane.operate(
+    const { outcome, error } = await this.#lane.operate(
       { f: 'history', key: topic, asked },
       async (client, value) => {
         if (client !== this.#place?.client) return notAttached
@@ -99,7 +99,7 @@ export class MemberLane {
         return { outcome: 'ok', told: { ...(value as object), last: read.last, messages } }
       },
     )
-    if (outcome === 'fail') this.#detached('refused')
+    if (outcome === 'fail') this.#refused(error)
   }
 
   async #leave(topic: string): Promise<void> {
@@ -108,6 +108,15 @@ export class MemberLane {
       client === this.#place?.client ? client.unsubscribe(topic) : notAttached,
     )
     this.#detached('leaves')
+  }
+
+  /**
+   * After a 5xx the server may still have us attached: on a new connection no message of that stream is taken for one of the
+   * next. After a refusal by rules we stay, to see whether messages still come.
+   */
+  #refused(error = ''): void {
+    this.#detached('refused')
+    if (/^5\d\d\b/.test(error)) this.#lane.leave()
   }
 
   #detached(why: string): void {

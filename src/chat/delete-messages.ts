@@ -60,11 +60,8 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
     return void d.parts.push(ok({ del: Math.max(s.head.clear, hard ? 0 : member.clear) }))
   }
 
-  // Earlier deletions can cut one range into any number of pieces.
-  const spans = fresh.length > maxDeletedIds ? whole : fresh
-  if (spans.length > 1 && s.deletions.spans + spans.length > maxDeletedSpans) {
-    return void d.parts.push(policy(tooManySpans))
-  }
+  const spans = toStore(s, { whole, fresh, isOneForAll: hard && asked.length === 1 })
+  if (spans === null) return void d.parts.push(policy(tooManySpans))
 
   // Those who are away see it in their list when they come.
   const others = hard ? [...s.members.all()].filter(({ uid }) => env.isHere(uid)) : [member]
@@ -94,6 +91,19 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
     const whose = { onlyUser: other.uid, evenAttached: true, needs: J | R | P }
     d.events.push(pres('watchers', 'read', { ...whose, seq: ownReadOf(s, other) }))
   }
+}
+
+/**
+ * The spans of the transaction: `fresh`, what is left of `whole` after earlier deletions, unless those cut it into too many pieces.
+ * Null: the topic remembers too many. One range for everybody is always taken, with its edits, or anybody could stop the moderators.
+ */
+function toStore(
+  s: TopicState,
+  { whole, fresh, isOneForAll }: { whole: Span[]; fresh: Span[]; isOneForAll: boolean },
+): Span[] | null {
+  const isFull = s.deletions.spans + fresh.length > maxDeletedSpans
+  const spans = fresh.length > maxDeletedIds || (isFull && whole.length === 1) ? whole : fresh
+  return isFull && spans.length > 1 && !isOneForAll ? null : spans
 }
 
 /** Those of `spans` that are not hidden from the user; '': from everybody. */

@@ -29,6 +29,8 @@ interface Watching {
   isHidden: boolean
   /** How often all owners were to be told anew. Only the latest goes on. */
   renewals: number
+  /** The user wants to hear about all messages from then on, ms. Undefined once the list has been watched. */
+  since: number | undefined
   /**
    * Topics that changed while the list is being read. The list may be older than these changes. Null if
    * it is not being read.
@@ -91,11 +93,12 @@ export class Watches {
         nextAgent: undefined,
         isHidden: it.isHidden,
         renewals: 0,
+        since: it.ts,
         changed: null,
         waiting: [],
       }
       this.#watchers.set(uid, watching)
-      this.#read(uid, watching, it.ts)
+      this.#read(uid, watching)
     }
     const wasBackground = isAllBackground(watching)
     watching.sessions.set(sid, session)
@@ -171,15 +174,14 @@ export class Watches {
     if (watching !== undefined) this.#read(uid, watching)
   }
 
-  /** `since`: the user wants to hear about all messages from then on, ms. */
-  #read(uid: UserId, watching: Watching, since?: number): void {
+  #read(uid: UserId, watching: Watching): void {
     const changed = new Set<TopicName>()
     watching.changed = changed
     const again = (): void => this.#deps.after(listRetryMs, () => this.again(uid))
     this.#deps.list(uid).then((topics) => {
       if (watching.changed !== changed) return // the list is being read again
       if (topics === undefined) again()
-      else this.#listed(uid, watching, new Set(topics), changed, since)
+      else this.#listed(uid, watching, new Set(topics), changed)
     }, again)
   }
 
@@ -188,7 +190,6 @@ export class Watches {
     watching: Watching,
     topics: ReadonlySet<TopicName>,
     changed: ReadonlySet<TopicName>,
-    since: number | undefined,
   ): void {
     if (this.#watchers.get(uid) !== watching) return // the user is gone meanwhile
     for (const topic of watching.topics) {
@@ -199,9 +200,10 @@ export class Watches {
     }
     this.#inTurns(topics.values(), {
       isWanted: () => this.#watchers.get(uid) === watching && watching.changed === changed,
-      each: (topic) => changed.has(topic) || this.#add(uid, watching, topic, since),
+      each: (topic) => changed.has(topic) || this.#add(uid, watching, topic, watching.since),
       done: () => {
         watching.changed = null
+        watching.since = undefined
         this.#allKnown(watching)
       },
     })

@@ -8,7 +8,7 @@ import { countIds, joinSpans, withSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
-import { anna, ben, codes, people, team } from './world.ts'
+import { anna, ben, codes, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const deletion = fc.record({
@@ -86,4 +86,14 @@ test('when a topic remembers very many ranges, it takes only one at a time', () 
   expect(codes(remove(w, { low: 1 }, { low: 3 }))).toEqual([200])
   expect(codes(remove(w, { low: 5 }, { low: 7 }))).toEqual([422])
   expect(codes(remove(w, { low: 5, hi: 8 }))).toEqual([200])
+  // Also one that earlier deletions cut, and for everybody a message with its edit.
+  expect(codes(remove(w, { low: 1, hi: 20 }))).toEqual([200])
+  w.run(anna, team, pub('edited', { head: '{"replace":":50"}' }))
+  const { events } = w.run(anna, team, {
+    kind: 'del',
+    what: 'msg',
+    delseq: [{ low: 50 }],
+    hard: true,
+  })
+  expect(events[0]).toMatchObject({ delseq: [{ low: 50 }, { low: 1e6 + 1 }] })
 })

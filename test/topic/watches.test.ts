@@ -11,11 +11,13 @@ const topics = Array.from({ length: 2 * topicsPerTurn + 5 }, (_, n) => grpTopic(
 /** Anna has come to `me`, and her list has just been read. */
 async function arrived() {
   const told = new Map<TopicName, Watcher>()
+  const sinces = new Set<number | undefined>()
   const later: (() => void)[] = []
   const state = { isReady: false }
   const watches: Watches = new Watches({
     list: async () => topics,
-    watch(topic, watcher) {
+    watch(topic, watcher, since) {
+      sinces.add(since)
       told.set(topic, watcher)
       watches.known(anna, topic)
     },
@@ -34,7 +36,7 @@ async function arrived() {
   const finish = (): void => {
     while (later.length > 0) later.shift()?.()
   }
-  return { watches, told, state, finish }
+  return { watches, sinces, told, state, finish }
 }
 
 test('very many topics are watched over several turns, and the session is ready after the last', async () => {
@@ -47,6 +49,14 @@ test('very many topics are watched over several turns, and the session is ready 
     false,
     true,
   ])
+})
+
+test('if the list has to be read again meanwhile, the others still tell what came since the user did', async () => {
+  const { watches, sinces, told, finish } = await arrived()
+  watches.again(anna)
+  await Promise.resolve()
+  finish()
+  expect([told.size, [...sinces]]).toEqual([topics.length, [0]])
 })
 
 test('whoever goes meanwhile is watched nowhere', async () => {
