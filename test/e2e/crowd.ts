@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import { until } from './cluster.ts'
 import type { TestCluster } from './cluster.ts'
-import { Follower, KeyedPublisher } from './follower.ts'
+import { Follower, KeyedPublisher, missing } from './follower.ts'
 import type { Wanderer } from './follower.ts'
 import { Ledger } from './ledger.ts'
 import { RawClient, history } from './raw-client.ts'
@@ -75,7 +75,10 @@ export class Crowd {
         const seen = follower.seen(topic)
         await until(`the end of ${topic} at ${follower.address}`, () => {
           if (seen.size >= stored.size) return true
-          throw new Error(`${seen.size} of ${stored.size}, ${follower.connections} connections`)
+          const lacks = JSON.stringify(missing(seen, stored.size))
+          throw new Error(
+            `${lacks} of ${stored.size} are missing, ${follower.connections} connections`,
+          )
         })
         expect([...seen].sort(([a], [b]) => a - b)).toEqual([...stored].sort(([a], [b]) => a - b))
       }

@@ -90,7 +90,6 @@ export class Follower extends Wanderer {
   }
 
   async #enter(client: RawClient, topic: string, reading: Reading): Promise<void> {
-    const since = reading.seen.size + 1
     const described = client.described(topic)
     await client.must({ sub: { topic, get: { what: 'desc' } } })
     const { seq = 0 } = await described
@@ -98,9 +97,9 @@ export class Follower extends Wanderer {
     const held = reading.held ?? []
     reading.held = null
     for (const message of held) this.#take(message)
-    for (let from = since; from <= seq; from += 100) {
-      const before = Math.min(seq + 1, from + 100)
-      await client.must({ get: { topic, what: 'data', data: { since: from, before, limit: 100 } } })
+    // The connection before may have ended between its live messages and what it had missed.
+    for (const [since, before] of missing(reading.seen, seq)) {
+      await client.must({ get: { topic, what: 'data', data: { since, before, limit: page } } })
     }
   }
 
@@ -116,6 +115,20 @@ export class Follower extends Wanderer {
     if (reading.seen.has(seq)) this.problems.push(`${seq} came twice`)
     reading.seen.set(seq, content)
   }
+}
+
+const page = 100
+
+/** The numbers up to `last` that were not seen, as half-open ranges of at most a page. */
+export function missing(seen: ReadonlyMap<number, string>, last: number): [number, number][] {
+  const ranges: [number, number][] = []
+  for (let seq = 1; seq <= last; seq++) {
+    if (seen.has(seq)) continue
+    const open = ranges.at(-1)
+    if (open?.[1] === seq && seq - open[0] < page) open[1]++
+    else ranges.push([seq, seq + 1])
+  }
+  return ranges
 }
 
 export interface PublisherOptions {
