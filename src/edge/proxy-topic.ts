@@ -9,6 +9,8 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
+import { maxBacklog, takesOut, withoutMessages } from './backlog.ts'
+import type { Streamed } from './backlog.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { KnownWatchers } from './known-watchers.ts'
 import { MemberRights } from './member-rights.ts'
@@ -16,19 +18,6 @@ import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
 import { PresentMembers } from './present-members.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import { ctrlMessage } from './render.ts'
-
-/** There are messages up to `seq`, which nobody on this node may read. */
-interface PassedEvent {
-  readonly kind: 'passed'
-  readonly seq: number
-}
-
-type Streamed = TopicEvent | PassedEvent
-
-/**
- * Events that wait while missed messages are fetched. Above: the whole gap is fetched once more.
- */
-const maxBacklog = 20_000
 
 /**
  * A topic on a node where somebody reads it. It holds the attached sessions and the watchers of
@@ -43,7 +32,7 @@ export class ProxyTopic {
   /** Users who have a session on `me` here and this topic in their list, as others may see them. */
   readonly watchers = new Map<UserId, Watcher>()
   readonly #known = new KnownWatchers()
-  /** How often this node has reported all its listeners to an owner. */
+  /** Rises whenever the owner may have forgotten a session that is just entering: with each report, and each new beginning of it. */
   announcements = 0
   /** Set by Reports: higher for the topic in which something has happened later. */
   lastUse = 0
@@ -235,9 +224,7 @@ export class ProxyTopic {
 
   #hear(event: Streamed): void {
     if (this.#backlog === null) return this.#take(event)
-    if (this.#backlog.length >= maxBacklog) {
-      this.#backlog = this.#backlog.filter(({ kind }) => kind !== 'data' && kind !== 'passed')
-    }
+    if (this.#backlog.length >= maxBacklog) this.#backlog = withoutMessages(this.#backlog)
     this.#backlog.push(event)
   }
 
@@ -393,8 +380,4 @@ export class ProxyTopic {
     sometimes(true, 'topic: a reader of a channel became a member, or a member a reader')
     for (const attachment of this.sessions.ofUser(uid)) attachment.asChan = reader
   }
-}
-
-function takesOut(event: Streamed): event is TopicEvent {
-  return event.kind === 'evict' || event.kind === 'closed'
 }

@@ -109,6 +109,7 @@ export class Reports {
   /** The first report to this owner. Rights may have changed unheard, so the proxy passes nothing on until the answer. */
   #sendDue(proxy: ProxyTopic): void {
     const lane = this.#lanes.get(proxy.partition)
+    proxy.announcements++ // also without a report: the owner has forgotten whom it was letting in
     if (lane === undefined || !hasListeners(proxy)) return
     proxy.isUnconfirmed = true
     lane.open++
@@ -127,7 +128,10 @@ export class Reports {
     this.#deps.calls.call(
       proxy.partition,
       // Who is here when it is sent: it may wait for an owner, and some leave meanwhile.
-      (call) => [topicKinds.interest, call, proxy.name, sessionsOf(proxy), proxy.allWatchers],
+      (call) => {
+        proxy.announcements++ // each attempt lacks those who are just entering
+        return [topicKinds.interest, call, proxy.name, sessionsOf(proxy), proxy.allWatchers]
+      },
       limits.requestDeadlineMs,
       (m) => {
         if (m[0] !== topicKinds.interested) return 'more'

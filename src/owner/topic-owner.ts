@@ -102,7 +102,8 @@ export class TopicOwner implements PartitionListener {
   /** This node owns the partition now: tells the other nodes. */
   owned(partition: Partition, term: Term): void {
     this.#topics.begin(partition.id, term)
-    for (const node of this.#deps.nodes()) {
+    // Itself, too: a refusal that is still on its way to its own edge would otherwise be the last word there.
+    for (const node of [this.#deps.self, ...this.#deps.nodes()]) {
       this.#post(node, [topicKinds.leads, [[partition.id, term]]])
     }
     this.#deps.owned(partition.id, term)

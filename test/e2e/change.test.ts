@@ -21,7 +21,7 @@ test('three nodes become five; an owner is drained and leaves; a killed one is r
   await cluster.settled(['n1', 'n2', 'n3', 'n4', 'n5'])
   await crowd.talks()
 
-  const owner = (await cluster.ownerOf(crowd.topics[0]!))!
+  const owner = (await until('an owner', () => cluster!.ownerOf(crowd!.topics[0]!))) as number
   const name = cluster.nodes[owner]!.name
   const removed = await cluster.flotilla('nodes', 'remove', name)
   expect(removed, JSON.stringify(removed)).toMatchObject({ code: 0 })

@@ -1,0 +1,28 @@
+import type { DataEvent, TopicEvent } from '../chat/event.ts'
+
+/** There are messages up to `seq`, which nobody on this node may read, or for which there was no room. */
+interface PassedEvent {
+  readonly kind: 'passed'
+  readonly seq: number
+}
+
+/** What the stream of a topic brings, and what waits at its proxy while missed messages are fetched. */
+export type Streamed = TopicEvent | PassedEvent
+
+/** Events that wait while missed messages are fetched. Above: the whole gap is fetched once more. */
+export const maxBacklog = 20_000
+
+/** The number of the last message stays: perhaps no later one comes to show the gap. */
+export function withoutMessages(backlog: readonly Streamed[]): Streamed[] {
+  const last = backlog.findLast(isMessage)
+  const others = backlog.filter((event) => !isMessage(event))
+  return last === undefined ? others : [...others, { kind: 'passed', seq: last.seq }]
+}
+
+function isMessage(event: Streamed): event is DataEvent | PassedEvent {
+  return event.kind === 'data' || event.kind === 'passed'
+}
+
+export function takesOut(event: Streamed): event is TopicEvent {
+  return event.kind === 'evict' || event.kind === 'closed'
+}

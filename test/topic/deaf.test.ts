@@ -1,0 +1,123 @@
+import { expect, test } from 'vitest'
+import type { DataEvent, TopicEvent } from '../../src/chat/event.ts'
+import { maxBacklog } from '../../src/edge/backlog.ts'
+import { meTopic } from '../../src/ids/topic-name.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { TopicMessage } from '../../src/wire/topic-messages.ts'
+import { group, Scene } from '../conformance/topic.ts'
+import { proxyWorld, uid } from './proxy-world.ts'
+import { Client } from './world.ts'
+import type { World } from './world.ts'
+
+// Ways in which an attached session could stop getting messages, with no later one to show the gap (P4).
+
+async function promisesSettle(): Promise<void> {
+  for (let n = 0; n < 60; n++) await Promise.resolve()
+}
+
+/** Holds some messages between nodes back. Call the result to let them go. */
+function hold(
+  world: World,
+  is: (from: number, to: number, m: TopicMessage) => boolean,
+): () => void {
+  const post = world.post.bind(world)
+  const held: (() => void)[] = []
+  world.post = (from, to, m) =>
+    is(from, to, m) ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+  return () => {
+    world.post = post
+    for (const send of held) send()
+  }
+}
+
+test('a report that is sent again, without a session that has just entered, is followed by one with it', async () => {
+  const scene = await Scene.make({ nodes: 3, owner: 1, place: (i) => i + 2 }, 2)
+  const { world } = scene
+  const [writer, first] = [scene.client(0), scene.client(1)]
+  const raft = world.groupOf(group)
+  const readIndex = raft.readIndex.bind(raft)
+  raft.readIndex = (_by, done) => {
+    raft.readIndex = readIndex
+    world.time.soon(() => done(null)) // so the report is refused once
+  }
+  world.node(1).topics.nodeUp(3)
+  for (let n = 0; n < 12; n++) {
+    world.time.advance(0)
+    await promisesSettle()
+  }
+  const letGo = hold(world, (from, to) => from === 1 && to === 3)
+  const second = first.beside('second')
+  second.send(group, { kind: 'sub' })
+  await world.settle(40)
+  letGo()
+  await world.settle(300)
+  first.gone()
+  await world.settle(300)
+  writer.publish(group, 'last')
+  await world.settle(3_000)
+  expect(second.data(group)).toEqual([[1, 'last']])
+})
+
+test.for(['link', 'term'])(
+  'an owner that has forgotten a session whose answer on `me` still waits is told of it: a new %s',
+  async (what) => {
+    const scene = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, 2)
+    const { world } = scene
+    const client = new Client(world, 3, scene.client(1).uid, 'late')
+    const me = meTopic(client.uid)
+    const letGo = hold(world, (_from, _to, [kind]) => kind === topicKinds.watch)
+    const id = client.send(me, { kind: 'sub' })
+    await world.settle(50)
+    expect(client.answer(id)).toBeUndefined()
+    const owner = world.node(1)
+    const partition = owner.partition(world.groupOf(me).id)
+    if (what === 'link') {
+      owner.topics.nodeDown(3)
+      owner.topics.nodeUp(3)
+    } else partition.lead(partition.term)
+    await world.settle(50)
+    letGo()
+    await world.settle(3_000)
+    expect(owner.owner.reads(me, client.uid)).toBe(true)
+  },
+)
+
+test('an owner that begins anew in its term stays the owner for its own sessions, though its refusal comes later', async () => {
+  const scene = await Scene.make({ nodes: 3, owner: 1, place: (i) => i + 1 }, 2)
+  const { world } = scene
+  const [local, remote] = [scene.client(0), scene.client(1)]
+  const raft = world.groupOf(group)
+  const { store, hub } = world.node(1)
+  await world.settle(2_000)
+  const [get, propose] = [store.get.bind(store), raft.propose.bind(raft)]
+  let open = (): void => {}
+  const gate = new Promise<void>((resolve) => (open = resolve))
+  store.get = (key) => gate.then(() => get(key))
+  raft.propose = () => ({ error: 'transferring' })
+  remote.publish(group, 'first')
+  await world.settle(10)
+  raft.propose = propose // the transfer was given up
+  local.send(group, { kind: 'get', query: { what: ['desc'] } })
+  world.time.advance(0)
+  open()
+  await promisesSettle()
+  await world.settle(500)
+  expect(hub.ownerOf(raft.id)).toBe(1)
+})
+
+test('messages for which the backlog had no room are fetched, also if no later one comes', () => {
+  const { proxy, asked, session } = proxyWorld()
+  const data = (seq: number): DataEvent => {
+    return { kind: 'data', seq, from: uid, ts: 0, head: null, content: '1', skipSid: '' }
+  }
+  const news = (seq: number): TopicEvent => {
+    return { kind: 'pres', to: 'watchers', what: 'msg', seq, needs: 0, anyOf: 0 }
+  }
+  proxy.enter(session('a'), 0)
+  proxy.attached(1, 1, []) // the first message is missing
+  proxy.events(1, [news(1)])
+  const last = maxBacklog / 2 + 1
+  for (let seq = 2; seq <= last; seq++) proxy.events(1, [data(seq), news(seq)])
+  proxy.caughtUp([data(1)], 2, false, 1)
+  expect(asked.at(-1)).toEqual([2, last + 1])
+})
