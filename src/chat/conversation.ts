@@ -186,7 +186,7 @@ export class Conversation implements Entity {
     if (fact.state === 'del') forgetScheduled(s, fact.uid)
     if (fact.state === 'del' && !s.live) {
       // Who is gone neither blocks anybody any more, nor has to be kept out.
-      for (const it of s.members.all()) s.members.remove(it)
+      s.members.keepOnly(() => false)
     }
     if (fact.state === 'del' && s.live) return this.#userGone(fact, env)
     if (member === undefined || !s.live) return respond(null)

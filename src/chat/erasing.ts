@@ -1,7 +1,7 @@
 import type { Row } from './entity.ts'
 import { messageKey } from './message-row.ts'
 import type { Write } from './outcome.ts'
-import { countIds, joinSpans } from './seq-ranges.ts'
+import { joinSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 import { decodeErasing, encodeErasing, selfKeys } from './topic-rows.ts'
@@ -25,10 +25,6 @@ export class Erasing {
 
   get isEmpty(): boolean {
     return this.#spans.length === 0
-  }
-
-  get count(): number {
-    return countIds(this.#spans)
   }
 
   /** `isSlow`: the next batch has another purpose, and must not pay for them. */

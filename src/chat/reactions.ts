@@ -13,7 +13,7 @@ export const maxReactions = 1_024
 /** Characters of a reaction: an emoji, or the answer to a poll. Longer: refused. */
 export const maxReactionLength = 32
 /**
- * Bytes of rows that one step looks through for the reactions of a deleted account: some 5 ms. For the others the topic sends
+ * Bytes of rows that one step looks through for the reactions of a deleted account. For the others the topic sends
  * itself a message.
  */
 export const maxLookedBytes = 512 * 1024
