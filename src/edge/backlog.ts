@@ -12,15 +12,22 @@ export type Streamed = TopicEvent | PassedEvent
 /** Events that wait while missed messages are fetched. Above: the whole gap is fetched once more. */
 export const maxBacklog = 20_000
 
-/** The number of the last message stays: perhaps no later one comes to show the gap. */
+/**
+ * The number of the last message stays: perhaps no later one comes to show the gap. The news of the messages go too, or they alone
+ * would fill the backlog. Watchers are told when the gap is fetched.
+ */
 export function withoutMessages(backlog: readonly Streamed[]): Streamed[] {
   const last = backlog.findLast(isMessage)
-  const others = backlog.filter((event) => !isMessage(event))
+  const others = backlog.filter((event) => !isMessage(event) && !isNews(event))
   return last === undefined ? others : [...others, { kind: 'passed', seq: last.seq }]
 }
 
 function isMessage(event: Streamed): event is DataEvent | PassedEvent {
   return event.kind === 'data' || event.kind === 'passed'
+}
+
+function isNews(event: Streamed): boolean {
+  return event.kind === 'pres' && event.what === 'msg'
 }
 
 export function takesOut(event: Streamed): event is TopicEvent {

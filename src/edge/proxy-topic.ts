@@ -47,6 +47,8 @@ export class ProxyTopic {
   #announced = 0
   /** Events that wait until missed messages have come; null if none are missing. */
   #backlog: Streamed[] | null = null
+  /** How many of them stayed when the messages were last taken out. That is not tried again until they have doubled. */
+  #stayed = 0
   readonly #present = new PresentMembers()
   /** Streams of earlier terms are ignored. */
   #term: Term = 0
@@ -224,7 +226,10 @@ export class ProxyTopic {
 
   #hear(event: Streamed): void {
     if (this.#backlog === null) return this.#take(event)
-    if (this.#backlog.length >= maxBacklog) this.#backlog = withoutMessages(this.#backlog)
+    if (this.#backlog.length >= Math.max(maxBacklog, 2 * this.#stayed)) {
+      this.#backlog = withoutMessages(this.#backlog)
+      this.#stayed = this.#backlog.length
+    }
     this.#backlog.push(event)
   }
 
@@ -249,6 +254,7 @@ export class ProxyTopic {
   #drain(): void {
     const backlog = this.#backlog ?? []
     this.#backlog = null
+    this.#stayed = 0
     for (let i = 0; i < backlog.length; i++) {
       const event = backlog[i]
       if (event === undefined) continue

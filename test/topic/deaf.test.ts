@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { DataEvent, TopicEvent } from '../../src/chat/event.ts'
-import { maxBacklog } from '../../src/edge/backlog.ts'
+import { maxBacklog, withoutMessages } from '../../src/edge/backlog.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
@@ -105,14 +105,16 @@ test('an owner that begins anew in its term stays the owner for its own sessions
   expect(hub.ownerOf(raft.id)).toBe(1)
 })
 
+function data(seq: number): DataEvent {
+  return { kind: 'data', seq, from: uid, ts: 0, head: null, content: '1', skipSid: '' }
+}
+
+function news(seq: number): TopicEvent {
+  return { kind: 'pres', to: 'watchers', what: 'msg', seq, needs: 0, anyOf: 0 }
+}
+
 test('messages for which the backlog had no room are fetched, also if no later one comes', () => {
   const { proxy, asked, session } = proxyWorld()
-  const data = (seq: number): DataEvent => {
-    return { kind: 'data', seq, from: uid, ts: 0, head: null, content: '1', skipSid: '' }
-  }
-  const news = (seq: number): TopicEvent => {
-    return { kind: 'pres', to: 'watchers', what: 'msg', seq, needs: 0, anyOf: 0 }
-  }
   proxy.enter(session('a'), 0)
   proxy.attached(1, 1, []) // the first message is missing
   proxy.events(1, [news(1)])
@@ -120,4 +122,27 @@ test('messages for which the backlog had no room are fetched, also if no later o
   for (let seq = 2; seq <= last; seq++) proxy.events(1, [data(seq), news(seq)])
   proxy.caughtUp([data(1)], 2, false, 1)
   expect(asked.at(-1)).toEqual([2, last + 1])
+})
+
+test('of many messages and their news only the last number stays in a full backlog', () => {
+  expect(withoutMessages([data(1), news(1), data(2), news(2)])).toEqual([
+    { kind: 'passed', seq: 2 },
+  ])
+})
+
+test('a backlog that is full of other events is not looked through for each further one', () => {
+  const { proxy, session } = proxyWorld()
+  let looks = 0
+  const watched: TopicEvent = {
+    get kind() {
+      looks++
+      return 'agent' as const
+    },
+    ua: '',
+  }
+  proxy.enter(session('a'), 0)
+  proxy.attached(1, 1, [])
+  proxy.events(1, [watched])
+  for (let n = 0; n < maxBacklog + 100; n++) proxy.events(1, [{ kind: 'agent', ua: '' }])
+  expect(looks).toBeLessThan(20)
 })
