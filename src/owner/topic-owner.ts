@@ -38,7 +38,7 @@ export interface TopicOwnerDeps extends RevocationsDeps {
   readonly partitions: number
   /** The owner of a partition, as far as this node knows; node 0 if it knows of none. */
   ownerOf(partition: GroupId): { readonly node: NodeIndex; readonly term: Term }
-  /** Called when this node has become the owner of the partition. */
+  /** This node has become the owner of the partition. A message would not do: a full queue drops it. */
   owned(partition: GroupId, term: Term): void
   /** False: the disks of the partition are full, so nothing that grows is taken. */
   mayGrow(partition: GroupId): boolean
@@ -102,8 +102,9 @@ export class TopicOwner implements PartitionListener {
   /** This node owns the partition now: tells the other nodes. */
   owned(partition: Partition, term: Term): void {
     this.#topics.begin(partition.id, term)
-    // Itself, too: a refusal that is still on its way to its own edge would otherwise be the last word there.
-    for (const node of [this.#deps.self, ...this.#deps.nodes()]) {
+    // If it begins anew in its term, a refusal that is still on its way to its own edge would be the last word there.
+    const isAgain = this.#deps.ownerOf(partition.id).term === term
+    for (const node of [...(isAgain ? [this.#deps.self] : []), ...this.#deps.nodes()]) {
       this.#post(node, [topicKinds.leads, [[partition.id, term]]])
     }
     this.#deps.owned(partition.id, term)

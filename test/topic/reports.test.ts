@@ -175,3 +175,10 @@ test('graces that end together end a few at a time, in their order, and none tha
   time.advance(10)
   expect(ended).toEqual(cancels.slice(1).map((_, i) => [i + 1, i < maxDueAtOnce ? 1 : 2]))
 })
+
+test('the node that becomes the owner reports each of its own topics once', async () => {
+  const { world, topics, reported } = await scene()
+  world.groups[1]!.elect(2)
+  await world.settle(1_000)
+  expect(reported().toSorted()).toEqual(topics.toSorted())
+})
