@@ -124,7 +124,6 @@ export class Reports {
     const isThere = (): boolean => this.#lanes.get(proxy.partition)?.proxies.has(proxy) === true
     if (!isThere()) return ended()
     proxy.attaching()
-    proxy.announcements++
     this.#deps.calls.call(
       proxy.partition,
       // Who is here when it is sent: it may wait for an owner, and some leave meanwhile.
