@@ -32,7 +32,7 @@ export class ProxyTopic {
   /** Users who have a session on `me` here and this topic in their list, as others may see them. */
   readonly watchers = new Map<UserId, Watcher>()
   readonly #known = new KnownWatchers()
-  /** Rises whenever the owner may have forgotten a session that is just entering: with each report, and each new beginning of it. */
+  /** Rises whenever the owner may have forgotten a session that is just entering: with each report, and on `me` whenever an owner begins. */
   announcements = 0
   /** Set by Reports: higher for the topic in which something has happened later. */
   lastUse = 0

@@ -1,5 +1,6 @@
 import { sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { kindOf } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
 import type { Gauge, Metrics } from '../ports.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
@@ -109,7 +110,8 @@ export class Reports {
   /** The first report to this owner. Rights may have changed unheard, so the proxy passes nothing on until the answer. */
   #sendDue(proxy: ProxyTopic): void {
     const lane = this.#lanes.get(proxy.partition)
-    proxy.announcements++ // also without a report: the owner has forgotten whom it was letting in
+    // Also without a report: only on `me` does a session wait after its answer, and the owner may have forgotten it since.
+    if (kindOf(proxy.name) === 'me') proxy.announcements++
     if (lane === undefined || !hasListeners(proxy)) return
     proxy.isUnconfirmed = true
     lane.open++

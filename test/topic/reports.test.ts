@@ -182,3 +182,15 @@ test('the node that becomes the owner reports each of its own topics once', asyn
   await world.settle(1_000)
   expect(reported().toSorted()).toEqual(topics.toSorted())
 })
+
+test('a session whose `{sub}` has waited for the new owner causes no report', async () => {
+  const { world, anna, topics, sent } = await scene()
+  world.kill(1)
+  const late = new Client(world, 3, anna.uid, 'late')
+  const id = late.send(topics[1]!, { kind: 'sub' })
+  world.groups[1]!.elect(4)
+  await world.settle(1_000)
+  expect(late.answer(id)?.code).toBe(200)
+  const reports = sent.filter(({ from, message: m }) => from === 3 && m[0] === topicKinds.interest)
+  expect(reports.map(({ message }) => message[2])).not.toContain(topics[1])
+})
