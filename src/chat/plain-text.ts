@@ -2,6 +2,8 @@
 const maxRead = 8_192
 const maxSegmented = 1_024
 const maxFormats = 1_000
+/** Characters that names of files and addresses add. Further ones are left out: all formats may name the same long one. */
+const maxAdded = 32_768
 const graphemes = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 /** Latin, Greek, Cyrillic, Japanese, Chinese and Korean, in which each UTF-16 unit is one character for people. */
 const oneForEach =
@@ -38,11 +40,14 @@ export function plainText(content: unknown, isShort = false): string | null {
   if (formats.length === 0) return text
   const { characters, rest } = charactersOf(text)
   const behind: string[] = []
+  let added = 0
   for (const format of formats) {
     const [at, len, key] = [format?.at, format?.len, format?.key].map(numberIn) as Place
     const entity: Entity = format?.tp || !Array.isArray(ent) ? null : ent[key]
     const kind = textIn(format?.tp || entity?.tp)
-    const thing = thingOf(kind, entity, isShort)
+    const named = added < maxAdded ? entity : null
+    const thing = thingOf(kind, named, isShort)
+    added += thing.length
     if (at < 0) {
       if (thing !== '') behind.push(thing)
       continue
@@ -54,8 +59,11 @@ export function plainText(content: unknown, isShort = false): string | null {
       characters.fill('', at, end)
       characters[at] = thing === '' || !characters[end]?.trim() ? thing : `${thing} `
     } else if (kind === 'QQ') characters[end - 1] += '\n'
-    else if (kind === 'LN' && !isShort)
-      characters[end - 1] += addressOf(entity, characters.slice(at, end))
+    else if (kind === 'LN' && !isShort) {
+      const address = addressOf(named, characters.slice(at, end))
+      characters[end - 1] += address
+      added += address.length
+    }
   }
   return [characters.join('') + rest, ...behind].filter((part) => part.trim() !== '').join(' ')
 }

@@ -71,3 +71,15 @@ test('whatever a client writes is shown and searched, and never an error', () =>
   })
   fc.assert(isRead, { numRuns: 5_000 })
 })
+
+test('formats that all name the same long file or link do not multiply it', () => {
+  const long = 'x'.repeat(100_000)
+  const ent = [
+    { tp: 'EX', data: { name: long } },
+    { tp: 'LN', data: { url: long } },
+  ]
+  for (const format of [{ at: -1 }, { at: 0, len: 1, key: 1 }]) {
+    const fmt = Array.from({ length: 1_000 }, () => format)
+    expect(plainText({ txt: 'a', fmt, ent })?.length).toBeLessThan(110_000)
+  }
+})
