@@ -51,6 +51,7 @@ export class HttpSender {
     }
     this.#http = new HttpAgent(agent)
     this.#https = new HttpsAgent(agent)
+    for (const it of [this.#http, this.#https]) it.on('free', () => makeRoom(it))
   }
 
   /** Rejects if no answer came. The text of the error is for operators. */
@@ -68,7 +69,13 @@ export class HttpSender {
           : httpRequest(url, { method: 'POST', headers, signal, agent: this.#http })
         sent.once('response', resolve)
         sent.once('error', reject)
+        // A request tells of no error while it waits for a connection, nor after status 101.
+        const late = (): void => reject(new Error('too late'))
+        signal.addEventListener('abort', late)
+        const forget = (): void => signal.removeEventListener('abort', late)
+        sent.once('response', forget).once('error', forget)
         sent.end(options.body)
+        makeRoom(isTls ? this.#https : this.#http)
       })
       const body = await bodyOf(answer, options.maxAnswerBytes ?? maxAnswerBytes)
       const status = answer.statusCode ?? 0
@@ -83,6 +90,13 @@ export class HttpSender {
     this.#http.destroy()
     this.#https.destroy()
   }
+}
+
+/** Ends an idle connection if a request waits. Idle ones count towards the bound, and the other side may keep them for ever. */
+function makeRoom(agent: HttpAgent): void {
+  if (Object.keys(agent.requests).length === 0) return
+  const idle = Object.values(agent.freeSockets).flat()
+  idle.find((socket) => socket?.destroyed === false)?.destroy()
 }
 
 async function bodyOf(answer: IncomingMessage, maxBytes: number): Promise<string> {
