@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, ECDH } from 'node:crypto'
 import type * as Library from 'web-push'
 import type { Device } from '../chat/devices.ts'
 import { HttpSender } from '../hooks/http-sender.ts'
@@ -42,7 +42,7 @@ export class WebPush implements PushWay {
   }
 
   async send(uid: UserId, { id: endpoint, keys }: Device, notice: Notice): Promise<Sent> {
-    if (keys === undefined) return { kind: 'gone' }
+    if (keys === undefined || !isKey(keys.p256dh)) return { kind: 'gone' }
     this.#library ??= import('web-push')
     const { generateRequestDetails } = await this.#library
     // The push service learns which notices replace each other, and not whose or where they are.
@@ -60,5 +60,14 @@ export class WebPush implements PushWay {
 
   close(): void {
     this.#sender.close()
+  }
+}
+
+/** False if it is no point of the curve. Nothing can be encrypted for it, which must not look like a failure of the push service. */
+function isKey(p256dh: string): boolean {
+  try {
+    return ECDH.convertKey(p256dh, 'prime256v1', 'base64url').length > 0
+  } catch {
+    return false
   }
 }

@@ -11,6 +11,8 @@ import { Fcm } from '../../src/push/fcm.ts'
 import type { Notice } from '../../src/push/notice.ts'
 import { PushWebhook } from '../../src/push/other-ways.ts'
 import { deviceIn } from '../../src/push/push-routes.ts'
+import { vapidKeys } from '../../src/push/vapid.ts'
+import { WebPush } from '../../src/push/web-push.ts'
 import { HookServer } from '../hooks/hook-server.ts'
 
 const { clock } = realSystem((error) => {
@@ -165,4 +167,12 @@ test('nobody can make the server send requests into its own network', async () =
   expect(subscribe('http://push.example/1')).toBeNull()
   expect(subscribe('https://push.example/1')).toMatchObject({ id: 'https://push.example/1' })
   expect(subscribe('http://127.0.0.1/1', true)).toMatchObject({ platform: 'web' })
+})
+
+test('a subscription whose key is none is forgotten, and its push service is not blamed', async () => {
+  const ours = vapidKeys(Buffer.alloc(32, 7))
+  const way = new WebPush({ contact: 'mailto:ops@chat.example', keys: ours, allowsPrivate: true })
+  const odd = { ...device, id: address(), keys: { p256dh: 'A'.repeat(87), auth: 'A'.repeat(22) } }
+  expect(await way.send(user, odd, notice)).toEqual({ kind: 'gone' })
+  way.close()
 })
