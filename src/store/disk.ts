@@ -3,6 +3,8 @@ export type Done = (error: Error | null) => void
 
 /** One file, open for reading and writing at any position. */
 export interface DiskFile {
+  /** Bytes that `create` has allocated. Missing: as many as were asked for. */
+  readonly allocated?: number | undefined
   /** Writes all of `bytes`. Do not change them before `done`. */
   write(bytes: Uint8Array, position: number, done: Done): void
   /** When `done` runs without an error, everything written before is on the disk. */

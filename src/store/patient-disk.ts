@@ -37,11 +37,11 @@ export class PatientDisk implements Disk {
   }
 
   /** On a full disk the file is smaller than `bytes`, and grows as it is written. */
-  async create(name: string, bytes: number, hurry?: AbortSignal): Promise<DiskFile> {
-    const file = await whenFree(this.#space, () =>
-      this.#disk.create(name, this.#space.isFull ? Math.min(smallFileBytes, bytes) : bytes, hurry),
-    )
-    return new PatientFile(file, this.#space)
+  create(name: string, bytes: number, hurry?: AbortSignal): Promise<DiskFile> {
+    return whenFree(this.#space, async () => {
+      const size = this.#space.isFull ? Math.min(smallFileBytes, bytes) : bytes
+      return new PatientFile(await this.#disk.create(name, size, hurry), this.#space, size)
+    })
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -62,10 +62,12 @@ export class PatientDisk implements Disk {
 }
 
 class PatientFile implements DiskFile {
+  readonly allocated: number | undefined
   readonly #file: DiskFile
   readonly #space: FreeSpace
 
-  constructor(file: DiskFile, space: FreeSpace) {
+  constructor(file: DiskFile, space: FreeSpace, allocated?: number) {
+    this.allocated = allocated
     this.#file = file
     this.#space = space
   }

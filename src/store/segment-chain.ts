@@ -98,7 +98,7 @@ export class SegmentChain {
       previousEnd,
       firstSequence,
       incarnation: this.#incarnation,
-      size,
+      size: file.allocated ?? size,
     })
     const frame = firstFrame(number, segmentHeadBytes)
     await writeSynced(file, Buffer.concat([head, frame]), 0)

@@ -222,6 +222,19 @@ describe('the log on a full disk', () => {
     await again.close()
   })
 
+  test('a segment that was made smaller for lack of space does not count as cut', async () => {
+    const disk = new FaultyDisk()
+    const space = new GivenSpace()
+    space.isFull = true
+    const usual = { metrics: noMetrics, space, onFatal: fatalIsAFailure }
+    const log = await SegmentedLog.openOn(disk, usual)
+    await store(log, 1, { hardState: state(1, 1, 0), entries: run(1, 1, 1, body) })
+    await log.close()
+    const again = await SegmentedLog.openOn(disk, usual)
+    expect([again.group(1).lastIndex(), again.lostTail, again.fence]).toEqual([1, false, 0])
+    await again.close()
+  })
+
   test('a node that closes gives up what waits, and says why', async () => {
     const disk = new FaultyDisk()
     const space = new GivenSpace()
