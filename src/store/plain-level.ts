@@ -11,10 +11,15 @@ interface NativeBatch {
   _del(key: Uint8Array): void
   _write(options: { readonly sync: boolean }): Promise<void>
   _clear(): void
+  /** Until then the database holds on to it. */
+  close(): Promise<void>
 }
 
-/** A batch keeps its memory when it is cleared. One that held more than this is not used again, bytes. */
-const keptBatchBytes = 1024 * 1024
+/**
+ * A batch keeps its memory when it is cleared. One that held more than this is not used again, bytes. That must be rare: only V8's
+ * collector frees a batch, and it does not know how large one is.
+ */
+const keptBatchBytes = 16 * 1024 * 1024
 
 /** Methods of LevelDB itself. `level` has types only for what browsers have, too. */
 interface Underneath {
@@ -49,7 +54,7 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
       }
     }
     await batch._write({ sync: false })
-    if (bytes > keptBatchBytes) return
+    if (bytes > keptBatchBytes) return batch.close()
     batch._clear()
     this.#batch = batch
   }

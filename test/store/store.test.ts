@@ -1,12 +1,13 @@
 import { cp, mkdtemp, readFile, readdir, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Timers } from '../../src/ports.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { KeyWriter, groupRange, prefixRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
+import { PlainLevel } from '../../src/store/plain-level.ts'
 import { StoreBroken } from '../../src/store/store.ts'
 import type { Op } from '../../src/store/store.ts'
 import { WriteQueue } from '../../src/store/write-queue.ts'
@@ -308,4 +309,17 @@ describe('a damaged table', () => {
     await store.close()
     await rm(dir, { recursive: true })
   })
+})
+
+test('LevelDB holds on to one batch at most, however large they were', async () => {
+  const under = await levelUnderTest(await mkdtemp(join(tmpdir(), 'flotilla-store-')))
+  const attached = vi.spyOn(PlainLevel.prototype, 'attachResource')
+  const detached = vi.spyOn(PlainLevel.prototype, 'detachResource')
+  for (const mebibytes of [2, 2, 17, 2]) {
+    await under.store.write([{ key: Uint8Array.of(0, 1), value: Buffer.alloc(mebibytes << 20) }])
+  }
+  const held = attached.mock.calls.length - detached.mock.calls.length
+  vi.restoreAllMocks()
+  await under.destroy()
+  expect(held).toBe(1)
 })
