@@ -123,6 +123,7 @@ export class Reclaim {
   async #collect(slot: LogSlot, to: Index): Promise<readonly Entry[] | null> {
     const found: Entry[] = []
     for (let next = slot.log.firstIndex(); next <= to;) {
+      if (this.#slots.get(slot.id) !== slot) return null // removed meanwhile: nothing can be loaded
       if (to > slot.log.lastIndex()) return null // overwritten meanwhile, which freed the segment
       try {
         const some = slot.log.entries(next, to + 1, maxAgainBytes)
