@@ -280,8 +280,12 @@ export class GroupLog implements StorageView {
     return index
   }
 
+  /** Leaves out those that were overwritten while they were read. */
   readBack(entries: readonly Entry[]): void {
-    this.#back = entries
+    const end = entries.findIndex(
+      (it) => it.index > this.#last || this.#runs.at(it.index) !== it.term,
+    )
+    this.#back = end < 0 ? entries : entries.slice(0, end)
   }
 
   /** Recovery: takes over term, vote and members as they were at this point of the log. */

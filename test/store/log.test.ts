@@ -262,3 +262,18 @@ test('a group may be removed while its old entries are gathered to be written ag
   await log.close()
   expect(loads).toBe(0)
 })
+
+test('entries that are overwritten while they are read back do not return', async () => {
+  const disk = new GatedDisk()
+  const log = await SegmentedLog.openOn(disk, { ...options, memoryBytes: 500, groupFloorBytes: 0 })
+  await store(log, 1, { hardState: state(1, 1, 0), entries: run(1, 5, 1, 'x'.repeat(500)) })
+  await store(log, 2, { hardState: state(1, 1, 0) })
+  const open = disk.hold()
+  const loading = log.load(1, 1, 6)
+  await store(log, 1, { hardState: state(2, 0, 0), entries: run(4, 5, 2) })
+  open()
+  await loading
+  const found = log.group(1).entries(1, 6, Infinity)
+  expect(found.map(({ index, term }) => `${index}:${term}`)).toEqual(['1:1', '2:1', '3:1'])
+  await log.close()
+})
