@@ -2,8 +2,9 @@ import type { Entry, Index } from '../raft/entry.ts'
 import { storedEntryBytes } from './group-log.ts'
 import { LogBroken } from './log.ts'
 import type { LogSlot } from './log-slot.ts'
-import type { Position } from './position-index.ts'
+import type { Located, Position } from './position-index.ts'
 import { readRecord } from './record.ts'
+import type { Segment } from './segment.ts'
 import type { SegmentChain } from './segment-chain.ts'
 
 /**
@@ -33,35 +34,52 @@ export async function readEntries(
   lo: Index,
   hi: Index,
 ): Promise<readonly Entry[]> {
+  const located = Array.from(slot.positions.locate(lo, hi))
+  if (located.length === 0) return []
+  // Segments are deleted in their order, so the oldest keeps all. It need not be the first that is read.
+  const oldest = located.reduce((least, { segment }) => Math.min(least, segment), Infinity)
+  const kept = segmentOf(chain, oldest)
+  kept.readers++
+  try {
+    return await readLocated(chain, slot, located, { lo, hi })
+  } finally {
+    kept.readers--
+  }
+}
+
+async function readLocated(
+  chain: SegmentChain,
+  slot: LogSlot,
+  located: readonly Located[],
+  { lo, hi }: { lo: Index; hi: Index },
+): Promise<readonly Entry[]> {
   const found: Entry[] = []
   let bytes = 0
-  const located = Array.from(slot.positions.locate(lo, hi))
   let span: Span = { segment: 0, offset: 0, bytes: Buffer.alloc(0) }
   for (const [i, at] of located.entries()) {
-    const segment = chain.find(at.segment)
-    if (segment === undefined) throw new LogBroken(`segment ${at.segment} is gone`)
-    segment.readers++
-    try {
-      if (!covers(span, at)) {
-        const read = await segment.file.read(at.offset, spanBytes(located, i))
-        span = { segment: at.segment, offset: at.offset, bytes: read }
-      }
-      const raw = span.bytes.subarray(at.offset - span.offset, at.offset - span.offset + at.bytes)
-      const record = readRecord(raw, 0, raw.length)?.record
-      if (record === undefined || record.group !== slot.id) {
-        throw new LogBroken(`checksum mismatch in segment ${at.segment} at ${at.offset}`)
-      }
-      for (const entry of record.entries) {
-        if (entry.index < Math.max(at.from, lo) || entry.index > Math.min(at.to, hi - 1)) continue
-        found.push(entry)
-        bytes += storedEntryBytes(entry)
-      }
-    } finally {
-      segment.readers--
+    if (!covers(span, at)) {
+      const read = await segmentOf(chain, at.segment).file.read(at.offset, spanBytes(located, i))
+      span = { segment: at.segment, offset: at.offset, bytes: read }
+    }
+    const raw = span.bytes.subarray(at.offset - span.offset, at.offset - span.offset + at.bytes)
+    const record = readRecord(raw, 0, raw.length)?.record
+    if (record === undefined || record.group !== slot.id) {
+      throw new LogBroken(`checksum mismatch in segment ${at.segment} at ${at.offset}`)
+    }
+    for (const entry of record.entries) {
+      if (entry.index < Math.max(at.from, lo) || entry.index > Math.min(at.to, hi - 1)) continue
+      found.push(entry)
+      bytes += storedEntryBytes(entry)
     }
     if (bytes > maxReadBackBytes) break
   }
   return found
+}
+
+function segmentOf(chain: SegmentChain, number: number): Segment {
+  const segment = chain.find(number)
+  if (segment === undefined) throw new LogBroken(`segment ${number} is gone`)
+  return segment
 }
 
 function covers({ segment, offset, bytes }: Span, at: Position): boolean {

@@ -8,6 +8,7 @@ import { noMetrics } from '../../src/ports.ts'
 import type { DiskFile } from '../../src/store/disk.ts'
 import { MemoryLog } from '../../src/store/memory-log.ts'
 import { NodeDisk } from '../../src/store/node-disk.ts'
+import { segmentName } from '../../src/store/segment.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { logConformance, remove, run, state, store, tell } from '../conformance/log.ts'
 import type { LogUnderTest } from '../conformance/log.ts'
@@ -275,5 +276,30 @@ test('entries that are overwritten while they are read back do not return', asyn
   await loading
   const found = log.group(1).entries(1, 6, Infinity)
   expect(found.map(({ index, term }) => `${index}:${term}`)).toEqual(['1:1', '2:1', '3:1'])
+  await log.close()
+})
+
+test('a read that goes on in an older segment keeps it, although its entries are written again', async () => {
+  const disk = new GatedDisk()
+  const log = await SegmentedLog.openOn(disk, { ...options, segmentBytes: 2_048, maxSegments: 3 })
+  const has = async (segment: number) => (await disk.list()).includes(segmentName(segment))
+  let at = 0
+  const fill = async (): Promise<void> => {
+    at++
+    await store(log, 2, { hardState: state(1, 1, 0), entries: run(at, at, 1, 'x'.repeat(900)) })
+    log.compact(2, at)
+  }
+  await store(log, 1, { hardState: state(1, 1, 0), entries: run(1, 1, 1) })
+  while (!(await has(2))) await fill()
+  await store(log, 1, { entries: run(2, 2, 1) })
+  while (await has(1)) await fill() // now entry 1 lies behind entry 2
+  const open = disk.hold()
+  const loading = log.load(1, 1, 3)
+  disk.gate = null
+  for (let i = 0; i < 4; i++) await fill()
+  open()
+  await loading
+  await fill()
+  expect(await has(2)).toBe(false)
   await log.close()
 })
