@@ -8,6 +8,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
+import { confMembers } from '../meta/group-scene.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { dataMembers, liveMembers, roleOf } from '../meta/meta-state.ts'
 import type { ClusterClock } from '../peer/cluster-clock.ts'
@@ -294,10 +295,23 @@ export class NodeFactsReader implements NodeFacts {
     for (const group of this.#leaderless.keys())
       if (!leaders.has(group)) this.#leaderless.delete(group)
     for (const [group, lead] of leaders) {
-      if (lead !== 0) this.#leaderless.delete(group)
+      if (lead !== 0 || this.#isMoving(group)) this.#leaderless.delete(group)
       else if (!this.#leaderless.has(group)) this.#leaderless.set(group, now)
     }
     if (this.#leaderless.size === 0 && leaders.size > 0) this.#settled = true
+  }
+
+  /**
+   * The partition is open here, but waits for its turn to come, or to be removed. No leader talks to
+   * this node meanwhile, and that may take as long as all other moves do.
+   */
+  #isMoving(group: GroupId): boolean {
+    const { meta, groups, identity } = this.#of
+    if (group === metaGroup) return false
+    const replicas = meta.state()?.table.partitions[group - 1]?.replicas
+    if (replicas?.includes(identity.index) === false) return true
+    const conf = groups.get(group)?.status().config
+    return conf !== undefined && !confMembers(conf).has(identity.index)
   }
 
   #partition(partition: number): PartitionReport {

@@ -79,6 +79,24 @@ test('requests that ask whether the node is ready do not look at all groups each
   expect(facts.isReady).toBe(false)
 })
 
+test.each([
+  ['waits for its turn to come here', [1, 2, 3], [], true],
+  ['has moved away, and waits to be removed here', [2, 3, 4], [1, 2, 3], true],
+  ['stays here', [1, 2, 3], [1, 2, 3], false],
+])('P8: no leader is known of a partition that %s', (_, replicas, voters, ready) => {
+  const conf = { voters, outgoing: [], learners: [], learnersNext: [] }
+  const members = [{ index: 1, state: 'active', incarnation: disk }]
+  const sources = {
+    groups: {
+      ...well,
+      leaders: () => well.leaders().set(1, 0),
+      get: () => ({ status: () => ({ config: conf }) }),
+    },
+    meta: { state: () => ({ members, table: { partitions: [{ replicas }] } }) },
+  }
+  expect(readiness({}, sources as unknown as NodeFactsDeps).ready).toBe(ready)
+})
+
 test('a node with a full disk is ready, and says so', () => {
   const reason = 'the disk is full: 1 MiB free, 320 MiB needed'
   expect(readiness({}, { space: { reason } })).toEqual({ ready: true, reasons: [reason] })
