@@ -80,7 +80,8 @@ export interface ChangeOrder {
  * vote. The node does it only if it has applied exactly the table `tableVersion` and that table
  * does not name it, if it knows no term of the group above `term`, and if it has no entry of `term`
  * above `commit`, which is what the leader had committed without it. A node that was added again
- * since then knows more than that.
+ * since then knows more than that. A term that the node has raised itself, after it lost the end of
+ * its log, does not count.
  */
 export interface DropOrder {
   readonly kind: 'drop'

@@ -4,6 +4,7 @@ import type { Group } from '../group/group.ts'
 import type { StateMachine } from '../group/state-machine.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { metaGroup } from '../ids/group-id.ts'
+import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import type { MetaState } from '../meta/meta-state.ts'
@@ -113,8 +114,13 @@ export class Replicas {
     if (table?.version !== tableVersion || this.#tableVersion !== tableVersion) return false
     if (partitionsOf(table, this.#deps.self).includes(id)) return false
     const { log } = group
-    const isNewer = log.term(log.lastIndex()) === term && log.lastIndex() > commit
-    return group.term <= term && !isNewer
+    const lastTerm = log.term(log.lastIndex())
+    const isNewer = lastTerm === term && log.lastIndex() > commit
+    // After a lost tail the node has raised the term itself. No leader hears of that from a node
+    // that is no member, so none would ever reach it.
+    const { fence } = this.#deps.log
+    const isFenced = fence > 0 && group.term === fence + 1 && group.lead === noNode
+    return (isFenced ? lastTerm : group.term) <= term && !isNewer
   }
 
   /** Opens what the table gives this node and, the first time, everything that it has on disk. */
