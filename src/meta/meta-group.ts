@@ -4,6 +4,7 @@ import { limits } from '../limits.ts'
 import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Cancel, Clock, Logger, Metrics, Timers } from '../ports.ts'
+import { Announcements } from './announcements.ts'
 import { apply } from './apply.ts'
 import { decodeCommand, encodeCommand, encodeState } from './codec.ts'
 import type { MetaCommand, MetaResult } from './command.ts'
@@ -83,6 +84,7 @@ export const maxWaitingCommands = 256
 export class MetaGroup {
   /** While this node leads, it decides which nodes may be removed now. */
   readonly removals = new RemovalGate()
+  readonly #announcements = new Announcements()
   readonly #options: MetaGroupOptions
   readonly #gauges: MetaGauges
   readonly #listeners = new Set<(state: MetaState) => void>()
@@ -157,6 +159,12 @@ export class MetaGroup {
     const raft = this.#group()
     if (!raft.isLeader) return failure('not-owner')
     if (this.#isClosed) return failure('no-owner')
+    if (command.kind !== 'set-address') return this.#propose(raft, command)
+    const known = { term: raft.term, state: this.#appliedTerm === raft.term ? this.#state : null }
+    return this.#announcements.take(command, known, () => this.#propose(raft, command))
+  }
+
+  #propose(raft: MetaRaft, command: MetaCommand): Promise<MetaOutcome> {
     if (this.#waiting.size >= maxWaitingCommands) return failure('queue-full')
     const applied = { state: this.#state, index: this.#applied, term: this.#appliedTerm }
     const refusal = this.removals.refusal(command, raft.term, applied)

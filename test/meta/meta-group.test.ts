@@ -366,3 +366,21 @@ test('listeners hear each change once, and no more after they have cancelled', a
   commit()
   expect(seen).toEqual([0, 2])
 })
+
+test('an announcement that is repeated goes into the log once, one that is refused never', async () => {
+  const { meta, raft, commit } = await started()
+  const where = { index: 2, address: '127.0.0.1:9000', clientAddress: '' }
+  const command = { kind: 'set-address', ...where, bootId: 5, incarnation: 'a' } as const
+  const answers = [meta.accept(command), meta.accept(command)]
+  commit()
+  await turn()
+  answers.push(meta.accept(command), meta.accept({ ...command, address: '127.0.0.1:7001' }))
+  expect(raft.log.length).toBe(2)
+  const done = { ok: true, value: 0 }
+  const taken = { ok: false, error: 'address-taken' }
+  expect(await Promise.all(answers)).toEqual([done, done, done, taken])
+  // A new leader may not know all that is committed.
+  raft.term = 2
+  void meta.accept(command)
+  expect(raft.log.length).toBe(3)
+})
