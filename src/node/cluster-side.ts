@@ -60,6 +60,7 @@ export class ClusterSide {
       others: () => deps.others(),
       leftFiles: () => deps.leftFiles(),
       isUp,
+      isDraining: (node) => this.handover.isDraining(node),
       secrets,
       space,
       post,

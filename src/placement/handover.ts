@@ -93,6 +93,10 @@ export class Handover {
     this.#draining.add(node)
   }
 
+  isDraining(node: NodeIndex): boolean {
+    return this.#draining.has(node)
+  }
+
   /**
    * Passes on everything that this node leads. Resolves when nothing is left, or at the deadline.
    */

@@ -303,6 +303,8 @@ export interface PlacementLinkDeps {
   /** Partitions that have moved away, while copies of their files are still here. */
   leftFiles(): readonly GroupId[]
   readonly isUp: (node: NodeIndex) => boolean
+  /** The node, which may be this one, is about to stop. */
+  readonly isDraining: (node: NodeIndex) => boolean
   readonly secrets: Pick<ClusterSecrets, 'accepted'>
   /** The disk of this node. */
   readonly space: { readonly isFull: boolean }

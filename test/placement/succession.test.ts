@@ -26,10 +26,11 @@ async function ledByFirst(): Promise<void> {
 }
 
 /** What a node does when its link to node 1 breaks. */
-function loseFirst(self: number): void {
+function loseFirst(self: number, draining: number[] = []): void {
   cluster.nodes.get(self)?.host.linkDown(1)
   const here = groups.map((group) => cluster.group(self, group))
-  succeed({ self, timers: cluster.time }, 1, here, table)
+  const isDraining = (node: number): boolean => draining.includes(node)
+  succeed({ self, timers: cluster.time, isDraining }, 1, here, table)
 }
 
 async function killFirst(): Promise<void> {
@@ -73,6 +74,15 @@ test('where the next lacks entries, the other one leads after one tick', async (
   expect(leaders()).toEqual([3, 3, 3, 3])
 })
 
+test('a node that is about to stop is passed over', async () => {
+  await ledByFirst()
+  cluster.kill(1)
+  await cluster.time.advance(2)
+  for (const self of [2, 3]) loseFirst(self, [2])
+  await cluster.time.advance(20)
+  expect(leaders()).toEqual([3, 3, 3, 3])
+})
+
 test('a leader that the others still hear stays', async () => {
   await ledByFirst()
   const terms = () => groups.map((group) => cluster.group(1, group).term)
@@ -86,6 +96,6 @@ test('a node that stops loses all links, and campaigns nowhere', async () => {
   await ledByFirst()
   const here = groups.map((group) => cluster.group(2, group))
   cluster.node(2).host.stop()
-  succeed({ self: 2, timers: cluster.time }, 1, here, table)
+  succeed({ self: 2, timers: cluster.time, isDraining: () => false }, 1, here, table)
   expect(new Set(here.map((group) => group.status().role))).toEqual(new Set(['follower']))
 })
