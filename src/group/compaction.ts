@@ -143,8 +143,9 @@ export class Compaction {
 
   /** The first entry that a follower still needs, apart from those that will get a snapshot. */
   #neededFrom(group: Group): Index {
-    let needed = group.appliedIndex
-    const { progress, id } = group.status()
+    const { progress, id, applied } = group.status()
+    // The rows are ahead of Raft if the term of their snapshot ended while they were put in place.
+    let needed = Math.min(group.appliedIndex, applied)
     for (const [key, peer] of Object.entries(progress)) {
       if (Number(key) === id) continue
       const holds = peer.state === 'snapshot' ? peer.next - 1 : peer.match
