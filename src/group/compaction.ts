@@ -36,7 +36,7 @@ export class Compaction {
   readonly #cuts: Counter
   readonly #held: Gauge
   readonly #due = new Set<Group>()
-  /** All groups that have applied something. */
+  /** All open groups. */
   readonly #known = new Set<Group>()
   /** Something was applied since the last look. */
   #hasGrown = false
@@ -65,9 +65,13 @@ export class Compaction {
     )
   }
 
+  /** `group` was opened. Even if it never applies anything, its entries may keep a segment. */
+  add(group: Group): void {
+    this.#known.add(group)
+  }
+
   /** `group` has applied more entries. */
   consider(group: Group): void {
-    this.#known.add(group)
     this.#hasGrown = true
     if (heldBy(group) >= this.#every) this.#due.add(group)
     if (group.log.bytes > releaseAboveBytes) this.#log.release?.(group.id, this.#neededFrom(group))

@@ -152,6 +152,7 @@ export class GroupHost {
     })
     this.#groups.set(id, group)
     group.opened = ++this.#opened
+    this.#compaction.add(group)
     this.#meters.groups.set(this.#groups.size)
     this.#mark(group)
     return group

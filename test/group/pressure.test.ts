@@ -42,3 +42,28 @@ test('large entries: logs are cut by what they take on the disk, long before the
   expect(cluster.fatal).toEqual([])
   cluster.stop()
 })
+
+/** Writes some 70 segments to group 2, and gives the logs time to be cut. */
+async function keepBusy(cluster: Cluster): Promise<void> {
+  for (let n = 0; n < 165; n++) {
+    await cluster.write('x'.repeat(n < 140 ? 30_000 : 1), 2)
+    await cluster.time.advance(n < 140 ? 100 : 600)
+  }
+}
+
+test('a group that has been idle since the start of its node does not keep the segments', async () => {
+  const disks = [new FaultyDisk(), new FaultyDisk(), new FaultyDisk()]
+  const open = (id: number): Promise<SegmentedLog> =>
+    SegmentedLog.openOn(disks[id - 1] as FaultyDisk, options)
+  const cluster = await Cluster.start({ openLog: open, groups: [1, 2] })
+  await cluster.write('the only one')
+  await cluster.time.advance(1_000)
+  const id = (await cluster.elected()).id === 1 ? 2 : 1
+  const { store } = cluster.kill(id)
+  disks[id - 1] = (disks[id - 1] as FaultyDisk).kill()
+  await cluster.boot(id, { log: await open(id), store })
+  await keepBusy(cluster)
+  expect(cluster.node(id).log.stats().segments).toBeLessThanOrEqual(6)
+  expect(cluster.fatal).toEqual([])
+  cluster.stop()
+})
