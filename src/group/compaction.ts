@@ -1,7 +1,8 @@
 import { assert } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Clock, Counter, Gauge, Metrics } from '../ports.ts'
-import type { Index } from '../raft/entry.ts'
+import type { Index, RaftId } from '../raft/entry.ts'
+import type { PeerStatus } from '../raft/status.ts'
 import type { Log } from '../store/log.ts'
 import type { Group } from './group.ts'
 
@@ -19,6 +20,14 @@ const calmGapMs = 5_000
 const patience = 4
 /** With more bytes of entries in memory a group lets go of those that all members have, and that are applied here. */
 const releaseAboveBytes = 8 * 1024
+
+/** A follower that gets a snapshot, or has not caught up behind it yet. */
+interface Refill {
+  /** Of the snapshot. */
+  readonly index: Index
+  /** The fewest entries that it has been behind since the snapshot arrived. */
+  lag: number
+}
 
 /**
  * Cuts the log of a group when it has grown by `compactEvery` entries. It cuts what is applied, on
@@ -38,6 +47,7 @@ export class Compaction {
   readonly #due = new Set<Group>()
   /** All open groups. */
   readonly #known = new Set<Group>()
+  readonly #refills = new Map<Group, Map<RaftId, Refill>>()
   /** Something was applied since the last look. */
   #hasGrown = false
   #isSyncing = false
@@ -80,6 +90,7 @@ export class Compaction {
   forget(group: Group): void {
     this.#known.delete(group)
     this.#due.delete(group)
+    this.#refills.delete(group)
   }
 
   /** Called with every tick. */
@@ -152,12 +163,37 @@ export class Compaction {
     let needed = Math.min(group.appliedIndex, applied)
     for (const [key, peer] of Object.entries(progress)) {
       if (Number(key) === id) continue
-      const holds = peer.state === 'snapshot' ? peer.next - 1 : peer.match
-      const isFar = group.appliedIndex - holds > patience * this.#every
-      if (isFar && peer.state !== 'snapshot' && this.#canSnapshot) continue
-      needed = Math.min(needed, holds)
+      const refilled = this.#refilledTo(group, Number(key), peer)
+      const isFar = group.appliedIndex - peer.match > patience * this.#every
+      if (isFar && refilled === null && this.#canSnapshot) continue
+      needed = Math.min(needed, refilled ?? peer.match)
     }
     return needed
+  }
+
+  /**
+   * How far a follower is that gets a snapshot, or catches up behind one. Null: it does neither.
+   * What was written while the snapshot was on its way does not count against it. Otherwise it
+   * would need the next one at once, and so on for ever.
+   */
+  #refilledTo(group: Group, id: RaftId, { state, match, next }: PeerStatus): Index | null {
+    let refills = this.#refills.get(group)
+    if (state === 'snapshot') {
+      if (refills === undefined) this.#refills.set(group, (refills = new Map()))
+      refills.set(id, { index: next - 1, lag: group.appliedIndex - next + 1 })
+      return next - 1
+    }
+    const refill = refills?.get(id)
+    if (refill === undefined) return null
+    // Between the end of the stream and the answer, only `next` says that the snapshot arrived.
+    const holds = Math.max(match, Math.min(refill.index, next - 1))
+    const lag = group.appliedIndex - holds
+    refill.lag = Math.min(refill.lag, lag)
+    const isGivenUp = holds < refill.index || lag > refill.lag + patience * this.#every
+    const hasCaughtUp = match >= refill.index && lag <= this.#every
+    if (!isGivenUp && !hasCaughtUp) return holds
+    refills?.delete(id)
+    return null
   }
 }
 

@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
 import { Cluster } from './cluster.ts'
+import { leaveBehind } from './left-behind.ts'
 
 let cluster: Cluster
 
@@ -23,4 +24,25 @@ test('GROUP-5: rows that are ahead of the core do not get the log cut behind its
   group.installed(100, () => {})
   await cluster.time.advance(6_000)
   expect(Math.max(...cuts)).toBe(last)
+})
+
+test('a follower catches up although much was written while its snapshot was on its way', async () => {
+  const options = { compactEvery: 10, maxSizePerMsg: 100, maxInflightMsgs: 1 }
+  cluster = await Cluster.start({ group: options, syncMs: 10 })
+  const { id, left } = await leaveBehind(cluster)
+  await cluster.boot(id, left)
+  const machine = cluster.machine(id)
+  const restored = machine.restored.bind(machine)
+  machine.restored = async () => {
+    await new Promise<void>((resolve) => cluster.time.after(8_000, resolve))
+    await restored()
+  }
+  const leader = cluster.group((await cluster.elected()).id)
+  for (let n = 0; n < 500; n++) {
+    leader.propose(Buffer.alloc(100, 'x'), leader.term)
+    await cluster.time.advance(40)
+  }
+  expect(cluster.bulksOpened).toBe(1)
+  expect(leader.appliedIndex - machine.applied()).toBeLessThan(10)
+  expect(leader.appliedIndex - leader.log.firstIndex()).toBeLessThan(40)
 })
