@@ -5,7 +5,7 @@ import { message } from '../raft/message.ts'
 import type { RaftStatus } from '../raft/status.ts'
 import type { Group } from './group.ts'
 import type { GroupDeps } from './group-deps.ts'
-import { bestHeir } from './heir.ts'
+import { bestHeir, isHeirDue } from './heir.ts'
 
 /**
  * A leader counts as stuck if it has something to commit and commits nothing for so many election
@@ -47,7 +47,7 @@ export class CommitWatch {
       return
     }
     this.#ticks++
-    if (this.#ticks % this.#limit === 0) this.#handOver()
+    if (isHeirDue(this.#ticks, this.#limit, this.#limit / patience)) this.#handOver()
   }
 
   /**

@@ -1,3 +1,5 @@
+import { isHeirDue } from './heir.ts'
+
 /**
  * Counts for how many ticks the oldest store has been under way. It counts ticks, because a stalled
  * event loop is no hanging disk.
@@ -12,8 +14,8 @@ export class DiskWatch {
   }
 
   /**
-   * `oldest` identifies the store; undefined: there is none. Returns true once per limit while that
-   * store does not end.
+   * `oldest` identifies the store; undefined: there is none. Returns true at the limit, and now
+   * and then while that store does not end.
    */
   tick(oldest: unknown): boolean {
     if (oldest === undefined || oldest !== this.#oldest) {
@@ -22,6 +24,6 @@ export class DiskWatch {
       return false
     }
     this.#ticks++
-    return this.#ticks % this.#limit === 0
+    return isHeirDue(this.#ticks, this.#limit, this.#limit)
   }
 }

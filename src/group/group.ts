@@ -207,7 +207,7 @@ export class Group {
 
   // --- called by the host ---
 
-  /** Returns true, once per election timeout, if the log does not answer. All groups share it. */
+  /** Returns true, now and then, if the log does not answer. All groups share it. */
   tick(): boolean {
     if (!this.isMuted) this.#raft.tick()
     this.#reads.tick()

@@ -17,3 +17,12 @@ export function bestHeir({ id: self, config, progress }: RaftStatus): RaftId {
   }
   return heir
 }
+
+/**
+ * True if a leader that has waited for `ticks` looks for an heir now: at `limit`, and then again and
+ * again. Right after a check of the quorum no voter counts as answering, so the tries are half an
+ * election timeout out of step with these checks.
+ */
+export function isHeirDue(ticks: number, limit: number, electionTick: number): boolean {
+  return ticks >= limit && (ticks - limit) % (limit + Math.ceil(electionTick / 2)) === 0
+}

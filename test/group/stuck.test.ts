@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { Cluster } from './cluster.ts'
 
 test('a leader whose followers never get its entry says why, and another one leads', async () => {
@@ -40,3 +41,24 @@ test('while nobody else could lead, the leader stays and goes on as soon as it c
   expect(await cluster.machine(id).texts()).toEqual(['first', 'second'])
   cluster.stop()
 })
+
+test.each(['its disk hangs', 'its entries are lost'])(
+  'a leader gives way if %s, in whichever tick that begins',
+  async (fault) => {
+    for (let phase = 0; phase < 12; phase++) {
+      const cluster = await Cluster.start()
+      await cluster.write('first')
+      const { id, log } = await cluster.elected()
+      for (let n = 0; n < 12 + phase; n++) {
+        await cluster.write('more')
+        await cluster.time.advance(45)
+      }
+      if (fault === 'its disk hangs') (log as MemoryLog).stall(true)
+      else cluster.isLost = (from, _to, m) => from === id && m.entries.length > 0
+      const group = cluster.group(id)
+      group.propose(Buffer.from('held'), group.term)
+      await cluster.time.until(() => !group.isLeader, `it gives way in phase ${phase}`, 6_000)
+      cluster.stop()
+    }
+  },
+)
