@@ -101,12 +101,13 @@ export class Compaction {
     this.#hasGrown = false
     const pinned = this.#press()
     if (this.#due.size === 0) return
-    this.#isSyncing = true
     const cuts = [...this.#due].map((group) => ({
       group,
       upTo: this.#point(group, pinned.get(group.id)),
     }))
     this.#due.clear()
+    if (cuts.every(({ group, upTo }) => upTo < group.log.firstIndex())) return
+    this.#isSyncing = true
     this.#sync().then(
       () => {
         this.#isSyncing = false

@@ -1,6 +1,6 @@
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { Cluster } from './cluster.ts'
-import { leaveBehind } from './left-behind.ts'
+import { leaveBehind, writeTo } from './left-behind.ts'
 
 let cluster: Cluster
 
@@ -45,4 +45,19 @@ test('a follower catches up although much was written while its snapshot was on 
   expect(cluster.bulksOpened).toBe(1)
   expect(leader.appliedIndex - machine.applied()).toBeLessThan(10)
   expect(leader.appliedIndex - leader.log.firstIndex()).toBeLessThan(40)
+})
+
+test('the store is not synced for a log that a follower keeps from being cut', async () => {
+  cluster = await Cluster.start({ group: { compactEvery: 20 } })
+  await cluster.write('first')
+  const { id, store } = await cluster.elected()
+  cluster.kill(id === 1 ? 2 : 1)
+  await writeTo(cluster, 0, 25)
+  await cluster.time.advance(1_000)
+  const sync = vi.spyOn(store, 'sync')
+  for (let n = 0; n < 10; n++) {
+    await cluster.write('more')
+    await cluster.time.advance(500)
+  }
+  expect(sync).not.toHaveBeenCalled()
 })
