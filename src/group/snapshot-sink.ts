@@ -143,6 +143,7 @@ export class SnapshotSink {
       if (!group.isOpen) throw new SnapshotRefused('the group was closed')
       await stage(this.#store, group.id, pairs)
     }
+    let isStale: boolean
     const release = group.delivery.hold()
     try {
       await group.delivery.quiet(group.appliedIndex)
@@ -150,7 +151,7 @@ export class SnapshotSink {
       // The machine will not get entries that Raft had handed out before the snapshot.
       const { delivered, handedOut } = group.delivery
       const isHere = meta.index <= Math.max(delivered, handedOut)
-      const isStale = isHere || group.isLeader || m.term < group.term
+      isStale = isHere || group.isLeader || m.term < group.term
       sometimes(isStale, 'group: a snapshot came too late')
       if (!isStale) await this.#exchangeAlone(group, meta)
       // Raft answers even if the snapshot is old, so that the leader learns how far this member has
@@ -159,6 +160,8 @@ export class SnapshotSink {
     } finally {
       this.#guard(release)
     }
+    // The next snapshot would remove them, too, but there may never be one.
+    if (isStale && group.isOpen) await clearStaging(this.#store, group.id)
   }
 
   /** Others wait for the end of the exchange. An error concerns the node, not them. */

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { marks } from '../../src/assert.ts'
+import { stagingRange } from '../../src/group/staged-rows.ts'
 import { finishInstalls, markStaged } from '../../src/group/staging.ts'
 import type { ConfChange } from '../../src/raft/confchange.ts'
 import { groupRange } from '../../src/store/keys.ts'
@@ -120,6 +121,18 @@ describe('snapshots', () => {
       await cluster.time.advance(10)
     }
     await caughtUp(id)
+  })
+
+  test('one that comes too late leaves no rows behind', async () => {
+    await start()
+    const { id, left } = await leftBehind()
+    cluster.lateTo = id
+    await cluster.boot(id, left)
+    await cluster.time.until(() => cluster.late.length > 0, 'a stream that is late')
+    cluster.lateTo = null
+    await caughtUp(id)
+    for (const arrive of cluster.late) await cluster.time.passWhile(arrive())
+    expect(await left.store.range(stagingRange(1))).toHaveLength(0)
   })
 
   test('nobody looks at rows while they are exchanged', async () => {
