@@ -18,6 +18,8 @@ const calmGapMs = 5_000
  * does not wait for it.
  */
 const patience = 4
+/** With more segments the log does not wait for a follower that needs the oldest one. */
+const maxSegmentsForFollowers = 32
 /** With more bytes of entries in memory a group lets go of those that all members have, and that are applied here. */
 const releaseAboveBytes = 8 * 1024
 
@@ -144,7 +146,8 @@ export class Compaction {
     const isLong = heldBy(group) >= this.#every
     const half = isLong ? group.appliedIndex - Math.floor(this.#every / 2) : 0
     const target = Math.max(half, Math.min(pinnedTo, group.appliedIndex))
-    const needed = this.#neededFrom(group)
+    const isCrowded = pinnedTo > 0 && this.#log.stats().segments > maxSegmentsForFollowers
+    const needed = this.#neededFrom(group, isCrowded ? pinnedTo : 0)
     this.#held.set(Math.max(0, target - needed))
     return Math.min(target, needed)
   }
@@ -157,15 +160,18 @@ export class Compaction {
     this.#log.compact(group.id, upTo)
   }
 
-  /** The first entry that a follower still needs, apart from those that will get a snapshot. */
-  #neededFrom(group: Group): Index {
+  /**
+   * The first entry that a follower still needs, apart from those that will get a snapshot: they are
+   * far behind, or have not reached `atLeast`.
+   */
+  #neededFrom(group: Group, atLeast: Index = 0): Index {
     const { progress, id, applied } = group.status()
     // The rows are ahead of Raft if the term of their snapshot ended while they were put in place.
     let needed = Math.min(group.appliedIndex, applied)
     for (const [key, peer] of Object.entries(progress)) {
       if (Number(key) === id) continue
       const refilled = this.#refilledTo(group, Number(key), peer)
-      const isFar = group.appliedIndex - peer.match > patience * this.#every
+      const isFar = peer.match < atLeast || group.appliedIndex - peer.match > patience * this.#every
       if (isFar && refilled === null && this.#canSnapshot) continue
       needed = Math.min(needed, refilled ?? peer.match)
     }

@@ -67,3 +67,15 @@ test('a group that has been idle since the start of its node does not keep the s
   expect(cluster.fatal).toEqual([])
   cluster.stop()
 })
+
+test('a follower that is down does not keep any number of segments', async () => {
+  const open = (): Promise<SegmentedLog> => SegmentedLog.openOn(new FaultyDisk(), options)
+  const cluster = await Cluster.start({ openLog: open, groups: [1, 2] })
+  await cluster.write('first')
+  cluster.kill((await cluster.elected()).id === 1 ? 2 : 1)
+  await cluster.write('it misses this one')
+  await keepBusy(cluster)
+  for (const node of cluster.up) expect(node.log.stats().segments).toBeLessThanOrEqual(34)
+  expect(cluster.fatal).toEqual([])
+  cluster.stop()
+})
