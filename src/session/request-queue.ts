@@ -1,8 +1,8 @@
 import { limits } from '../limits.ts'
-import { keptCopy } from '../tcp/read-chunks.ts'
 import type { ClientCodec } from '../wire/client-codec.ts'
 import type { ClientConnection } from './connection.ts'
 import type { SessionDeps } from './session-deps.ts'
+import { WaitingMessages } from './waiting-messages.ts'
 import { smallRequestBytes, work } from '../edge/work-debts.ts'
 
 /** Read again when no more than this many requests are open or waiting. */
@@ -23,11 +23,6 @@ export interface RequestOwner {
   allAnswered(): void
 }
 
-interface Waiting {
-  readonly payload: Buffer
-  readonly codec: ClientCodec
-}
-
 /**
  * The requests of one session. They begin in the order of arrival, but wait behind a barrier (`sub`,
  * `leave`, most `del`, `login`, `acc`), while too many are open, and while the user has caused too much
@@ -38,7 +33,7 @@ export class RequestQueue {
   readonly #connection: ClientConnection
   readonly #deps: SessionDeps
   #open = 0
-  #waiting: Waiting[] | null = null
+  #waiting: WaitingMessages | null = null
   /** The size of those that wait. */
   #waitingBytes = 0
   /** The size of the message that is being carried out. */
@@ -130,8 +125,8 @@ export class RequestQueue {
 
   #wait(payload: Buffer, codec: ClientCodec): void {
     const { metrics, requestMemory } = this.#deps
-    this.#waiting ??= []
-    this.#waiting.push({ payload: keptCopy(payload), codec })
+    this.#waiting ??= new WaitingMessages()
+    this.#waiting.push(payload, codec)
     this.#countWaiting(payload.length)
     this.#awaitPayment()
     const count = this.#open + this.#waiting.length
@@ -144,18 +139,17 @@ export class RequestQueue {
     this.#connection.pause()
   }
 
-  #takeWaiting(waiting: readonly Waiting[]): void {
+  #takeWaiting(waiting: WaitingMessages): void {
     this.#isPumping = true
-    let at = 0
-    for (; at < waiting.length && !this.#mustWait && !this.#owner.hasEnded; at++) {
-      const { payload, codec } = waiting[at] as Waiting
+    while (waiting.length > 0 && !this.#mustWait && !this.#owner.hasEnded) {
+      const { payload, codec } = waiting.shift()
       this.#countWaiting(-payload.length)
       this.#run(payload, codec)
     }
     this.#isPumping = false
     if (this.#owner.hasEnded) return
-    this.#waiting = at < waiting.length ? waiting.slice(at) : null
-    if (this.#waiting !== null) this.#awaitPayment()
+    if (waiting.length === 0) this.#waiting = null
+    else this.#awaitPayment()
   }
 
   #countWaiting(bytes: number): void {

@@ -3,6 +3,7 @@ import { MemoryShare } from '../../src/limits.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
 import { RequestQueue } from '../../src/session/request-queue.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
+import { codecNames } from '../../src/wire/client-codec.ts'
 
 test('a session that ends while its waiting messages begin gives back their memory once', () => {
   const memory = new MemoryShare(1_000_000, { set() {} })
@@ -49,4 +50,31 @@ test('a message that has to wait does not need the memory in which it came', () 
   chunk.fill(0)
   loggedIn()
   expect(begun).toEqual(['one', 'two'])
+})
+
+test('many short messages that wait share their memory, and keep order and codec', () => {
+  const deps = {
+    requestMemory: new RequestMemory(new MemoryShare(1_000_000, { set() {} })),
+    clock: { monotonic: () => 0 },
+    metrics: { latency: { observe() {} }, paused: { add() {} } },
+    topics: { debts: { isInDebt: () => false, charge() {} } },
+  } as unknown as SessionDeps
+  const begun: string[] = []
+  const buffers = new Set<unknown>()
+  const run = (payload: Buffer, codec: string): void => {
+    begun.push(`${codec} ${String(payload)}`)
+    buffers.add(payload.buffer)
+  }
+  const owner = { payer: '', address: '', isLeaving: false, hasEnded: false, allAnswered() {}, run }
+  const queue = new RequestQueue(owner, { pause() {}, resume() {} } as never, deps)
+  const loggedIn = queue.begin(true)
+  const sent = Array.from({ length: 5_000 }, (_, n) => {
+    const text = n === 700 ? 'x'.repeat(70_000) : n % 2 === 0 ? '' : String(n)
+    const codec = codecNames[n % codecNames.length]!
+    queue.take(Buffer.from(text), codec)
+    return `${codec} ${text}`
+  })
+  loggedIn()
+  expect(begun).toEqual(sent)
+  expect(buffers.size).toBeLessThan(100)
 })
