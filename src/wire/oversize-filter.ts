@@ -62,6 +62,8 @@ export class OversizeFilter {
   #maskAt = 0
   /** Memory that the frame reader needs for a message whose end has not come, bytes. */
   #kept = 0
+  /** The current chunk is counted in that. The reader keeps all of it, however small the part that it needs. */
+  #isChunkKept = false
   /** The filter is ending a message of which the frame reader has the beginning. */
   #isCutting = false
   #state: 'filtering' | 'passing' | 'over' = 'filtering'
@@ -86,6 +88,7 @@ export class OversizeFilter {
   take(chunk: Buffer): void {
     const bytes = this.#held === null ? chunk : Buffer.concat([this.#held, chunk])
     this.#held = null
+    this.#isChunkKept = false
     /** Everything before this was passed or taken out. */
     let from = 0
     let at = 0
@@ -157,6 +160,7 @@ export class OversizeFilter {
     if (this.#oversized !== null) return
     this.#oversized = this.#to.requestIdOf(this.#isText)
     this.#kept = 0
+    this.#isChunkKept = false
     if (!hasBegun) return
     const rest = this.#isText ? restOfCharacter(this.#tail) : []
     this.#isCutting = true
@@ -170,7 +174,8 @@ export class OversizeFilter {
     if (!this.#isTakenOut) {
       if (this.#kind !== 'control') {
         const isWhole = this.#left === 0 && this.#kind === 'last'
-        this.#kept = isWhole ? 0 : this.#kept + end - at + partBytes
+        this.#kept = isWhole ? 0 : this.#kept + (this.#isChunkKept ? 0 : bytes.length) + partBytes
+        this.#isChunkKept = !isWhole
       }
       if (this.#isText && this.#kind === 'fragment') this.#remember(bytes, at, end)
       return

@@ -58,3 +58,12 @@ test('the same for clients that poll', async () => {
   for (const client of hoarders) client.close()
   await eventually(() => held(edge) === 0)
 })
+
+test('a small fragment counts with the read in which it came, because it keeps that', async () => {
+  await using edge = await openEdge()
+  const client = await upgradedFrom(edge, hoarder)
+  const pongs = Buffer.concat(Array(400).fill(maskedFrame(0x8a, 'x'.repeat(125))))
+  const reads = Array.from({ length: 100 }, (_, n) => [maskedFrame(n === 0 ? 1 : 0, 'x'), pongs])
+  client.socket.write(Buffer.concat(reads.flat()))
+  await eventually(() => client.socket.closed)
+})
