@@ -64,9 +64,11 @@ export class ProtocolServer implements ConnectionServer {
   }
 
   async close(): Promise<void> {
-    const closed = this.#servers
-      .splice(0)
-      .map((server) => new Promise<void>((resolve) => void server.close(() => resolve())))
+    const closed = this.#servers.splice(0).map((server) => {
+      const done = new Promise<void>((resolve) => void server.close(() => resolve()))
+      if ('closeAllConnections' in server) (server as HttpServer).closeAllConnections()
+      return done
+    })
     for (const socket of this.#open) socket.destroy()
     await Promise.all(closed)
   }
@@ -113,7 +115,9 @@ export class ProtocolServer implements ConnectionServer {
     const status = isThere ? this.#deps.admits(address) : 404
     if (status !== null) {
       socket.on('error', () => socket.destroy())
-      socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`)
+      const answer = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`
+      // Nobody reads this socket any more, so it would not close by itself.
+      socket.end(answer, () => socket.destroy())
       return
     }
     this.#websockets.handleUpgrade(request, socket, head, (websocket) =>

@@ -10,7 +10,7 @@ import { realSystem } from '../../src/node/system.ts'
 import type { System } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import type { CertificateSource, Metrics } from '../../src/ports.ts'
-import type { ConnectionProtocol } from '../../src/session/client-protocol.ts'
+import type { ClientProtocol, ConnectionProtocol } from '../../src/session/client-protocol.ts'
 import type { HttpRoute } from '../../src/session/http-route.ts'
 import type { PollRelay } from '../../src/session/long-polling.ts'
 import { ClientServer } from '../../src/session/client-server.ts'
@@ -46,7 +46,7 @@ export class TestEdge {
       routes = [] as readonly HttpRoute[],
       certificate = undefined as CertificateSource | undefined,
       polls = undefined as PollRelay | undefined,
-      protocols = [] as readonly ConnectionProtocol[],
+      protocols = [] as readonly (ClientProtocol | ConnectionProtocol)[],
       time = undefined as VirtualTime | undefined,
     } = {},
   ) {
