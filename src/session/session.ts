@@ -301,6 +301,8 @@ export class Session
 
   heardPong(): void {
     this.#hasSent = false
+    // The next check of a resting client may be minutes away, and must not count them as waiting.
+    if (this.#connection.waiting === 0) this.#taken.progress = -1
     this.deps.heartbeat.pong(this.#pulse)
   }
 

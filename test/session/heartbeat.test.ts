@@ -194,3 +194,16 @@ test('a client that wants long pauses is asked for a sign of life after several 
   expect(client.session.deliverRun(new MessageRun([modeMessage(uid, 'pull', 1)]))).toBe(true)
   expect(client.session.isAsked).toBe(true)
 })
+
+test('a message that has waited for a moment after a long pause does not make a client slow', async () => {
+  const { world, clients } = await Scene.make({ nodes: 1, owner: 1, place: () => 1 }, 1)
+  const edge = new VirtualEdge(world, world.node(1))
+  const { uid } = clients[0]!
+  const client = edge.connect(uid, 's', { heartbeat: 240 })
+  for (let s = 0; s < 26; s++) world.time.advance(1_000)
+  client.session.heardPong()
+  for (let s = 0; s < 150; s++) world.time.advance(1_000)
+  client.session.deliver(modeMessage(uid, 'pull', 1))
+  client.session.ping() // its time has come before the end of the turn
+  expect(client.closing).toBeNull()
+})
