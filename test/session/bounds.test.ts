@@ -1,5 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import { MemoryShare } from '../../src/limits.ts'
 import { SendQueue, TurnFlusher } from '../../src/session/send-queue.ts'
@@ -113,3 +115,20 @@ function stalledPipe() {
     once() {},
   }
 }
+
+test('what is cut from a {hi} is not kept', async () => {
+  await using edge = await TestEdge.open()
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc') as () => void
+  const heapAfter = async (count: number): Promise<number> => {
+    for (let n = 0; n < count; n++) {
+      const client = await TestClient.open(edge.url)
+      const long = String(n).padEnd(30_000, 'x')
+      await client.ask({ hi: { ver: '0.25', ua: long, dev: long, lang: long, platf: long } })
+    }
+    collect()
+    return process.memoryUsage().heapUsed
+  }
+  const before = await heapAfter(10)
+  expect(((await heapAfter(100)) - before) / 100).toBeLessThan(30_000)
+})

@@ -51,7 +51,7 @@ export const hi: VerbHandler = {
     }
     if (body.ver && versionOf(body.ver) !== session.version) return refusal('out-of-sequence')
     if (session.state !== 'auth') return refusal('auth-required')
-    if (body.lang) session.lang = body.lang.slice(0, maxLang)
+    if (body.lang) session.lang = cut(body.lang, maxLang)
     const id = body.id ?? undefined
     const before = session.device
     if (setDevice(session, body.dev)) {
@@ -66,9 +66,9 @@ function greet(session: Session, body: HiBody, heartbeatS: number | null): Refus
   const version = versionOf(body.ver ?? '')
   if (version === null) return malformed('ver is the version of the protocol, such as 0.25')
   if (version < oldestVersion.major * 1_000 + oldestVersion.minor) return refusal('old-version')
-  session.userAgent = (body.ua ?? '').slice(0, maxUserAgent)
-  session.lang = (body.lang ?? '').slice(0, maxLang)
-  session.platform = (body.platf ?? '').slice(0, maxPlatform)
+  session.userAgent = cut(body.ua ?? '', maxUserAgent)
+  session.lang = cut(body.lang ?? '', maxLang)
+  session.platform = cut(body.platf ?? '', maxPlatform)
   setDevice(session, body.dev)
   if (body.bkg === true) session.foregroundAt = session.deps.clock.monotonic() + backgroundMs
   session.greeted(version)
@@ -76,6 +76,12 @@ function greet(session: Session, body: HiBody, heartbeatS: number | null): Refus
   const text = greeting === 201 ? 'created' : 'ok'
   const params = { ...paramsOf(session), ...restOf(session, heartbeatS) }
   session.reply(body.id ?? undefined, undefined, greeting, text, params)
+}
+
+/** A copy of the beginning. In V8 a slice would keep all of the text for as long as the session lives. */
+function cut(said: string, most: number): string {
+  if (said.length <= most) return said
+  return Buffer.from(said.slice(0, most), 'utf16le').toString('utf16le')
 }
 
 /** Grants the heartbeat that the client asks for, within bounds. Polls are signs of life anyway. */
@@ -98,7 +104,7 @@ const versionPattern = /^v?(\d{1,3})\.(\d{1,3})(\.\d{1,9})?([-+.].{0,64})?$/
 /** Returns true if the device has changed. The single character U+2421 removes it. */
 function setDevice(session: Session, said: string | null | undefined): boolean {
   if (said === undefined || said === null || said === '') return false
-  const device = said === '\u2421' ? '' : said.slice(0, maxDevice)
+  const device = said === '\u2421' ? '' : cut(said, maxDevice)
   const isNew = device !== session.device
   session.device = device
   return isNew
