@@ -38,12 +38,12 @@ export async function isDeviceOf(
 
 /**
  * Tells the user's account where notices reach this device. `before`: the token that it had until now. Apps repeat this
- * at each connection, so it does no harm if nobody answers.
+ * at each connection, so it does no harm if nobody answers. The result resolves when it is done; null: there is nothing to tell.
  */
-export function tellDevice(session: Session, before = ''): void {
+export function tellDevice(session: Session, before = ''): Promise<void> | null {
   const { deps, uid, device: id, lang, sid } = session
   const { topics, options, clock, logger } = deps
-  if (!options.takesDevices || (before === '' && id === '')) return
+  if (!options.takesDevices || (before === '' && id === '')) return null
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
     if (before !== '') await topics.order(uid, { kind: 'device-remove', id: before })
@@ -54,6 +54,7 @@ export function tellDevice(session: Session, before = ''): void {
     logger.error({ error: String(error) }, 'a device could not be registered')
   })
   underWay.set(session, done)
+  return done
 }
 
 function platformOf({ platform, userAgent }: Session): string {

@@ -220,7 +220,7 @@ export class Session
     if (this.#hasEnded) return true
     heartbeat.expect(this.#pulse, Infinity)
     table.identify(this, heartbeat.now)
-    if (this.#connection.isTranslated !== true) tellDevice(this)
+    if (this.#connection.isTranslated !== true) void tellDevice(this)
     return true
   }
 

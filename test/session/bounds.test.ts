@@ -132,3 +132,15 @@ test('what is cut from a {hi} is not kept', async () => {
   const before = await heapAfter(10)
   expect(((await heapAfter(100)) - before) / 100).toBeLessThan(30_000)
 })
+
+test('changes of the device count as open requests until they are stored', async () => {
+  await using edge = await TestEdge.open({ takesDevices: true })
+  const client = await edge.client(await edge.user('ann'))
+  let store = (): void => {}
+  const stored = new Promise<'ok'>((resolve) => (store = () => resolve('ok')))
+  edge.topics.order = () => stored
+  for (let n = 0; n < 300; n++) client.send({ hi: { id: `hi-${n}`, dev: `device-${n}` } })
+  await eventually(() => edge.counts.has('session_paused_total'))
+  store()
+  await client.until((it) => it.ctrl?.id === 'hi-299')
+})

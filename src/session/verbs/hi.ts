@@ -55,7 +55,8 @@ export const hi: VerbHandler = {
     const id = body.id ?? undefined
     const before = session.device
     if (setDevice(session, body.dev)) {
-      tellDevice(session, before)
+      // As an open request, so that a client cannot bring changes faster than they are stored.
+      void tellDevice(session, before)?.then(session.begin(false))
       return session.reply(id, undefined, 200, 'ok')
     }
     return session.reply(id, undefined, 201, 'created')
