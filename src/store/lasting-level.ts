@@ -31,7 +31,7 @@ export class LastingLevel {
   }
 
   /** Only for writes that may be repeated. */
-  async write(write: () => Promise<void>): Promise<void> {
+  async write<T>(write: () => Promise<T>): Promise<T> {
     for (;;) {
       if (this.#reopening !== null) await this.#reopening
       const before = this.#openings

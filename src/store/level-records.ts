@@ -25,8 +25,8 @@ export async function hasLostWrites(dir: string): Promise<boolean> {
   if (!names.includes(manifest)) return false // the same
   const oldest = oldestLog(await readFile(join(dir, manifest)))
   if (oldest === null) return false
-  const logs = names.flatMap((name) => /^(\d+)\.log$/.exec(name)?.[1] ?? []).toSorted()
-  const needed = logs.filter((number) => Number(number) >= oldest)
+  const logs = names.flatMap((name) => /^(\d+)\.log$/.exec(name)?.[1] ?? [])
+  const needed = logs.filter((it) => Number(it) >= oldest).toSorted((a, b) => Number(a) - Number(b))
   // A log is removed only when the manifest names a later one.
   if (Number(needed[0]) !== oldest) {
     throw new StoreDamaged(`${manifest} was cut, or ${oldest}.log is missing`)

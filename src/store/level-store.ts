@@ -62,6 +62,9 @@ const maxDoubledBytes = 8 * 1024 * 1024
 /** Bytes that an iterator fetches at once. */
 const readAheadBytes = 256 * 1024
 
+/** Rows of a range that are removed at once. All other writes wait meanwhile. */
+const maxClearedRows = 1_024
+
 /** The store on LevelDB. It relies on LevelDB's own checksums; see docs/internals/store.md. */
 export class LevelStore implements Store {
   /** As `storeFormat`, or older. */
@@ -96,7 +99,7 @@ export class LevelStore implements Store {
     this.#queue = new WriteQueue(
       {
         batch: (writes) => this.#batch(writes),
-        clear: (range) => lasting.write(() => db.clear(range)),
+        clear: (range) => lasting.write(() => clearPiece(db, range)),
         flush: () => lasting.write(() => flush(db)),
       },
       options,
@@ -282,6 +285,14 @@ export class LevelStore implements Store {
     await this.#db.close()
     if (flushed && !this.#doubtful) await writeLife(this.#dir, 'closed')
   }
+}
+
+/** Resolves with the rest of the range, if there may be one. */
+async function clearPiece(db: Db, { gte, lt }: KeyRange): Promise<KeyRange | undefined> {
+  const keys = await db.keys({ gte, lt, limit: maxClearedRows }).all()
+  if (keys.length > 0) await db.batchAsIs(keys.map((key) => ({ key, value: null })))
+  const last = keys[maxClearedRows - 1]
+  return last === undefined ? undefined : { gte: keyAfter(last), lt }
 }
 
 type View = ReturnType<Db['snapshot']>

@@ -105,14 +105,21 @@ export class PositionIndex {
 
   /**
    * `segment` is the oldest one. Returns the last entry that is in it, and the bytes of all entries
-   * up to there. Null if it has none.
+   * up to there. Null if it has none. It does not look further once these are above `enoughBytes`.
    */
-  pinned(segment: number): { readonly to: Index; readonly bytes: number } | null {
-    let end = this.#oldest
-    if (this.#position(end)?.segment !== segment) return null
-    while (this.#position(end)?.segment === segment) end++
+  pinned(
+    segment: number,
+    enoughBytes = Infinity,
+  ): { readonly to: Index; readonly bytes: number } | null {
+    const first = this.#oldest
+    if (this.#position(first)?.segment !== segment) return null
     let bytes = 0
-    for (let at = 0; at < end; at++) bytes += (this.#position(at) as Position).bytes
+    let end = 0
+    for (; end < this.#firsts.length && bytes <= enoughBytes; end++) {
+      const from = placeNumbers * end
+      if (end > first && this.#places[from] !== segment) break
+      bytes += this.#places[from + 2]!
+    }
     return { to: (this.#firsts[end] ?? this.#last + 1) - 1, bytes }
   }
 

@@ -59,6 +59,7 @@ export class Reclaim {
     this.#busy ??= this.#run().then(
       () => {
         this.#busy = null
+        if (this.#asked) this.consider()
       },
       (cause: unknown) => {
         this.#ended = true
@@ -102,7 +103,7 @@ export class Reclaim {
   async #unpin(segment: number): Promise<void> {
     const pinning: { slot: LogSlot; to: Index }[] = []
     for (const slot of this.#slots.values()) {
-      const pinned = slot.positions.pinned(segment)
+      const pinned = slot.positions.pinned(segment, maxAgainBytes)
       if (pinned === null) continue
       if (pinned.bytes > maxAgainBytes) return
       pinning.push({ slot, to: pinned.to })

@@ -82,7 +82,10 @@ export interface Store {
   growLater?(later: LaterWrite, bytes: number): boolean
   /** Somebody waits for a write that may wait: begins it now. */
   hurry?(): void
-  /** Removes a range, in order with the writes around it. A crash may leave a part of it. It takes all messages of a topic, or none. */
+  /**
+   * Removes a range, in order with the writes into it. Other writes and `sync` do not wait for it. A crash may leave a part
+   * of it. It takes all messages of a topic, or none.
+   */
   deleteRange(range: KeyRange): Promise<void>
   /**
    * About `removedBytes` were removed from `range`: gives them back to the disk, if it is worth

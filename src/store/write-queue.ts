@@ -5,7 +5,8 @@ import { StoreBroken } from './store.ts'
 /** What the queue writes to. It makes one call at a time. */
 export interface BatchTarget {
   batch(ops: readonly (Op | NewMessageRows)[]): Promise<void>
-  clear(range: KeyRange): Promise<void>
+  /** Removes a bounded piece from the start of the range. Resolves with the rest, if there may be one. */
+  clear(range: KeyRange): Promise<KeyRange | void>
   flush(): Promise<void>
 }
 
@@ -21,9 +22,16 @@ class End {
 
 type Write = readonly Op[] | LaterWrite
 
+/** Once it has begun, it goes to the end of the queue after each piece, with the rest as its range. */
+interface Clear {
+  readonly kind: 'clear'
+  range: KeyRange
+  readonly end: End
+}
+
 type Job =
   | { readonly kind: 'batch'; readonly writes: Write[]; bytes: number; readonly end: End }
-  | { readonly kind: 'clear'; readonly range: KeyRange; readonly end: End }
+  | Clear
   | { readonly kind: 'flush'; readonly end: End }
 
 /** A batch that has reached this size takes no more calls, bytes. A call is never split. */
@@ -37,7 +45,7 @@ const maxIdleBytes = 1024 * 1024
  * Writes batches, one at a time. Calls that come meanwhile share the next one, in their order. Calls
  * that may wait gather until another one comes, `hurry` is called, or their time is over. The
  * queue has no bound of its own: Raft bounds what it hands out for applying (maxApplyingBytes for
- * each group).
+ * each group). A range is removed in pieces, and batches that do not touch it go between them.
  */
 export class WriteQueue {
   readonly #target: BatchTarget
@@ -47,6 +55,8 @@ export class WriteQueue {
   readonly #opsPerBatch: Histogram
   readonly #timers: Timers | undefined
   #jobs: Job[] = []
+  /** Those that have begun and not ended. */
+  readonly #clears = new Set<Clear>()
   /** What is queued now must be written. False: all of it may wait. */
   #isDue = false
   #waitsUntil: Cancel | null = null
@@ -168,8 +178,12 @@ export class WriteQueue {
         continue
       }
       try {
-        await this.#carryOut(job)
-        job.end.resolve()
+        if (job.kind === 'batch') await this.#write(job)
+        else if (await this.#clearPiece(job)) {
+          this.#clears.add(job)
+          this.#jobs.push(job)
+          this.#isDue = true
+        }
       } catch (error) {
         this.#poison(error, job)
       }
@@ -178,8 +192,8 @@ export class WriteQueue {
   }
 
   /**
-   * The flush covers what was written before it. Later batches need not wait for it. One flush runs
-   * at a time.
+   * The flush covers what was written before it. Later batches need not wait for it. Flushes end in
+   * their order.
    */
   async #flushInBackground(before: Promise<void>, job: Job): Promise<void> {
     try {
@@ -191,23 +205,35 @@ export class WriteQueue {
     }
   }
 
-  async #carryOut(job: Job): Promise<void> {
-    switch (job.kind) {
-      case 'batch': {
-        const ops: (Op | NewMessageRows)[] = []
-        for (const write of job.writes.splice(0)) {
-          for (const op of 'take' in write ? write.take() : write) ops.push(op)
-        }
-        this.#waitingBytes -= job.bytes
-        this.#batches.add()
-        this.#opsPerBatch.observe(ops.length)
-        return this.#target.batch(ops)
-      }
-      case 'clear':
-        return this.#target.clear(job.range)
-      case 'flush':
-        return // it runs in the background
+  async #write(job: Job & { kind: 'batch' }): Promise<void> {
+    const ops: (Op | NewMessageRows)[] = []
+    for (const write of job.writes.splice(0)) {
+      for (const op of 'take' in write ? write.take() : write) ops.push(op)
     }
+    this.#waitingBytes -= job.bytes
+    this.#batches.add()
+    this.#opsPerBatch.observe(ops.length)
+    for (const clear of this.#clears) {
+      // It was called first, so it must not remove what this batch writes.
+      if (!ops.some(({ key }) => isIn(clear.range, key))) continue
+      while (await this.#clearPiece(clear));
+      this.#jobs = this.#jobs.filter((other) => other !== clear)
+    }
+    await this.#target.batch(ops)
+    job.end.resolve()
+  }
+
+  /** Returns true if there is more to remove. */
+  async #clearPiece(clear: Clear): Promise<boolean> {
+    const rest = await this.#target.clear(clear.range)
+    if (this.#error !== null) throw this.#error
+    if (rest !== undefined) {
+      clear.range = rest
+      return true
+    }
+    this.#clears.delete(clear)
+    clear.end.resolve()
+    return false
   }
 
   /**
@@ -230,4 +256,8 @@ export class WriteQueue {
     const broken = this.fail('a write of the store failed; what it held is unknown', cause)
     failed.end.reject(broken)
   }
+}
+
+function isIn({ gte, lt }: KeyRange, key: Uint8Array): boolean {
+  return Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0
 }

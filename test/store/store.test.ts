@@ -9,7 +9,7 @@ import { LevelStore } from '../../src/store/level-store.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import { PlainLevel } from '../../src/store/plain-level.ts'
 import { StoreBroken } from '../../src/store/store.ts'
-import type { Op } from '../../src/store/store.ts'
+import type { KeyRange, Op } from '../../src/store/store.ts'
 import { WriteQueue } from '../../src/store/write-queue.ts'
 import { storeConformance } from '../conformance/store.ts'
 import type { StoreUnderTest } from '../conformance/store.ts'
@@ -191,6 +191,36 @@ describe('WriteQueue', () => {
     const rest = Array.from({ length: 50 }, (_, n) => queue.write(op(n)))
     await Promise.all([first, ...rest])
     expect(sizes).toEqual([1, 50])
+  })
+
+  test('writes beside a large range do not wait until it is removed; one into it does', async () => {
+    const done: string[] = []
+    const clear = async ({ gte, lt }: KeyRange) => {
+      const at = gte[0]!
+      done.push(`clear ${at}`)
+      return at + 1 === lt[0] ? undefined : { gte: Uint8Array.of(at + 1), lt }
+    }
+    const batch = async (ops: readonly Op[]) => void done.push(`write ${ops[0]!.key[0]}`)
+    const queue = new WriteQueue({ batch, clear, flush: nothing }, options)
+    const cleared = queue.clear({ gte: Uint8Array.of(1), lt: Uint8Array.of(5) })
+    await Promise.all([cleared, queue.write(op(9)), queue.flush(), queue.write(op(4))])
+    expect(done).toEqual(['clear 1', 'write 9', 'clear 2', 'clear 3', 'clear 4', 'write 4'])
+  })
+
+  test('LevelDB removes a range of many pieces, and nothing beside it', async () => {
+    const dir = await mkdtemp(join(tmpdir(), 'flotilla-clear-'))
+    const store = await LevelStore.open(dir, options)
+    const row = (group: number, n: number) => new KeyWriter(4).u16(group).u16(n).key()
+    const rows = Array.from({ length: 4_096 }, (_, n) => row(2, n))
+    await store.write([row(1, 0), ...rows].map((key) => ({ key, value: key })))
+    const cleared = store.deleteRange(groupRange(2)).then(() => 'cleared')
+    const written = store.write([{ key: row(3, 0), value: row(3, 0) }]).then(() => 'written')
+    expect(await Promise.race([cleared, written])).toBe('written')
+    await cleared
+    const left = await store.range({ gte: row(1, 0), lt: row(4, 0) })
+    expect(left.map(([key]) => key[1])).toEqual([1, 3])
+    await store.close()
+    await rm(dir, { recursive: true })
   })
 
   test('calls that may wait gather', async () => {
