@@ -15,7 +15,7 @@ export class Pacer {
   readonly #clock: Clock
   readonly #timers: Timers
   readonly #backoff: Backoff
-  readonly #waiting: (() => void)[] = []
+  readonly #waiting = new Set<() => void>()
   #running = 0
   #isFailing = false
   #pausedUntil = 0
@@ -35,10 +35,20 @@ export class Pacer {
     this.#backoff = new Backoff(pauses, deps.random)
   }
 
-  /** Resolves when a request may go. Call `leave` when it has ended. */
-  enter(): Promise<void> {
+  /** Resolves with true when a request may go; call `leave` when it has ended. False: `signal` came first. */
+  enter(signal?: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#waiting.push(resolve)
+      if (signal?.aborted === true) return resolve(false)
+      const end = (): void => {
+        signal?.removeEventListener('abort', giveUp)
+        resolve(true)
+      }
+      const giveUp = (): void => {
+        this.#waiting.delete(end)
+        resolve(false)
+      }
+      signal?.addEventListener('abort', giveUp)
+      this.#waiting.add(end)
       this.#next()
     })
   }
@@ -62,16 +72,19 @@ export class Pacer {
     this.#next()
   }
 
-  /** Resolves after that time, or when the pacer is closed. */
-  rest(ms: number): Promise<void> {
+  /** Resolves after that time, with `signal`, or when the pacer is closed. */
+  rest(ms: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
+      if (signal?.aborted === true) return resolve()
       const end = (): void => {
         cancel()
         this.#resting.delete(end)
+        signal?.removeEventListener('abort', end)
         resolve()
       }
       const cancel = this.#timers.after(ms, end)
       this.#resting.add(end)
+      signal?.addEventListener('abort', end)
     })
   }
 
@@ -79,7 +92,8 @@ export class Pacer {
   close(): void {
     this.isClosed = true
     this.#timer?.()
-    for (const wake of this.#waiting.splice(0)) wake()
+    for (const wake of this.#waiting) wake()
+    this.#waiting.clear()
     for (const end of this.#resting) end()
   }
 
@@ -93,9 +107,9 @@ export class Pacer {
       return
     }
     const width = this.#isFailing ? 1 : this.#width
-    while (this.#running < width) {
-      const wake = this.#waiting.shift()
-      if (wake === undefined) return
+    for (const wake of this.#waiting) {
+      if (this.#running >= width) return
+      this.#waiting.delete(wake)
       this.#running++
       wake()
     }

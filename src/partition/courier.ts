@@ -38,20 +38,21 @@ export interface NumberedRecord extends DeliveryRecord {
 
 class OpenDelivery implements Errand {
   readonly record: NumberedRecord
-  readonly #courier: { readonly isClosed: boolean; readonly log: DeliveryLog }
+  readonly #courier: Courier
   tries = 0
   why = ''
 
-  constructor(
-    record: NumberedRecord,
-    courier: { readonly isClosed: boolean; readonly log: DeliveryLog },
-  ) {
+  constructor(record: NumberedRecord, courier: Courier) {
     this.record = record
     this.#courier = courier
   }
 
   get isWanted(): boolean {
     return !this.#courier.isClosed && this.record.number >= this.#courier.log.first
+  }
+
+  get isInTheWay(): boolean {
+    return this.#courier.isHeldUp
   }
 
   failed(why: string): void {
@@ -110,6 +111,11 @@ export class Courier {
   get progress(): ReceiverProgress {
     const open = [...this.#open.keys(), ...this.#left].toSorted((a, b) => a - b)
     return { next: this.#next, open, lost: this.#lost, reported: this.#reported }
+  }
+
+  /** Deliveries wait on the disk, because too many are open. Some of these may just have ended. */
+  get isHeldUp(): boolean {
+    return !this.isClosed && this.log.next - this.#next > maxOpen - this.#open.size
   }
 
   /** The first delivery that it may still need. */

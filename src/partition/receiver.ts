@@ -13,6 +13,8 @@ export interface EventDelivery extends DeliveryRecord {
 export interface Errand {
   /** False: this node has lost the partition, or the delivery was dropped. Stop trying. */
   readonly isWanted: boolean
+  /** True: as many deliveries are open as may be, and further ones wait for their end. */
+  readonly isInTheWay?: boolean
   /** Notes for operators why the delivery is still here. */
   failed(why: string): void
 }

@@ -4,7 +4,7 @@ import { PrivateAddress } from '../hooks/http-sender.ts'
 import { Pacer } from '../hooks/pacer.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
-import type { Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
+import type { Cancel, Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
 import type { Notice } from './notice.ts'
 import type { PushWay, Sent } from './push-way.ts'
 
@@ -16,6 +16,33 @@ const maxServers = 1_024
 const maxOpen = 20_000
 /** Pause before a notice is tried again, ms; it doubles up to the second. */
 const retryMs = [500, 60_000] as const
+
+/** So long a notice for a server that a user has named may hold up the deliveries behind it, ms; up to twice as long. */
+const holdMs = 1_000
+/** Notices of one user that go on without their deliveries. Above: further ones that are in the way are given up. */
+const maxParkedPerUser = 256
+/** So long they are tried, ms. */
+const parkedMs = 24 * 3_600_000
+
+/** Without a reason `abort` makes an error with a stack. */
+const ended = 'ended'
+
+/** A notice that no push service has taken yet. */
+interface OpenNotice {
+  readonly uid: UserId
+  readonly device: Device
+  readonly notice: Notice
+  readonly way: PushWay
+  readonly errand: Errand
+  /** Monotonic ms. */
+  readonly since: number
+  /** Ends its waits: it was replaced or given up. */
+  readonly stop: AbortController
+  /** Lets its delivery end. Only the first call counts. */
+  readonly settle: (isDone: boolean) => void
+  /** Its delivery has ended without it, so it is only in the memory of this node. */
+  isParked: boolean
+}
 
 export interface DeviceSenderDeps {
   readonly clock: Clock
@@ -33,16 +60,23 @@ export interface DeviceSenderDeps {
 
 /**
  * Brings notices to devices, and tries again when a push service does not take them. Of each topic a device only gets the
- * latest: one that still waits is replaced.
+ * latest: one that still waits is replaced. A notice keeps its delivery open, so it survives this node. But where users
+ * name the server, one that holds up other deliveries is *parked*: it lets go of its own, and is tried from memory.
  */
 export class DeviceSender {
   readonly #deps: DeviceSenderDeps
   readonly #pacers = lruCache<string, Pacer>(maxServers)
   /** The latest notice on its way, by device and topic. */
-  readonly #latest = new Map<string, Notice>()
+  readonly #latest = new Map<string, OpenNotice>()
   /** Attempts under way, likewise. There is one at a time, or a notice could overtake a later one. */
   readonly #attempts = new Map<string, Promise<Sent>>()
-  readonly #count: Readonly<Record<'sent' | 'failed' | 'gone' | 'refused', Counter>>
+  /** Those that may have to be parked, the oldest first. */
+  readonly #holding = new Set<OpenNotice>()
+  /** How many are parked, by user and in all. */
+  readonly #parkedOf = new Map<UserId, number>()
+  #parked = 0
+  #looking: Cancel | null = null
+  readonly #count: Readonly<Record<'sent' | 'failed' | 'gone' | 'refused' | 'parked', Counter>>
   #isClosed = false
 
   constructor(deps: DeviceSenderDeps) {
@@ -56,62 +90,121 @@ export class DeviceSender {
         'Devices removed because their push service said so, or because another user has them now',
       ),
       refused: metrics.counter('push_refused_total', 'Notices that a push service will never take'),
+      parked: metrics.counter(
+        'push_parked_total',
+        'Notices that held up others, and went on without their deliveries',
+      ),
     }
   }
 
-  /** Resolves when nothing is left to do. False: it was given up. Never rejects. */
-  async send(uid: UserId, device: Device, notice: Notice, errand: Errand): Promise<boolean> {
+  /** Resolves when its delivery may end. False: it was given up. */
+  send(uid: UserId, device: Device, notice: Notice, errand: Errand): Promise<boolean> {
     const way = this.#deps.ways.find((it) => it.takes(device))
-    if (way === undefined) return true
-    const line = `${device.id} ${notice.topic}`
-    this.#latest.set(line, notice)
-    const isLatest = (): boolean => this.#latest.get(line) === notice
-    const pacer = this.#pacerOf(`${way.name} ${way.serverOf(device)}`)
-    let pauseMs: number = retryMs[0]
-    try {
-      while (errand.isWanted && !this.#isClosed && isLatest()) {
-        await this.#attempts.get(line)
-        if (!isLatest()) break
-        await pacer.enter()
-        if (this.#isClosed) return false
-        if (!errand.isWanted || !isLatest()) {
-          pacer.leave('unused')
-          break
-        }
-        const attempt = this.#attempt(way, uid, device, notice, pacer)
-        this.#attempts.set(line, attempt)
-        const sent = await attempt
-        this.#attempts.delete(line)
-        this.#count[sent.kind].add()
-        if (sent.kind === 'sent') return true
-        if (sent.kind === 'gone') {
-          await this.#deps.gone(uid, device)
-          return true
-        }
-        errand.failed(sent.why)
-        if (sent.kind === 'refused' || this.#latest.size > maxOpen) return false
-        await pacer.rest(pauseMs)
-        pauseMs = Math.min(retryMs[1], pauseMs * 2)
-      }
-      return !isLatest()
-    } finally {
-      if (isLatest()) this.#latest.delete(line)
-    }
+    if (way === undefined) return Promise.resolve(true)
+    return new Promise((settle, reject) => {
+      const line = `${device.id} ${notice.topic}`
+      const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
+      const open = { uid, device, notice, way, errand, since, stop, settle, isParked: false }
+      const replaced = this.#latest.get(line)
+      if (replaced !== undefined) this.#end(replaced, true)
+      this.#latest.set(line, open)
+      if (way.isAnyServer === true) this.#hold(open)
+      void this.#bring(line, open)
+        .then(settle, reject)
+        .then(() => {
+          this.#end(open, false)
+          if (this.#latest.get(line) === open) this.#latest.delete(line)
+        })
+    })
   }
 
   close(): void {
     this.#isClosed = true
+    this.#looking?.()
+    for (const open of this.#latest.values()) this.#end(open, false)
     for (const pacer of this.#pacers.values()) pacer.close()
     for (const way of this.#deps.ways) way.close()
   }
 
-  async #attempt(
-    way: PushWay,
-    uid: UserId,
-    device: Device,
-    notice: Notice,
-    pacer: Pacer,
-  ): Promise<Sent> {
+  /** False: it was given up, or ended by somebody else. */
+  async #bring(line: string, open: OpenNotice): Promise<boolean> {
+    const { uid, device, way, errand } = open
+    const { signal } = open.stop
+    const pacer = this.#pacerOf(`${way.name} ${way.serverOf(device)}`)
+    let pauseMs: number = retryMs[0]
+    while (this.#isWanted(open)) {
+      await this.#attempts.get(line)
+      if (!(await pacer.enter(signal))) break
+      if (!this.#isWanted(open)) {
+        pacer.leave('unused')
+        break
+      }
+      const attempt = this.#attempt(open, pacer)
+      this.#attempts.set(line, attempt)
+      const sent = await attempt
+      this.#attempts.delete(line)
+      this.#count[sent.kind].add()
+      if (sent.kind === 'sent') return true
+      if (sent.kind === 'gone') {
+        await this.#deps.gone(uid, device)
+        return true
+      }
+      errand.failed(sent.why)
+      if (sent.kind === 'refused' || this.#latest.size > maxOpen) break
+      await pacer.rest(pauseMs, signal)
+      pauseMs = Math.min(retryMs[1], pauseMs * 2)
+    }
+    return false
+  }
+
+  #isWanted({ stop, isParked, since, errand }: OpenNotice): boolean {
+    if (this.#isClosed || stop.signal.aborted) return false
+    return isParked ? this.#deps.clock.monotonic() - since < parkedMs : errand.isWanted
+  }
+
+  /** You may repeat it. */
+  #end(open: OpenNotice, isDone: boolean): void {
+    open.settle(isDone)
+    open.stop.abort(ended)
+    this.#holding.delete(open)
+    if (open.isParked) this.#setParked(open, false)
+  }
+
+  #hold(open: OpenNotice): void {
+    if (this.#isClosed) return
+    this.#holding.add(open)
+    this.#looking ??= this.#deps.timers.every(holdMs, () => this.#park())
+  }
+
+  /** With too many parked ones a notice keeps its delivery, and those behind it wait on the disk. */
+  #park(): void {
+    const now = this.#deps.clock.monotonic()
+    for (const open of this.#holding) {
+      if (now - open.since < holdMs || this.#parked >= maxOpen) break
+      if (open.errand.isInTheWay !== true) continue
+      if ((this.#parkedOf.get(open.uid) ?? 0) >= maxParkedPerUser) this.#end(open, false)
+      else {
+        this.#count.parked.add()
+        this.#holding.delete(open)
+        this.#setParked(open, true)
+        open.settle(true)
+      }
+    }
+    if (this.#holding.size > 0) return
+    this.#looking?.()
+    this.#looking = null
+  }
+
+  #setParked(open: OpenNotice, isParked: boolean): void {
+    const change = isParked ? 1 : -1
+    const count = (this.#parkedOf.get(open.uid) ?? 0) + change
+    open.isParked = isParked
+    this.#parked += change
+    if (count === 0) this.#parkedOf.delete(open.uid)
+    else this.#parkedOf.set(open.uid, count)
+  }
+
+  async #attempt({ way, uid, device, notice }: OpenNotice, pacer: Pacer): Promise<Sent> {
     let sent: Sent
     // Somebody else may have logged in there while the notice waited.
     const isTheirs = await this.#deps.isOf(uid, device)

@@ -43,10 +43,11 @@ interface News {
   readonly seq: number
   readonly message: StoredMessage
   readonly head: HeadFacts
-  /** The name of a group; null for a topic of two. */
-  readonly group: string | null
-  readonly sender: string
+  /** Title and text. Readers of a channel are not shown who wrote it. */
+  words(asChan: boolean): Words
 }
+
+type Words = ReturnType<typeof wording>
 
 interface Worth {
   readonly message: StoredMessage
@@ -175,7 +176,13 @@ export class PushReceiver implements Receiver {
     const isGroup = kindOf(topic) === 'grp'
     const group = isGroup ? shownName(found.public) : null
     const sender = this.#deps.hasContent ? await this.#nameOf(message.from) : ''
-    const news: News = { delivery, topic, seq, message, head, group, sender }
+    const worded = new Map<boolean, Words>()
+    const words = (asChan: boolean): Words => {
+      const known = worded.get(asChan) ?? wording(message.content, group, asChan ? '' : sender)
+      worded.set(asChan, known)
+      return known
+    }
+    const news: News = { delivery, topic, seq, message, head, words }
     const sending: Promise<boolean>[] = []
     for (let at = 0; at < away.length && errand.isWanted; at += lookedUpAtOnce) {
       const some = away.slice(at, at + lookedUpAtOnce)
@@ -262,11 +269,10 @@ export class PushReceiver implements Receiver {
   }
 
   #noticeFor(news: News, reader: NoticeReader, device: Device, badge: number): Notice {
-    const { delivery, topic, seq, message, head, group } = news
+    const { delivery, topic, seq, message, head } = news
     const { uid, asChan, unread } = reader
     const isShown = this.#deps.hasContent
-    const sender = asChan ? '' : news.sender
-    const words = isShown ? wording(message.content, group, sender) : { title: '', text: '' }
+    const words = isShown ? news.words(asChan) : { title: '', text: '' }
     return {
       id: delivery.id,
       topic: clientTopicName(topic, uid, asChan),

@@ -14,6 +14,8 @@ export type Sent =
 /** A way by which notices reach devices. */
 export interface PushWay {
   readonly name: string
+  /** True: users name the servers, so any of these may be slow or fail on purpose. */
+  readonly isAnyServer?: boolean
   takes(device: Device): boolean
   /** Devices with the same text depend on the same server, which is given a rest when it fails. */
   serverOf(device: Device): string

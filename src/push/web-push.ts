@@ -1,6 +1,7 @@
 import { createHash, ECDH } from 'node:crypto'
 import type * as Library from 'web-push'
 import type { Device } from '../chat/devices.ts'
+import { lruCache } from '../edge/lru-cache.ts'
 import { HttpSender } from '../hooks/http-sender.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Notice } from './notice.ts'
@@ -14,14 +15,21 @@ const answerMs = 10_000
 /** Connections to one push service, and to all. */
 const sockets = { perHost: 16, inAll: 256 }
 
+/** Push services for which a signed token is kept, and for how long, ms. It holds for 12 hours. */
+const tokens = { most: 1_024, keptMs: 3_600_000 }
+
 /** Web Push (RFC 8030, 8291, 8292): browsers, and phones with UnifiedPush. */
 export class WebPush implements PushWay {
   readonly name = 'web'
+  readonly isAnyServer = true
   readonly #contact: string
   readonly #keys: VapidKeys
   readonly #sender: HttpSender
+  /** By origin. To sign one takes longer than to encrypt a notice. */
+  readonly #tokens = lruCache<string, string>(tokens.most, tokens.keptMs)
   /** Loaded with the first notice. */
-  #library: Promise<Pick<typeof Library, 'generateRequestDetails'>> | null = null
+  #library: Promise<Pick<typeof Library, 'generateRequestDetails' | 'getVapidHeaders'>> | null =
+    null
 
   constructor(options: {
     readonly contact: string
@@ -44,16 +52,31 @@ export class WebPush implements PushWay {
   async send(uid: UserId, { id: endpoint, keys }: Device, notice: Notice): Promise<Sent> {
     if (keys === undefined || !isKey(keys.p256dh)) return { kind: 'gone' }
     this.#library ??= import('web-push')
-    const { generateRequestDetails } = await this.#library
+    const { generateRequestDetails, getVapidHeaders } = await this.#library
     // The push service learns which notices replace each other, and not whose or where they are.
     const topic = createHash('sha256').update(`${uid} ${notice.topic}`).digest('base64url')
     const details = generateRequestDetails({ endpoint, keys }, JSON.stringify(notice), {
-      vapidDetails: { subject: this.#contact, ...this.#keys },
       TTL: lifetimeS,
       urgency: 'high',
       topic: topic.slice(0, 32),
     })
-    const headers = details.headers as Record<string, string | number>
+    const { origin } = new URL(endpoint)
+    let token = this.#tokens.get(origin)
+    if (token === undefined) {
+      const { publicKey, privateKey } = this.#keys
+      token = getVapidHeaders(
+        origin,
+        this.#contact,
+        publicKey,
+        privateKey,
+        'aes128gcm',
+      ).Authorization
+      this.#tokens.set(origin, token)
+    }
+    const headers = {
+      ...(details.headers as Record<string, string | number>),
+      Authorization: token,
+    }
     const { body } = details
     return sentOf(await this.#sender.post(endpoint, { headers, body, withinMs: answerMs }))
   }
