@@ -142,7 +142,10 @@ export class NodeFactsReader implements NodeFacts {
       reasons.push(`${leaderless.length} ${have} no leader that this node knows of`)
     }
     const statuses = groups.statuses('active')
-    const behind = statuses.filter((it) => it.applied + maxLagEntries < it.commit)
+    // Nobody depends on a learner, and while partitions move here there always is one.
+    const behind = statuses.filter(
+      (it) => it.applied + maxLagEntries < it.commit && it.voters.includes(identity.index),
+    )
     if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
     const { refilling } = groups
     if (refilling > 0) {

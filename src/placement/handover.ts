@@ -5,6 +5,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import type { Table } from '../ring/table.ts'
 import type { MainWriters } from './main-writers.ts'
+import { leadOrder } from './succession.ts'
 
 /** How often the leaders are compared with the table, ms. */
 const lookEveryMs = 500
@@ -176,13 +177,16 @@ export class Handover {
     return true
   }
 
-  /** Returns false if no other voter can lead. */
+  /** To the next in the table that has space. Returns false if no other voter can lead. */
   #giveAway(group: Group): boolean {
-    const others = group.status().config.voters.filter((node) => node !== this.#deps.self)
-    const to = others.find((node) => this.#isCaughtUp(group, node))
-    if (to === undefined) return others.some((node) => this.#deps.isUp(node))
-    this.#transfer(group, to)
-    return true
+    const { voters } = group.status().config
+    const stays = (node: NodeIndex): boolean =>
+      voters.includes(node) && this.#deps.isUp(node) && !this.#draining.has(node)
+    const others = [...new Set([...leadOrder(group, this.#deps.table()), ...voters])].filter(stays)
+    const heirs = others.filter((node) => this.#isCaughtUp(group, node))
+    const to = heirs.find((node) => !this.#deps.isFull(node)) ?? heirs[0]
+    if (to !== undefined) this.#transfer(group, to)
+    return others.length > 0
   }
 
   #isFit(group: Group, node: NodeIndex): boolean {

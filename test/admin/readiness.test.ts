@@ -97,6 +97,15 @@ test.each([
   expect(readiness({}, sources as unknown as NodeFactsDeps).ready).toBe(ready)
 })
 
+test.each([
+  ['votes', [1, 2, 3], false],
+  ['only learns', [2, 3, 4], true],
+])('P8: a group is catching up in which the node %s', (_, voters, ready) => {
+  const statuses = () => [{ group: 1, lead: 2, applied: 7, commit: 7_000, stuck: null, voters }]
+  const sources = { groups: { ...well, statuses } } as unknown as NodeFactsDeps
+  expect(readiness({}, sources).ready).toBe(ready)
+})
+
 test('a node with a full disk is ready, and says so', () => {
   const reason = 'the disk is full: 1 MiB free, 320 MiB needed'
   expect(readiness({}, { space: { reason } })).toEqual({ ready: true, reasons: [reason] })

@@ -121,3 +121,26 @@ test.each([
   await publish({ 2: 500 }, 9_000)
   expect(leaders()[0]).toBe(1)
 })
+
+test('a node that stops gives each group to the next in the table that has space', async () => {
+  table = { version: 1, partitions: groups.map((id) => ({ replicas: id > 2 ? [1, 3, 2] : nodes })) }
+  const drain = (node: number): Promise<void> => {
+    for (const handover of handovers) handover.drains(node)
+    return cluster.time.passWhile(handovers[node - 1]!.drain(5_000))
+  }
+  await drain(1)
+  await cluster.time.advance(100)
+  expect(leaders()).toEqual([2, 2, 3, 3])
+  for (const handover of handovers) handover.up(1)
+  full = [1]
+  await drain(2)
+  await cluster.time.advance(100)
+  expect(leaders()).toEqual([3, 3, 3, 3])
+})
+
+test('when all nodes stop together, none waits for another', async () => {
+  for (const node of [2, 3]) handovers[0]!.drains(node)
+  const began = cluster.time.monotonic()
+  await cluster.time.passWhile(handovers[0]!.drain(5_000))
+  expect(cluster.time.monotonic() - began).toBeLessThan(100)
+})
