@@ -33,7 +33,7 @@ import type { DeliverySide } from './delivery-side.ts'
 import { EdgeProcesses } from './edge-processes.ts'
 import type { Mint } from './mint.ts'
 import { SessionsOfAll } from './sessions-of-all.ts'
-import { pollRelayOf } from './poll-relay.ts'
+import { PeerPollRelay } from './poll-relay.ts'
 import { sessionOptions } from './room-options.ts'
 import type { NodeDeps } from './running-node.ts'
 import { watchForStranded } from './stranded-clients.ts'
@@ -71,6 +71,7 @@ export class ClientSide {
   readonly #places: ClientPlaces
   readonly #deps: ClientSideDeps
   readonly #edges: EdgeProcesses
+  readonly #polls: PeerPollRelay
   readonly #clients: ClientServer
   readonly #sessions: SessionsOfAll
   readonly #api: ApiServer | null
@@ -89,7 +90,14 @@ export class ClientSide {
       // The edges beside this node say how full they are.
       ready: () => count === 0 && deps.ready(),
     })
-    this.#clients = clientServerOf(deps, this.#places)
+    const { index: self, bootId } = deps.identity
+    this.#polls = new PeerPollRelay({
+      ...deps,
+      self,
+      bootId,
+      serve: (request) => this.#clients.poll(request),
+    })
+    this.#clients = clientServerOf(deps, this.#places, this.#polls)
     this.#sessions = sessionsOf(deps, this.#clients)
     this.#api =
       deps.config.self.api === undefined ? null : apiServerOf(deps, this.#sessions, this.#places)
@@ -134,6 +142,7 @@ export class ClientSide {
   down(node: NodeIndex): void {
     this.#places.down(node)
     this.#sessions.down(node)
+    this.#polls.down(node)
   }
 
   async close(): Promise<void> {
@@ -143,6 +152,7 @@ export class ClientSide {
     this.#places.close()
     this.#sessions.close()
     await this.#clients.close()
+    this.#polls.close()
   }
 
   async #takeClients(): Promise<void> {
@@ -180,10 +190,12 @@ function sessionsOf(deps: ClientSideDeps, clients: ClientServer): SessionsOfAll 
 }
 
 /** Sessions, and the HTTP routes that rooms register. */
-function clientServerOf(deps: ClientSideDeps, places: ClientPlaces): ClientServer {
+function clientServerOf(
+  deps: ClientSideDeps,
+  places: ClientPlaces,
+  polls: PeerPollRelay,
+): ClientServer {
   const { clock, timers, logger, metrics, keys, secrets } = deps.node
-  const { index: self, bootId } = deps.identity
-  const polls = pollRelayOf({ ...deps, self, bootId, serve: (request) => clients.poll(request) })
   const providers = providersOf(deps)
   const sender = codeSenderOf(deps)
   const options = sessionOptions(deps.config, deps.node)

@@ -32,7 +32,7 @@ export type PollAnswer = Buffer | null | 'gone'
 /** The way to sessions at other nodes. */
 export interface PollRelay {
   readonly self: NodeIndex
-  /** Null if the node cannot be reached, or did not answer in time. */
+  /** `unreachable`: nothing was sent, so you may ask again. */
   ask(node: NodeIndex, request: PollRequest): Promise<PollAnswer | 'unreachable'>
 }
 
