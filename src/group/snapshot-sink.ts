@@ -129,20 +129,7 @@ export class SnapshotSink {
     meta: SnapshotMeta,
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
-    await clearStaging(this.#store, group.id)
-    let bytes = 0
-    for await (const chunk of chunks) {
-      if (this.#space.isFull) {
-        await clearStaging(this.#store, group.id)
-        await this.#store.reclaim?.(stagingRange(group.id), bytes)
-        throw new SnapshotRefused('the disk is full')
-      }
-      bytes += chunk.length
-      const pairs = decodeChunk(chunk)
-      if (pairs === null) throw new SnapshotRefused('a chunk is not what was sent')
-      if (!group.isOpen) throw new SnapshotRefused('the group was closed')
-      await stage(this.#store, group.id, pairs)
-    }
+    await this.#gather(group, m, chunks)
     let isStale: boolean
     const release = group.delivery.hold()
     try {
@@ -162,6 +149,29 @@ export class SnapshotSink {
     }
     // The next snapshot would remove them, too, but there may never be one.
     if (isStale && group.isOpen) await clearStaging(this.#store, group.id)
+  }
+
+  /** If it fails, nothing of it stays on the disk: perhaps no other snapshot ever comes to remove it. */
+  async #gather(group: Group, m: Message, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    await clearStaging(this.#store, group.id)
+    let bytes = 0
+    try {
+      for await (const chunk of chunks) {
+        if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
+        if (!group.isOpen) throw new SnapshotRefused('the group was closed')
+        // It would be thrown away at its end, and until then keep out that of the new leader.
+        if (m.term < group.term) throw new SnapshotRefused('its term has ended')
+        const pairs = decodeChunk(chunk)
+        if (pairs === null) throw new SnapshotRefused('a chunk is not what was sent')
+        bytes += chunk.length
+        await stage(this.#store, group.id, pairs)
+      }
+    } catch (error) {
+      if (!group.isOpen) throw error
+      await clearStaging(this.#store, group.id)
+      if (this.#space.isFull) await this.#store.reclaim?.(stagingRange(group.id), bytes)
+      throw error
+    }
   }
 
   /** Others wait for the end of the exchange. An error concerns the node, not them. */

@@ -25,6 +25,16 @@ const writeMany = (from: number, to: number): Promise<void> => writeTo(cluster, 
 const leftBehind = (): ReturnType<typeof leaveBehind> => leaveBehind(cluster)
 const caughtUp = (id: number): Promise<void> => catchUp(cluster, id)
 
+test('a snapshot whose term has ended is broken off, so that of the new leader can come', async () => {
+  await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 2_000 } })
+  const { id } = await leftBehind().then(async (it) => (await cluster.boot(it.id, it.left), it))
+  const leader = (await cluster.elected()).id
+  const group = cluster.group(id)
+  await cluster.time.advance(1_000)
+  cluster.group(leader).transferLeader(6 - leader - id)
+  await cluster.time.until(() => group.appliedIndex > 60, 'the second snapshot', 12_000)
+})
+
 describe('cutting', () => {
   test('GROUP-5: a log is cut behind what is applied, and not before the store is synced', async () => {
     await start()
