@@ -46,7 +46,8 @@ interface Lane {
   readonly waiting: { counter: number; wake: () => void }[]
 }
 
-const packr = new Packr({ useRecords: false })
+/** `toJSON` may be a key in an object of a client. */
+const packr = new Packr({ useRecords: false, useToJSON: false })
 
 /** The value of an outbox row. */
 export function encodeOutboxItem(item: OutboxItem): Uint8Array {

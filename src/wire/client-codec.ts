@@ -181,4 +181,5 @@ function refuse(fault: ClientFault): DecodedObject {
   return { ok: false, fault }
 }
 
-const packr = new Packr({ useRecords: false, encodeUndefinedAsNil: true })
+/** Objects of clients may have any keys. With `constructor` and `toJSON`, msgpackr would call the second, and throw. */
+const packr = new Packr({ useRecords: false, useToJSON: false, encodeUndefinedAsNil: true })

@@ -171,8 +171,8 @@ const bytes32 = 0xc6
 /** An array of two, a small number, bytes and their length. */
 const bytesHeadBytes = 7
 
-/** Without records, so that each frame can be read by itself. */
-const packr = new Packr({ useRecords: false })
+/** Without records, so that each frame can be read by itself. `toJSON` may be a key in an object of a client. */
+const packr = new Packr({ useRecords: false, useToJSON: false })
 
 /**
  * The stream of a topic that was packed last. It goes to one node after the other, and nobody changes

@@ -29,6 +29,12 @@ describe.for(codecNames)('%s', (codec) => {
     )
   })
 
+  test('content may have keys that mean something to JavaScript', () => {
+    const json = '{"data":{"content":{"constructor":1,"toJSON":1}}}'
+    const frame = Buffer.from(codecs[codec].fromJson(json))
+    expect(decodeClient(codec, frame)).toMatchObject({ ok: true, json })
+  })
+
   test.for([
     ['depth at the bound', nested(32), true],
     ['depth above the bound', nested(33), 'too-deep'],

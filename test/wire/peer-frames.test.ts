@@ -28,6 +28,11 @@ function bytesOf(messages: readonly PeerMessage[], options = {}): Buffer {
 }
 
 describe('a stream of frames', () => {
+  test('an object of a client may have keys that mean something to JavaScript', () => {
+    const sent: PeerMessage[] = [[20, { public: { constructor: 1, toJSON: 1 } }]]
+    expect(JSON.stringify(readAll([bytesOf(sent)]).messages)).toBe(JSON.stringify(sent))
+  })
+
   test('nothing of a chunk is needed after it was pushed', () => {
     const flat: PeerMessage = [16, 'a text', [Buffer.from('an entry')]]
     const sent = [[flat], sample, [sample[2] as PeerMessage, flat], [flat, ...sample]]
