@@ -86,6 +86,8 @@ function encryptedTransport(credentials: CertificateSource, handshakeMs: number)
     serve: (accept) => {
       const options = { ...common, requestCert: true, handshakeTimeout: handshakeMs }
       const server = createTlsServer({ ...options, ...credentials.current() }, accept)
+      // Node reports a handshake that takes too long, but leaves its connection open.
+      server.on('tlsClientError', (_error, socket) => socket.destroy())
       credentials.onChange((fresh) => server.setSecureContext({ ...common, ...fresh }))
       return server
     },

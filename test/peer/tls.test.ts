@@ -117,3 +117,17 @@ test('a new certificate counts for new connections, and breaks none', async () =
   expect(client.getPeerCertificate().issuer.CN).toBe('other')
   client.destroy()
 })
+
+test.for([true, false])(
+  'a stranger who does not finish the handshake of TLS is closed (required: %s)',
+  { timeout: 3_000 },
+  async (isRequired) => {
+    const node = await startNode({ index: 1 }, { tls: by(ours, isRequired) })
+    open.push(node)
+    const stranger = connectPlain(node.peers.port, '127.0.0.1')
+    stranger.on('error', () => {}).resume()
+    stranger.write(Buffer.from([0x16]))
+    await closed(stranger)
+    expect(node.seen.values.get('peer_tls_refused_total')).toBe(1)
+  },
+)
