@@ -124,6 +124,8 @@ export class GrpcServer implements ConnectionServer {
       handshakeTimeout: handshakeMs,
     } as const
     const server = createTlsServer({ ...tls, ...certificate.current() }, opened)
+    // Node reports a handshake that takes too long, but leaves its connection open.
+    server.on('tlsClientError', (_error, socket) => socket.destroy())
     certificate.onChange((fresh) => server.setSecureContext({ ...tls, ...fresh }))
     return server
   }

@@ -111,6 +111,15 @@ test('the client address listens last: whoever can connect there can use the oth
   expect([client, (await fetch(`http://127.0.0.1:${port}/`)).status]).toEqual(['closed', 404])
 })
 
+test('a client of gRPC that does not finish the handshake of TLS is closed', async () => {
+  const listen = ['127.0.0.1:0']
+  const protocols = [grpcProtocol({ listen, definition, maxMessageBytes: 1_024, files: noFiles })]
+  await using edge = new TestEdge({}, { certificate: new Replaceable(), protocols })
+  await edge.edge.listen('127.0.0.1', 0)
+  const silent = await RawClient.open(edge.edge.otherPorts[0]!)
+  await silent.ended
+}, 9_000)
+
 test('gRPC goes by TLS, too: with the latest certificate, and behind a PROXY header', async () => {
   const certificate = new Replaceable()
   const limits = { trustedProxies: ['127.0.0.1'], proxyProtocol: true }
