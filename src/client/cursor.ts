@@ -79,10 +79,7 @@ export class Cursor<M> {
   }
 
   #arrived(seq: number, message: M | null): void {
-    if (this.#last === null) {
-      const isHole = this.#floor !== null && seq > this.#floor
-      this.#last = isHole ? (this.#floor as number) : seq - 1
-    }
+    this.#last ??= this.#floor ?? seq - 1
     if (seq <= this.#last) return
     this.#target = Math.max(this.#target, seq)
     // If too many wait already, drop it. `#target` remembers that it exists, so it is fetched

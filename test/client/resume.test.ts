@@ -169,3 +169,14 @@ test('a definite 503 is failed, and tried again: publish, sub and login', async 
   await until(() => seen.length === 1, 'the message')
   expect(ended).toEqual([])
 })
+
+test('a look into history is not the beginning of a subscription that wants only new messages', async () => {
+  const anna = await ready('anna')
+  for (let n = 1; n <= 300; n++) cluster.publish('grpOld', 'x', n)
+  const seen: number[] = []
+  await anna.subscribe('grpOld', { data: ({ seq }) => seen.push(seq) })
+  expect((await anna.history('grpOld', { before: 10 })).messages).toHaveLength(9)
+  cluster.publish('grpOld', 'x', 301)
+  await until(() => seen.includes(301), 'the new one')
+  expect(seen).toEqual([301])
+})
