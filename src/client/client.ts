@@ -3,7 +3,7 @@ import type { HistoryQuery } from './collector.ts'
 import { Feeds } from './feeds.ts'
 import type { ClientEvents, ClientOptions, PublishOptions, SignUp } from './client-options.ts'
 import { LiveSession, type RequestOptions } from './live-session.ts'
-import { ifKnown, type CallOutcome } from './outcome.ts'
+import { ifKnown, notSent, type CallOutcome } from './outcome.ts'
 import { secretFields } from './protocol.ts'
 import type { Ctrl, Data, Info, Meta, Pres, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import type { RequestAnswer } from './requests.ts'
@@ -344,7 +344,13 @@ export class FlotillaClient {
     body: object,
     options: RequestOptions = {},
   ): Promise<RequestAnswer> {
-    return await new Promise((resolve) => this.#session.request(verb, body, options, resolve))
+    const answer = await new Promise<RequestAnswer>((resolve) =>
+      this.#session.request(verb, body, options, resolve),
+    )
+    // The topic is being attached again, so this refusal passes by itself.
+    const { topic = '' } = body as { topic?: string }
+    const isEarly = answer.outcome.text === 'must attach first' && !this.#isLoose(topic)
+    return isEarly ? { ...answer, outcome: notSent('not attached yet') } : answer
   }
 
   /** Drops the connection as if it had broken, and connects again at once. */

@@ -180,3 +180,16 @@ test('a look into history is not the beginning of a subscription that wants only
   await until(() => seen.includes(301), 'the new one')
   expect(seen).toEqual([301])
 })
+
+test('a topic that is not attached again yet holds a message up, and does not refuse it', async () => {
+  const anna = await ready('anna')
+  const { topic } = (await anna.createGroup('g')).subscription as Subscription
+  let faults = 2
+  for (const node of nodes)
+    node.fault = (verb) => (verb === 'sub' && faults-- > 0 ? 503 : undefined)
+  anna.reconnect()
+  const publisher = new Publisher(anna)
+  expect(await publisher.publish(topic, 'x')).toMatchObject({ kind: 'ok', params: { seq: 1 } })
+  await anna.leave(topic)
+  expect(await publisher.publish(topic, 'y')).toMatchObject({ kind: 'fail', code: 409 })
+})
