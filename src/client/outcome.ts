@@ -50,7 +50,7 @@ export function outcomeOf(ctrl: Ctrl): CallOutcome {
  * it.
  */
 export function isFinal({ kind, code }: CallOutcome): boolean {
-  return kind === 'fail' && code > 0 && code < 500
+  return kind === 'fail' && code > 0 && code < 500 && code !== 429
 }
 
 /** The definite rows of errors.ts from 500 on, with their codes. Apps need not carry the texts of that table. */

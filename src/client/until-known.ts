@@ -59,7 +59,7 @@ export async function untilKnown(
     }
     // A refusal of the second attempt says nothing about the first: perhaps it was stored, its
     // answer was lost, and the user has lost the right to publish since.
-    if (isFinal(outcome) && !inDoubt) return outcome
+    if ((isFinal(outcome) || outcome.code === 429) && !inDoubt) return outcome
     if (isFinal(outcome)) break
     inDoubt ||= outcome.kind === 'unknown'
     await new Promise<void>((resolve) => timers.after(pauseMs, resolve))

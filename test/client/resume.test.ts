@@ -193,3 +193,20 @@ test('a topic that is not attached again yet holds a message up, and does not re
   await anna.leave(topic)
   expect(await publisher.publish(topic, 'y')).toMatchObject({ kind: 'fail', code: 409 })
 })
+
+test('too many requests do not end a subscription', async () => {
+  const anna = await ready('anna')
+  const heard: unknown[] = []
+  const { subscription } = await anna.createGroup('g', {
+    data: ({ seq }) => heard.push(seq),
+    ended: (why) => heard.push(why),
+  })
+  let faults = 1
+  for (const node of nodes)
+    node.fault = (verb) => (verb === 'sub' && faults-- > 0 ? 429 : undefined)
+  anna.reconnect()
+  await until(() => faults <= 0, 'the refusal')
+  cluster.publish((subscription as Subscription).topic, 'x', 1)
+  await until(() => heard.length > 0, 'the message')
+  expect(heard).toEqual([1])
+})

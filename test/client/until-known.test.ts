@@ -18,6 +18,14 @@ test.each<[string, boolean, CallOutcome[], string[], string]>([
     ['a', 'a'],
     'unknown',
   ],
+  ['it is one too many', true, [refused(429)], ['a'], 'fail'],
+  [
+    'too many, and the first answer was lost',
+    true,
+    [lost, refused(429), ok],
+    ['a', 'a', 'a'],
+    'ok',
+  ],
   ['the clock of the device was ahead', false, [refused(400), ok], ['a', 'b'], 'ok'],
   ['that, and the first answer was lost', false, [lost, refused(400)], ['a', 'a'], 'unknown'],
 ])('%s: under which names it is sent', async (_what, isTimeKnown, answers, names, kind) => {
