@@ -90,7 +90,8 @@ export class Feeds {
    */
   #attach(subscription: Subscription, done: (outcome: CallOutcome) => void): void {
     const { topic, handlers, place } = subscription
-    const body = { topic, ...(handlers.set === undefined ? {} : { set: handlers.set }) }
+    // Sent again, `set` would undo what the user has changed since.
+    const body = { topic, set: subscription.wasAttached ? undefined : handlers.set }
     const options = place === null ? {} : { extra: { cursor: place } }
     subscription.isAttaching = true
     this.#session.request('sub', body, options, ({ outcome }) => {

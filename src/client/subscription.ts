@@ -21,7 +21,7 @@ export interface TopicHandlers {
 export interface SubscribeOptions extends TopicHandlers {
   /** The first wanted seq. Default: everything from the moment of attaching. */
   readonly since?: number
-  /** The `set` of the `{sub}`. For a new group: its public description. */
+  /** The `set` of the first `{sub}`. For a new group: its public description. */
   readonly set?: object
 }
 

@@ -210,3 +210,15 @@ test('too many requests do not end a subscription', async () => {
   await until(() => heard.length > 0, 'the message')
   expect(heard).toEqual([1])
 })
+
+test('what a subscription sets is set once, and does not undo later changes after a reconnect', async () => {
+  const anna = await ready('anna')
+  const sets: unknown[] = []
+  for (const node of nodes)
+    node.fault = (verb, body) => void (verb === 'sub' && sets.push(body['set']))
+  const set = { sub: { mode: 'JRWP' } }
+  await anna.subscribe('slf', { set })
+  anna.reconnect()
+  await until(() => sets.length === 2, 'the second attach')
+  expect(sets).toEqual([set, undefined])
+})
