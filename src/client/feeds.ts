@@ -133,7 +133,8 @@ export class Feeds {
   #learnSeq(subscription: Subscription, done: (known: boolean) => void): void {
     const { topic } = subscription
     this.#session.request('get', { topic, what: 'desc' }, {}, ({ outcome, metas }) => {
-      const known = outcome.kind === 'ok'
+      // If the node was shutting down, another one has answered, where nothing is attached.
+      const known = outcome.kind === 'ok' && subscription.isAttached
       // A user without the right to read gets no seq, and has nothing to miss.
       if (known) subscription.learnSeq(metas[0]?.desc?.seq ?? 0)
       done(known)

@@ -222,3 +222,17 @@ test('what a subscription sets is set once, and does not undo later changes afte
   await until(() => sets.length === 2, 'the second attach')
   expect(sets).toEqual([set, undefined])
 })
+
+test('a node shuts down during the first attach: no subscription that is attached nowhere', async () => {
+  const anna = await ready('anna')
+  for (const node of nodes) {
+    node.fault = (verb, { id, topic }) => {
+      const session = [...node.sessions].at(-1)
+      if (verb === 'sub') session?.ctrl(undefined, 205, 'server shutdown')
+      if (verb !== 'get') return undefined
+      session?.send({ meta: { id, topic, desc: {} } }) // also for those who are not attached
+      return 'silent'
+    }
+  }
+  expect(await anna.subscribe('slf')).toMatchObject({ outcome: { kind: 'unknown' } })
+})
