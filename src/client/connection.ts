@@ -64,6 +64,8 @@ export class Connection {
   readonly #bornAt: number
   #heardAt: number
   #pauses: LongPauses | null = null
+  /** A sign of life was asked for, and nothing has come since. Timers may be late: in a hidden tab by a minute. */
+  #hasAsked = false
   #isOpen = false
   #isClosed = false
 
@@ -134,6 +136,7 @@ export class Connection {
 
   #heard(): void {
     this.#heardAt = this.#deps.clock.monotonic()
+    this.#hasAsked = false
     this.#pauses?.heard()
   }
 
@@ -141,9 +144,10 @@ export class Connection {
     const now = this.#deps.clock.monotonic()
     if (!this.#isOpen) {
       if (now - this.#bornAt > this.#options.connectTimeoutMs) this.close('no connection in time')
-    } else if (now - this.#heardAt > this.#options.silenceMs) {
+    } else if (this.#hasAsked && now - this.#heardAt > this.#options.silenceMs) {
       this.close('nothing heard')
     } else {
+      this.#hasAsked = true
       this.#socket.send(probe)
     }
   }

@@ -236,3 +236,20 @@ test('a node shuts down during the first attach: no subscription that is attache
   }
   expect(await anna.subscribe('slf')).toMatchObject({ outcome: { kind: 'unknown' } })
 })
+
+test('timers that come once a minute, as in a hidden tab, do not end a good connection', async () => {
+  let [lateMs, tick] = [0, () => {}]
+  const clock = { now: Date.now, monotonic: () => performance.now() + lateMs }
+  const every = (_ms: number, task: () => void) => {
+    tick = task
+    return () => {}
+  }
+  const timers = { ...realClientDeps.timers, every }
+  const anna = await ready('anna', { deps: { ...realClientDeps, clock, timers } })
+  lateMs += 60_000
+  tick()
+  expect(anna.isReady).toBe(true)
+  lateMs += 60_000
+  tick() // nothing has answered
+  expect(anna.isReady).toBe(false)
+})
