@@ -35,7 +35,7 @@ export class Publisher {
     const lane = this.#topics.get(topic) ?? { ...this.#newProducer(), tail: Promise.resolve() }
     this.#topics.set(topic, lane)
     const turn = lane.tail.then(() => this.#until(lane, topic, content, options, deadlineMs))
-    lane.tail = turn.then(() => {})
+    lane.tail = turn.catch(() => {}) // the caller hears of it
     return await turn
   }
 
@@ -70,5 +70,5 @@ export class Publisher {
 interface Lane extends DatedProducer {
   /** The number of the next message. A refused message does not use one up. */
   n: number
-  tail: Promise<void>
+  tail: Promise<unknown>
 }

@@ -19,3 +19,16 @@ test.each([
   for (const content of ['one', 'two']) await publisher.publish('slf', content)
   expect([producers.length, producers[0] === producers[1]]).toEqual([2, isSame])
 })
+
+test('a message that is no JSON does not take the next ones with it', async () => {
+  const client = {
+    clusterTime: Date.now(),
+    publish: async (_topic: string, content: unknown) => ({
+      kind: 'ok',
+      text: JSON.stringify(content),
+    }),
+  }
+  const publisher = new Publisher(client as unknown as FlotillaClient)
+  await expect(publisher.publish('slf', 1n)).rejects.toThrow(TypeError)
+  expect(await publisher.publish('slf', 'two')).toMatchObject({ kind: 'ok' })
+})
