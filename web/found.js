@@ -20,7 +20,8 @@
   /** What people read of a message: as the server does (`chat/find-text.ts`). @param {any} content */
   const readable = (content) => {
     if (typeof content === 'string') return content
-    const names = (content?.ent ?? []).map((/** @type {any} */ it) => it?.data?.name)
+    const entities = Array.isArray(content?.ent) ? content.ent : [] // others may write anything
+    const names = entities.map((/** @type {any} */ it) => it?.data?.name)
     return [content?.txt, ...names].filter((part) => typeof part === 'string').join('\n')
   }
 
@@ -32,7 +33,7 @@
   const merged = (rows, messages) => {
     const byPlace = new Map(rows.map((row) => [`${row.topic} ${row.seq}`, row]))
     for (const { topic, from, seq: version, ts, head, content } of messages) {
-      const seq = Number(head?.replace?.slice(1)) || version
+      const seq = (typeof head?.replace === 'string' && Number(head.replace.slice(1))) || version
       const place = `${topic} ${seq}`
       if ((byPlace.get(place)?.version ?? 0) < version)
         byPlace.set(place, { topic, seq, from, ts, text: readable(content), version })

@@ -63,7 +63,10 @@
    * @param {Reacted} reacted @param {string} me @param {(user: string) => string} nameOf
    */
   const people = ({ count, users = [] }, me, nameOf) => {
-    const names = users.filter((user) => user !== me).map(nameOf)
+    const names = users
+      .filter((user) => user !== me)
+      .map(nameOf)
+      .map((name) => (typeof name === 'string' ? name : say('somebody'))) // people may set anything
     if (users.includes(me)) names.push(say('you'))
     const unknown = count - users.length // in channels
     if (unknown > 0)

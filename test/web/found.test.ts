@@ -99,3 +99,8 @@ test('in all chats more of each are asked for, as long as there may be some', ()
   const many = { grpA: Array.from({ length: 100 }, (_, i) => i) }
   expect(nextPage(true, { limit: 100 }, { found: many, more: true })).toBeNull()
 })
+
+test('what others have written may be anything', () => {
+  const odd = { ...said('grpA', 1, 10, { txt: 'lunch', ent: 1 }), head: { replace: 1 as never } }
+  expect(merged([], [odd])).toMatchObject([{ seq: 1, text: 'lunch' }])
+})

@@ -61,3 +61,7 @@ test('people are named, oneself last; nobody else in a channel', () => {
   expect(who(8, 'me')).toBe('7 people and you')
   expect(who(1)).toBe('1 person')
 })
+
+test('a name that is no text does not stop the page from being drawn', () => {
+  expect(people({ val: '👍', count: 1, users: ['eve'] }, 'me', () => 5 as never)).toBe('somebody')
+})
