@@ -15,7 +15,9 @@ import { compiledLater } from '../session/late-schema.ts'
 import { misfit } from '../session/schema.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
 import { minted } from '../session/session-deps.ts'
+import { clientObjectLimits } from '../wire/client-codec.ts'
 import { parseKeepingNumbers, withKeptNumbers } from '../wire/exact-numbers.ts'
+import { measure } from '../wire/json-text.ts'
 import { AppAccess } from './app-access.ts'
 import { descriptionOperations } from './description-operations.ts'
 import { fileOperations } from './file-operations.ts'
@@ -77,6 +79,9 @@ const headersTimeoutMs = 30_000
 const requestTimeoutMs = 600_000
 /** An idle connection is kept for the next call, ms: longer than the proxies before it usually do. */
 const keepAliveMs = 65_000
+
+/** Storing thousands of levels would overflow the stack. Messages and descriptions have lower bounds of their own. */
+const bodyLimits = { ...clientObjectLimits, maxDepth: 64, maxKeys: Infinity }
 
 /** The server's API: what programs of the operator call, on an address of its own. */
 export class ApiServer {
@@ -241,6 +246,10 @@ export class ApiServer {
       (request, text, done) => {
         texts.set(request, text as string)
         if (text === '') return done(null, undefined)
+        if (measure(text as string, bodyLimits) !== null) {
+          const detail = `the values of a body are nested ${bodyLimits.maxDepth - 1} deep at most`
+          return done(new Problem('malformed', detail))
+        }
         try {
           const value: unknown = JSON.parse(text as string)
           done(null, parseKeepingNumbers(text as string) ?? value)

@@ -351,3 +351,13 @@ test('contents are nested no deeper than those of clients, whose protocols could
   expect((await send(50_000)).status).toBe(400)
   expect((await send(31)).status).toBe(201)
 })
+
+test('a description with thousands of levels is refused', async () => {
+  const deep = `${'{"a":'.repeat(4_000)}1${'}'.repeat(4_000)}`
+  for (const [path, who] of [
+    ['/v1/users', '"externalId":"shop:deep"'],
+    ['/v1/groups', '"owner":"shop:7"'],
+  ] as const) {
+    expect((await api.post(path, `{${who},"public":${deep}}`)).status).toBe(400)
+  }
+})
