@@ -4,6 +4,8 @@ const maxSegmented = 1_024
 const maxFormats = 1_000
 /** Characters that names of files and addresses add. Further ones are left out: all formats may name the same long one. */
 const maxAdded = 32_768
+/** Characters that formats go through, all together. Further formats are left out: each may cover the whole text. */
+const maxCovered = 4 * maxRead
 const graphemes = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 /** Latin, Greek, Cyrillic, Japanese, Chinese and Korean, in which each UTF-16 unit is one character for people. */
 const oneForEach =
@@ -41,6 +43,7 @@ export function plainText(content: unknown, isShort = false): string | null {
   const { characters, rest } = charactersOf(text)
   const behind: string[] = []
   let added = 0
+  let covered = 0
   for (const format of formats) {
     const [at, len, key] = [format?.at, format?.len, format?.key].map(numberIn) as Place
     const entity: Entity = format?.tp || !Array.isArray(ent) ? null : ent[key]
@@ -54,6 +57,8 @@ export function plainText(content: unknown, isShort = false): string | null {
     }
     const end = Math.min(characters.length, at + len)
     if (at >= end) continue
+    if (thing !== '' || kind === 'HD' || kind === 'QQ' || kind === 'LN') covered += end - at
+    if (covered > maxCovered) continue
     if (kind === 'BR') characters[at] = '\n'
     else if (thing !== '' || kind === 'HD' || (kind === 'QQ' && isShort)) {
       characters.fill('', at, end)

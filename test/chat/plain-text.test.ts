@@ -83,3 +83,17 @@ test('formats that all name the same long file or link do not multiply it', () =
     expect(plainText({ txt: 'a', fmt, ent })?.length).toBeLessThan(110_000)
   }
 })
+
+test('links that all cover the whole text are not all compared with it', () => {
+  const txt = 'a'.repeat(8_192)
+  let compared = 0
+  const data = {
+    get url() {
+      compared++
+      return txt
+    },
+  }
+  const fmt = Array.from({ length: 1_000 }, () => ({ at: 0, len: txt.length }))
+  expect(plainText({ txt, fmt, ent: [{ tp: 'LN', data }] })).toBe(txt)
+  expect(compared).toBeLessThan(10)
+})
