@@ -47,9 +47,9 @@ export class KimAccounts {
 }
 
 /** Asks about some after the other, in their order: a group may have thousands of members. */
-export async function askEach<R>(
-  people: Iterable<UserId>,
-  ask: (uid: UserId) => Promise<R>,
+export async function askEach<P, R>(
+  people: Iterable<P>,
+  ask: (person: P) => Promise<R>,
 ): Promise<R[]> {
   const all = [...people]
   const answers: R[] = []

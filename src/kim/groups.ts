@@ -68,7 +68,7 @@ export class Groups {
     introduction,
     members,
   }: BodyOf<typeof bodies.newGroup>): Promise<KimResult | null> {
-    const users = await Promise.all(members.map((account) => this.#deps.accounts.userOf(account)))
+    const users = await this.#usersOf(members)
     if (users.includes(undefined)) return kimResultOf(503, false)
     if (users.includes(null))
       return failed(statuses.noDestination, 'one of the members does not exist')
@@ -85,6 +85,18 @@ export class Groups {
       if (user !== this.#uid) await this.#invite(topic, user as UserId)
     }
     return { status: statuses.ok, body: encodeBody(bodies.group, { groupId: topic }) }
+  }
+
+  /** Some after the other, because a packet may name tens of thousands. Nobody is looked for once one was not found. */
+  async #usersOf(accounts: readonly string[]): Promise<(UserId | null | undefined)[]> {
+    let areFound = true
+    const users = await askEach(new Set(accounts), async (account) => {
+      if (!areFound) return []
+      const user = await this.#deps.accounts.userOf(account)
+      if (!user) areFound = false
+      return [user]
+    })
+    return users.flat()
   }
 
   /** An invitation that nobody could carry out is sent again while the client is there: it has the group by now. */

@@ -43,3 +43,16 @@ test('a member whose invitation got no answer is invited again', async () => {
   time.advance(2_000)
   expect(invited).toEqual([ben, carl, ben])
 })
+
+test('thousands of members that do not exist are not all looked for', async () => {
+  let asked = 0
+  const userOf = async (): Promise<null> => {
+    asked++
+    return null
+  }
+  const deps = { accounts: { userOf } } as unknown as KimClientDeps
+  const groups = new Groups({} as TranslatedClient, deps, {} as KimHistory, userIdFromHalves(1, 1))
+  const members = Array.from({ length: 20_000 }, (_, n) => String(n))
+  const made = await groups.carryOut('chat.group.create', encodeBody(bodies.newGroup, { members }))
+  expect([made?.status, asked]).toEqual([100, 16])
+})
