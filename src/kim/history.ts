@@ -41,6 +41,8 @@ export class KimHistory {
   readonly #services: ProtocolServices
   readonly #uid: UserId
   readonly #known = new Map<bigint, Place>()
+  /** The known numbers that no acknowledgement has covered, rising. */
+  readonly #unmarked: bigint[] = []
   /** The received marks that this client has set. */
   readonly #received = new Map<string, number>()
   /** Topics to which the session is attached. */
@@ -77,10 +79,13 @@ export class KimHistory {
     // A chat of two people has another name for each of them, and one number for each message.
     const resolved = resolveTopic(topic, this.#uid)
     const id = messageIdOf('name' in resolved ? resolved.name : topic, seq, Date.parse(ts))
+    if (!this.#known.has(id)) this.#unmarked.splice(countUpTo(this.#unmarked, id), 0, id)
     this.#known.set(id, { topic, seq })
     if (this.#known.size > maxKnown) {
       const [first] = this.#known.keys()
       this.#known.delete(first as bigint)
+      const at = countUpTo(this.#unmarked, first as bigint) - 1
+      if (this.#unmarked[at] === first) this.#unmarked.splice(at, 1)
     }
     return id
   }
@@ -88,8 +93,9 @@ export class KimHistory {
   /** The client has everything up to this message, in all chats. */
   received(upTo: bigint): void {
     const marks = new Map<string, number>()
-    for (const [id, { topic, seq }] of this.#known) {
-      if (id <= upTo && seq > (marks.get(topic) ?? 0)) marks.set(topic, seq)
+    for (const id of this.#unmarked.splice(0, countUpTo(this.#unmarked, upTo))) {
+      const { topic, seq } = this.#known.get(id) as Place
+      if (seq > (marks.get(topic) ?? 0)) marks.set(topic, seq)
     }
     for (const [topic, seq] of marks) {
       if (seq <= (this.#received.get(topic) ?? 0)) continue
@@ -260,4 +266,15 @@ const empty = { type: 0, body: '', extra: '' }
 /** In their order, at most `maxFound`. */
 function newestOf(found: readonly FoundMessage[]): FoundMessage[] {
   return found.toSorted((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)).slice(-maxFound)
+}
+
+/** How many of these rising numbers are not above `id`. */
+function countUpTo(rising: readonly bigint[], id: bigint): number {
+  let [low, high] = [0, rising.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((rising[middle] as bigint) <= id) low = middle + 1
+    else high = middle
+  }
+  return low
 }

@@ -113,3 +113,19 @@ test.for([
     expect((await history.contents([5n]))?.length).toBe(length === undefined ? undefined : 1)
   },
 )
+
+test('an acknowledgement does not go through all messages that the connection has had', () => {
+  const marks: number[] = []
+  const client = {
+    request: (_verb: string, { seq }: { seq: number }) => marks.push(seq),
+  } as unknown as TranslatedClient
+  const history = new KimHistory(client, {} as ProtocolServices, 'usrAAAAAAAAAAB' as UserId)
+  const seqs = Array.from({ length: 21_000 }, (_, n) => n + 1)
+  const ids = seqs.map((seq) =>
+    history.note({ topic: 'grpAbcDefGhiJk', seq, ts: new Date(1.7e12 + seq).toISOString() }),
+  )
+  const before = process.cpuUsage()
+  for (const id of ids.slice(-4_000)) history.received(id)
+  expect(process.cpuUsage(before).user / 1_000).toBeLessThan(400)
+  expect(marks).toEqual(seqs.slice(-4_000))
+})
