@@ -125,6 +125,7 @@ export class KimHistory {
     }
     // The session may have been about to attach, and then its stream begins too late.
     await this.#entered.get(topic)
+    if (!this.attached.has(topic)) return this.missed(topic, seq) // that has failed
     const begins = this.#begins.get(topic) ?? 0
     if (seq > begins) return
     this.#begins.set(topic, seq - 1)

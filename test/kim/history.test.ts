@@ -129,3 +129,17 @@ test('an acknowledgement does not go through all messages that the connection ha
   expect(process.cpuUsage(before).user / 1_000).toBeLessThan(400)
   expect(marks).toEqual(seqs.slice(-4_000))
 })
+
+test('a message that comes while the session fails to attach is fetched', async () => {
+  const cursors: number[] = []
+  const codes = [503, 200]
+  const client = {
+    request: (_verb: string, _body: object, answered: (ctrl: object) => void, extra: object) => {
+      cursors.push((extra as { cursor: number }).cursor)
+      answered({ code: codes.shift() })
+    },
+  } as unknown as TranslatedClient
+  const history = new KimHistory(client, {} as ProtocolServices, 'usrAAAAAAAAAAB' as UserId)
+  await Promise.all([history.attach('grpAbcDefGhiJk'), history.missed('grpAbcDefGhiJk', 7)])
+  expect(cursors).toEqual([Number.MAX_SAFE_INTEGER, 6])
+})
