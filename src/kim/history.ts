@@ -227,7 +227,7 @@ export class KimHistory {
     since: number,
   ): Promise<FoundMessage[] | undefined> {
     if (high < low) return []
-    const code = await this.attach(topic, high)
+    const code = await this.#patiently(() => this.attach(topic, high))
     if (code >= 300) return code >= 500 ? undefined : []
     const all: FoundMessage[] = []
     for (let before = high + 1; before > low && all.length < maxOfChat;) {
@@ -246,19 +246,30 @@ export class KimHistory {
   }
 
   /** Undefined: the owner did not answer, or not with all. */
-  #read(
+  async #read(
     topic: string,
     query: object,
     wants: (seq: number) => boolean,
   ): Promise<DataObject[] | undefined> {
-    return new Promise((resolve) => {
-      const found = new Map<number, DataObject>()
-      this.#reading = { topic, found, wants }
-      this.#client.request('get', { topic, what: 'data', data: query }, ({ code }) => {
-        this.#reading = null
-        resolve(code >= 500 ? undefined : [...found.values()])
+    const found = new Map<number, DataObject>()
+    const ask = (): Promise<number> =>
+      new Promise((resolve) => {
+        this.#reading = { topic, found, wants }
+        this.#client.request('get', { topic, what: 'data', data: query }, ({ code }) => {
+          this.#reading = null
+          resolve(code)
+        })
       })
-    })
+    return (await this.#patiently(ask)) >= 500 ? undefined : [...found.values()]
+  }
+
+  /** The requests for a long index use up the user's rate. Then this waits, or chats would be left out. */
+  async #patiently(ask: () => Promise<number>): Promise<number> {
+    for (;;) {
+      const code = await ask()
+      if (code !== 429) return code
+      await new Promise<void>((resolve) => askAgain(this.#client, this.#services.timers, resolve))
+    }
   }
 }
 

@@ -143,3 +143,26 @@ test('a message that comes while the session fails to attach is fetched', async 
   await Promise.all([history.attach('grpAbcDefGhiJk'), history.missed('grpAbcDefGhiJk', 7)])
   expect(cursors).toEqual([Number.MAX_SAFE_INTEGER, 6])
 })
+
+test.for(['sub', 'get'])("an index waits if a {%s} is above the user's rate", async (limited) => {
+  let refusals = 1
+  const client = {
+    isOpen: true,
+    request: (verb: string, _body: object, answered: (ctrl: object) => void) => {
+      if (verb === limited && refusals-- > 0) return answered({ code: 429 })
+      if (verb === 'get')
+        history.takes({ topic: 'grpAbcDefGhiJk', seq: 1, ts: '2026-01-01T00:00:00Z', content: '' })
+      answered({ code: 200, params: { seq: 1 } })
+    },
+  } as unknown as TranslatedClient
+  const services = {
+    clock: { now: () => 1e12 },
+    timers: { after: (_ms: number, task: () => void) => setImmediate(task) },
+    topics: {
+      ask: async (_name: string, { kind }: { kind: string }) =>
+        kind === 'list' ? ['grpAbcDefGhiJk'] : { touched: 1e15, seq: 1, recv: 0 },
+    },
+  } as unknown as ProtocolServices
+  const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
+  expect(await history.later(0n)).toHaveLength(1)
+})
