@@ -180,7 +180,14 @@ export class TranslatedClient implements ClientConnection {
   }
 
   private write(bytes: Buffer): void {
-    if (this.#isOpen && !this.#queue.push(bytes)) this.#hasRoom = false
+    if (!this.#isOpen || !this.#hasRoom || this.#queue.push(bytes)) return
+    // Nothing may follow a gap. The session only notices if it is sending just now.
+    this.#hasRoom = false
+    queueMicrotask(() => {
+      if (!this.#isOpen) return
+      this.end(tryAgainLater, 'too slow', false)
+      this.gone(tryAgainLater)
+    })
   }
 
   #pay(): void {

@@ -24,7 +24,7 @@ function client() {
     plan: () => void state.sent++,
   } as unknown as TurnFlusher
   const it = new TranslatedClient(carrier, flusher, () => ({}) as Translator)
-  return { it, state }
+  return { it, state, outlet }
 }
 
 test.for([
@@ -46,3 +46,14 @@ test.for([
     expect(state.reads).toBe(true)
   },
 )
+
+test('what does not fit into the queue is the end, also if the session sends nothing more', async () => {
+  const { it, outlet } = client()
+  outlet.writableLength = 1e9
+  it.send(Buffer.from('lost'))
+  outlet.writableLength = 0
+  it.send(Buffer.from('behind the gap'))
+  expect(it.waiting).toBe(0)
+  await Promise.resolve()
+  expect(it.isOpen).toBe(false)
+})
