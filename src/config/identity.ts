@@ -72,6 +72,15 @@ export function takeIdentity(config: NodeConfig, clusterKey: Uint8Array, nowMs: 
   return { ...identity, previousBoot, fresh: stored === undefined }
 }
 
+/**
+ * The cluster has refused this start, because the folder is an older copy. If the folder kept its boot id, the next start
+ * would look like one that has missed nothing.
+ */
+export function forgetStart(data: string, identity: Identity): void {
+  const { clusterId, name, index, previousBoot, incarnation } = identity
+  storeIdentity(data, { clusterId, name, index, bootId: previousBoot, incarnation })
+}
+
 /** Undefined if the folder belongs to nobody yet. */
 export function storedIdentity(data: string): StoredIdentity | undefined {
   const text = readIfThere(identityPath(data))
