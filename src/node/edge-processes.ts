@@ -127,10 +127,17 @@ export class EdgeProcesses {
   /** Resolves when all edges have sent their clients away and ended. `isRemoved`: see BesideMessage. */
   async stop(isRemoved: boolean): Promise<void> {
     this.leave()
-    for (const { worker } of this.#edges) {
-      worker?.send({ kind: 'stop', isRemoved } satisfies BesideMessage, () => {}) // it may be gone
+    const tell = (edges: readonly Edge[]): void => {
+      for (const { worker } of edges) {
+        worker?.send({ kind: 'stop', isRemoved } satisfies BesideMessage, () => {}) // it may be gone
+      }
     }
+    tell(this.#edges)
+    // An edge that is still joining does not listen yet, and what it is told meanwhile is lost.
+    const starting = this.#edges.filter(({ isServing }) => !isServing)
+    const telling = this.#deps.timers.every(pingEveryMs, () => tell(starting))
     await Promise.all(this.#edges.map(({ gone }) => gone))
+    telling()
   }
 
   /** Ends what is left at once. */

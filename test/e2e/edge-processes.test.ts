@@ -89,6 +89,16 @@ test('a node that is removed takes its edges along', async () => {
   expect(nodes.map(({ name }) => name)).toEqual(['n1'])
 }, 120_000)
 
+test('a node stops in order while one of its edges is joining', async () => {
+  await using cluster = await TestCluster.start(1, {}, 4)
+  const [node] = cluster.nodes
+  await cluster.stop(0, 'SIGTERM')
+  ;(node as { serve: readonly string[] }).serve = [...node!.serve, '--edges', '1']
+  cluster.launch(0)
+  await until('an edge', () => pidsBelow(node!.process!.pid!)[0] !== 0, 60_000)
+  expect(await cluster.stop(0, 'SIGTERM')).toBe(0)
+}, 120_000)
+
 /** The processes that a process has started. */
 function pidsBelow(pid: number): number[] {
   const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')
