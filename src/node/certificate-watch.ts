@@ -92,7 +92,6 @@ export class CertificateWatch implements CertificateSource {
     this.#isLooking = false
     const isStill = state === this.#seen
     this.#seen = state
-    if (this.#read === '') this.#read = state
     if (isStill && state !== this.#read) {
       this.#read = state
       this.#replace()

@@ -54,3 +54,23 @@ test('new files are taken when both are there, and a broken one leaves the old',
   expect(errors[0]).toContain('client-tls-cert')
   expect(told).toHaveLength(1)
 })
+
+test('files that are replaced before the first look are taken', async () => {
+  const own = join(dir, 'early')
+  await makeOwnCertificates(own, Date.now())
+  const watch = new CertificateWatch(
+    { ...defaultOptions(), ...ownTlsOptions(own) },
+    clientCertificate,
+    {
+      clock: { now: () => Date.now(), monotonic: () => 0 },
+      timers: { after: () => () => {}, every: () => () => {}, soon: () => {} },
+      logger: new Seen().logger,
+    },
+  )
+  const before = watch.current()
+  rmSync(own, { recursive: true })
+  await makeOwnCertificates(own, Date.now())
+  await watch.look()
+  await watch.look()
+  expect(watch.current()).not.toEqual(before)
+})
