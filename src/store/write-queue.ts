@@ -218,6 +218,7 @@ export class WriteQueue {
       if (!ops.some(({ key }) => isIn(clear.range, key))) continue
       while (await this.#clearPiece(clear));
       this.#jobs = this.#jobs.filter((other) => other !== clear)
+      this.#isDue &&= this.#jobs.length > 0
     }
     await this.#target.batch(ops)
     job.end.resolve()

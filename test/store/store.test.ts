@@ -207,6 +207,19 @@ describe('WriteQueue', () => {
     expect(done).toEqual(['clear 1', 'write 9', 'clear 2', 'clear 3', 'clear 4', 'write 4'])
   })
 
+  test('writes go on after one that had to wait for the rest of a range', async () => {
+    const clear = async ({ gte, lt }: KeyRange) =>
+      gte[0] === 1 ? { gte: Uint8Array.of(2), lt } : undefined
+    const batch = vi.fn(nothing)
+    const queue = new WriteQueue({ batch, clear, flush: nothing }, options)
+    void queue.clear({ gte: Uint8Array.of(1), lt: Uint8Array.of(5) })
+    await queue.write(op(4))
+    await new Promise(setImmediate)
+    void queue.write(op(9))
+    await new Promise(setImmediate)
+    expect(batch).toHaveBeenCalledTimes(2)
+  })
+
   test('LevelDB removes a range of many pieces, and nothing beside it', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'flotilla-clear-'))
     const store = await LevelStore.open(dir, options)
