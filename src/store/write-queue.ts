@@ -22,10 +22,11 @@ class End {
 
 type Write = readonly Op[] | LaterWrite
 
-/** Once it has begun, it goes to the end of the queue after each piece, with the rest as its range. */
+/** Once it has begun, it goes to the end of the queue after each piece, with what is left in `rest`. */
 interface Clear {
   readonly kind: 'clear'
-  range: KeyRange
+  readonly range: KeyRange
+  rest: KeyRange
   readonly end: End
 }
 
@@ -134,7 +135,7 @@ export class WriteQueue {
   }
 
   clear(range: KeyRange): Promise<void> {
-    const job: Job = { kind: 'clear', range, end: new End() }
+    const job: Job = { kind: 'clear', range, rest: range, end: new End() }
     this.#jobs.push(job)
     return this.#enter(job)
   }
@@ -214,7 +215,8 @@ export class WriteQueue {
     this.#batches.add()
     this.#opsPerBatch.observe(ops.length)
     for (const clear of this.#clears) {
-      // It was called first, so it must not remove what this batch writes.
+      // It was called first, so it must not remove what this batch writes. Messages that
+      // begin before the rest may reach into it, so the whole range counts.
       if (!ops.some(({ key }) => isIn(clear.range, key))) continue
       while (await this.#clearPiece(clear));
       this.#jobs = this.#jobs.filter((other) => other !== clear)
@@ -226,10 +228,10 @@ export class WriteQueue {
 
   /** Returns true if there is more to remove. */
   async #clearPiece(clear: Clear): Promise<boolean> {
-    const rest = await this.#target.clear(clear.range)
+    const rest = await this.#target.clear(clear.rest)
     if (this.#error !== null) throw this.#error
     if (rest !== undefined) {
-      clear.range = rest
+      clear.rest = rest
       return true
     }
     this.#clears.delete(clear)

@@ -220,6 +220,20 @@ describe('WriteQueue', () => {
     expect(batch).toHaveBeenCalledTimes(2)
   })
 
+  test('messages that begin before the rest of a range wait for it, too', async () => {
+    const done: string[] = []
+    const clear = async ({ gte, lt }: KeyRange) => {
+      done.push(`clear ${gte[0]}`)
+      return gte[0] === 1 ? { gte: Uint8Array.of(3), lt } : undefined
+    }
+    const batch = async () => void done.push('write')
+    const queue = new WriteQueue({ batch, clear, flush: nothing }, options)
+    const messages = { key: Uint8Array.of(2), values: [Uint8Array.of(0), Uint8Array.of(0)] }
+    const cleared = queue.clear({ gte: Uint8Array.of(1), lt: Uint8Array.of(5) })
+    await Promise.all([cleared, queue.writeLater({ take: () => [messages] }, 2)])
+    expect(done).toEqual(['clear 1', 'clear 3', 'write'])
+  })
+
   test('LevelDB removes a range of many pieces, and nothing beside it', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'flotilla-clear-'))
     const store = await LevelStore.open(dir, options)
