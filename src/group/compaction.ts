@@ -20,6 +20,8 @@ const calmGapMs = 5_000
 const patience = 4
 /** With more segments the log does not wait for a follower that needs the oldest one. */
 const maxSegmentsForFollowers = 32
+/** A follower that gets no further behind its snapshot for so long counts like any other, ms. */
+const stalledMs = 30_000
 /** With more bytes of entries in memory a group lets go of those that all members have, and that are applied here. */
 const releaseAboveBytes = 8 * 1024
 
@@ -29,6 +31,10 @@ interface Refill {
   readonly index: Index
   /** The fewest entries that it has been behind since the snapshot arrived. */
   lag: number
+  /** How far it was at the last look. */
+  holds: Index
+  /** When it was last seen to get further, monotonic ms. */
+  movedAt: number
 }
 
 /**
@@ -187,8 +193,10 @@ export class Compaction {
     let refills = this.#refills.get(group)
     if (state === 'snapshot') {
       if (refills === undefined) this.#refills.set(group, (refills = new Map()))
-      refills.set(id, { index: next - 1, lag: group.appliedIndex - next + 1 })
-      return next - 1
+      const index = next - 1
+      const movedAt = this.#clock.monotonic()
+      refills.set(id, { index, lag: group.appliedIndex - index, holds: index, movedAt })
+      return index
     }
     const refill = refills?.get(id)
     if (refill === undefined) return null
@@ -196,7 +204,12 @@ export class Compaction {
     const holds = Math.max(match, Math.min(refill.index, next - 1))
     const lag = group.appliedIndex - holds
     refill.lag = Math.min(refill.lag, lag)
-    const isGivenUp = holds < refill.index || lag > refill.lag + patience * this.#every
+    const now = this.#clock.monotonic()
+    if (holds > refill.holds) refill.movedAt = now
+    refill.holds = holds
+    // In a quiet group the lag of a follower that is down does not grow.
+    const isStalled = now - refill.movedAt > stalledMs
+    const isGivenUp = isStalled || holds < refill.index || lag > refill.lag + patience * this.#every
     const hasCaughtUp = match >= refill.index && lag <= this.#every
     if (!isGivenUp && !hasCaughtUp) return holds
     refills?.delete(id)

@@ -61,3 +61,31 @@ test('the store is not synced for a log that a follower keeps from being cut', a
   }
   expect(sync).not.toHaveBeenCalled()
 })
+
+test('a follower that dies behind its snapshot does not keep any number of segments', async () => {
+  const options = { compactEvery: 10, maxSizePerMsg: 100, maxInflightMsgs: 1 }
+  cluster = await Cluster.start({ group: options, syncMs: 10 })
+  const { id, left } = await leaveBehind(cluster)
+  await cluster.boot(id, left)
+  const machine = cluster.machine(id)
+  const restored = machine.restored.bind(machine)
+  machine.restored = async () => {
+    await new Promise<void>((resolve) => cluster.time.after(4_000, resolve))
+    await restored()
+  }
+  const node = await cluster.elected()
+  const leader = cluster.group(node.id)
+  while (leader.status().progress[id]!.match < 70) {
+    leader.propose(Buffer.alloc(100, 'x'), leader.term)
+    await cluster.time.advance(40)
+  }
+  cluster.kill(id)
+  // This group is quiet from here on, and others fill the log.
+  const last = leader.appliedIndex
+  const stats = node.log.stats()
+  node.log.pinned = () => new Map([[1, last]])
+  node.log.stats = () => ({ ...stats, segments: 1_000 })
+  await cluster.time.advance(60_000)
+  expect(leader.isLeader).toBe(true)
+  expect(leader.log.firstIndex()).toBe(last + 1)
+})
