@@ -12,7 +12,7 @@ import type { PushWay, Sent } from './push-way.ts'
 const atOnce = 16
 /** Push services whose state is known. Above: that of the one unused for longest is forgotten. */
 const maxServers = 1_024
-/** Notices on their way or waiting for another attempt. Above: one that fails is given up. */
+/** Notices on their way or waiting for another attempt. Above: one that fails is given up. As many more may be parked. */
 const maxOpen = 20_000
 /** Pause before a notice is tried again, ms; it doubles up to the second. */
 const retryMs = [500, 60_000] as const
@@ -150,7 +150,7 @@ export class DeviceSender {
         return true
       }
       errand.failed(sent.why)
-      if (sent.kind === 'refused' || this.#latest.size > maxOpen) break
+      if (sent.kind === 'refused' || this.#latest.size - this.#parked > maxOpen) break
       await pacer.rest(pauseMs, signal)
       pauseMs = Math.min(retryMs[1], pauseMs * 2)
     }

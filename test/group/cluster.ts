@@ -314,9 +314,11 @@ export class Cluster {
               target.onKill.push(() => reject(new Error('the receiver died')))
             }),
           ])
-    used.catch(() => {})
+    let refusal: Error | undefined
+    used.catch((error: Error) => (refusal = error))
     return {
       write: (chunk) => {
+        if (refusal !== undefined) return Promise.reject(refusal)
         if (++sent > this.breakBulkAfter) {
           push('broken')
           return Promise.reject(new Error('the stream broke'))

@@ -26,13 +26,15 @@ const leftBehind = (): ReturnType<typeof leaveBehind> => leaveBehind(cluster)
 const caughtUp = (id: number): Promise<void> => catchUp(cluster, id)
 
 test('a snapshot whose term has ended is broken off, so that of the new leader can come', async () => {
-  await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 2_000 } })
-  const { id } = await leftBehind().then(async (it) => (await cluster.boot(it.id, it.left), it))
+  await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
+  const { id, left } = await leftBehind()
+  for (let n = 0; n < 100; n++) await cluster.write('x'.repeat(25_000)) // ten seconds at that rate
+  await cluster.time.advance(2_000)
+  await cluster.boot(id, left)
   const leader = (await cluster.elected()).id
-  const group = cluster.group(id)
-  await cluster.time.advance(1_000)
+  await cluster.time.advance(1_500)
   cluster.group(leader).transferLeader(6 - leader - id)
-  await cluster.time.until(() => group.appliedIndex > 60, 'the second snapshot', 12_000)
+  await cluster.time.until(() => cluster.group(id).appliedIndex > 160, 'the second one', 14_000)
 })
 
 describe('cutting', () => {
