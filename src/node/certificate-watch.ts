@@ -132,8 +132,9 @@ export class CertificateWatch implements CertificateSource {
     const names = Object.values(this.#files) as OptionName[]
     const states = names.map(async (name) => {
       try {
-        const { ino, size, mtimeMs } = await stat(String(this.#options[name]))
-        return `${ino} ${size} ${mtimeMs}`
+        const { ino, size, ctimeMs } = await stat(String(this.#options[name]))
+        // That time also changes with owner and mode: a file that could not be read is tried again then.
+        return `${ino} ${size} ${ctimeMs}`
       } catch (error) {
         return String((error as NodeJS.ErrnoException).code)
       }

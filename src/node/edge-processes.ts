@@ -1,11 +1,13 @@
 import cluster from 'node:cluster'
 import type { Worker } from 'node:cluster'
+import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { adminRefusals } from '../admin/admin-refusals.ts'
 import type { AdminAnswer, Administration } from '../admin/administration.ts'
 import { isEveryNetwork, splitAddress } from '../config/address.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { storedIdentity } from '../config/identity.ts'
 import { edgeHeapBytes } from '../config/machine-limits.ts'
 import { membershipFile, readMembership } from '../config/membership.ts'
 import { environmentName, optionNames } from '../config/options.ts'
@@ -81,9 +83,10 @@ export class EdgeProcesses {
       'edge_restarts_total',
       'Times that such a process ended and was started again',
     )
+    const folderOf = (place: number): string => join(config.self.data, folderName, `${place + 1}`)
     this.#edges = Array.from({ length: count }, (_, place) => ({
-      name: edgeName(config.self.name, place),
-      data: join(config.self.data, folderName, String(place + 1)),
+      name: storedIdentity(folderOf(place))?.name ?? edgeName(config.self.name, place),
+      data: folderOf(place),
       place,
       pauses: new Backoff(pauses, random),
       worker: null,
@@ -299,9 +302,10 @@ export class EdgeProcesses {
   }
 }
 
-/** Names of nodes have 32 characters at most. */
-function edgeName(node: string, place: number): string {
-  return `${node.slice(0, 27)}-e${place + 1}`
+/** Names of nodes have 32 characters at most. Long ones often differ only at their end, so that is not just cut off. */
+export function edgeName(node: string, place: number): string {
+  const hash = createHash('sha256').update(node).digest('hex').slice(0, 6)
+  return `${node.length > 27 ? node.slice(0, 21) + hash : node}-e${place + 1}`
 }
 
 function isMember({ data }: Edge): boolean {

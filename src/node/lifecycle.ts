@@ -103,6 +103,7 @@ export class Lifecycle {
 
   /** A signal came, or something else that asks for a stop. `why` names it. */
   signal(why: string): void {
+    if (this.#ended) return
     this.#signals++
     if (this.#signals === 1 && this.#stop !== undefined) {
       this.#log.info({ why }, 'stopping; a second signal forces')

@@ -94,10 +94,16 @@ export class NodeRun {
         collect: collectGarbage,
       })
     } catch (error) {
-      await runStopPlan(this.stopPlan().slice(1), this.#log)
+      await this.close()
       throw error
     }
     this.#summary(Math.round(performance.now() - began))
+  }
+
+  /** Closes what is open, without a drain. It is for a node that has failed in a process that goes on. */
+  async close(): Promise<void> {
+    await runStopPlan(this.stopPlan().slice(1), this.#log)
+    this.#system.end()
   }
 
   startPlan(): LifecycleStep[] {

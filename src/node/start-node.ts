@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { parseClusterFile } from '../config/cluster-file.ts'
 import { nodeConfig, noOverrides, resolveCluster } from '../config/config.ts'
 import { freePorts } from './free-ports.ts'
+import { exitForced } from './lifecycle.ts'
 import { FlotillaNode } from './node.ts'
 import { NodeRun } from './run-node.ts'
 import type { RunningNode } from './running-node.ts'
@@ -73,13 +74,16 @@ async function startIn(
   let apiKey = ''
   let end = (_code: number): void => {}
   const ended = new Promise<number>((done) => (end = done))
-  const run = new NodeRun(
+  // A fatal error would end a process of its own. Here the node must be stopped, or it would go on in doubt (P11).
+  const exit = (code: number): void =>
+    code > exitForced ? void run.close().then(() => end(code)) : end(code)
+  const run: NodeRun = new NodeRun(
     nodeConfig(resolved, undefined, path),
     async (config, deps) => {
       apiKey = deps.keys.apiKey
       return (node = await FlotillaNode.start(config, deps))
     },
-    { on: () => undefined, exit: (code) => end(code) },
+    { on: () => undefined, exit },
   )
   await run.start()
   await isReady(() => node?.facts.ready().ready === true)

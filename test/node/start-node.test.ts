@@ -1,7 +1,8 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { NodeRun } from '../../src/node/run-node.ts'
 import { FlotillaClient } from '../../src/client/client.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { ApiClient } from '../e2e/api-client.ts'
@@ -199,6 +200,17 @@ test('an app learns what a user has not read', async () => {
   // Nobody can read what comes after a ban, so it must not count for ever.
   await api.call('PUT', `/v1/groups/${body.topic}/members/shop:2`, { rights: 'N' })
   expect(await unread('shop:2')).toEqual({ unread: 2, topics: expected.slice(1) })
+  await node.close()
+})
+
+test('P11: after a fatal error it serves nobody, although its process goes on', async () => {
+  const started = vi.spyOn(NodeRun.prototype, 'start')
+  const node = await startNode()
+  ;(started.mock.contexts[0] as NodeRun).lifecycle.fatal(new Error('a broken invariant'))
+  started.mockRestore()
+  expect(await node.ended).toBe(70)
+  for (const address of [node.client, node.api, node.admin])
+    await expect(fetch(`http://${address}/`)).rejects.toThrow('fetch failed')
   await node.close()
 })
 
