@@ -1,5 +1,6 @@
 import { timingSafeEqual } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
+import { finished } from 'node:stream/promises'
 import { Ajv } from 'ajv'
 import fastify from 'fastify'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
@@ -87,6 +88,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   app.setErrorHandler((error: { statusCode?: number; message: string }, _request, reply) =>
     reply.code(error.statusCode ?? 500).send({ error: error.message }),
   )
+  guardLargeBodies(app, options)
   if (options.consoleFolder !== undefined) consoleRoutes(app, options.consoleFolder)
   health(app, options)
   facts(app, options)
@@ -104,6 +106,16 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
     address: `${at.family === 'IPv6' ? `[${at.address}]` : at.address}:${at.port}`,
     close: () => app.close(),
   }
+}
+
+/** Bodies are parsed before a route looks at the token, and to parse a large one takes seconds. */
+function guardLargeBodies(app: FastifyInstance, options: AdminOptions): void {
+  app.addHook('onRequest', async (request, reply) => {
+    if (request.routeOptions.bodyLimit <= maxBodyBytes || hasToken(request, options)) return
+    // Whoever is still sending would miss the answer, which says how to get the token.
+    await finished(request.raw.resume())
+    return refuse(reply, options)
+  })
 }
 
 function health(app: FastifyInstance, options: AdminOptions): void {

@@ -252,3 +252,15 @@ test('connections above the cap are closed and counted; the others go on', async
   expect(text).toContain('flotilla_admin_refused_connections_total 1')
   for (const socket of sockets) socket.destroy()
 })
+
+test('a large body without the token is not parsed', async () => {
+  const { host, port } = splitAddress(admin.address)
+  const headers = { 'content-type': 'application/json' }
+  // Whoever parsed this would answer 400.
+  const body = `[${'[],'.repeat(1_000_000)}`
+  for (const path of ['/v1/restorations/users/x', '/v1/restores/x/finish']) {
+    const answer = await fetch(`http://${host}:${port}${path}`, { method: 'POST', headers, body })
+    expect(answer.status, path).toBe(401)
+    expect(answer.headers.get('www-authenticate')).toBe('Bearer realm="c"')
+  }
+})
