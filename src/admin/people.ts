@@ -13,6 +13,7 @@ import type { AuthLevel } from '../chat/command.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
 import { newUserDefaults } from '../chat/rights.ts'
+import { isImmutable, isUnique } from '../chat/tag-list.ts'
 import { hasText } from '../edge/inspection.ts'
 import { scheduledOf } from '../edge/scheduled.ts'
 import type { Inspection } from '../edge/inspection.ts'
@@ -94,7 +95,7 @@ const alphabet = 'abcdefghjkmnpqrstuvwxyz23456789'
 
 /**
  * What administrators do for and about the people who use the cluster. `who`: a user id, a login
- * name, an external id (`shop:42`), or a whole tag such as `email:anna@example.com`. `by`: who asks, for the audit log, where what
+ * name, an external id (`shop:42`), or a tag that only one user can have, such as `email:anna@example.com`. `by`: who asks, for the audit log, where what
  * they did stands as soon as it is done.
  */
 export class People {
@@ -324,6 +325,8 @@ export class People {
       if (typeof known === 'string') return parseUserId(known)
     }
     const said = who.toLowerCase()
+    // Anybody may set `shop:42` as a tag, and would get what is meant for that user.
+    if (said.includes(':') && !isUnique(said) && !isImmutable(said)) return null
     const answer = said.includes(':')
       ? await topics.order(`tag:${said}`, { kind: 'tag-find', limit: 1 })
       : await topics.order(`nam:basic:${said}`, { kind: 'name-find' })
