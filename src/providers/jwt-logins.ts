@@ -57,7 +57,7 @@ export class JwtLogins {
         currentDate: new Date(this.#clock.now()),
         requiredClaims: ['sub', 'exp'],
       })
-      return provedBy(issuer.source, payload)
+      return isSubject(payload.sub) ? provedBy(issuer.source, payload) : refused('sub')
     } catch (error) {
       // The issuer may have a new key since. A 401 would make the app forget a good token.
       const isUnknownKey = error instanceof library.errors.JWKSNoMatchingKey
@@ -73,6 +73,11 @@ function issuerIn(jose: Jose, token: string): string {
   } catch {
     return '' // no token; nobody has issued it
   }
+}
+
+/** Anything else gives different people one account: JSON rounds large numbers, for example. */
+function isSubject(sub: unknown): boolean {
+  return typeof sub === 'string' ? sub !== '' : Number.isSafeInteger(sub)
 }
 
 function refusalOf({ errors }: Jose, error: unknown): Refusal {

@@ -45,6 +45,8 @@ test('a good token says who it is', async () => {
     isDisabled: false,
   })
   expect(await logins.check(await tokenOf({ active: false }))).toMatchObject({ isDisabled: true })
+  const numbered = await tokenOf({ sub: 42 as never })
+  expect(await logins.check(numbered)).toMatchObject({ externalId: 'shop:42' })
   // Clocks differ a little.
   expect(await logins.check(await tokenOf({ exp: seconds - 20 }))).toHaveProperty('externalId')
   expect(await logins.check(await tokenOf({ nbf: seconds + 20 }))).toHaveProperty('externalId')
@@ -56,6 +58,10 @@ test.for([
   ['aud', { aud: 'mail' }],
   ['issuer', { iss: 'https://other.example' }],
   ['sub', { sub: undefined }],
+  ['sub', { sub: '' }],
+  ['sub', { sub: null }],
+  ['sub', { sub: { id: 42 } }],
+  ['sub', { sub: 2 ** 60 }],
   ['exp', { exp: undefined }],
 ] as const)('a token is refused for its %s', async ([what, claims]) => {
   const refused = { error: 'auth-failed', params: { what } }
