@@ -105,7 +105,7 @@ export class Codes {
 
   /** `{set cred}`: sends a code to the address, or takes the answer to one. */
   async set(
-    { uid, level }: Pick<Person, 'uid' | 'level'>,
+    { uid, level, serial }: Pick<Person, 'uid' | 'level' | 'serial'>,
     cred: CredBody,
     lang: string,
   ): Promise<Refusal | null> {
@@ -114,7 +114,8 @@ export class Codes {
       return malformed(`meth is one of ${this.#deps.sender.methods.join(', ')}`)
     const card = await cardOf(this.#deps, uid)
     if (card === undefined) return refusal('no-owner')
-    if (card === null || !mayChangeLogin({ level }, card)) return refusal('denied')
+    // A session that was revoked, and does not know it yet, could set a password by its address.
+    if (card?.serial !== serial || !mayChangeLogin({ level }, card)) return refusal('denied')
     if (cred.resp) return this.confirm(uid, meth, cred.resp)
     const address = normalAddress(meth, cred.val ?? '')
     if (address === null) return malformed(`val is no address for ${meth}`)

@@ -223,12 +223,24 @@ describe('an existing account', () => {
       fixedCode: '',
     })
     const cred = { meth: 'email', val: 'a@b.com' }
-    expect(await codes.set({ uid: kim, level: 'auth' }, cred, '')).toMatchObject({
+    expect(await codes.set({ uid: kim, level: 'auth', serial: 7 }, cred, '')).toMatchObject({
       error: 'denied',
     })
     const whole = await loggedIn(edge, 'kim')
     const acc = { scheme: 'basic', secret: base64('kim:another1') }
     expect((await whole.ask({ acc })).code).toBe(200)
+  })
+
+  test('gets no address from a session that was revoked and does not know it yet', async () => {
+    await using edge = await TestEdge.open()
+    const ann = await edge.user('ann')
+    const sender = { methods: ['email'], send: () => true }
+    const deps = { topics: edge.topics, clock, logger: silentLogger, sender }
+    const codes = new Codes({ ...deps, required: [], fixedCode: '' })
+    const answer = (serial: number) =>
+      codes.set({ uid: ann, level: 'auth', serial }, { meth: 'email', resp: '123456' }, '')
+    expect(await answer(7)).toMatchObject({ error: 'not-found' }) // the code is looked for
+    expect(await answer(6)).toMatchObject({ error: 'denied' })
   })
 
   test('takes another login name', async () => {
