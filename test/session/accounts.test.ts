@@ -73,6 +73,26 @@ describe('a new account', () => {
     })
   })
 
+  test.for([2, 3, 4])('repeated, gives no token that outlives the password (%i)', async (nth) => {
+    await using edge = await TestEdge.open()
+    const { topics } = edge
+    const uid = await edge.user('ann')
+    const ask = topics.ask.bind(topics)
+    let asked = 0
+    // Ann changes her password just before the nth question of somebody who knows the old one.
+    topics.ask = (entity, request) => {
+      if (++asked === nth) {
+        topics.logins.set('nam:basic:ann', { uid, secret: 'another', level: 'auth' })
+        topics.revoke(uid)
+      }
+      return ask(entity, request)
+    }
+    const acc = { user: 'new', scheme: 'basic', secret: base64('ann:secret12'), login: true }
+    const { params } = await (await greeted(edge)).ask({ acc })
+    const login = { scheme: 'token', secret: params?.token ?? 'YQ==' }
+    expect((await (await greeted(edge)).ask({ login })).code).toBe(401)
+  })
+
   test('without a name: scheme anonymous', async () => {
     await using edge = await TestEdge.open()
     const client = await greeted(edge)

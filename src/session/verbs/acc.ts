@@ -46,6 +46,9 @@ export interface AccBody {
   desc?: Maybe<DescBody>
 }
 
+/** `serial`: after a repetition, the one that the account had while the password was right. */
+type MadeAccount = NewAccount & { readonly serial?: number }
+
 /** A sign-up may be repeated for so long, and leads to the same account, ms. */
 const repeatedWithinMs = 10 * 60_000
 const taken = refusal('taken', { what: 'auth' })
@@ -178,7 +181,7 @@ async function make(
   account: NewAccount,
   password: string,
   until: number,
-): Promise<NewAccount | Refusal> {
+): Promise<MadeAccount | Refusal> {
   const { deps } = session
   const before = await madeBefore(session, account, password, until)
   if (before !== null) return before
@@ -205,7 +208,7 @@ async function madeBefore(
   account: NewAccount,
   password: string,
   until: number,
-): Promise<NewAccount | Refusal | null> {
+): Promise<MadeAccount | Refusal | null> {
   const { deps, address } = session
   const { login, at } = account
   if (login === undefined) return null
@@ -217,7 +220,12 @@ async function madeBefore(
   const checked = deps.passwords.check({ address, login, password }, known.secret)
   const isRight = (await inTime(deps, until - deps.clock.monotonic(), checked)) ?? 'queue-full'
   if (typeof isRight === 'string') return refusal(isRight)
-  return isRight ? { ...account, uid: known.uid, at: card.created } : taken
+  if (!isRight) return taken
+  // The password may have changed during the check, and the card may be newer than the password.
+  const still = await deps.topics.ask(loginKey(login), { kind: 'login-find' }, until)
+  if (still === undefined) return refusal('no-owner')
+  if (!isLoginRecord(still) || still.secret !== known.secret) return taken
+  return { ...account, uid: known.uid, at: card.created, serial: card.serial }
 }
 
 /** The addresses that the new user is going to prove, or why there can be no account with them. */
@@ -275,14 +283,15 @@ function loginKey(login: string): string {
 async function admitNew(
   session: Session,
   id: string | undefined,
-  account: NewAccount,
+  account: MadeAccount,
   until: number,
 ): Promise<Refusal | void> {
   const { deps } = session
   const { login = '' } = account
   const card = await cardSoon(deps, account.uid, until)
   if (!card) return refusal('no-answer') // the account is there, or will be
-  const who = { uid: account.uid, level: account.level, login, serial: card.serial }
+  const { uid, level, serial = card.serial } = account
+  const who = { uid, level, login, serial }
   const missing = stillUnproved(deps, { ...who, unproved: card.unproved ?? [] })
   if (missing.length > 0) {
     const params = { ...admission(deps, who), desc: describe(account), cred: [...missing] }
