@@ -89,12 +89,13 @@ function refusalOf({ errors }: Jose, error: unknown): Refusal {
   return isKnown ? refused('signature') : refusal('provider-away')
 }
 
-/** The key set could not be fetched: it timed out, or its server answered with an error. */
+/** The key set could not be fetched: it timed out, or its server answered with an error, or with something else. */
 function isFetch(
   errors: Jose['errors'],
   error: InstanceType<Jose['errors']['JOSEError']>,
 ): boolean {
-  return error instanceof errors.JWKSTimeout || error.code === 'ERR_JOSE_GENERIC'
+  if (error instanceof errors.JWKSTimeout || error instanceof errors.JWKSInvalid) return true
+  return error.code === 'ERR_JOSE_GENERIC'
 }
 
 /** What a signed token or an ID token says of its user. */

@@ -54,7 +54,7 @@ export class RestLogins {
     const answer = await this.#ask('auth', said)
     if ('error' in answer) return answer
     const { rec = {}, newacc } = answer
-    const isDisabled = rec.state === 'suspended' || rec.state === 'susp'
+    const isDisabled = ['suspended', 'susp', 'deleted', 'del'].includes(rec.state ?? '')
     if (rec.uid) {
       const uid = parseUserId(`usr${rec.uid}`)
       return uid === null ? this.#nonsense('it names no user') : { uid, isDisabled }
@@ -89,7 +89,7 @@ export class RestLogins {
       if (!answer.ok) return this.#nonsense(`it answered ${answer.status}`)
       const { err, ...found } = JSON.parse(text) as RestAnswer
       if (err === undefined || err === '') return found
-      const error = refusals[err]
+      const error = Object.hasOwn(refusals, err) ? refusals[err] : undefined
       if (error === undefined) return this.#nonsense(`it answered "${err}"`)
       if (error !== 'policy') return refusal(error, whyOf(error))
       return policyRefusal('a rule of the system that knows this login forbids it')

@@ -53,6 +53,11 @@ export interface CodesDeps {
 const codesPerHour = 20
 /** Requests for a new password from one network address per minute. Above: 429. */
 const resetsPerMinute = 10
+/**
+ * Strangers may guess 360 times a day at the password code of each address that they know. With six digits and a hundred
+ * addresses they would have an account within a month. Tinode's page takes up to ten.
+ */
+const digits: Readonly<Record<CodePurpose, number>> = { proof: 6, reset: 9 }
 /** Claims of a name that are tried when the user gives up another at the same moment. */
 const maxClaims = 3
 
@@ -125,7 +130,7 @@ export class Codes {
   /** Sends a code that proves the address. */
   async begin(uid: UserId, address: Proved, lang: string): Promise<Refusal | null> {
     if (!this.#mayWriteTo(address)) return refusal('rate-limited')
-    const code = this.#newCode()
+    const code = this.#newCode('proof')
     const hash = hashOf(uid, 'proof', address.meth, code)
     const order = { kind: 'code-create', purpose: 'proof', ...address, hash } as const
     const created = await this.#deps.topics.order(uid, order)
@@ -185,7 +190,7 @@ export class Codes {
     const { meth, val } = address
     const uid = await topics.ask(nameOf(meth, val), { kind: 'name-find' })
     if (typeof uid !== 'string' || !this.#mayWriteTo(address)) return
-    const code = this.#newCode()
+    const code = this.#newCode('reset')
     const hash = hashOf(uid as UserId, 'reset', meth, code)
     const order = { kind: 'code-create', purpose: 'reset', ...address, hash } as const
     if ((await topics.order(uid, order)) !== 'ok') return
@@ -232,8 +237,9 @@ export class Codes {
     return this.#targets.admits(`${meth}:${val}`, this.#deps.clock.monotonic())
   }
 
-  #newCode(): string {
-    return this.#deps.fixedCode || String(randomInt(1_000_000)).padStart(6, '0')
+  #newCode(purpose: CodePurpose): string {
+    const length = digits[purpose]
+    return this.#deps.fixedCode || String(randomInt(10 ** length)).padStart(length, '0')
   }
 }
 

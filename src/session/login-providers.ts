@@ -78,7 +78,7 @@ async function userOf(deps: SessionDeps, proved: ProvedLogin): Promise<UserId | 
   return refusal('no-owner')
 }
 
-/** The other system learns the id before the user is let in. If it does not, the account goes again. */
+/** The other system learns the id before the user is let in. If it refuses, the account goes again. */
 async function linked(
   deps: SessionDeps,
   proved: Extract<ProvedLogin, { link: unknown }>,
@@ -93,6 +93,8 @@ async function linked(
     deps.metrics.accounts.add()
     return uid
   }
+  // Without an answer it may have stored the id all the same, and would name a deleted account for ever.
+  if (why.error === 'provider-away') return why
   await deps.topics.order(uid, { kind: 'close', admin: 'login provider' })
   return why
 }

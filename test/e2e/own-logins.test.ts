@@ -22,6 +22,7 @@ const service = createServer((request, response) => {
     const said = JSON.parse(text)
     asked.push(said)
     const secret = Buffer.from(said.secret, 'base64').toString()
+    if (said.endpoint === 'link' && secret === 'lost:answer') return void response.destroy()
     response.end(JSON.stringify(said.endpoint === 'link' ? {} : answers[secret]))
   })
 })
@@ -119,6 +120,18 @@ test('a service of the operator checks secrets', async () => {
   answers['bob:secret'] = { rec: { uid: linked.rec.uid, state: 'suspended' } }
   expect((await login(1, 'rest', 'bob:secret')).answer.code).toBe(403)
   await first.client.closed
+})
+
+test('a user whom the service has stored gets in, although its answer was lost; a deleted one does not', async () => {
+  answers['lost:answer'] = { rec: {}, newacc: {} }
+  expect((await login(0, 'rest', 'lost:answer')).answer.code).toBe(503)
+  const { uid } = asked.findLast(({ endpoint }) => endpoint === 'link').rec
+  answers['lost:answer'] = { rec: { uid } }
+  const second = await login(1, 'rest', 'lost:answer')
+  expect(second.answer.code).toBe(200)
+  answers['lost:answer'] = { rec: { uid, state: 'del' } }
+  expect((await login(0, 'rest', 'lost:answer')).answer.code).toBe(403)
+  await second.client.closed
 })
 
 test('pushes reach who is connected, and counts are those of the sockets', async () => {
