@@ -84,9 +84,9 @@ export class Connection {
     this.#cancelTick = deps.timers.every(options.silenceMs / 3, () => this.#tick())
   }
 
-  send(object: object): void {
+  send(text: string): void {
     if (!this.#isOpen || this.#isClosed) return
-    this.#socket.send(JSON.stringify(object))
+    this.#socket.send(text)
     this.#pauses?.sent()
   }
 

@@ -86,7 +86,7 @@ export class LiveSession {
   #connection: Connection | null = null
   /** Tried in this order. */
   #secrets: readonly Secret[] = []
-  #waiting: { readonly id: string; readonly object: object }[] = []
+  #waiting: { readonly id: string; readonly text: string }[] = []
   #cancelRetry: Cancel = () => {}
   #whenReady: ((outcome: CallOutcome) => void)[] = []
   /** Of the last connection that ended or never began, for people. */
@@ -135,17 +135,17 @@ export class LiveSession {
   request(verb: RequestVerb, body: object, options: RequestOptions, done: AnswerDone): void {
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? 5_000
     const id = this.#requests.open(timeoutMs, options.answers ?? 1, done)
-    const { extra } = options
-    const object = { [verb]: { id, ...body }, ...(extra === undefined ? {} : { extra }) }
-    if (this.#state === 'ready') this.#transmit(id, object)
+    // Now, so that the caller hears of what is no JSON, also if the request has to wait.
+    const text = JSON.stringify({ [verb]: { id, ...body }, extra: options.extra })
+    if (this.#state === 'ready') this.#transmit(id, text)
     else if (this.#state === 'closed') this.#requests.refuse(id, 'closed')
     else if (this.#waiting.length >= maxWaiting) this.#requests.refuse(id, 'too many wait')
-    else this.#waiting.push({ id, object })
+    else this.#waiting.push({ id, text })
   }
 
   /** Sends something that gets no answer. It is dropped while there is no connection. */
   tell(object: object): void {
-    if (this.#state === 'ready') this.#connection?.send(object)
+    if (this.#state === 'ready') this.#connection?.send(JSON.stringify(object))
   }
 
   /** As in FlotillaClient.pushTo. */
@@ -269,18 +269,18 @@ export class LiveSession {
     this.#events.ready()
     const waiting = this.#waiting
     this.#waiting = []
-    for (const { id, object } of waiting) if (this.#requests.isOpen(id)) this.#transmit(id, object)
+    for (const { id, text } of waiting) if (this.#requests.isOpen(id)) this.#transmit(id, text)
     this.#settleReady(readyOutcome)
   }
 
   #direct(verb: RequestVerb, body: object, extra: object | undefined, done: AnswerDone): void {
     const id = this.#requests.open(this.#options.connectTimeoutMs ?? 5_000, 1, done)
-    this.#transmit(id, { [verb]: { id, ...body }, ...(extra === undefined ? {} : { extra }) })
+    this.#transmit(id, JSON.stringify({ [verb]: { id, ...body }, extra }))
   }
 
-  #transmit(id: string, object: object): void {
+  #transmit(id: string, text: string): void {
     this.#requests.sent(id)
-    this.#connection?.send(object)
+    this.#connection?.send(text)
   }
 
   #receive(object: ServerObject): void {

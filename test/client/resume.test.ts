@@ -253,3 +253,12 @@ test('timers that come once a minute, as in a hidden tab, do not end a good conn
   tick() // nothing has answered
   expect(anna.isReady).toBe(false)
 })
+
+test('a request that is no JSON does not take those with it that wait for a connection', async () => {
+  const anna = await ready('anna')
+  await anna.subscribe('slf')
+  anna.reconnect()
+  const [bad, good] = [anna.publish('slf', 1n), anna.publish('slf', 'two')]
+  await expect(bad).rejects.toThrow(TypeError)
+  expect(await good).toMatchObject({ kind: 'ok' })
+})
