@@ -166,7 +166,8 @@ export class Feeds {
     const { topic } = subscription
     const query = { topic, what: 'data', data: { ...span, limit: span.before - span.since } }
     this.#session.request('get', query, {}, ({ outcome }) => {
-      subscription.fetched(span, outcome.kind === 'ok')
+      // If it was detached meanwhile, the next attach shows whether it can go on.
+      if (!subscription.fetched(span, outcome.kind === 'ok')) return
       if (outcome.kind === 'ok') this.#fetch(subscription)
       else if (isFinal(outcome)) this.#end(subscription, outcome)
       else this.#later(subscription, () => this.#fetch(subscription))

@@ -93,11 +93,12 @@ export class Subscription {
 
   /**
    * The fetch ended. `isWhole`: history gave all that it has of the span. The end of an older fetch
-   * is ignored.
+   * is ignored: then this returns false.
    */
-  fetched(span: SeqSpan, isWhole: boolean): void {
-    if (this.#fetching !== span) return
+  fetched(span: SeqSpan, isWhole: boolean): boolean {
+    if (this.#fetching !== span) return false
     this.#fetching = null
     if (isWhole) this.#cursor.fetched(span)
+    return true
   }
 }

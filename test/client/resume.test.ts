@@ -262,3 +262,28 @@ test('a request that is no JSON does not take those with it that wait for a conn
   await expect(bad).rejects.toThrow(TypeError)
   expect(await good).toMatchObject({ kind: 'ok' })
 })
+
+test('a refused fetch from before a subscription was detached does not end it', async () => {
+  cluster.resumes = false
+  const anna = await ready('anna')
+  cluster.publish('slf', 'x', 1)
+  let faults = 1
+  for (const node of nodes) {
+    node.fault = (verb, { topic, what }) => {
+      if (verb !== 'get' || what !== 'data' || faults-- <= 0) return undefined
+      for (const session of node.sessions) {
+        session.attached.delete(topic) // so the answer is `must attach first`
+        session.ctrl(undefined, 205, 'evicted', { topic })
+      }
+      return undefined
+    }
+  }
+  const heard: unknown[] = []
+  await anna.subscribe('slf', {
+    since: 1,
+    data: ({ seq }) => heard.push(seq),
+    ended: (why) => heard.push(why),
+  })
+  await until(() => heard.length > 0, 'the message')
+  expect(heard).toEqual([1])
+})
