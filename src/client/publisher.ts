@@ -3,8 +3,11 @@ import type { CallOutcome } from './outcome.ts'
 import { realClientDeps, type ClientDeps } from './client-deps.ts'
 import { datedProducer, sendDeadlineMs, untilKnown, type DatedProducer } from './until-known.ts'
 
-/** As in the table of errors, which is too large for a browser's bundle. */
-const retired = 'key retired'
+/**
+ * Refusals that every later message of the producer would get, too. `out of order`: the topic lacks earlier ones, as after
+ * a restore. The texts are those of the table of errors, which is too large for a browser's bundle.
+ */
+const lasting = ['key retired', 'out of order']
 
 /**
  * Publishes so that each message is stored exactly once (P3). Each has an idempotency key, and is
@@ -24,7 +27,7 @@ export class Publisher {
   /**
    * The outcome is unknown only if the deadline passed without an answer. The topic then goes on
    * with a new producer, so that the message in doubt cannot hold up the next ones. So it does
-   * when the topic has retired the producer.
+   * when the topic has retired the producer, or lost its last messages.
    */
   async publish(
     topic: string,
@@ -57,7 +60,7 @@ export class Publisher {
       deadlineMs,
     )
     if (outcome.kind === 'ok') lane.n++
-    if (outcome.kind === 'unknown' || outcome.text === retired)
+    if (outcome.kind === 'unknown' || lasting.includes(outcome.text))
       Object.assign(lane, this.#newProducer())
     return outcome
   }

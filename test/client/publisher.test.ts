@@ -6,6 +6,7 @@ import { errors } from '../../src/errors.ts'
 test.each([
   ['permission denied', true],
   [errors['key-retired'].text, false],
+  [errors['out-of-order'].text, false],
 ])('after "%s" the next message has the same producer: %s', async (text, isSame) => {
   const producers: unknown[] = []
   const client = {
