@@ -15,12 +15,10 @@ export interface SeqSpan {
 export class Cursor<M> {
   readonly #deliver: (message: M) => void
   /**
-   * The last seq that was delivered or skipped. Null until the first message shows where "live"
-   * begins.
+   * The last seq that was delivered or skipped. Null until the topic's seq shows where "live"
+   * begins: a message does not, because it may be an old one that somebody else has asked for.
    */
   #last: number | null
-  /** The topic's seq at the first attach; null before that. Messages up to it are not wanted. */
-  #floor: number | null = null
   /** The highest seq that is known to exist. */
   #target = 0
   /**
@@ -45,7 +43,7 @@ export class Cursor<M> {
    * wanted.
    */
   get place(): number | null {
-    return this.#last ?? this.#floor
+    return this.#last
   }
 
   /** The server now sends everything above `place`. `seq`: the topic's latest message. */
@@ -63,14 +61,10 @@ export class Cursor<M> {
 
   /** Takes the topic's seq, as the server gave it after an attach. */
   attached(seq: number): void {
-    if (this.#last === null) {
-      if (this.#floor === null) {
-        this.#floor = seq
-        return
-      }
-      this.#last = this.#floor
-    }
+    this.#last ??= seq
     this.#target = Math.max(this.#target, seq)
+    for (const early of this.#held.keys()) if (early <= this.#last) this.#held.delete(early)
+    this.#drain()
   }
 
   /** Takes a message, whether it comes live or from history. */
@@ -79,12 +73,11 @@ export class Cursor<M> {
   }
 
   #arrived(seq: number, message: M | null): void {
-    this.#last ??= this.#floor ?? seq - 1
-    if (seq <= this.#last) return
+    if (seq <= this.last) return
     this.#target = Math.max(this.#target, seq)
     // If too many wait already, drop it. `#target` remembers that it exists, so it is fetched
     // later.
-    if (seq === this.#last + 1 || this.#held.size < maxHeld) this.#held.set(seq, message)
+    if (seq === this.last + 1 || this.#held.size < maxHeld) this.#held.set(seq, message)
     this.#drain()
   }
 

@@ -84,15 +84,15 @@ export class Feeds {
   }
 
   /**
-   * Attaches. If the cursor has a place, the server goes on from there. Otherwise this asks for the
-   * topic's latest seq, and from then on nothing can be missed. A server that knows no cursors
-   * answers without `params.seq`.
+   * Attaches. If the cursor has a place, the server goes on from there. Otherwise the subscription begins behind
+   * the topic's latest seq, and from then on nothing can be missed. A server that knows no cursors
+   * answers without `params.seq`; its description tells the seq, a moment later.
    */
   #attach(subscription: Subscription, done: (outcome: CallOutcome) => void): void {
     const { topic, handlers, place } = subscription
     // Sent again, `set` would undo what the user has changed since.
     const body = { topic, set: subscription.wasAttached ? undefined : handlers.set }
-    const options = place === null ? {} : { extra: { cursor: place } }
+    const options = { extra: { cursor: place ?? beyondAll } }
     subscription.isAttaching = true
     this.#session.request('sub', body, options, ({ outcome }) => {
       subscription.isAttaching = false
@@ -109,6 +109,7 @@ export class Feeds {
         handlers.attached?.(outcome)
         return done(outcome)
       }
+      if (typeof seq === 'number') subscription.learnSeq(seq)
       this.#learnSeq(subscription, (known) => {
         if (known) {
           subscription.wasAttached = true
@@ -214,3 +215,6 @@ export class Feeds {
 
 /** Pause before repeating a request that the server could not answer, ms. */
 const retryMs = 200
+
+/** A cursor for which the server sends only new messages, and says behind which seq they begin. */
+const beyondAll = 2 ** 53 - 1

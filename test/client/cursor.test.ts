@@ -45,10 +45,10 @@ describe('a cursor', () => {
     expect([seen, c.missing()]).toEqual([[], { since: 11, before: 12 }])
   })
 
-  test('live messages may come before the topic tells its seq', () => {
+  test('old and live messages may come before the topic tells its seq', () => {
     const { seen, cursor: c, arrive } = cursor(null)
-    arrive(7)
-    c.attached(7)
+    arrive(2, 3, 7)
+    c.attached(6)
     arrive(7, 8)
     expect([seen, c.missing()]).toEqual([[7, 8], null])
   })

@@ -127,9 +127,10 @@ test('a topic that began anew is read from where it stands', async () => {
   for (let n = 1; n <= 9; n++) cluster.publish(topic, 'x', n)
   await until(() => seen.length === 9, 'nine')
   cluster.topic(topic).messages.length = 3
+  const all = () => nodes.flatMap((node) => [...node.sessions])
+  const old = all()
   for (const node of nodes) node.cut()
-  const back = () =>
-    nodes.flatMap((node) => [...node.sessions]).filter((session) => session.places.has(topic))
+  const back = () => all().filter((session) => session.places.has(topic) && !old.includes(session))
   await until(() => back().length === 2, 'both back')
   cluster.publish(topic, 'x', 4)
   await until(() => seen.length === 10, 'the next')
@@ -286,4 +287,33 @@ test('a refused fetch from before a subscription was detached does not end it', 
   })
   await until(() => heard.length > 0, 'the message')
   expect(heard).toEqual([1])
+})
+
+test.each([true, false])(
+  'old messages during the first attach are not taken for new ones; cursors: %s',
+  async (resumes) => {
+    cluster.resumes = resumes
+    const anna = await ready('anna')
+    for (let n = 1; n <= 50; n++) cluster.publish('slf', 'x', n)
+    const seen: number[] = []
+    await Promise.all([
+      anna.subscribe('slf', { data: ({ seq }) => seen.push(seq) }),
+      anna.history('slf', { before: 10 }),
+    ])
+    cluster.publish('slf', 'x', 51)
+    await until(() => seen.includes(51), 'the new one')
+    expect(seen).toEqual([51])
+  },
+)
+
+test('a message right behind the first attach is a new one', async () => {
+  const anna = await ready('anna')
+  cluster.publish('slf', 'x', 1)
+  const seen: number[] = []
+  await Promise.all([
+    anna.subscribe('slf', { data: ({ seq }) => seen.push(seq) }),
+    anna.publish('slf', 2),
+  ])
+  await until(() => seen.length > 0, 'the new one')
+  expect(seen).toEqual([2])
 })
