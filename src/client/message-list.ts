@@ -29,13 +29,13 @@ export class MessageList {
   readonly #keep: number
   readonly #deps: ClientDeps
   readonly #listeners = new Set<() => void>()
-  #since: number
+  #since: number | undefined
   #shown: ShownMessages = { messages: [], ended: null }
   /** Counts attaches, so that what an earlier one says is not heard. */
   #turn = 0
   #subscription: Subscription | null = null
 
-  /** `since`: the first wanted seq. `keep`: above that, the oldest are left out. */
+  /** `since`: the first wanted seq; default: that of the last `keep`. `keep`: above that, the oldest are left out. */
   constructor(
     client: FlotillaClient,
     topic: string,
@@ -43,7 +43,7 @@ export class MessageList {
   ) {
     this.#client = client
     this.#topic = topic
-    this.#since = options.since ?? 1
+    this.#since = options.since
     this.#keep = options.keep ?? usuallyKept
     this.#deps = options.deps ?? realClientDeps
   }
@@ -68,6 +68,7 @@ export class MessageList {
     while (turn === this.#turn) {
       const { outcome, subscription } = await this.#client.subscribe(this.#topic, {
         since: this.#since,
+        back: this.#keep,
         data: (data) => turn === this.#turn && this.#add(data),
         pres: ({ what, delseq }) => what === 'del' && this.#remove(delseq as DeletedRanges),
         meta: ({ del }) => this.#remove(del?.delseq),

@@ -94,6 +94,23 @@ test('several lists show the same topic, each from its own place, and one may go
   }
 }, 60_000)
 
+test('a list asks only for the messages that it keeps', async () => {
+  const node = await startNode()
+  try {
+    using ann = await owner(node)
+    for (let n = 1; n <= 20; n++) await ann.say(`m${n}`)
+    const list = new MessageList(ann.client, ann.topic, { keep: 3 })
+    const added: unknown[] = []
+    list.subscribe(() => added.push(list.current().messages.at(-1)?.seq))
+    await until('the last', () => added.includes(20) || undefined)
+    await ann.say('m21')
+    await until('a new one', () => added.includes(21) || undefined)
+    expect(added).toEqual([18, 19, 20, 21])
+  } finally {
+    await node.close()
+  }
+}, 60_000)
+
 test.runIf(hasBrowser)('in React', { retry: 2, timeout: 60_000 }, async () => {
   const node = await startNode()
   const browser = await openBrowser()
