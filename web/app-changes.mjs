@@ -74,6 +74,9 @@ const refusalChanges = [
   ['d(new h(e.ctrl.text,', 'd(new h(flotilla.explain(e.ctrl),'],
 ]
 
+/** What comes from the server passes `shapes.js`: `[of the SDK, ours]`. */
+const shapeChange = ['let t=JSON.parse(e,c);t?(', 'let t=flotilla.inShape(JSON.parse(e,c));t?(']
+
 /** What the app's SDK lacks for `reactions.js`: `[of the SDK, ours]`. */
 const reactionChanges = [
   // From this version of the protocol on a client hears of reactions.
@@ -252,6 +255,7 @@ export function changedScript(file, original, version) {
       ...refusalChanges,
       ...reactionChanges,
       ...onceChanges,
+      shapeChange,
       goneChange,
       patienceChange,
       returnSoonChange,

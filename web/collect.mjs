@@ -150,6 +150,7 @@ function collectPage(version) {
     'reacted.js',
     'reactions.js',
     'search.js',
+    'shapes.js',
     'sign-in.js',
     'spoken.js',
     'timers.js',

@@ -24,7 +24,7 @@ async function connect(Socket: unknown, ms: number): Promise<() => void> {
     ...timers,
     URL,
     console,
-    flotilla: { explain: ({ text }: { text: string }) => text },
+    flotilla: { explain: ({ text }: { text: string }) => text, inShape: (it: unknown) => it },
     indexedDB: { deleteDatabase: () => ({}) },
   })
   Tinode.setNetworkProviders(Socket, class {})
