@@ -59,3 +59,15 @@ function ask() {
     }
   })
 }
+
+/** The latest `most` reports, newest first, and how many there are. A node gives them by pages, the oldest first. */
+export async function latestReports(most) {
+  let [latest, count, next] = [[], 0, 1]
+  while (next !== null) {
+    const page = await api(`topics/sys/messages?since=${next}`)
+    latest = [...latest, ...page.messages].slice(-most)
+    count += page.messages.length
+    next = page.next
+  }
+  return { latest: latest.toReversed(), count }
+}

@@ -1,5 +1,5 @@
 // Users, groups, reports and the audit log. All of it needs the admin token.
-import { api } from './api.js'
+import { api, latestReports } from './api.js'
 import { element, rows } from './page.js'
 
 const found = document.querySelector('#found')
@@ -51,11 +51,10 @@ const views = {
     return { heads, body, remark: more(page) }
   },
   async reports() {
-    const { messages } = await api('topics/sys/messages?since=1')
-    const body = messages
-      .toReversed()
-      .map((it) => [date(it.ts), it.from, element('span', {}, textOf(it.content))])
-    const remark = messages.length === 0 ? 'Nobody has reported anything.' : ''
+    const { latest, count } = await latestReports(enough)
+    const body = latest.map((it) => [date(it.ts), it.from, element('span', {}, textOf(it.content))])
+    const older = count > enough ? `There are ${count}. "flotilla admin reports" shows all.` : ''
+    const remark = count === 0 ? 'Nobody has reported anything.' : older
     return { heads: ['When', 'From', 'Report'], body, remark, endsInText: true }
   },
   async audit() {
