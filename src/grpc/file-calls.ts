@@ -56,6 +56,8 @@ export class TooSlow extends Error {}
 export interface Caller {
   readonly address: string
   readonly socket: Socket
+  /** Says that it is a user. Until then the call is bounded as that of a stranger. */
+  proven(): void
 }
 
 /** The calls `LargeFileReceive` and `LargeFileServe`: files as HTTP takes and serves them. */
@@ -73,12 +75,13 @@ export class FileCalls {
   /** Takes a file. */
   async receive(
     call: ServerReadableStream<UploadPart, FileAnswer>,
-    { address, socket }: Caller,
+    caller: Caller,
   ): Promise<FileAnswer> {
+    const { address, socket } = caller
     const parts = this.#parts(call, socket)
     const { value: first } = await parts.next()
     const { id = '', auth, meta } = first ?? {}
-    const who = await this.#who(auth, address)
+    const who = await this.#who(auth, caller)
     if (isRefusal(who)) return refused(id, who.error)
     const body = new ArrivingFile(first, parts)
     call.once('cancelled', () => body.destroy())
@@ -97,15 +100,16 @@ export class FileCalls {
   /** Sends a file, or why it does not. */
   async serve(
     call: ServerWritableStream<DownloadRequest, FileAnswer>,
-    { address, socket }: Caller,
+    caller: Caller,
   ): Promise<void> {
+    const { address, socket } = caller
     if (!this.#downloads.admits(address, maxDownloads - this.#count)) {
       return void call.end(refused(call.request.id ?? '', 'queue-full'))
     }
     this.#count++
     this.#downloads.take(address)
     try {
-      for await (const answer of this.#answers(call.request, address)) {
+      for await (const answer of this.#answers(call.request, caller)) {
         await this.#written(call, answer, socket)
         if (call.cancelled) return
       }
@@ -118,9 +122,9 @@ export class FileCalls {
 
   async *#answers(
     { id = '', auth, uri = '', if_modified: known }: DownloadRequest,
-    address: string,
+    caller: Caller,
   ): AsyncGenerator<FileAnswer> {
-    const who = await this.#who(auth, address)
+    const who = await this.#who(auth, caller)
     const found = isRefusal(who) ? who.error : await this.#files.downloads.find(uri)
     if (typeof found === 'string') return yield refused(id, found)
     const [name = ''] = uri.split('/').slice(-1)
@@ -134,10 +138,12 @@ export class FileCalls {
     }
   }
 
-  #who(auth: Auth | null | undefined, address: string): Promise<Person | Refusal> | Refusal {
+  async #who(auth: Auth | null | undefined, caller: Caller): Promise<Person | Refusal> {
     const { scheme = '', secret = '' } = auth ?? {}
     if (scheme === '' || secret === '') return refusal('auth-required')
-    return this.#deps.who({ scheme, secret }, address)
+    const who = await this.#deps.who({ scheme, secret }, caller.address)
+    if (!isRefusal(who)) caller.proven()
+    return who
   }
 
   /** What the client sends. Throws if it has broken off, or hardly sends anything. */

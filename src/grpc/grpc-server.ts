@@ -7,6 +7,7 @@ import type {
   Metadata,
   sendUnaryData,
   ServerDuplexStream,
+  ServerInterceptor,
   ServerReadableStream,
   ServerWritableStream,
   UntypedServiceImplementation,
@@ -16,6 +17,7 @@ import type { MethodDefinition } from '@grpc/proto-loader'
 import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
+import { CallGate } from './call-gate.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
 import type { Caller, DownloadRequest, FileAnswer, UploadPart } from './file-calls.ts'
@@ -45,6 +47,7 @@ const noEndMs = 2 ** 31 - 1
 export class GrpcServer implements ConnectionServer {
   readonly #options: GrpcOptions
   readonly #deps: ConnectionServerDeps
+  readonly #gate: CallGate
   readonly #listeners: Server[] = []
   readonly #streams = new Set<GrpcStream>()
   /** Open connections, by the name that the library has for them. */
@@ -57,6 +60,7 @@ export class GrpcServer implements ConnectionServer {
   constructor(options: GrpcOptions, deps: ConnectionServerDeps) {
     this.#options = options
     this.#deps = deps
+    this.#gate = new CallGate(deps.timers)
   }
 
   get size(): number {
@@ -73,7 +77,16 @@ export class GrpcServer implements ConnectionServer {
       >
     }
     const messages = messagesOf(MessageLoop, maxMessageBytes)
+    const gate: ServerInterceptor = ({ path }, call) => {
+      if (path === MessageLoop.path) return this.#gate.ofSession(call)
+      const getPeer = (): string => call.getPeer()
+      return this.#gate.ofFile(
+        call,
+        (metadata) => this.#callerOf({ getPeer, metadata })?.address ?? '',
+      )
+    }
     const rpc = new RpcServer({
+      interceptors: [gate],
       'grpc.max_receive_message_length': Math.max(2 * maxMessageBytes, filePartBytes),
       'grpc.max_send_message_length': -1,
       'grpc.max_concurrent_streams': maxStreams,
@@ -185,7 +198,8 @@ export class GrpcServer implements ConnectionServer {
     const socket = this.#sockets.get(call.getPeer())
     if (socket === undefined) return null
     const headers = call.metadata.getMap() as Readonly<Record<string, string>>
-    return { socket, address: this.#deps.addressOf({ socket, headers }) }
+    const address = this.#deps.addressOf({ socket, headers })
+    return { socket, address, proven: () => this.#gate.proven(call.metadata) }
   }
 
   #called(call: ServerDuplexStream<Buffer, Buffer>, messages: NodeMessages): void {

@@ -1,0 +1,106 @@
+import type { Http2Stream } from 'node:http2'
+import { ServerInterceptingCall } from '@grpc/grpc-js'
+import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js'
+import { Shares } from '../limits.ts'
+import type { Cancel, Timers } from '../ports.ts'
+import { grpcStatus } from './grpc-stream.ts'
+
+/** Calls for files whose user is not known yet, half of them from one address. Above: UNAVAILABLE. */
+const maxStrangers = 128
+/** Time for such a call to prove who makes it, ms. Above: DEADLINE_EXCEEDED. */
+const proofMs = 30_000
+/** Time for a client to close its half of a call that has ended, ms. Above: the stream is reset. */
+const lingerMs = 1_000
+
+/**
+ * Sees calls from their headers on. The library collects a message of up to 1 MiB before any handler
+ * hears of it, and keeps an unfinished one as long as the stream is open, also after the call has ended.
+ */
+export class CallGate {
+  readonly #timers: Timers
+  readonly #strangers = new Shares()
+  #count = 0
+  /** What lets a call go on, by its headers. */
+  readonly #waiting = new WeakMap<Metadata, () => void>()
+
+  constructor(timers: Timers) {
+    this.#timers = timers
+  }
+
+  /** For the call of a session, which has a place and deadlines of its own. */
+  ofSession(call: ServerInterceptingCallInterface): ServerInterceptingCall {
+    const onCancel = (): void => this.#cutSoon(streamOf(call))
+    return new ServerInterceptingCall(call, { start: (next) => next({ onCancel }) })
+  }
+
+  /** For a call that brings or fetches a file. Its handler gets one message, and more after `proven`. */
+  ofFile(
+    call: ServerInterceptingCallInterface,
+    addressOf: (headers: Metadata) => string,
+  ): ServerInterceptingCall {
+    let allowed = 1
+    let held: (() => void) | null = null
+    const onReceiveMetadata = (headers: Metadata, next: (headers: Metadata) => void): void => {
+      const leave = this.#enter(call, addressOf(headers))
+      if (leave === null) return call.sendStatus({ code: grpcStatus.unavailable, details: tooMany })
+      this.#waiting.set(headers, () => {
+        leave()
+        allowed = Infinity
+        held?.()
+        held = null
+      })
+      next(headers)
+    }
+    const onReceiveMessage = (message: unknown, next: (message: unknown) => void): void => {
+      if (allowed-- > 0) next(message)
+      else held = () => next(message)
+    }
+    const onCancel = (): void => {
+      held = null
+      this.#cutSoon(streamOf(call))
+    }
+    return new ServerInterceptingCall(call, {
+      start: (next) => next({ onReceiveMetadata, onReceiveMessage, onCancel }),
+    })
+  }
+
+  /** A user makes the call with these headers. From now on the bounds of uploads and downloads count. */
+  proven(headers: Metadata): void {
+    this.#waiting.get(headers)?.()
+  }
+
+  /** Takes a place until the stream is closed, or the result is called. Null: there is none. */
+  #enter(call: ServerInterceptingCallInterface, address: string): Cancel | null {
+    if (!this.#strangers.admits(address, maxStrangers - this.#count)) return null
+    this.#count++
+    this.#strangers.take(address)
+    const stream = streamOf(call)
+    const cancel = this.#timers.after(proofMs, () => {
+      call.sendStatus({ code: grpcStatus.deadlineExceeded, details: 'too slow' })
+      this.#cutSoon(stream) // the client may never read that
+    })
+    let hasLeft = false
+    const leave = (): void => {
+      if (hasLeft) return
+      hasLeft = true
+      cancel()
+      this.#count--
+      this.#strangers.leave(address)
+    }
+    stream.once('close', leave)
+    return leave
+  }
+
+  #cutSoon(stream: Http2Stream): void {
+    if (stream.destroyed) return
+    const cancel = this.#timers.after(lingerMs, () => void stream.destroy())
+    stream.once('close', cancel)
+  }
+}
+
+const tooMany = 'too many calls for files begin at the same time: try again in 2 s'
+
+/** The library has no public way to it. test/grpc/strangers.test.ts fails if a new version moves it. */
+function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
+  return (call as unknown as { readonly stream: Http2Stream }).stream
+}

@@ -1,0 +1,130 @@
+import { connect } from 'node:http2'
+import type { ClientHttp2Session } from 'node:http2'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { GrpcServer } from '../../src/grpc/grpc-server.ts'
+import { silentLogger } from '../../src/ports.ts'
+import type { ConnectionServerDeps } from '../../src/session/client-protocol.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+import { eventually } from '../session/edge-fixture.ts'
+import { definition, noFiles } from './stock-client.ts'
+
+/** Clients without a login, which write HTTP/2 by hand. */
+let server: GrpcServer
+let connection: ClientHttp2Session
+let time: VirtualTime
+
+beforeEach(async () => {
+  time = new VirtualTime()
+  const deps = {
+    timers: time,
+    logger: silentLogger,
+    guard: () => {},
+    takesClients: () => true,
+    admits: () => 503,
+    addressOf: ({ headers }: { headers: { from?: string } }) => headers.from ?? 'here',
+    who: ({ secret }: { secret: string }) =>
+      secret === 'y' ? Promise.resolve({}) : new Promise(() => {}),
+  } as unknown as ConnectionServerDeps
+  const files = { ...noFiles, uploads: { takeFor: () => new Promise<never>(() => {}) } }
+  const options = { listen: ['127.0.0.1:0'], definition, maxMessageBytes: 1_024, files }
+  server = new GrpcServer(options, deps)
+  const [port] = await server.listen()
+  connection = connect(`http://127.0.0.1:${port}`).on('error', () => {})
+})
+
+afterEach(async () => {
+  connection.destroy()
+  await server.close()
+})
+
+/** A message that says it has `length` bytes. */
+function framed(bytes: Buffer, length = bytes.length): Buffer {
+  const head = Buffer.alloc(5)
+  head.writeUInt32BE(length, 1)
+  return Buffer.concat([head, bytes])
+}
+
+const unfinished = framed(Buffer.alloc(10), 2 ** 20)
+/** A first message with `auth`. The secret `y` is right, for others the check never ends. */
+const claim = (secret: string): Buffer => framed(Buffer.from(`\x12\x06\x0a\x01t\x12\x01${secret}`))
+
+/** Sends the bytes, and leaves the call open. */
+function call(method: string, bytes: Buffer, headers: object = {}) {
+  const stream = connection.request({
+    ':method': 'POST',
+    ':path': `/pbx.Node/${method}`,
+    'content-type': 'application/grpc',
+    ...headers,
+  })
+  const made = { stream, status: null as number | null }
+  stream.on('response', (answer) => (made.status = Number(answer['grpc-status'])))
+  stream.on('error', () => {}).resume()
+  stream.write(bytes)
+  return made
+}
+
+/** The server has seen all earlier calls when it answers a later one. */
+async function seen(): Promise<void> {
+  const later = call('Nothing', Buffer.alloc(0))
+  await eventually(() => later.status !== null)
+}
+
+test.for([
+  ['LargeFileServe', 'an unfinished message', unfinished],
+  ['LargeFileServe', 'a second one', Buffer.concat([claim('y'), unfinished])],
+  ['LargeFileReceive', 'an unfinished message', unfinished],
+] as const)('calls of %s with %s are few, and end', async ([method, , bytes]) => {
+  const calls = Array.from({ length: 100 }, () => call(method, bytes))
+  const other = call(method, bytes, { from: 'elsewhere' })
+  await seen()
+  expect(calls.filter(({ status }) => status === 14)).toHaveLength(35)
+  expect(other.status).toBe(null)
+  time.advance(30_000)
+  await eventually(() => calls.filter(({ status }) => status === 4).length === 65)
+  time.advance(1_000)
+  await eventually(() => calls.every(({ stream }) => stream.closed))
+  const next = call(method, bytes)
+  await seen()
+  expect(next.status).toBe(null)
+})
+
+test('many addresses together have a bound, too', async () => {
+  const calls = Array.from({ length: 140 }, (_, n) =>
+    call('LargeFileServe', unfinished, { from: String(n) }),
+  )
+  await seen()
+  expect(calls.filter(({ status }) => status === null)).toHaveLength(128)
+})
+
+test.for(['LargeFileServe', 'MessageLoop'])(
+  'a call of %s that has ended does not keep its stream',
+  async (method) => {
+    const ended = call(method, unfinished, { 'grpc-timeout': '20m' })
+    await eventually(() => ended.status !== null)
+    time.advance(1_000)
+    await eventually(() => ended.stream.closed)
+  },
+)
+
+test('the upload of a user gives its place back, and may take long', async () => {
+  const calls = []
+  for (let n = 0; n < 70; n++) {
+    calls.push(call('LargeFileReceive', claim('y')))
+    if (n % 10 === 9) await seen()
+  }
+  await seen()
+  time.advance(31_000)
+  await seen()
+  expect(calls.filter(({ status, stream }) => status !== null || stream.closed)).toEqual([])
+})
+
+test('an upload is not read ahead while its user is not known', async () => {
+  const { stream } = call('LargeFileReceive', claim('n'))
+  const part = framed(Buffer.concat([Buffer.from([0x2a, 0x80, 0x80, 0x10]), Buffer.alloc(2 ** 18)]))
+  let taken = 0
+  const write = (): void => void stream.write(part, (error) => error ?? (taken++, write()))
+  write()
+  await eventually(() => taken > 0)
+  for (let n = 0; n < 30; n++) await seen()
+  expect(taken).toBe(1)
+})
