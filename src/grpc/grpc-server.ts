@@ -13,11 +13,12 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js'
 import { load } from '@grpc/proto-loader'
-import type { MethodDefinition } from '@grpc/proto-loader'
+import type { MethodDefinition, PackageDefinition } from '@grpc/proto-loader'
 import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
 import { CallGate } from './call-gate.ts'
+import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
 import type { Caller, DownloadRequest, FileAnswer, UploadPart } from './file-calls.ts'
@@ -76,7 +77,7 @@ export class GrpcServer implements ConnectionServer {
         object
       >
     }
-    const messages = messagesOf(MessageLoop, maxMessageBytes)
+    const messages = messagesOf(counting(MessageLoop, types, 'ClientMsg'), maxMessageBytes)
     const gate: ServerInterceptor = ({ path }, call) => {
       if (path === MessageLoop.path) return this.#gate.ofSession(call)
       const getPeer = (): string => call.getPeer()
@@ -98,7 +99,11 @@ export class GrpcServer implements ConnectionServer {
     })
     const asBytes = { requestDeserialize: bytesOf, responseSerialize: bytesOf }
     rpc.addService(
-      { MessageLoop: { ...MessageLoop, ...asBytes }, LargeFileReceive, LargeFileServe },
+      {
+        MessageLoop: { ...MessageLoop, ...asBytes },
+        LargeFileReceive: counting(LargeFileReceive, types, 'FileUpReq'),
+        LargeFileServe: counting(LargeFileServe, types, 'FileDownReq'),
+      },
       {
         MessageLoop: (call: ServerDuplexStream<Buffer, Buffer>) => this.#called(call, messages),
         ...this.#fileCalls(),
@@ -235,6 +240,22 @@ const noPlace = 'this node takes no clients now: try again in 2 s, or another no
 
 function bytesOf(bytes: Buffer): Buffer {
   return bytes
+}
+
+/** The same method, which counts the fields of a request of the type `name` before it decodes it. */
+function counting(
+  method: MethodDefinition<object, object>,
+  types: PackageDefinition,
+  name: string,
+): MethodDefinition<object, object> {
+  const check = fieldCheck(types, name)
+  return {
+    ...method,
+    requestDeserialize: (bytes) => {
+      check(bytes)
+      return method.requestDeserialize(bytes)
+    },
+  }
 }
 
 function messagesOf(method: MethodDefinition<object, object>, maxBytes: number): NodeMessages {

@@ -6,6 +6,7 @@ import { cures } from '../session/cures.ts'
 import { malformed } from '../session/refusal.ts'
 import { SendQueue } from '../session/send-queue.ts'
 import type { Outlet, TurnFlusher } from '../session/send-queue.ts'
+import { TooManyFields } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { identityOf, requestText } from './messages.ts'
 
@@ -16,7 +17,7 @@ const roomyBytes = 64 * 1024
 export interface NodeMessages {
   /** Makes the bytes of a ServerMsg. Empty: model.proto cannot say it. */
   readonly encoding: Encoding
-  /** Reads a ClientMsg. Throws if the bytes are none. */
+  /** Reads a ClientMsg. Throws if the bytes are none, or have too many fields. */
   readonly read: (bytes: Buffer) => Fields
   /** Largest request as JSON, bytes. Above: ctrl 413. */
   readonly maxBytes: number
@@ -75,8 +76,12 @@ export class GrpcStream implements SessionConnection {
     let message: Fields
     try {
       message = this.#messages.read(bytes)
-    } catch {
-      return listener.heardMalformed({}, malformed('this is no ClientMsg of model.proto'))
+    } catch (error) {
+      const why =
+        error instanceof TooManyFields
+          ? 'the message has too many values; split it'
+          : 'this is no ClientMsg of model.proto'
+      return listener.heardMalformed({}, malformed(why))
     }
     let text: Buffer
     try {

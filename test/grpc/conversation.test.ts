@@ -122,6 +122,15 @@ test('what is wrong with a message costs its sender alone, who is told', async (
   expect((await other.ask('sub', { topic: 'me' })).code).toBe(200)
 })
 
+test('a message with too many fields is refused unread, and the call goes on', async () => {
+  const client = connect(0)
+  client.call.write({ login: { id: 'x', cred: Array.from({ length: 20_000 }, () => ({})) } })
+  const { ctrl } = await client.until('a refusal', (message) => message.ctrl !== undefined)
+  expect(ctrl.code).toBe(400)
+  expect(JSON.parse(ctrl.params.cure)).toContain('too many values')
+  expect((await client.ask('hi', { ver: '0.25' })).code).toBe(201)
+})
+
 test('who says no more gets all answers, and then the end', async () => {
   await connect(0).signUp('erin')
   const client = connect(1)

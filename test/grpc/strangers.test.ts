@@ -128,3 +128,13 @@ test('an upload is not read ahead while its user is not known', async () => {
   for (let n = 0; n < 30; n++) await seen()
   expect(taken).toBe(1)
 })
+
+test.for(['LargeFileServe', 'LargeFileReceive'])(
+  '%s does not decode very many fields',
+  async (method) => {
+    const made = call(method, framed(Buffer.alloc(20_000, Buffer.from([0x12, 0]))))
+    made.stream.end()
+    await eventually(() => made.status !== null)
+    expect(made.status).toBe(13)
+  },
+)
