@@ -3,8 +3,8 @@ import { resolveTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { DataObject, ParsedMessage, Translator } from '../session/client-protocol.ts'
 import { isRefusal } from '../session/refusal.ts'
-import { tryAgainLater } from '../session/translated-client.ts'
 import type { ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
+import { Backlog } from './backlog.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
 import type { BodyOf, Schema } from './bodies.ts'
 import { kimContentOf, kimPublishOf } from './contents.ts'
@@ -21,8 +21,6 @@ import { accountIn } from './tokens.ts'
 /** Entries of one page of an offline index, and numbers in one request for contents. */
 const maxIndexes = 2_000
 const maxContents = 200
-/** Messages that wait until the client has its login, its index, or the name of the sender. Above: it is closed, and begins again. */
-const maxHeld = 4_096
 /** What a replaced client has to close by itself, ms. */
 const replacedMs = 2_000
 /** A message without the right to read it comes back to nobody: then the time of the answer counts, ms. */
@@ -34,6 +32,7 @@ const maxEchoes = 256
 export class KimClient implements Translator {
   readonly #client: TranslatedClient
   readonly #deps: KimClientDeps
+  readonly #backlog: Backlog
   #state: 'new' | 'joining' | 'open' = 'new'
   #uid = '' as UserId
   #account = ''
@@ -45,10 +44,8 @@ export class KimClient implements Translator {
   #line: Promise<void> = Promise.resolve()
   /** Pushes leave in the order in which the messages came. */
   #pushes: Promise<void> = Promise.resolve()
-  /** Pushes that wait for the name of their sender. */
-  #waiting = 0
   /** Not null while the client fetches its index. */
-  #held: DataObject[] | null = null
+  #held: ParsedMessage[] | null = null
   /** The rest of an index whose first pages were sent. */
   #rest: readonly FoundMessage[] = []
   #lastOfPage = 0n
@@ -63,6 +60,7 @@ export class KimClient implements Translator {
   constructor(client: TranslatedClient, deps: KimClientDeps) {
     this.#client = client
     this.#deps = deps
+    this.#backlog = new Backlog(client)
   }
 
   // --- from the client ---
@@ -161,7 +159,7 @@ export class KimClient implements Translator {
           body: encodeBody(bodies.loggedIn, result),
         })
         this.#state = 'open'
-        for (const message of this.#early.splice(0)) this.said(message)
+        for (const message of this.#early.splice(0)) this.said(this.#backlog.remove(message))
       },
       () => refuse(statuses.failed, 'the server failed'),
     )
@@ -313,7 +311,7 @@ export class KimClient implements Translator {
   #release(isIndexed: boolean): void {
     const held = this.#held ?? []
     this.#held = null
-    for (const data of held) this.#push(data, isIndexed)
+    for (const message of held) this.#push(this.#backlog.remove(message), isIndexed)
   }
 
   async #contents(ids: readonly bigint[]): Promise<KimResult> {
@@ -333,11 +331,8 @@ export class KimClient implements Translator {
     if (pres?.what === 'ua' && pres.src === this.#uid && pres.ua?.startsWith(replaces)) {
       return this.#replaced(pres.ua.slice(replaces.length))
     }
-    if (this.#state !== 'open') {
-      this.#early.push(message)
-      return this.#bound(this.#early.length)
-    }
-    if (data !== undefined) this.#take(data)
+    if (this.#state !== 'open') return void this.#early.push(this.#backlog.add(message))
+    if (data !== undefined) this.#take(message, data)
     else if (pres?.topic === 'me' && pres.what === 'msg' && pres.src !== undefined) {
       void this.#history?.missed(pres.src, pres.seq ?? 1)
     } else if (pres?.topic === 'me' && pres.what === 'acs') {
@@ -353,29 +348,25 @@ export class KimClient implements Translator {
     this.#pushes = this.#pushes.then(() => this.#groups?.welcome(topic))
   }
 
-  #take(data: DataObject): void {
+  #take(message: ParsedMessage, data: DataObject): void {
     if (this.#history?.takes(data) === true) return
     if (data.from === this.#uid) return this.#echo(data)
-    if (this.#held === null) return this.#push(data)
-    this.#held.push(data)
-    this.#bound(this.#held.length)
+    if (this.#held === null) return this.#push(message)
+    this.#held.push(this.#backlog.add(message))
   }
 
-  #bound(waiting: number): void {
-    if (waiting > maxHeld) this.#client.refuse('too many messages', tryAgainLater)
-  }
-
-  #push(data: DataObject, isIndexed = true): void {
+  #push(message: ParsedMessage, isIndexed = true): void {
+    const data = message.value.data as DataObject
     const { topic, from, ts } = data
     const history = this.#history as KimHistory
     const id = messageIdOf(this.#nameOf(topic), data.seq, Date.parse(ts))
     if (from === undefined || (isIndexed && history.knows(id))) return
     history.note(data)
-    this.#bound(++this.#waiting)
+    this.#backlog.add(message)
     this.#pushes = this.#pushes.then(async () => {
       const isGroup = !topic.startsWith('usr')
       const sender = await this.#deps.accounts.nameOf(from as UserId)
-      this.#waiting--
+      this.#backlog.remove(message)
       const command = isGroup ? 'chat.group.talk' : 'chat.user.talk'
       const body = {
         messageId: id,

@@ -1,0 +1,76 @@
+import { expect, test } from 'vitest'
+import { bodies, encodeBody } from '../../src/kim/bodies.ts'
+import { KimClient } from '../../src/kim/kim-client.ts'
+import { writePacket } from '../../src/kim/packets.ts'
+import type { KimClientDeps } from '../../src/kim/results.ts'
+import type { ParsedMessage } from '../../src/session/client-protocol.ts'
+import { TranslatedClient } from '../../src/session/translated-client.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+import { eventually } from '../session/edge-fixture.ts'
+import { kimSecret, kimToken } from './stock-client.ts'
+
+const turn = (): Promise<void> => new Promise((go) => setImmediate(go))
+const never = (): Promise<never> => new Promise(() => {})
+
+/** A client that has logged in. It answers to the test, not to a session. */
+async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
+  const [sent, closed] = [[] as Buffer[], [] as number[]]
+  let isIn = false
+  const client = {
+    sid: 's1',
+    isOpen: true,
+    owe: () => () => (isIn = true),
+    request: () => {},
+    ask: async () => ({ code: 200, params: { user: 'usrAAAAAAAAAAE' } }),
+    refuse: (_reason: string, code: number) => closed.push(code),
+    send: (bytes: Buffer) => sent.push(bytes),
+    write: (bytes: Buffer) => sent.push(bytes),
+    sendShared: (...all: Parameters<TranslatedClient['sendShared']>): void =>
+      TranslatedClient.prototype.sendShared.apply(client, all),
+  } as unknown as TranslatedClient
+  const kim = new KimClient(client, {
+    timers: time,
+    clock: { now: () => Date.now() },
+    tokens: { secret: kimSecret },
+    maxPacketBytes: 1_024,
+    vouching: { forLogin: async () => ({ token: 'T' }) },
+    topics: { ask: (_name: string, { kind }: { kind: string }) => kind === 'list' && never() },
+    accounts: { nameOf },
+  } as unknown as KimClientDeps)
+  const token = kimToken('ann')
+  kim.heard(writePacket({ command: 'login.signin' }, encodeBody(bodies.login, { token })))
+  await eventually(() => isIn)
+  return { kim, sent, closed }
+}
+
+function messageOf(seq: number, content: unknown): ParsedMessage {
+  const [topic, from, ts] = ['grpAbcDefGhiJk', 'usrAAAAAAAAAAI', '2026-01-01T00:00:00Z']
+  const value = { data: { topic, from, ts, seq, content } }
+  return { json: JSON.stringify(value), value, frames: undefined }
+}
+
+const long = 'x'.repeat(128_000)
+
+test.for(['its index', 'a name'])(
+  'long messages do not pile up while a client waits for %s',
+  async (what) => {
+    const { kim, closed } = await loggedIn(undefined, what === 'a name' ? never : undefined)
+    if (what === 'its index')
+      kim.heard(writePacket({ command: 'chat.offline.index' }, Buffer.alloc(0)))
+    for (let seq = 1; seq <= 66; seq++) {
+      await turn()
+      expect(closed).toEqual([])
+      kim.said(messageOf(seq, long))
+    }
+    expect(closed).toEqual([1013])
+  },
+)
+
+test('messages that have left do not count', async () => {
+  const { kim, sent, closed } = await loggedIn()
+  for (let seq = 1; seq <= 70; seq++) {
+    kim.said(messageOf(seq, long))
+    await turn()
+  }
+  expect([sent.length, closed]).toEqual([70, []])
+})
