@@ -8,6 +8,7 @@ import type { TranslatedClient } from '../session/translated-client.ts'
 import { cutTo, kimContentOf } from './contents.ts'
 import type { KimContent } from './contents.ts'
 import { messageIdOf, timeIn } from './message-id.ts'
+import { ConversionPace } from './conversion-pace.ts'
 
 /** Messages of one chat that are looked at for an index, the newest first. Above: older ones are left out. */
 const maxOfChat = 2_000
@@ -185,14 +186,17 @@ export class KimHistory {
     const found = await this.#named(ids)
     if (found === undefined) return undefined
     const most = maxContentsLength / ids.length
-    return ids.map((messageId, at) => {
-      const data = found[at]
-      return { messageId, ...(data === undefined ? empty : cutTo(most, kimContentOf(data))) }
-    })
+    const pace = new ConversionPace(this.#services.timers)
+    const contents = new Map<bigint, KimContent>()
+    for (const [id, data] of found) {
+      await pace.before(data)
+      contents.set(id, cutTo(most, kimContentOf(data)))
+    }
+    return ids.map((messageId) => ({ messageId, ...(contents.get(messageId) ?? empty) }))
   }
 
-  /** The messages with these numbers, in this order. Undefined: it is gone, or not for this user. */
-  async #named(ids: readonly bigint[]): Promise<(DataObject | undefined)[] | undefined> {
+  /** The messages with these numbers, but for those that are gone, or not for this user. */
+  async #named(ids: readonly bigint[]): Promise<Map<bigint, DataObject> | undefined> {
     const unknown = ids.filter((id) => id > 0n && !this.#known.has(id))
     // An earlier connection had them. Whatever came since the first of them is looked at once.
     const first = unknown.reduce((a, b) => (b < a ? b : a), unknown[0] ?? 0n)
@@ -216,7 +220,7 @@ export class KimHistory {
         for (const data of page) found.set(this.note(data), data)
       }
     }
-    return ids.map((id) => found.get(id))
+    return found
   }
 
   /** Messages from `low` to `high` that came at `since` or later, the newest at most. */

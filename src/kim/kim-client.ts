@@ -12,6 +12,7 @@ import { Groups } from './groups.ts'
 import { KimHistory } from './history.ts'
 import type { FoundMessage } from './history.ts'
 import { messageIdOf, sendTimeOf } from './message-id.ts'
+import { ConversionPace } from './conversion-pace.ts'
 import { flags, pong, readPacket, statuses, writePacket } from './packets.ts'
 import type { Header } from './packets.ts'
 import { failed, kimResultOf, loginStatusOf } from './results.ts'
@@ -33,6 +34,7 @@ export class KimClient implements Translator {
   readonly #client: TranslatedClient
   readonly #deps: KimClientDeps
   readonly #backlog: Backlog
+  readonly #pace: ConversionPace
   #state: 'new' | 'joining' | 'open' = 'new'
   #uid = '' as UserId
   #account = ''
@@ -61,6 +63,7 @@ export class KimClient implements Translator {
     this.#client = client
     this.#deps = deps
     this.#backlog = new Backlog(client)
+    this.#pace = new ConversionPace(deps.timers)
   }
 
   // --- from the client ---
@@ -366,18 +369,15 @@ export class KimClient implements Translator {
     this.#pushes = this.#pushes.then(async () => {
       const isGroup = !topic.startsWith('usr')
       const sender = await this.#deps.accounts.nameOf(from as UserId)
+      await this.#pace.before(data)
       this.#backlog.remove(message)
       const command = isGroup ? 'chat.group.talk' : 'chat.user.talk'
-      const body = {
-        messageId: id,
-        ...kimContentOf(data),
-        sender,
-        sendTime: sendTimeOf(Date.parse(ts)),
-      }
       const dest = isGroup ? topic : this.#account
-      this.#client.send(
-        writePacket({ command, flag: flags.push, dest }, encodeBody(bodies.push, body)),
-      )
+      this.#client.sendShared(message, `kim ${dest} ${sender}`, () => {
+        const sendTime = sendTimeOf(Date.parse(ts))
+        const body = { messageId: id, ...kimContentOf(data), sender, sendTime }
+        return writePacket({ command, flag: flags.push, dest }, encodeBody(bodies.push, body))
+      })
     })
   }
 }

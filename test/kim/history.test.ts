@@ -166,3 +166,37 @@ test.for(['sub', 'get'])("an index waits if a {%s} is above the user's rate", as
   const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
   expect(await history.later(0n)).toHaveLength(1)
 })
+
+test('contents are converted once each, and some at a time', async () => {
+  let [looks, atFirstPause] = [0, Infinity]
+  const messages = Array.from({ length: 50 }, (_, n) => ({
+    topic: 'grpAbcDefGhiJk',
+    seq: n + 1,
+    ts: '2026-01-01T00:00:00Z',
+    content: {
+      txt: String(n),
+      get fmt() {
+        looks++
+        return []
+      },
+    },
+  }))
+  const client = {
+    request: (_verb: string, _body: object, answered: (ctrl: object) => void) => {
+      for (const data of messages) history.takes(data)
+      answered({ code: 200 })
+    },
+  } as unknown as TranslatedClient
+  const soon = (task: () => void): void => {
+    atFirstPause = Math.min(atFirstPause, looks)
+    setImmediate(task)
+  }
+  const services = { timers: { soon } } as unknown as ProtocolServices
+  const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
+  const ids = messages.map((data) => history.note(data))
+  const contents = await history.contents([...ids, ...ids])
+  const texts = messages.map(({ content }) => content.txt)
+  expect(contents?.map(({ body }) => body)).toEqual([...texts, ...texts])
+  expect(looks).toBe(50)
+  expect(atFirstPause).toBeLessThanOrEqual(16)
+})

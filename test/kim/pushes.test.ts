@@ -74,3 +74,23 @@ test('messages that have left do not count', async () => {
   }
   expect([sent.length, closed]).toEqual([70, []])
 })
+
+test('the members of a group share one packet', async () => {
+  const members = [await loggedIn(), await loggedIn()]
+  const message = messageOf(1, { txt: 'bold', fmt: [{ len: 4, tp: 'ST' }] })
+  for (const { kim } of members) kim.said(message)
+  await turn()
+  expect(members[0]!.sent[0]!.includes('bold')).toBe(true)
+  expect(members[1]!.sent[0]).toBe(members[0]!.sent[0])
+})
+
+test('many formatted messages are pushed some at a time, in their order', async () => {
+  const time = new VirtualTime()
+  const { kim, sent } = await loggedIn(time)
+  const texts = Array.from({ length: 40 }, (_, n) => `<${n}>`)
+  for (const [n, txt] of texts.entries()) kim.said(messageOf(n + 1, n % 10 === 9 ? txt : { txt }))
+  await turn()
+  expect(sent.length).toBeLessThan(20)
+  await eventually(() => (time.advance(0), sent.length === 40))
+  expect(sent.map((bytes, n) => bytes.includes(texts[n]!))).not.toContain(false)
+})
