@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest'
+import { AppAccess } from '../../src/api/app-access.ts'
+import type { AppScope } from '../../src/chat/app-keys.ts'
+import type { Topics } from '../../src/edge/topics.ts'
+import { appKeyHash, appKeyText, newAppKey } from '../../src/session/app-key.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+
+const scope = 'any' as AppScope
+
+/** A node that has read one key just now. Further reads take `readMs`, and give `list`. */
+async function nodeWith(readMs: number, list: [] | undefined) {
+  const time = new VirtualTime()
+  const key = newAppKey()
+  const first = [[{ id: key.id, hash: appKeyHash(key.secret), scopes: [scope], perSecond: 100 }]]
+  const ask = async () => first.pop() ?? new Promise((go) => time.after(readMs, () => go(list)))
+  const access = new AppAccess({ topics: { ask } as unknown as Topics, clock: time })
+  await access.admit(`Bearer ${appKeyText(key)}`, scope)
+  /** What a call comes to, and how long it waits. */
+  const call = async (): Promise<[string, number]> => {
+    const began = time.monotonic()
+    const result = access.admit(`Bearer ${appKeyText(key)}`, scope).then(
+      () => 'ok',
+      ({ error }) => error as string,
+    )
+    for (;;) {
+      const got = await Promise.race([result, new Promise<void>((go) => setImmediate(go))])
+      if (got !== undefined) return [got, time.monotonic() - began]
+      time.advance(100)
+    }
+  }
+  return { time, call }
+}
+
+test('a revoked key is void after 2 s, also if the owner of the list is slow', async () => {
+  const { time, call } = await nodeWith(3_000, [])
+  time.advance(2_100)
+  expect(await call()).toEqual(['auth-failed', 3_000])
+})
+
+test('while the list has no owner calls wait for it, and keys count for 10 s from the last read', async () => {
+  const { time, call } = await nodeWith(4_000, undefined)
+  expect(await call()).toEqual(['ok', 0])
+  time.advance(2_100)
+  expect(await call()).toEqual(['ok', 4_000])
+  expect(await call()).toEqual(['no-owner', 4_000])
+})
