@@ -128,10 +128,11 @@ export class Peers {
    * port.
    */
   async listen(host: string, port: number): Promise<void> {
+    const room = (): number => this.#settings.maxUnproven - this.#unproven.size
     const server = this.#deps.transport.serve((socket) => {
-      if (this.#isClosed || this.#unproven.size >= this.#settings.maxUnproven) socket.destroy()
+      if (this.#isClosed || room() <= 0) socket.destroy()
       else this.#unproven.add(new Incoming(socket, this.#deps, this.#incomingEvents))
-    })
+    }, room)
     this.#server = server
     server.maxConnections = this.#settings.maxConnections
     server.on('tlsClientError', (error: Error) => this.#report.tlsRefused(error))

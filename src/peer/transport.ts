@@ -7,9 +7,9 @@ export interface Transport {
   dial(address: { readonly host: string; readonly port: number }): Socket
   /**
    * Makes a server that does not listen yet. It calls `accept` for each connection that may begin
-   * its handshake.
+   * its handshake. `room`: how many connections may be on their way there. Further ones are closed.
    */
-  serve(accept: (socket: Socket) => void): Server
+  serve(accept: (socket: Socket) => void, room: () => number): Server
 }
 
 export const plainTransport: Transport = {
@@ -41,7 +41,28 @@ const tlsHandshake = 0x16
  */
 export function tlsTransport(tls: PeerTls, handshakeMs: number, clock: Clock): Transport {
   const encrypted = encryptedTransport(tls.credentials, handshakeMs)
-  if (tls.isRequired) return encrypted
+  const serve: Transport['serve'] = (accept, room) => {
+    const opening = new Set<string>()
+    const opened = (socket: Socket): void => {
+      opening.delete(nameOf(socket))
+      accept(socket)
+    }
+    const inner = encrypted.serve(opened, room)
+    const server = createServer((socket) => {
+      if (opening.size >= room()) return void socket.destroy()
+      const name = nameOf(socket)
+      opening.add(name)
+      socket.once('close', () => opening.delete(name))
+      if (tls.isRequired) return void inner.emit('connection', socket)
+      firstByteOf(socket, handshakeMs, (byte) => {
+        if (byte === tlsHandshake) inner.emit('connection', socket)
+        else opened(socket)
+      })
+    })
+    inner.on('tlsClientError', (error) => server.emit('tlsClientError', error))
+    return server
+  }
+  if (tls.isRequired) return { ...encrypted, serve }
   const plainUntil = new Map<string, number>()
   return {
     dial: (address) => {
@@ -62,18 +83,13 @@ export function tlsTransport(tls: PeerTls, handshakeMs: number, clock: Clock): T
       })
       return socket
     },
-    serve: (accept) => {
-      const inner = encrypted.serve(accept)
-      const server = createServer((socket) => {
-        firstByteOf(socket, handshakeMs, (byte) => {
-          if (byte === tlsHandshake) inner.emit('connection', socket)
-          else accept(socket)
-        })
-      })
-      inner.on('tlsClientError', (error) => server.emit('tlsClientError', error))
-      return server
-    },
+    serve,
   }
+}
+
+/** The same for a connection and for the TLS inside it. */
+function nameOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`
 }
 
 function encryptedTransport(credentials: CertificateSource, handshakeMs: number): Transport {

@@ -131,3 +131,26 @@ test.for([true, false])(
     expect(node.seen.values.get('peer_tls_refused_total')).toBe(1)
   },
 )
+
+test.for([true, false])(
+  'connections inside the handshake of TLS count as without proof (required: %s)',
+  async (isRequired) => {
+    const settings = { maxUnproven: 2, handshakeMs: 60_000 }
+    const node = await startNode({ index: 1 }, { tls: by(ours, isRequired), settings })
+    open.push(node)
+    const strangers = Array.from({ length: 5 }, () => connectPlain(node.peers.port, '127.0.0.1'))
+    for (const stranger of strangers)
+      stranger
+        .on('error', () => {})
+        .resume()
+        .write(Buffer.from([0x16]))
+    await until(() => strangers.filter((one) => one.destroyed).length === 3, 'three closed')
+    for (const stranger of strangers) stranger.destroy()
+    // Neither those that have gone nor members keep a place.
+    const nodes = [node]
+    for (const index of [2, 3, 4]) nodes.push(await startNode({ index }, { tls: by(ours) }))
+    open.push(...nodes.slice(1))
+    introduce(nodes)
+    await until(() => allUp(nodes), 'all up')
+  },
+)
