@@ -12,7 +12,11 @@ const mark = '\ufdd0'
 const suspicious = /[\d.]{16}|\d[eE][-+]?\d{3}|\ufdd0|\\ufdd0/i
 /** Strings and numbers. The text is valid JSON. */
 const token = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
-const written = /"\ufdd0([^"]*)"/g
+/**
+ * A whole string that is a value, with nothing but a number behind the mark. Others may have the mark, too: ids of publishes
+ * are not searched for it, and a long number in place of a text may have been cut.
+ */
+const written = /(?<!\\)"\ufdd0(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?)"(?!:)/g
 
 /** The object in `json`, which JSON.parse has accepted. Null if no number of it needs to be kept. */
 export function parseKeepingNumbers(json: string): JsonObject | null {

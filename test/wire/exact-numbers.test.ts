@@ -29,6 +29,11 @@ test('a text cannot pass for a number, nor break the message', () => {
   ).toEqual(expected)
 })
 
+test('a mark before anything but a whole number of JSON stays as it is', () => {
+  const value = { texts: ['\ufdd0x', '\ufdd0', '\ufdd01.', '\ufdd001', '"\ufdd01'], '\ufdd01': 1 }
+  expect(JSON.parse(writeKeptNumbers(value))).toEqual(value)
+})
+
 test('any JSON is read as JSON.parse reads it', () => {
   const object = fc.dictionary(fc.string({ unit: 'binary' }), fc.jsonValue({ maxDepth: 2 }))
   fc.assert(
