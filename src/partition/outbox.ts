@@ -46,8 +46,8 @@ interface Lane {
   readonly waiting: { counter: number; wake: () => void }[]
 }
 
-/** `toJSON` may be a key in an object of a client. */
-const packr = new Packr({ useRecords: false, useToJSON: false })
+/** An object of a client may have the key `toJSON`, and more keys than 16 bits count. */
+const packr = new Packr({ useRecords: false, useToJSON: false, variableMapSize: true })
 
 /** The value of an outbox row. */
 export function encodeOutboxItem(item: OutboxItem): Uint8Array {

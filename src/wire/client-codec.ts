@@ -181,5 +181,13 @@ function refuse(fault: ClientFault): DecodedObject {
   return { ok: false, fault }
 }
 
-/** Objects of clients may have any keys. With `constructor` and `toJSON`, msgpackr would call the second, and throw. */
-const packr = new Packr({ useRecords: false, useToJSON: false, encodeUndefinedAsNil: true })
+/**
+ * Objects of clients may have any keys, and any number of them. With `constructor` and `toJSON`, msgpackr would call the second, and
+ * throw. It would also throw at more than 65,535.
+ */
+const packr = new Packr({
+  useRecords: false,
+  useToJSON: false,
+  variableMapSize: true,
+  encodeUndefinedAsNil: true,
+})

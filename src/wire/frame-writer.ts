@@ -171,8 +171,11 @@ const bytes32 = 0xc6
 /** An array of two, a small number, bytes and their length. */
 const bytesHeadBytes = 7
 
-/** Without records, so that each frame can be read by itself. `toJSON` may be a key in an object of a client. */
-const packr = new Packr({ useRecords: false, useToJSON: false })
+/**
+ * Without records, so that each frame can be read by itself. An object of a client may have the key `toJSON`, and more keys
+ * than 16 bits count.
+ */
+const packr = new Packr({ useRecords: false, useToJSON: false, variableMapSize: true })
 
 /**
  * The stream of a topic that was packed last. It goes to one node after the other, and nobody changes

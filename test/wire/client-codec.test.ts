@@ -35,6 +35,14 @@ describe.for(codecNames)('%s', (codec) => {
     expect(decodeClient(codec, frame)).toMatchObject({ ok: true, json })
   })
 
+  test('a description may have more keys than 16 bits count', () => {
+    const keys = Array.from({ length: 0x10000 }, (_, n) => `"k${n}":1`)
+    const json = `{"public":{${keys.join(',')}}}`
+    const bounds = { maxBytes: Infinity, maxDepth: 2, maxKeys: Infinity }
+    const read = decodeClient(codec, Buffer.from(codecs[codec].fromJson(json)), bounds)
+    expect(read.ok && read.json === json).toBe(true)
+  })
+
   test.for([
     ['depth at the bound', nested(32), true],
     ['depth above the bound', nested(33), 'too-deep'],
@@ -131,7 +139,7 @@ test.for([
 })
 
 test('whole numbers travel as such, because typed readers take no others for them', () => {
-  const types = (json: string) => codecs.msgpack.fromJson(`{"a":${json}}`).toString('hex').slice(10)
+  const types = (json: string) => codecs.msgpack.fromJson(`{"a":${json}}`).toString('hex').slice(6)
   expect(types('1767225600000')).toBe('d30000019b76daa800')
   expect(types('-2147483649')).toBe('d3ffffffff7fffffff')
   expect(types('4294967295')).toBe('ceffffffff')

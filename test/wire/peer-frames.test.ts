@@ -33,6 +33,12 @@ describe('a stream of frames', () => {
     expect(JSON.stringify(readAll([bytesOf(sent)]).messages)).toBe(JSON.stringify(sent))
   })
 
+  test('an object of a client may have more keys than 16 bits count', () => {
+    const keys = Array.from({ length: 0x10000 }, (_, n) => [`k${n}`, 1])
+    const sent: PeerMessage[] = [[20, { public: Object.fromEntries(keys) }]]
+    expect(JSON.stringify(readAll([bytesOf(sent)]).messages) === JSON.stringify(sent)).toBe(true)
+  })
+
   test('nothing of a chunk is needed after it was pushed', () => {
     const flat: PeerMessage = [16, 'a text', [Buffer.from('an entry')]]
     const sent = [[flat], sample, [sample[2] as PeerMessage, flat], [flat, ...sample]]
