@@ -81,5 +81,6 @@ const waiting: Readonly<Record<string, string>> = {
 }
 
 export function plainTitle(lang: string): string {
-  return waiting[lang.toLowerCase().split(/[-_]/)[0] ?? ''] ?? 'New message'
+  const language = lang.toLowerCase().split(/[-_]/)[0] ?? ''
+  return (Object.hasOwn(waiting, language) ? waiting[language] : undefined) ?? 'New message'
 }
