@@ -104,7 +104,7 @@ export function metaMessage(to: Addressee, part: string, value: Json, ts: number
     ...(to.id === undefined ? {} : { id: to.id }),
     topic: to.topic,
     ts: timeText(ts),
-    [part]: withTimes(value),
+    [part]: withTimes(value, part),
   }
   return new ServerMessage(`{"meta":${writeKeptNumbers(body)}}`)
 }

@@ -23,15 +23,15 @@ const timeKeys = new Set(['ts', 'touched', 'updated', 'created', 'when', 'delete
 /** Values under these keys belong to users and are passed on as they are. */
 const foreignKeys = new Set(Object.keys(columns))
 
-/** Copies what a rule answered, with times as text. */
-export function withTimes(value: Json): Json {
-  if (Array.isArray(value)) return value.map(withTimes)
+/** Copies what a rule answered, with times as text. `name`: the key under which the value stands. */
+export function withTimes(value: Json, name = ''): Json {
+  if (foreignKeys.has(name)) return value
+  if (typeof value === 'number' && timeKeys.has(name)) return timeText(value)
+  if (Array.isArray(value)) return value.map((item: Json) => withTimes(item))
   if (value === null || typeof value !== 'object') return value
   const out: { [key: string]: Json } = {}
   for (const [key, inner] of Object.entries(value as { [key: string]: Json })) {
-    if (foreignKeys.has(key)) out[key] = inner
-    else if (typeof inner === 'number' && timeKeys.has(key)) out[key] = timeText(inner)
-    else out[key] = withTimes(inner)
+    out[key] = withTimes(inner, key)
   }
   return out
 }
