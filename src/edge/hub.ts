@@ -227,11 +227,13 @@ export class Hub implements Topics {
   }
 
   #order(
-    entity: string,
+    name: string,
     ask: EntityRequest,
     until?: number,
     payer?: string,
   ): Promise<EntityResponse | Unanswered> {
+    // A link would change half a character. The owner would then refuse for another partition, and name that one's owner.
+    const entity = name.replace(/\p{Surrogate}/gu, '\ufffd')
     const { requestDeadlineMs } = limits
     const forMs = until === undefined ? requestDeadlineMs : until - this.#clock.monotonic()
     return new Promise((resolve) => {
