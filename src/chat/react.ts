@@ -33,9 +33,8 @@ export function setReaction(
   const allowed = allowedReactions(s.description.aux, env.limits.reactions)
   if (!isGone && allowed.length === 0) return replies.denied
   if (!isGone && !allowed.includes(val) && !votes.includes(val)) {
-    return malformedReply(
-      `react.val is one of ${allowed.map(String).join(' ')}, or ${clearMark} to take it back`,
-    )
+    const texts = allowed.filter((one) => typeof one === 'string') // admins may write anything
+    return malformedReply(`react.val is one of ${texts.join(' ')}, or ${clearMark} to take it back`)
   }
   if (!s.rare.reactions.set(seq, actor.uid, isGone ? null : val)) {
     return policy(`a message has at most ${maxReactions} reactions`)
