@@ -246,16 +246,18 @@ export class ApiServer {
       (request, text, done) => {
         texts.set(request, text as string)
         if (text === '') return done(null, undefined)
+        let value: unknown
+        try {
+          value = JSON.parse(text as string)
+        } catch (error) {
+          return done(new Problem('malformed', `the body is no JSON: ${(error as Error).message}`))
+        }
+        // Only now: `measure` would never find the end of a string that has none.
         if (measure(text as string, bodyLimits) !== null) {
           const detail = `the values of a body are nested ${bodyLimits.maxDepth - 1} deep at most`
           return done(new Problem('malformed', detail))
         }
-        try {
-          const value: unknown = JSON.parse(text as string)
-          done(null, parseKeepingNumbers(text as string) ?? value)
-        } catch (error) {
-          done(new Problem('malformed', `the body is no JSON: ${(error as Error).message}`))
-        }
+        done(null, parseKeepingNumbers(text as string) ?? value)
       },
     )
   }
