@@ -252,7 +252,6 @@ export class ApiServer {
         } catch (error) {
           return done(new Problem('malformed', `the body is no JSON: ${(error as Error).message}`))
         }
-        // Only now: `measure` would never find the end of a string that has none.
         if (measure(text as string, bodyLimits) !== null) {
           const detail = `the values of a body are nested ${bodyLimits.maxDepth - 1} deep at most`
           return done(new Problem('malformed', detail))

@@ -73,7 +73,7 @@ export function changeColumns(
   const change = new Map<ColumnName, Json | undefined>()
   for (const name of touched) {
     const value = mergeJson(now[name], said[name])
-    if (isTooLong(value)) return replies.tooLarge
+    if (isTooLong(value, now[name])) return replies.tooLarge
     if (!sameJson(value, now[name])) change.set(name, value)
   }
   return change

@@ -7,6 +7,8 @@ export const clearMark = '\u2421'
 export const maxJsonDepth = 32
 /** Length of a description as JSON text, after merging. Above: refused as too large. */
 export const maxJsonLength = 512 * 1024
+/** Its values at all depths, likewise: as many as one request may have. Each change copies them all. */
+const maxJsonValues = 8_192
 
 /**
  * Merges public, private, trusted and aux (protocol.md 5.7): objects are merged at every depth,
@@ -33,10 +35,17 @@ export function acceptable(value: Json | undefined): boolean {
   return value === undefined || depthWithin(value, maxJsonDepth)
 }
 
-export function isTooLong(value: Json | undefined): boolean {
-  return typeof value === 'object' || typeof value === 'string'
-    ? JSON.stringify(value).length > maxJsonLength
-    : false
+/** `before`: what was there. It may be from before values were counted, and may then become smaller. */
+export function isTooLong(value: Json | undefined, before: Json | undefined): boolean {
+  if (typeof value !== 'object' && typeof value !== 'string') return false
+  const values = valuesIn(value)
+  if (values > maxJsonValues && values > valuesIn(before)) return true
+  return JSON.stringify(value).length > maxJsonLength
+}
+
+function valuesIn(value: Json | undefined): number {
+  if (typeof value !== 'object' || value === null) return 0
+  return Object.values(value).reduce((sum: number, inner) => sum + 1 + valuesIn(inner as Json), 0)
 }
 
 export function isObject(value: Json | undefined): value is { readonly [key: string]: Json } {

@@ -123,7 +123,7 @@ export class SearchState implements Entity {
     if (!anything) return malformedReply('say in desc.private what to find')
     if (!acceptable(said)) return tooDeep('private')
     const value = mergeJson(this.#private, said)
-    if (isTooLong(value)) return replies.tooLarge
+    if (isTooLong(value, this.#private)) return replies.tooLarge
     if (!sameJson(value, this.#private)) {
       this.#private = value
       this.#updated = now

@@ -7,6 +7,7 @@ export const closeReasons = {
   hiDeadline: { code: 1008, reason: 'no hi in time' },
   loginDeadline: { code: 1008, reason: 'no login in time' },
   hostile: { code: 1008, reason: 'too many malformed messages' },
+  unsendable: { code: 1011, reason: 'a message cannot be encoded' },
   restart: { code: 1012, reason: 'server shutdown' },
   slow: { code: 1013, reason: 'slow reader' },
 } as const satisfies Record<string, { code: number; reason: string }>

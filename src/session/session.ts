@@ -11,6 +11,7 @@ import type { Address } from './addressing.ts'
 import { closeReasons } from './close-reasons.ts'
 import { tellDevice } from './devices.ts'
 import { dispatch } from './dispatch.ts'
+import { encoded } from './encoded.ts'
 import type { HeartbeatListener, Pulse } from './heartbeat.ts'
 import { passing } from '../edge/news-key.ts'
 import { KeptNews } from './kept-news.ts'
@@ -110,12 +111,15 @@ export class Session
 
   deliver(message: ServerMessage): boolean {
     this.#hasSent = true
-    return this.#push(message.as(this.#connection.encoding))
+    const bytes = encoded(message, this.#connection.encoding, this)
+    if (bytes === null) this.#end(closeReasons.unsendable, true)
+    return bytes !== null && this.#push(bytes)
   }
 
   deliverRun(run: MessageRun): boolean {
-    const connection = this.#connection
-    const isTaken = !this.#hasEnded && connection.pushRun?.(run.as(connection.encoding)) === true
+    if (this.#hasEnded || this.#connection.pushRun === undefined) return false
+    const frames = encoded(run, this.#connection.encoding, this)
+    const isTaken = frames !== null && this.#connection.pushRun(frames)
     this.#hasSent ||= isTaken
     return isTaken
   }

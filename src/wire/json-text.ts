@@ -68,11 +68,12 @@ function stringEnd(json: string, from: number): number {
     if (code === quote) return at + 1
     if (code === backslash) at++
   }
-  for (at = json.indexOf('"', at); ; at = json.indexOf('"', at + 1)) {
+  for (at = json.indexOf('"', at); at >= 0; at = json.indexOf('"', at + 1)) {
     let escapes = 0
     while (json.charCodeAt(at - 1 - escapes) === backslash) escapes++
     if (escapes % 2 === 0) return at + 1
   }
+  return json.length // it has no end
 }
 
 function valueEnd(json: string, from: number): number {

@@ -263,6 +263,17 @@ describe('an existing account', () => {
     expect(await answer(6)).toMatchObject({ error: 'denied' })
   })
 
+  test('gets a longer code for a password than for an address: strangers may guess at it', async () => {
+    const sent: string[] = []
+    const sender = { methods: ['email'], send: (it: { code: string }) => sent.push(it.code) > 0 }
+    const topics = { ask: async () => 'usrAAAAAAAAAAE', order: async () => 'ok' } as never
+    const rest = { clock, logger: silentLogger, required: [], fixedCode: '' }
+    const codes = new Codes({ topics, sender, ...rest })
+    await codes.begin('usrAAAAAAAAAAE' as never, { meth: 'email', val: 'a@b.com' }, '')
+    codes.beginReset('basic:email:a@b.com', '192.0.2.7', '')
+    await expect.poll(() => sent.map(({ length }) => length)).toEqual([6, 9])
+  })
+
   test('takes another login name', async () => {
     await using edge = await TestEdge.open()
     await edge.user('ann')
