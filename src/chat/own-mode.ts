@@ -46,8 +46,9 @@ function decide(t: Turn, member: Member, asked: AccessMode | undefined): Change 
   if (asked === undefined) {
     if ((member.want & J) !== 0) return keep
     const { defaults, channel } = s.description
-    const usual = s.kind === 'grp' ? newcomerMode(actor.level, defaults, channel) & ~O : 0
-    return { ...keep, want: given | usual | J }
+    const usual = s.kind === 'grp' ? newcomerMode(actor.level, defaults, channel) : 0
+    // An ownership that is offered must be asked for.
+    return { ...keep, want: (given | usual | J) & ~O }
   }
   switch (s.kind) {
     case 'p2p':

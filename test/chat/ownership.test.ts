@@ -67,3 +67,13 @@ test('nobody gets a group who is not in it, was banned, or is suspended', () => 
   expect([ben, carl, dora].map((uid) => give(w, uid))).toEqual(Array(3).fill('no-member'))
   expect(ownerOf(w)).toBe(anna)
 })
+
+test('who unblocks a group does not get the O that was offered, and can still accept it', () => {
+  const w = group()
+  w.run(anna, team, { kind: 'set', sub: { user: ben, mode: 'JRWPASDO' } })
+  w.run(ben, team, { kind: 'set', sub: { mode: 'N' } })
+  const [back] = w.run(ben, team, { kind: 'sub' }).parts
+  expect(back).toMatchObject({ params: { acs: { mode: 'JRWPASD' } } })
+  expect(codes(w.run(ben, team, { kind: 'set', sub: { mode: 'JRWPASDO' } }))).toEqual([200])
+  expect(ownerOf(w)).toBe(ben)
+})
