@@ -32,6 +32,7 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   const hasBlocked = other === undefined && blocks(s.members.get(peer))
   if (me !== undefined && (other !== undefined || hasBlocked)) return undefined
   if (me?.banned === true) return undefined
+  if (me !== undefined && parseMode(command.mode ?? '') === 0) return undefined
   const { facts } = command
   if (facts === undefined) {
     d.needs = [actor.uid, peer]

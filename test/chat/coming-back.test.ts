@@ -91,3 +91,11 @@ test('a message that is only sent again brings nobody back', () => {
   expect(codes(w.run(anna, chat, one))).toEqual([202])
   expect(w.ask(ben, { kind: 'list' })).toEqual([])
 })
+
+test('who is blocked without a chat does not hear of it, even if it is done twice', () => {
+  const w = people()
+  for (let i = 0; i < 2; i++) expect(codes(w.run(anna, chat, sub({ mode: 'N' })))).toEqual([200])
+  expect(w.ask(ben, { kind: 'list' })).toEqual([])
+  expect(enter(w, anna, chat)).toBe(200)
+  expect(w.ask(ben, { kind: 'list' })).toEqual([chat])
+})
