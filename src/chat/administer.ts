@@ -1,4 +1,5 @@
 import { unreachable } from '../assert.ts'
+import { sysTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AccountOrder } from './account-order.ts'
 import type { AccountFacts } from './ask.ts'
@@ -73,8 +74,10 @@ function carryOut(
     }
     case 'set-level': {
       if (account.level === order.level) return respond(false)
+      const fact: Fact = { kind: 'login-level', holder: uid, level: order.level }
+      const toReports = account.level === 'root' ? [{ to: sysTopic, fact }] : []
       account.level = order.level
-      const outbox = [...loginLevel(uid, account), ...note('set level', order.level)]
+      const outbox = [...loginLevel(uid, account), ...toReports, ...note('set level', order.level)]
       return { ...respond(true, outbox), revoked: revoke(uid, record, account, '') }
     }
     case 'expire': {

@@ -30,7 +30,7 @@ import type { Outcome, Write } from './outcome.ts'
 import { draft, malformedReply, refuse, replies, respond } from './replies.ts'
 import { noticeReaders } from './notice-readers.ts'
 import { newcomerMode } from './rights.ts'
-import { moderate, topicFacts } from './moderate.ts'
+import { dismiss, moderate, topicFacts } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
 import { bringPeerBack, hasBlockedPeer } from './sub-p2p.ts'
 import { TopicState } from './topic-state.ts'
@@ -181,6 +181,7 @@ export class Conversation implements Entity {
         s.live && s.kind === 'p2p' ? [pres('watchers', 'upd', contactOf(s, fact.uid))] : []
       return { response: null, events, outbox: [] }
     }
+    if (fact.kind === 'login-level') return dismiss(s, fact.holder, env)
     if (fact.kind !== 'user-state') return respond(null)
     const member = s.members.get(fact.uid)
     if (fact.state === 'del') forgetScheduled(s, fact.uid)
@@ -341,10 +342,11 @@ function contactOf(
 
 /**
  * Whoever has lost the right to join is not attached, whatever the edge says: it may not know yet, and searches and
- * programs ask without having joined.
+ * programs ask without having joined. In `sys` that right depends on the login, too.
  */
 function stillAttached(s: TopicState, actor: Actor): Actor {
   const member = s.members.subscribed(actor.uid)
-  const isOut = member !== undefined && (member.mode & J) === 0
+  const isBelow = s.kind === 'sys' && actor.level !== 'root'
+  const isOut = member !== undefined && (isBelow || (member.mode & J) === 0)
   return actor.attached && isOut ? { ...actor, attached: false } : actor
 }

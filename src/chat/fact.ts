@@ -11,7 +11,7 @@ import type { Span } from './seq-ranges.ts'
  * commit.
  */
 export type Fact =
-  /** To a login name: its holder has another level. */
+  /** To a login name: its holder has another level. `sys` hears it, too, if that was root. */
   | { readonly kind: 'login-level'; readonly holder: UserId; readonly level: AuthLevel }
   /** To the audit log: an administrator did something. */
   | { readonly kind: 'audit'; readonly entry: AuditEntry }

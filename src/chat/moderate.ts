@@ -9,7 +9,7 @@ import { draft, respond } from './replies.ts'
 import { joinSpans, wireRanges } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
 import { pres } from './turn.ts'
-import { closeTopic } from './unsubscribe.ts'
+import { closeTopic, takeOut } from './unsubscribe.ts'
 
 /** What is left out of TopicFacts. */
 export interface TopicPart {
@@ -62,6 +62,16 @@ function give(
   appoint({ s, actor: { ...nobody, uid: to }, env, d }, member)
   const note = audited(env, admin, 'give topic', s.name, to)
   return { response: true, events: d.events, outbox: [...d.outbox, note] }
+}
+
+/** Whoever is no longer root leaves `sys`. As a member they would still get notices with the text of reports. */
+export function dismiss(s: TopicState, uid: UserId, env: Env): EntityResult {
+  const member = s.kind === 'sys' ? s.members.subscribed(uid) : undefined
+  if (member === undefined) return respond(null)
+  const d = draft()
+  takeOut({ s, actor: { ...nobody, uid }, env, d }, member)
+  d.events.push({ kind: 'evict', uid, unsub: true })
+  return { response: null, events: d.events, outbox: d.outbox }
 }
 
 /** Who it was stands in the audit log. */

@@ -70,7 +70,7 @@ function unsubscribeSelf(t: Turn, member: Member): CtrlPart {
 }
 
 /** Ends the subscription. What was given stays on record, except an offer of ownership. */
-function takeOut(t: Turn, member: Member): void {
+export function takeOut(t: Turn, member: Member): void {
   const { s, env } = t
   member.given &= ~O
   s.members.leave(member, env.now)

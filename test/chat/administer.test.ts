@@ -101,3 +101,27 @@ test('nothing removes an entry of the audit log', () => {
   expect(codes(w.run(carl, month, { kind: 'del', what: 'topic', hard: true }))).toEqual([404])
   expect(audit(w)).toHaveLength(1)
 })
+
+function withReport(): World {
+  const w = people()
+  w.ask(anna, { kind: 'set-level', level: 'root', admin })
+  w.run(anna, 'sys', { kind: 'sub' }, { level: 'root' })
+  w.run(ben, 'sys', pub('Carl threatens me'))
+  return w
+}
+
+test('who is no longer root hears of no more reports', () => {
+  const w = withReport()
+  const readers = () => w.ask('sys', { kind: 'notice-readers', seq: 1, from: ben })
+  expect(readers()).toMatchObject({ readers: [{ uid: anna }] })
+  w.ask(anna, { kind: 'set-level', level: 'auth', admin })
+  expect(readers()).toEqual({ readers: [] })
+  expect(w.ask(anna, { kind: 'list' })).toEqual([])
+})
+
+test('a search in all topics finds reports only for a login as root', () => {
+  const w = withReport()
+  const search = { kind: 'get', query: { what: ['data'], data: { search: 'e' } } } as const
+  expect(codes(w.run(anna, 'sys', search, { attached: true, level: 'root' }))).toEqual(['history'])
+  expect(codes(w.run(anna, 'sys', search, { attached: true, level: 'auth' }))).toEqual([403])
+})
