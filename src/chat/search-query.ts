@@ -68,7 +68,8 @@ export function uniqueTag(text: string): string | null {
 }
 
 const prefixed = /^[a-z][a-z0-9_]{1,15}:[^\s:,"]+$/
-const email = /^[^\s@:,"]+@[^\s@:,"]+\.[^\s@:,"]+$/
+/** Only the first dot of the host can be the one that is asked for. To try each takes time that grows with their square. */
+const email = /^[^\s@:,"]+@[^\s@:,"][^\s@:,".]*\.[^\s@:,"]+$/
 const phone = /^\+?[0-9][0-9\-().]{5,18}$/
 /** E.164 has at most 15 digits, including the calling code. No subscriber has fewer than 7. */
 const leastDigits = 7

@@ -37,6 +37,12 @@ describe('the grammar', () => {
     expect(parseSearch('a'.repeat(1_025))).toBeNull()
   })
 
+  test('a long word that is nearly an address is read in one pass', () => {
+    const before = process.cpuUsage()
+    expect(parseSearch(`a@${'.'.repeat(30_000)}@`)).toBeNull()
+    expect(process.cpuUsage(before).user / 1_000).toBeLessThan(200)
+  })
+
   test('an address book is one query, and has nothing but addresses', () => {
     const book = Array.from({ length: 500 }, (_, i) => `anna${i}@example.org,+4930${1_000_000 + i}`)
     const query = parseSearch(book.join(','))!
