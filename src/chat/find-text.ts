@@ -9,8 +9,11 @@ type Sought = Pick<HistoryPart, 'search' | 'from'>
 /** Characters of a text to search for. Above: malformed. */
 export const maxSearchText = 256
 
-/** More marks on one letter than any language has. To sort them takes time that grows with their square (UAX #15, 13). */
-const longMarks = /(\p{M}{30})\p{M}+/gu
+/**
+ * More marks on one letter than any language has. To sort them takes time that grows with their square (UAX #15, 13).
+ * The two half-width sound signs of Japanese count as letters, but decompose into marks.
+ */
+const longMarks = /([\p{M}\uff9e\uff9f]{30})[\p{M}\uff9e\uff9f]+/gu
 /** Up to so many characters it is quicker to sort them than to look for such letters. */
 const shortText = 256
 
@@ -19,10 +22,11 @@ const shortText = 256
  * `content` is the JSON text of the message. Null: there are no words to search for.
  */
 export function textFinder(text: string): ((content: string) => boolean) | null {
+  if (text.length > maxSearchText) return null
   const words = folded(text)
     .split(/\s+/u)
     .filter((word) => word !== '')
-  if (words.length === 0 || text.length > maxSearchText) return null
+  if (words.length === 0) return null
   return (content) => {
     const said = folded(readable(JSON.parse(content) as Json))
     return words.every((word) => said.includes(word))

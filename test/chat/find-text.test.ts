@@ -9,3 +9,10 @@ test('a letter with very many marks costs no more than other text', { timeout: 1
   expect(finds('zoé HERE', text)).toBe(true)
   expect(finds('there', text)).toBe(false)
 })
+
+test.for(['\uff9e', '\uff9f'])('so does one with letters that become marks: %j', (sign) => {
+  const text = `Zoe${`${'\u0344'.repeat(30)}${sign}`.repeat(400)}${sign.repeat(10_000)} was here`
+  const before = process.cpuUsage()
+  expect(finds('zoé HERE', text)).toBe(true)
+  expect(process.cpuUsage(before).user / 1_000).toBeLessThan(200)
+})
