@@ -104,3 +104,12 @@ const tooMany = 'too many calls for files begin at the same time: try again in 2
 function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
   return (call as unknown as { readonly stream: Http2Stream }).stream
 }
+
+/**
+ * The library would inflate all messages that have arrived at the same time, each to a thousand times its size, and has no
+ * option against it. With an encoding that it does not know, a compressed message ends the call with UNIMPLEMENTED.
+ * The field is private, too, and the same test watches it.
+ */
+export function refuseCompressed(call: ServerInterceptingCallInterface): void {
+  Object.assign(call, { incomingEncoding: 'any: turn compression off' })
+}

@@ -17,7 +17,7 @@ import type { MethodDefinition, PackageDefinition } from '@grpc/proto-loader'
 import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
-import { CallGate } from './call-gate.ts'
+import { CallGate, refuseCompressed } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
@@ -79,6 +79,7 @@ export class GrpcServer implements ConnectionServer {
     }
     const messages = messagesOf(counting(MessageLoop, types, 'ClientMsg'), maxMessageBytes)
     const gate: ServerInterceptor = ({ path }, call) => {
+      refuseCompressed(call)
       if (path === MessageLoop.path) return this.#gate.ofSession(call)
       const getPeer = (): string => call.getPeer()
       return this.#gate.ofFile(

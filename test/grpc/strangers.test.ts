@@ -1,5 +1,6 @@
 import { connect } from 'node:http2'
 import type { ClientHttp2Session } from 'node:http2'
+import { deflateSync, gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -138,3 +139,14 @@ test.for(['LargeFileServe', 'LargeFileReceive'])(
     expect(made.status).toBe(13)
   },
 )
+
+test.for([
+  ['LargeFileReceive', 'gzip', gzipSync],
+  ['LargeFileServe', 'deflate', deflateSync],
+] as const)('%s does not inflate %s', async ([method, encoding, compress]) => {
+  const bytes = framed(compress(Buffer.alloc(2 ** 20)))
+  bytes[0] = 1
+  const made = call(method, bytes, { 'grpc-encoding': encoding })
+  await eventually(() => made.status !== null)
+  expect(made.status).toBe(12)
+})
