@@ -61,8 +61,12 @@ function linkOf({ data }: Entity): string {
   return typeof val === 'string' && typeof mime === 'string' ? `data:${mime};base64,${val}` : ''
 }
 
-/** The content with a body of at most `length` characters. */
-export function cutTo(length: number, content: KimContent): KimContent {
-  const { body } = content
-  return body.length <= length ? content : { ...content, body: `${body.slice(0, length - 1)}…` }
+/** The content with at most `length` characters in body and extra together. Each may have half, and what the other leaves. */
+export function cutTo(length: number, { type, body, extra }: KimContent): KimContent {
+  const kept = cut(extra, Math.max(length / 2, length - body.length))
+  return { type, body: cut(body, length - kept.length), extra: kept }
+}
+
+function cut(text: string, length: number): string {
+  return text.length <= length ? text : `${text.slice(0, length - 1)}…`
 }
