@@ -8,6 +8,8 @@ type Sought = Pick<HistoryPart, 'search' | 'from'>
 
 /** Characters of a text to search for. Above: malformed. */
 export const maxSearchText = 256
+/** Its different words, likewise. Each goes through the whole of each message. */
+const maxWords = 32
 
 /**
  * More marks on one letter than any language has. To sort them takes time that grows with their square (UAX #15, 13).
@@ -19,14 +21,12 @@ const shortText = 256
 
 /**
  * Returns a check whether a message contains all words of `text`, wherever they stand. Case and accents do not matter.
- * `content` is the JSON text of the message. Null: there are no words to search for.
+ * `content` is the JSON text of the message. Null: there are no words to search for, or too many.
  */
 export function textFinder(text: string): ((content: string) => boolean) | null {
   if (text.length > maxSearchText) return null
-  const words = folded(text)
-    .split(/\s+/u)
-    .filter((word) => word !== '')
-  if (words.length === 0) return null
+  const words = [...new Set(folded(text).split(/\s+/u))].filter((word) => word !== '')
+  if (words.length === 0 || words.length > maxWords) return null
   return (content) => {
     const said = folded(readable(JSON.parse(content) as Json))
     return words.every((word) => said.includes(word))

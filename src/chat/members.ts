@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { AccessMode } from './access-mode.ts'
 import type { Row } from './entity.ts'
 import { FirstToLeave } from './first-to-leave.ts'
 import { Member, decodeMember, decodeOwn, encodeMember, encodeOwn, ownKey } from './member.ts'
@@ -166,6 +167,15 @@ export class Members {
     }
     this.touch(member)
     if (this.#gone > maxGone) this.#forgetOne(now)
+  }
+
+  /** Changes what is on record for somebody who has left. */
+  giveFormer(member: Member, given: AccessMode): void {
+    this.#uncountGone(member)
+    member.given = given
+    if (!member.banned) this.#gone++
+    this.#firstGone = null // it must not find somebody who is banned
+    this.touch(member)
   }
 
   /** Forgets the member's row, too. */

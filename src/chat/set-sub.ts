@@ -10,6 +10,7 @@ import type { CtrlPart } from './replies.ts'
 import { asPeer } from './rights.ts'
 import { listed, setRights, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
+import { takeOut } from './unsubscribe.ts'
 import { maxInvited } from './user-record.ts'
 
 /**
@@ -53,8 +54,11 @@ function setOther(
   const target = s.members.subscribed(user)
   const isOwner = s.description.owner === caller.uid
   if (!isOwner && isBeyond(caller, asked, target?.given ?? 0)) return replies.denied
-  if (target === undefined) return invite(t, caller, user, asked, command)
-  if (target.reader) return asked === undefined ? replies.notModified : replies.denied
+  if (target === undefined) {
+    const answer = invite(t, caller, user, asked, command)
+    return s.members.subscribed(user) === undefined ? (banAbsent(t, user, asked) ?? answer) : answer
+  }
+  if (target.reader) return setReader(t, target, asked)
   if (asked === undefined || asked === target.given) return replies.notModified
   if (s.description.owner === user && (asked & (O | J)) !== (O | J)) return replies.denied
   return give(t, target, asked)
@@ -94,6 +98,28 @@ function give(t: Turn, target: Member, given: AccessMode): CtrlPart {
   return ok({ acs: acs(target.want, target.given), user: target.uid })
 }
 
+/** All readers of a channel have the same rights, so an admin can only ban one. */
+function setReader(t: Turn, reader: Member, asked: AccessMode | undefined): CtrlPart {
+  if (asked === undefined) return replies.notModified
+  if ((asked & J) !== 0) return replies.denied
+  reader.given = 0
+  takeOut(t, reader)
+  t.d.events.push({ kind: 'evict', uid: reader.uid, unsub: true })
+  return ok({ acs: acs(reader.want, 0), user: reader.uid })
+}
+
+/**
+ * Bans a former member whom nobody can invite, or lifts the ban. Otherwise they could block the group whenever they leave, and
+ * never be banned. They hear nothing of it. Null: that is not what is asked for.
+ */
+function banAbsent({ s }: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart | null {
+  const former = s.members.get(user)
+  if (former === undefined || asked === undefined) return null
+  if (((asked & J) === 0) === former.banned) return former.banned ? replies.notModified : null
+  s.members.giveFormer(former, asked & ~O)
+  return ok({ acs: acs(0, former.given), user })
+}
+
 /**
  * Invites a user. Former members who do not want to return, or were banned, need more than that.
  */
@@ -115,7 +141,9 @@ function invite(
   if (card.blocks === true) return replies.rejected
   const before = s.members.get(user)
   if (asked === undefined && before?.banned === true && !isAdmin(caller.mode)) return replies.denied
-  const given = asked ?? s.description.defaults.auth | J
+  // What an admin has taken away, only an admin gives back.
+  const isBound = before !== undefined && !before.reader && !isAdmin(caller.mode)
+  const given = asked ?? (s.description.defaults.auth | J) & (isBound ? before.given : ~0)
   const want = before !== undefined && !before.reader ? before.want : card.defacs.auth & given & ~O
   if ((want & J) === 0) return replies.rejected
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)

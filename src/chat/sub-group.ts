@@ -48,7 +48,8 @@ function newcomerRights({ s, actor }: Turn, asked: AccessMode | undefined): Righ
   const { defaults, channel } = s.description
   const before = s.members.get(actor.uid)
   const usual = newcomerMode(actor.level, defaults, channel) & ~O
-  const given = before === undefined || before.reader ? usual : before.given & usual
+  const isNew = before === undefined || (before.reader && !before.banned)
+  const given = isNew ? usual : before.given & usual
   const want = asked ?? usual
   return (given & J) === 0 || (want & O) !== 0 ? null : { want, given }
 }

@@ -16,3 +16,9 @@ test.for(['\uff9e', '\uff9f'])('so does one with letters that become marks: %j',
   expect(finds('zoé HERE', text)).toBe(true)
   expect(process.cpuUsage(before).user / 1_000).toBeLessThan(200)
 })
+
+test('there are at most 32 different words', () => {
+  const words = (count: number) => Array.from({ length: count }, (_, n) => `w${n}`).join(' ')
+  expect(textFinder(`${words(32)} w0 W1`)).not.toBeNull()
+  expect(textFinder(words(33))).toBeNull()
+})

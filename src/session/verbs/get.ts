@@ -21,7 +21,7 @@ export const get: VerbHandler = {
     const found = searchIn(query, extra)
     if (found === null)
       return malformed(
-        'search, from or time go with what: "data" alone, time without the others; search needs a word, from is an id as usr…, and time looks like 2026-12-01T00:00:00Z',
+        'search, from or time go with what: "data" alone, time without the others; search needs 1 to 32 words, from is an id as usr…, and time looks like 2026-12-01T00:00:00Z',
       )
     return session.request(address, body, { kind: 'get', query: found })
   },
