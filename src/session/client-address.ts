@@ -93,7 +93,9 @@ function plainAddress(hop: string): string | null {
 export function canonicalAddress(address: string): string {
   const family = familyOf(address)
   if (family !== 'ipv6') return address
-  return new SocketAddress({ address, family }).address.replace(/^::ffff:(?=\d+\.)/, '')
+  // Without its zone: with one, Node reads only 39 characters of an address, and may throw.
+  const bare = address.replace(/%.*/, '')
+  return new SocketAddress({ address: bare, family }).address.replace(/^::ffff:(?=\d+\.)/, '')
 }
 
 type Family = 'ipv4' | 'ipv6'
