@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Readable } from 'node:stream'
 import sirv from 'sirv'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 
@@ -79,7 +80,15 @@ function fileServer(folder: string): Serve {
 
 function servePage({ request, response }: HttpCall, files: Serve, deps: WebAppDeps): void {
   protect(response, nodesFor(request, deps))
+  response.once('pipe', (file) => tie(file, response))
   files(request, response)
+}
+
+/** The library neither closes a file when its client has gone, nor listens for its errors, which would end the process. */
+function tie(file: Readable, response: ServerResponse): void {
+  file.on('error', () => response.destroy())
+  if (response.destroyed) file.destroy()
+  else response.once('close', () => file.destroy())
 }
 
 /** Sends the page what it must know about this cluster. The scripts in `web/` read it. */

@@ -1,4 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -17,6 +26,8 @@ beforeAll(async () => {
   mkdirSync(join(folder, 'umd'))
   writeFileSync(join(folder, 'index.html'), '<title>page</title>')
   writeFileSync(join(folder, 'umd/app.js'), 'app')
+  writeFileSync(join(folder, 'large.js'), Buffer.alloc(16_000_000))
+  writeFileSync(join(folder, 'gone.js'), 'gone')
   const deps = { folder, apiKey: 'the-key', addresses: () => nodes, best: () => best, ways }
   const routes = webAppRoutes({
     ...deps,
@@ -80,6 +91,31 @@ test.for(['/nothing', '/../package.json', '/%2e%2e/package.json', '/umd', '/.hid
     expect((await get(path)).status).toBe(404)
   },
 )
+
+/** How often this process has the file open. */
+function timesOpen(name: string): number {
+  const links = readdirSync('/proc/self/fd').map((fd) => `/proc/self/fd/${fd}`)
+  return links.filter((link) => existsSync(link) && readlinkSync(link).endsWith(name)).length
+}
+
+test.runIf(process.platform === 'linux')(
+  'a client that goes away leaves no file open',
+  async () => {
+    const client = connect(edge.port, '127.0.0.1')
+    client.write('GET /large.js HTTP/1.1\r\nhost: a\r\n\r\n')
+    await expect.poll(() => timesOpen('/large.js')).toBe(1)
+    client.destroy()
+    await expect.poll(() => timesOpen('/large.js')).toBe(0)
+  },
+)
+
+test('a file that cannot be read costs one request', async () => {
+  rmSync(join(folder, 'gone.js'))
+  await expect(get('/gone.js', { signal: AbortSignal.timeout(3_000) })).rejects.toThrow(
+    'fetch failed',
+  )
+  expect((await get('/')).status).toBe(200)
+})
 
 test('a build without the page serves none', () => {
   const deps = { apiKey: '', address: '', addresses: () => [], best: () => [], ways }
