@@ -5,7 +5,6 @@ import { Busboy } from '@fastify/busboy'
 import type { BusboyHeaders, BusboyInstance } from '@fastify/busboy'
 import type { ErrorCode } from '../errors.ts'
 import type { FormFields } from '../session/http-who.ts'
-import type { FileBody } from '../session/sent-file.ts'
 import type { Intake } from './intake.ts'
 
 /** Fields of a form, and bytes of one field. Above: malformed. */
@@ -29,7 +28,7 @@ export interface FilePart {
  * Reads a `multipart/form-data` body (protocol.md 10.2). `take` gets the part `file` while it
  * arrives, and returns null when it has used all of it. Other files are dropped. Fields may come
  * before or after the file; `fields` has all of them when this resolves. Resolves with null if the
- * form was complete and had a file.
+ * form was complete and had a file. Never settles while `take` is at work.
  */
 export function readForm(
   request: IncomingMessage,
@@ -38,23 +37,30 @@ export function readForm(
   take: (part: FilePart) => Promise<FormFault | null>,
 ): Promise<FormFault | null> {
   return new Promise((resolve, reject) => {
+    if (isBrokenOff(request)) return resolve('aborted')
     const form = formOf(request, intake.pieceBytes)
     if (form === null) return resolve('malformed')
     let file: Readable | null = null
     let taken: Promise<FormFault | null> | null = null
+    let isOver = false
     const pieces = new Pieces(intake)
     const drop = (): void => {
+      isOver = true
       request.unpipe(pieces)
       request.resume() // the server drops the rest
     }
     const fail = (error: unknown): void => {
+      if (isOver) return
       drop()
       reject(error)
     }
     const end = (fault: FormFault | null): void => {
+      if (isOver) return
       drop()
       if (fault !== null) file?.destroy(new Error(fault))
-      resolve(fault)
+      const settle = (): void => resolve(fault)
+      if (taken === null) settle()
+      else taken.then(settle, settle)
     }
     form.on('field', (name, value, isNameCut, isValueCut) => {
       if (isNameCut || isValueCut) end('malformed')
@@ -64,7 +70,7 @@ export function readForm(
       // Needed even if nobody reads the stream any more: an error without a listener would end the
       // process.
       stream.on('error', () => end('malformed'))
-      if (name !== 'file' || file !== null) return void stream.resume()
+      if (name !== 'file' || file !== null || isOver) return void stream.resume()
       file = stream
       taken = take({ type: type ?? '', fields, chunks: stream })
       taken.then((fault) => {
@@ -79,21 +85,26 @@ export function readForm(
       else taken.then(end, fail)
     })
     request.on('close', () => {
-      if (!request.complete) end('aborted')
+      if (isBrokenOff(request)) end('aborted')
     })
     request.pipe(pieces).pipe(form)
   })
 }
 
-/** The client has gone away before it had sent everything. */
+/** The client has gone away before everything was read. */
 export class BrokenOff extends Error {}
 
+/** Also if the client had sent everything: what nobody has read yet is lost with its connection. */
+function isBrokenOff(body: Readable): boolean {
+  return body.destroyed && !body.readableEnded
+}
+
 /** A body that is a file as it is. Throws BrokenOff. */
-export async function* sentBody(body: FileBody, intake: Intake): AsyncGenerator<Uint8Array> {
-  if (body.destroyed && !body.complete) throw new BrokenOff() // before anybody listened
+export async function* sentBody(body: Readable, intake: Intake): AsyncGenerator<Uint8Array> {
+  if (isBrokenOff(body)) throw new BrokenOff() // before anybody listened
   const pieces = new Pieces(intake)
   body.on('close', () => {
-    if (!body.complete) pieces.destroy(new BrokenOff())
+    if (isBrokenOff(body)) pieces.destroy(new BrokenOff())
   })
   try {
     yield* body.pipe(pieces)

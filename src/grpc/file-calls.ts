@@ -196,7 +196,6 @@ export class FileCalls {
 
 /** The content of a file, from the messages that bring it. */
 class ArrivingFile extends Readable {
-  complete = false
   readonly #parts: AsyncGenerator<UploadPart, undefined>
 
   constructor(first: UploadPart | undefined, rest: AsyncGenerator<UploadPart, undefined>) {
@@ -208,10 +207,7 @@ class ArrivingFile extends Readable {
 
   override _read(): void {
     this.#next().then(
-      (content) => {
-        this.complete = content === null
-        this.push(content)
-      },
+      (content) => this.push(content),
       (error: Error) => this.destroy(error),
     )
   }

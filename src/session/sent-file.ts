@@ -3,15 +3,10 @@ import type { ErrorCode } from '../errors.ts'
 import type { Person } from './check-secret.ts'
 import type { HttpCall } from './http-route.ts'
 
-/** A file while it arrives, such as the body of a request. */
-export interface FileBody extends Readable {
-  /** False when the body closes: its sender has broken off. */
-  readonly complete: boolean
-}
-
 /** A file that somebody sends who has said who they are. */
 export interface SentFile {
-  readonly body: FileBody
+  /** The file while it arrives. If it closes before its end, the sender has broken off. */
+  readonly body: Readable
   /** As the sender says, bytes. 0: not known. */
   readonly size: number
   /** The address of the sender. */

@@ -1,0 +1,62 @@
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { PassThrough } from 'node:stream'
+import { setImmediate as turn } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { Intake } from '../../src/files/intake.ts'
+import { BrokenOff, readForm, sentBody } from '../../src/files/upload-form.ts'
+import type { FilePart } from '../../src/files/upload-form.ts'
+import { realSystem } from '../../src/node/system.ts'
+
+/** An upload must end, and leave nothing at work, at whatever step it breaks off. */
+const { timers } = realSystem((error) => {
+  throw error
+})
+const disk = { isShared: false, pieceBytes: 512 * 1024 }
+const intake = new Intake({ disk, timers, uploads: () => 1 })
+const part = (name: string): string =>
+  `--b\r\ncontent-disposition: form-data; name="${name}"\r\n\r\n`
+
+/** `complete`: the node has all bytes, although nobody has read them yet. */
+function requestOf(body: string, complete: boolean): IncomingMessage {
+  const headers = { 'content-type': 'multipart/form-data; boundary=b' }
+  const request = Object.assign(new PassThrough(), { headers, complete })
+  request.write(body)
+  return request as unknown as IncomingMessage
+}
+
+async function useUp({ chunks }: Pick<FilePart, 'chunks'>): Promise<null> {
+  for await (const chunk of chunks) expect(chunk.length).toBeGreaterThan(0)
+  return null
+}
+
+test.for([false, true])('a client goes before its body is read; all sent: %s', async (complete) => {
+  const request = requestOf(`${part('file')}x`, complete)
+  await once(request.destroy(), 'close')
+  expect(await readForm(request, intake, new Map(), useUp)).toBe('aborted')
+  await expect(useUp({ chunks: sentBody(request, intake) })).rejects.toThrow(BrokenOff)
+})
+
+test('a client goes when it has sent all, and the node has read a part', async () => {
+  const [form, plain] = [requestOf(`${part('file')}x`, true), requestOf('x', true)]
+  const read = readForm(form, intake, new Map(), useUp)
+  const sent = useUp({ chunks: sentBody(plain, intake) })
+  await turn()
+  form.destroy()
+  plain.destroy()
+  await expect(sent).rejects.toThrow(BrokenOff)
+  expect(await read).toBe('aborted')
+})
+
+test('a form ends only when nobody works on its file any more', async () => {
+  const request = requestOf(`${part('file')}x`, false)
+  const steps: string[] = []
+  const read = readForm(request, intake, new Map(), async (file) => {
+    await once(request.destroy(), 'close')
+    await turn() // as while a password is checked
+    steps.push('worked')
+    return useUp(file)
+  })
+  steps.push(String(await read))
+  expect(steps).toEqual(['worked', 'aborted'])
+})
