@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { Transform } from 'node:stream'
 import type { Readable, TransformCallback } from 'node:stream'
 import { Busboy } from '@fastify/busboy'
-import type { BusboyHeaders, BusboyInstance } from '@fastify/busboy'
+import type { BusboyInstance } from '@fastify/busboy'
 import type { ErrorCode } from '../errors.ts'
 import type { FormFields } from '../session/http-who.ts'
 import type { Intake } from './intake.ts'
@@ -38,12 +38,16 @@ export function readForm(
 ): Promise<FormFault | null> {
   return new Promise((resolve, reject) => {
     if (isBrokenOff(request)) return resolve('aborted')
-    const form = formOf(request, intake.pieceBytes)
+    const boundary = boundaryOf(request)
+    const form = boundary === null ? null : formOf(boundary, intake.pieceBytes)
     if (form === null) return resolve('malformed')
     let file: Readable | null = null
     let taken: Promise<FormFault | null> | null = null
     let isOver = false
-    const pieces = new Pieces(intake)
+    const pieces = new Pieces(intake, (piece) => {
+      if (hasTooManyParts(piece, `\r\n--${boundary}`)) end('malformed')
+      return !isOver
+    })
     const drop = (): void => {
       isOver = true
       request.unpipe(pieces)
@@ -114,17 +118,38 @@ export async function* sentBody(body: Readable, intake: Intake): AsyncGenerator<
   }
 }
 
-function formOf({ headers }: IncomingMessage, pieceBytes: number): BusboyInstance | null {
-  if (!/^multipart\/form-data\s*;/i.test(headers['content-type'] ?? '')) return null
+/** Null if the body is no form, or its boundary has other than printable ASCII characters. */
+function boundaryOf({ headers }: IncomingMessage): string | null {
+  const type = headers['content-type'] ?? ''
+  if (!/^multipart\/form-data\s*;/i.test(type)) return null
+  const [, quoted, bare] = /;\s*boundary\s*=\s*(?:"([^"]*)"|([^\s;]*))/i.exec(type) ?? []
+  const boundary = quoted ?? bare ?? ''
+  return /^[ -~]+$/.test(boundary) && !/["\\]/.test(boundary) ? boundary : null
+}
+
+/**
+ * The parser makes a stream for every part of a piece, also beyond its limit. A piece of nothing but boundaries would stop
+ * the node for more than a second.
+ */
+function hasTooManyParts(piece: Buffer, delimiter: string): boolean {
+  let at = -1
+  for (let found = 0; found <= maxParts + 1; found++) {
+    at = piece.indexOf(delimiter, at + 1)
+    if (at < 0) return false
+  }
+  return true
+}
+
+function formOf(boundary: string, pieceBytes: number): BusboyInstance | null {
   try {
     return new Busboy({
-      headers: headers as BusboyHeaders,
+      headers: { 'content-type': `multipart/form-data; boundary="${boundary}"` },
       highWaterMark: pieceBytes,
       isPartAFile: (name, _type, fileName) => name === 'file' || fileName !== undefined,
       limits: { fields: maxFields, fieldSize: maxFieldBytes, parts: maxParts },
     })
   } catch {
-    return null // it names no boundary
+    return null // the boundary is too long
   }
 }
 
@@ -137,9 +162,12 @@ class Pieces extends Transform {
   #bytes = 0
   #leastBytes = 0
   readonly #intake: Intake
+  readonly #admits: (piece: Buffer) => boolean
 
-  constructor(intake: Intake) {
+  /** `admits`: false drops the piece. */
+  constructor(intake: Intake, admits: (piece: Buffer) => boolean = () => true) {
     super()
+    this.#admits = admits
     this.#intake = intake
   }
 
@@ -158,7 +186,8 @@ class Pieces extends Transform {
   }
 
   #pass(): void {
-    if (this.#bytes > 0) this.push(Buffer.concat(this.#chunks, this.#bytes))
+    const piece = Buffer.concat(this.#chunks, this.#bytes)
+    if (piece.length > 0 && this.#admits(piece)) this.push(piece)
     this.#chunks = []
     this.#bytes = 0
     this.#leastBytes = this.#intake.pieceBytes

@@ -60,3 +60,14 @@ test('a form ends only when nobody works on its file any more', async () => {
   steps.push(String(await read))
   expect(steps).toEqual(['worked', 'aborted'])
 })
+
+test('a piece with more parts than a form may have is not parsed at all', async () => {
+  const request = requestOf(`${part('id')}7\r\n${part('file')}x${'\r\n--b'.repeat(1_000)}`, false)
+  const fields = new Map<string, string>()
+  let isParsed = false
+  const fault = await readForm(request, intake, fields, (file) => {
+    isParsed = true
+    return useUp(file)
+  })
+  expect({ fault, isParsed }).toEqual({ fault: 'malformed', isParsed: false })
+})
