@@ -127,10 +127,7 @@ function boundaryOf({ headers }: IncomingMessage): string | null {
   return /^[ -~]+$/.test(boundary) && !/["\\]/.test(boundary) ? boundary : null
 }
 
-/**
- * The parser makes a stream for every part of a piece, also beyond its limit. A piece of nothing but boundaries would stop
- * the node for more than a second.
- */
+/** A piece is parsed in one step, so the limit of parts has to hold before that. */
 function hasTooManyParts(piece: Buffer, delimiter: string): boolean {
   let at = -1
   for (let found = 0; found <= maxParts + 1; found++) {

@@ -106,8 +106,8 @@ function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
 }
 
 /**
- * The library would inflate all messages that have arrived at the same time, each to a thousand times its size, and has no
- * option against it. With an encoding that it does not know, a compressed message ends the call with UNIMPLEMENTED.
+ * What is inflated before a login has no bound of ours, and the library has no option against compression.
+ * With an encoding that it does not know, a compressed message ends the call with UNIMPLEMENTED.
  * The field is private, too, and the same test watches it.
  */
 export function refuseCompressed(call: ServerInterceptingCallInterface): void {

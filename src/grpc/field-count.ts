@@ -34,10 +34,7 @@ export function fieldCheck(types: PackageDefinition, name: string): (bytes: Buff
 /** https://protobuf.dev/programming-guides/encoding/ */
 const wire = { varint: 0, eightBytes: 1, withLength: 2, fourBytes: 5 } as const
 
-/**
- * Counts fields without making anything of them. The decoder goes by the number of a field whatever its wire type says,
- * and takes ten bytes for a 32-bit number of more than five. What it would read in another way than we do is refused.
- */
+/** Counts fields without making anything of them. It takes only what encoders of proto3 write, so that the decoder reads the same. */
 class FieldWalk {
   readonly #bytes: Buffer
   #at = 0

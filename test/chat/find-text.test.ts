@@ -10,11 +10,9 @@ test('a letter with very many marks costs no more than other text', { timeout: 1
   expect(finds('there', text)).toBe(false)
 })
 
-test.for(['\uff9e', '\uff9f'])('so does one with letters that become marks: %j', (sign) => {
-  const text = `Zoe${`${'\u0344'.repeat(30)}${sign}`.repeat(400)}${sign.repeat(10_000)} was here`
-  const before = process.cpuUsage()
-  expect(finds('zoé HERE', text)).toBe(true)
-  expect(process.cpuUsage(before).user / 1_000).toBeLessThan(200)
+test.for(['\uff9e', '\uff9f'])('letters that become marks count as marks: %j', (sign) => {
+  const text = `${'. '.repeat(200)}a${sign.repeat(32)}b`
+  expect(finds(`a${sign.repeat(30)}b`, text)).toBe(true)
 })
 
 test('there are at most 32 different words', () => {

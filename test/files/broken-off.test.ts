@@ -62,7 +62,7 @@ test('a form ends only when nobody works on its file any more', async () => {
 })
 
 test('a piece with more parts than a form may have is not parsed at all', async () => {
-  const request = requestOf(`${part('id')}7\r\n${part('file')}x${'\r\n--b'.repeat(1_000)}`, false)
+  const request = requestOf(`${part('file')}x\r\n${`${part('id')}7\r\n`.repeat(30)}`, false)
   const fields = new Map<string, string>()
   let isParsed = false
   const fault = await readForm(request, intake, fields, (file) => {

@@ -36,6 +36,6 @@ test.for([
   ['a group', '7b 7c'],
   ['a part that is longer than the whole', '1a04 2200'],
   ['a text that is longer than its part', '1a02 0a02 7800'],
-] as const)('%s cannot hide fields', ([, bytes]) => {
+] as const)('%s is malformed', ([, bytes]) => {
   expect(() => check(hex(bytes))).toThrow(RangeError)
 })

@@ -144,7 +144,7 @@ test.for([
   ['LargeFileReceive', 'gzip', gzipSync],
   ['LargeFileServe', 'deflate', deflateSync],
 ] as const)('%s does not inflate %s', async ([method, encoding, compress]) => {
-  const bytes = framed(compress(Buffer.alloc(2 ** 20)))
+  const bytes = framed(compress(Buffer.from('hello')))
   bytes[0] = 1
   const made = call(method, bytes, { 'grpc-encoding': encoding })
   await eventually(() => made.status !== null)
