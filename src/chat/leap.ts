@@ -1,4 +1,5 @@
 import { parseUserId } from '../ids/user-id.ts'
+import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { Row } from './entity.ts'
 import type { Write } from './outcome.ts'
@@ -20,9 +21,9 @@ export interface Leap {
  * count as changed now. `rows`: all tables below messages.
  */
 export function leapRows(name: string, rows: readonly Row[], leap: Leap): readonly Write[] {
-  return parseUserId(name) !== null
-    ? userRows(rows, leap)
-    : topicRows(name as TopicName, rows, leap)
+  if (parseUserId(name) !== null) return userRows(rows, leap)
+  // The row of a search text stands where topics have their head, and has no numbers.
+  return kindOf(name as TopicName) === 'fnd' ? [] : topicRows(name as TopicName, rows, leap)
 }
 
 function userRows(rows: readonly Row[], { now }: Leap): readonly Write[] {
