@@ -70,6 +70,11 @@ export class Seal {
     if (isSealed && this.#keys === null) {
       throw new BackupUnusable('this backup is encrypted. Name its key with --key-file')
     }
+    if (!isSealed && this.#keys !== null) {
+      throw new BackupUnusable(
+        `${path} is not encrypted. Read it without --key-file, and give encrypted backups a place of their own`,
+      )
+    }
     try {
       return await unzip(isSealed ? this.#open(packed.subarray(0, headBytes), body) : body)
     } catch {

@@ -1,0 +1,58 @@
+import { createHash } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { createBackup } from '../../src/backup/create.ts'
+import { Repository } from '../../src/backup/repository.ts'
+import { Seal } from '../../src/backup/seal.ts'
+import { openStorage } from '../../src/backup/storage.ts'
+import { verifyBackup } from '../../src/backup/verify.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { anna, people } from '../chat/world.ts'
+import type { World } from '../chat/world.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+import { cutOf } from './cut-of.ts'
+
+const quiet = { progress: () => undefined }
+const time = new VirtualTime(1_800_000_000_000)
+const picture = Buffer.from('a picture')
+let place: string
+
+beforeEach(() => {
+  place = mkdtempSync(join(tmpdir(), 'flotilla-place-'))
+})
+afterEach(() => rmSync(place, { recursive: true }))
+
+function opened(key: Uint8Array | null = null): Repository {
+  return new Repository(openStorage(place), new Seal(key))
+}
+
+function withFile(): World {
+  const w = people()
+  const id = fileIdFromBytes(new Uint8Array(16).fill(1), 0)
+  const hash = createHash('sha256').update(picture).digest('hex')
+  w.ask(id, { kind: 'file-begin', uid: anna })
+  w.ask(id, { kind: 'file-commit', file: { size: picture.length, type: 'image/png', hash, at: 1 } })
+  return w
+}
+
+function backup(w: World, to = opened()) {
+  time.advance(60_000)
+  const source = {
+    ...cutOf(w, time.now()),
+    async *file() {
+      yield picture
+    },
+  }
+  return createBackup(source, to, { version: 'test', clock: time }, quiet)
+}
+
+test('an encrypted backup does not build on a plain one, whose files its key cannot read', async () => {
+  const w = withFile()
+  const plain = await backup(w)
+  const key = Buffer.alloc(32, 7)
+  await expect(backup(w, opened(key))).rejects.toThrow('is not encrypted')
+  expect(await opened().ids()).toEqual([plain.id])
+  expect((await verifyBackup(plain, opened(), quiet)).faults).toEqual([])
+})
