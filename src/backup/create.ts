@@ -51,15 +51,7 @@ export async function createBackup(
   listener: BackupProgress,
 ): Promise<BackupManifest> {
   const began = clock.monotonic()
-  const last = (await to.ids()).at(-1)
-  const before = last === undefined ? null : await to.manifest(last)
-  const earlier = before?.cluster
-  if (cluster !== undefined && earlier !== undefined && earlier.id !== cluster.id) {
-    throw new BackupUnusable(
-      `${to.storage.name} has backups of another cluster (${earlier.name}). Give each a place of its own, or --keep would remove those of the other`,
-    )
-  }
-  if (before !== null) to.knows(before)
+  const before = await lastBackup(to, cluster)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   const partitions: string[][] = Array.from({ length: source.partitions }, () => [])
   const found = new Map<FileId, FileFacts>()
@@ -85,7 +77,8 @@ export async function createBackup(
     }
     listener.progress(counts, ++done, partitions.length)
   })
-  const kept = new Map(before?.files.map((file) => [file.id, file]))
+  const whole = before?.files.filter((file) => to.has(file.chunks))
+  const kept = new Map(whole?.map((file) => [file.id, file]))
   const files: StoredFile[] = []
   const missingFiles: FileId[] = []
   for (const [id, facts] of found) {
@@ -113,6 +106,25 @@ export async function createBackup(
   }
   await to.save(manifest)
   return manifest
+}
+
+/** The backup on which the next one builds. Null: there is none. Throws BackupUnusable if it is of another cluster. */
+async function lastBackup(
+  at: Repository,
+  cluster: ClusterName | undefined,
+): Promise<BackupManifest | null> {
+  const last = (await at.ids()).at(-1)
+  if (last === undefined) return null
+  const before = await at.manifest(last)
+  const earlier = before.cluster
+  if (cluster !== undefined && earlier !== undefined && earlier.id !== cluster.id) {
+    throw new BackupUnusable(
+      `${at.storage.name} has backups of another cluster (${earlier.name}). Give each a place of its own, or --keep would remove those of the other`,
+    )
+  }
+  at.knows(before)
+  await at.forgetMissing()
+  return before
 }
 
 async function copyFile(

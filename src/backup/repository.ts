@@ -64,6 +64,17 @@ export class Repository {
     for (const chunk of chunksIn(manifest)) this.#known.add(chunk)
   }
 
+  /** Chunks that somebody has removed, perhaps because they were damaged, are written again. */
+  async forgetMissing(): Promise<void> {
+    const there = new Set(await this.storage.list(chunkFolder))
+    for (const chunk of this.#known) if (!there.has(pathOf(chunk))) this.#known.delete(chunk)
+  }
+
+  /** True if all of these chunks are known to be there. */
+  has(chunks: readonly string[]): boolean {
+    return chunks.every((chunk) => this.#known.has(chunk))
+  }
+
   /** Stores a chunk, if it is not there. Returns its name, and how many bytes it has added. */
   async put(content: Uint8Array): Promise<{ readonly name: string; readonly added: number }> {
     const name = this.#seal.nameOf(content)

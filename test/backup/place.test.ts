@@ -56,3 +56,13 @@ test('an encrypted backup does not build on a plain one, whose files its key can
   expect(await opened().ids()).toEqual([plain.id])
   expect((await verifyBackup(plain, opened(), quiet)).faults).toEqual([])
 })
+
+test('chunks that were removed from the place are written again by the next backup', async () => {
+  const w = withFile()
+  await backup(w)
+  rmSync(join(place, 'chunks'), { recursive: true })
+  const next = await backup(w)
+  expect(next.files).toHaveLength(1)
+  expect((await verifyBackup(next, opened(), quiet)).faults).toEqual([])
+  expect((await backup(w)).counts.addedBytes).toBe(0)
+})
