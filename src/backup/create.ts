@@ -77,6 +77,12 @@ export async function createBackup(
     }
     listener.progress(counts, ++done, partitions.length)
   })
+  // Deleted accounts keep a row. So this is a new cluster with the file and secret of a lost one.
+  if (counts.users === 0 && before !== null && before.counts.users > 0) {
+    throw new BackupUnusable(
+      `the cluster is empty, and the backups in ${to.storage.name} are not. Restore one of them, or give this cluster a place of its own`,
+    )
+  }
   const whole = before?.files.filter((file) => to.has(file.chunks))
   const kept = new Map(whole?.map((file) => [file.id, file]))
   const files: StoredFile[] = []

@@ -9,8 +9,7 @@ import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { verifyBackup } from '../../src/backup/verify.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
-import { anna, people } from '../chat/world.ts'
-import type { World } from '../chat/world.ts'
+import { anna, people, World } from '../chat/world.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { cutOf } from './cut-of.ts'
 
@@ -65,4 +64,11 @@ test('chunks that were removed from the place are written again by the next back
   expect(next.files).toHaveLength(1)
   expect((await verifyBackup(next, opened(), quiet)).faults).toEqual([])
   expect((await backup(w)).counts.addedBytes).toBe(0)
+})
+
+test('a cluster that waits for its restore does not put an empty backup before the real ones', async () => {
+  await backup(new World())
+  const real = await backup(people())
+  await expect(backup(new World())).rejects.toThrow('the cluster is empty')
+  expect((await opened().manifest('latest')).id).toBe(real.id)
 })
