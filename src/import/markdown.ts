@@ -7,7 +7,12 @@ import { RichTextWriter } from './rich-text.ts'
 /** Reads the Markdown of a message. Line breaks count, as in Mattermost. */
 export function fromMarkdown(written: string, mentions: Mentions): RichTextWriter {
   const to = new RichTextWriter()
-  blocks(lexer(written, { gfm: true, breaks: true }), mentions, to)
+  try {
+    blocks(lexer(written, { gfm: true, breaks: true }), mentions, to)
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    return new RichTextWriter().text(written) // nested deeper than the stack allows
+  }
   return to
 }
 

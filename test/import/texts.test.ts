@@ -125,3 +125,8 @@ test.each([
 ])('the emoji %s is %s', (name, emoji) => {
   expect(emojiOf(name)).toBe(emoji)
 })
+
+test('Markdown that is nested too deep is taken as it was written', () => {
+  const written = `${'>'.repeat(16_000)}x`
+  expect(fromMarkdown(written, people).done()).toEqual({ content: written, head: {} })
+})
