@@ -80,6 +80,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
     requestTimeout: requestTimeoutMs,
     connectionTimeout: silenceMs,
     forceCloseConnections: true,
+    routerOptions: { maxParamLength: 16_384 }, // a path may list 500 messages; the default is 100 characters
   })
   app.setValidatorCompiler(({ schema }) => compiledLater(ajv, schema as object))
   app.setNotFoundHandler((_request, reply) =>

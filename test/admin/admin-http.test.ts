@@ -264,3 +264,11 @@ test('a large body without the token is not parsed', async () => {
     expect(answer.headers.get('www-authenticate')).toBe('Bearer realm="c"')
   }
 })
+
+test('a path has room for the messages that one request deletes, and for a long external id', async () => {
+  const seqs = Array.from({ length: 500 }, (_, n) => 1_000_000_000_000 + n).join('%2C')
+  const deleted = await call('DELETE', `/v1/topics/grpAAAAAAAAAAA/messages/${seqs}`, bearer)
+  expect(deleted.body).toContain('not-started') // the route was found: this node has no people
+  const shown = await call('GET', `/v1/users/shop%3A${'x'.repeat(200)}`, bearer)
+  expect(shown.body).toContain('not-started')
+})
