@@ -23,6 +23,8 @@ const holdMs = 1_500
 const holdAnswerMs = 500
 const takeAnswerMs = 1_000
 const readAnswerMs = 10_000
+/** While a cut is read, all nodes hear so this often, ms. Some have their turn only after a long time. */
+const keepEveryMs = 30_000
 /** Cuts that this node remembers to have coordinated. Above: the oldest is forgotten. */
 const maxKnown = 16
 /** A put tries so many leaders. */
@@ -85,6 +87,8 @@ export class Backups {
   readonly #deps: BackupsDeps
   /** Which node has a partition of a cut. */
   readonly #places = new Map<CutId, ReadonlyMap<GroupId, NodeIndex>>()
+  /** When the nodes were last told to keep the views of a cut, monotonic ms. */
+  readonly #keptAt = new WeakMap<ReadonlyMap<GroupId, NodeIndex>, number>()
   /** Leaders of partitions, as far as restores have found them. */
   readonly #leaders = new Map<GroupId, NodeIndex>()
 
@@ -105,6 +109,8 @@ export class Backups {
         return cuts.release(request[1])
       case 'rows':
         return cuts.rows(request[1], request[2], request[3], request[4])
+      case 'keep':
+        return cuts.keep(request[1])
       case 'end':
         return cuts.end(request[1])
       case 'prepare':
@@ -149,6 +155,7 @@ export class Backups {
   ): Promise<RowsPage> {
     const node = this.#places.get(id)?.get(partition)
     if (node === undefined) throw new BackupFailed('there is no such cut any more. Start again')
+    this.#keepViews(id)
     const request = ['rows', id, partition, after, maxBytes] as const
     return (await this.#askOne(node, request, readAnswerMs)) as RowsPage
   }
@@ -193,6 +200,15 @@ export class Backups {
   async finish(): Promise<void> {
     const served = await this.#askAll(this.#deps.members(), ['finish'], 3 * readAnswerMs)
     if (new Set(served.flat()).size < this.#deps.partitions) throw new BackupFailed(noLeader, true)
+  }
+
+  #keepViews(id: CutId): void {
+    const places = this.#places.get(id)
+    const now = this.#deps.clock.monotonic()
+    if (places === undefined || now - (this.#keptAt.get(places) ?? -Infinity) < keepEveryMs) return
+    this.#keptAt.set(places, now)
+    for (const node of new Set(places.values()))
+      void this.#deps.ask(node, ['keep', id], holdAnswerMs)
   }
 
   #remember(id: CutId, places: ReadonlyMap<GroupId, NodeIndex>): void {

@@ -15,6 +15,8 @@ export type CutRequest =
   | readonly ['release', cut: CutId]
   /** Rows of a partition behind `after`, about `maxBytes`. → RowsPage */
   | readonly ['rows', cut: CutId, partition: GroupId, after: Uint8Array | null, maxBytes: number]
+  /** Others are being read: the view is still needed. → boolean: the node has it */
+  | readonly ['keep', cut: CutId]
   /** The view is not needed any more. → true */
   | readonly ['end', cut: CutId]
   /** Prepare the partitions that the node leads for the rows of a backup. → RestoreState */

@@ -85,11 +85,19 @@ export class NodeCuts {
   ): Promise<RowsPage> {
     const found = this.#cuts.get(cut)
     if (found === undefined) throw new Error('this node does not have the backup any more')
-    found.idle()
-    found.idle = this.#untilIdle(cut)
+    this.keep(cut)
     const { pace } = this.#deps
     const read = () => readPage(found.view, partition, after, maxBytes)
     return pace === undefined ? read() : pace.take(read)
+  }
+
+  /** The view is still needed. Returns false if it is not there any more. */
+  keep(cut: CutId): boolean {
+    const found = this.#cuts.get(cut)
+    if (found === undefined) return false
+    found.idle()
+    found.idle = this.#untilIdle(cut)
+    return true
   }
 
   end(cut: CutId): true {

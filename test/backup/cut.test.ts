@@ -47,7 +47,8 @@ async function worldWith(random: Prng, gate: 'holds' | 'only pretends') {
       nameOf: String,
       ask: (to, request: CutRequest) =>
         new Promise((resolve) => {
-          const serve = (): void => void serving.get(to)!.serve(request).then(resolve)
+          const fail = (error: Error): void => resolve({ failed: error.message })
+          const serve = (): void => void serving.get(to)!.serve(request).then(resolve, fail)
           world.time.after(random.below(request[0] === 'take' ? 200 : 20), serve)
         }),
       clock: world.time,
@@ -94,4 +95,24 @@ describe('a cut of three nodes that answer at different times', () => {
     for (const seed of seeds) faults.push(...(await faultsOf(seed, 'only pretends')))
     expect(faults.length).toBeGreaterThan(0)
   })
+})
+
+test('a node keeps its view while the partitions of others are read, and no longer', async () => {
+  const { world, backups } = await worldWith(new Prng(1), 'holds')
+  await world.settle(100)
+  const taking = backups.cut()
+  await world.settle(1_000)
+  const { id } = await taking
+  const read = async (partition: number): Promise<string> => {
+    const reading = backups.rows(id, partition, null, 1e9).then(() => 'read', String)
+    await world.settle(50)
+    return reading
+  }
+  for (let n = 0; n < 30; n++) {
+    expect(await read(1)).toBe('read')
+    world.time.advance(10_000)
+  }
+  expect([await read(2), await read(3)]).toEqual(['read', 'read'])
+  world.time.advance(121_000)
+  expect(await read(2)).toContain('does not have the backup any more')
 })
