@@ -6,6 +6,7 @@ import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import type { Clock } from '../ports.ts'
 import { chunksOf } from './chunks.ts'
+import { eraseFromBackup } from './erase.ts'
 import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
@@ -37,6 +38,15 @@ export interface BackupOrigin {
   readonly clock: Clock
 }
 
+interface FoundFile {
+  readonly id: FileId
+  readonly facts: FileFacts
+  /** Who has uploaded it. */
+  readonly uid: string
+  /** Counted from 0. */
+  readonly partition: number
+}
+
 /** Partitions that are read at the same time. */
 const lanes = 4
 
@@ -54,7 +64,7 @@ export async function createBackup(
   const before = await lastBackup(to, cluster)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   const partitions: string[][] = Array.from({ length: source.partitions }, () => [])
-  const found = new Map<FileId, FileFacts>()
+  const found = new Map<FileId, FoundFile>()
   const put = async (content: Uint8Array): Promise<string> => {
     const { name, added } = await to.put(content)
     counts.bytes += content.length
@@ -70,7 +80,7 @@ export async function createBackup(
         const user = erasedUserIn(row)
         if (user !== null) erased.push(user)
         const file = fileIn(row)
-        if (file !== null) found.set(file.id, file.facts)
+        if (file !== null) found.set(file.id, { ...file, partition: i })
       }
       partitions[i]?.push(await put(encodeEffects(rows)))
       listener.progress(counts, done, partitions.length)
@@ -83,17 +93,19 @@ export async function createBackup(
       `the cluster is empty, and the backups in ${to.storage.name} are not. Restore one of them, or give this cluster a place of its own`,
     )
   }
+  const isErased = new Set<string>(erased)
+  const wanted = [...found.values()].filter(({ uid }) => !isErased.has(uid))
   const whole = before?.files.filter((file) => to.has(file.chunks))
   const kept = new Map(whole?.map((file) => [file.id, file]))
   const files: StoredFile[] = []
   const missingFiles: FileId[] = []
-  for (const [id, facts] of found) {
+  for (const { id, facts } of wanted) {
     const known = kept.get(id)
     counts.bytes += known?.size ?? 0 // `put` counts the others
     const file = known ?? (await copyFile(source, id, facts, put))
     if (file === null) missingFiles.push(id)
     else files.push(file)
-    listener.progress(counts, files.length, found.size)
+    listener.progress(counts, files.length, wanted.length)
   }
   const manifest: BackupManifest = {
     format: backupFormat,
@@ -110,8 +122,26 @@ export async function createBackup(
     erased: erased.sort(),
     ...(source.isRescued === true && { isRescued: true }),
   }
-  await to.save(manifest)
-  return manifest
+  const cleaned = await withoutErased(manifest, before, [...found.values()], to)
+  await to.save(cleaned)
+  return cleaned
+}
+
+/**
+ * Files and rows of an erased user leave the cluster only after a while, and no later backup looks at this one again. So all of it
+ * is searched if somebody was erased since the last one, and otherwise the partitions that still have files of theirs.
+ */
+function withoutErased(
+  manifest: BackupManifest,
+  before: BackupManifest | null,
+  files: readonly FoundFile[],
+  at: Repository,
+): Promise<BackupManifest> {
+  const [users, known] = [new Set(manifest.erased), new Set(before?.erased)]
+  const isAnyNew = [...users].some((user) => !known.has(user))
+  const theirs = files.filter(({ uid }) => users.has(uid as UserId))
+  const withFiles = new Set(theirs.map(({ partition }) => partition))
+  return eraseFromBackup(manifest, at, users, (it) => isAnyNew || withFiles.has(it))
 }
 
 /** The backup on which the next one builds. Null: there is none. Throws BackupUnusable if it is of another cluster. */

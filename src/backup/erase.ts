@@ -34,18 +34,20 @@ const userKeyBytes = 8
 /**
  * Takes what these users were and wrote out of a backup: account, login name and password, messages, files, notes. Stores
  * the changed chunks, and returns the manifest that lists them instead of the old ones. What others wrote stays, and so does
- * the audit log.
+ * the audit log. `isSuspect`: false for a partition, counted from 0, that needs no look.
  */
 export async function eraseFromBackup(
   manifest: BackupManifest,
   at: Repository,
   users: ReadonlySet<UserId>,
+  isSuspect: (partition: number) => boolean = () => true,
 ): Promise<BackupManifest> {
   const partitions: (readonly string[])[] = []
   const files = new Set<FileId>()
-  for (const chunks of manifest.partitions) {
+  for (const [partition, chunks] of manifest.partitions.entries()) {
     const erasure = new Erasure(users)
-    for (const chunk of chunks) for (const row of rowsIn(await at.get(chunk))) erasure.look(row)
+    for (const chunk of isSuspect(partition) ? chunks : [])
+      for (const row of rowsIn(await at.get(chunk))) erasure.look(row)
     for (const file of erasure.files) files.add(file)
     partitions.push(erasure.isNeeded ? await rewrite(chunks, at, erasure) : chunks)
   }

@@ -34,8 +34,8 @@ export class Repository {
   async ids(): Promise<string[]> {
     const paths = await this.storage.list(manifestFolder)
     return paths
-      .filter((path) => !path.endsWith('.part'))
       .map((path) => path.slice(manifestFolder.length + 1))
+      .filter((id) => /^\d[\dTZ.-]*$/.test(id)) // neither unfinished ones, nor what a file manager has left
       .sort()
   }
 

@@ -83,7 +83,7 @@ export class Rescue implements BackupSource {
         const isReplaced = at < newer.length && Buffer.compare(newer[at]!.key, key) === 0
         rows.push(isReplaced ? newer[at++]! : { key, value })
       }
-      if (last === undefined) rows.push(...newer.slice(at))
+      if (last === undefined) for (const row of newer.slice(at)) rows.push(row)
       yield rows.filter(({ value }) => value !== null)
       if (last === undefined) return
       gte = Buffer.concat([last[0], Buffer.of(0)])

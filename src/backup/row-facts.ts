@@ -56,8 +56,11 @@ export function erasedUserIn(row: Effect): UserId | null {
 }
 
 /** The file that a row tells of, if it is there as a whole. */
-export function fileIn({ key, value }: Effect): { id: FileId; facts: FileFacts } | null {
+export function fileIn({
+  key,
+  value,
+}: Effect): { id: FileId; facts: FileFacts; uid: string } | null {
   if (!isEntityRow(key) || !isFileRow(key) || value === null) return null
-  const { file } = decodeManifest(value)
-  return file === undefined ? null : { id: fileIdFromBytes(entityOf(key), 1), facts: file }
+  const { file, uid } = decodeManifest(value)
+  return file === undefined ? null : { id: fileIdFromBytes(entityOf(key), 1), facts: file, uid }
 }

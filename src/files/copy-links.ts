@@ -20,6 +20,8 @@ const answerMs = 2_000
 const beginMs = 4_000
 /** Copies and parts of copies that this node sends at the same time. Others wait for their turn. */
 const maxStreams = 16
+/** Of these, parts: they go at the pace of the clients that download them, and uploads must not wait for that. */
+const maxParts = 12
 /** Uploads that are sent on while they arrive. Others are sent when they are complete. */
 const maxEarly = 4
 
@@ -54,6 +56,7 @@ export class CopyLinks {
   readonly #deps: CopyLinkDeps
   readonly #requests: PeerRequests
   readonly #streams = new Places(maxStreams)
+  readonly #parts = new Places(maxParts)
   readonly #awaited = new Map<number, Awaited>()
   #early = 0
   #lastNumber = 0
@@ -152,7 +155,8 @@ export class CopyLinks {
       return true
     }
     const header: PartHeader = ['part', n]
-    this.#send(from, header, reader.read(low, high))
+    this.#parts
+      .run(() => this.#send(from, header, reader.read(low, high)))
       .then(() => reader.close())
       .catch((error: unknown) => this.#warn(error))
     return true

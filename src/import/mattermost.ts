@@ -262,7 +262,7 @@ function messageOf(
   const written = [post.message ?? '', ...(attachments ?? []).map(textOfAttachment)]
   return {
     id,
-    from: program ? `webhook-${program}` : post.user,
+    from: program ? webhookId(program) : post.user,
     ...(program ? { fromName: program } : {}),
     at: post.create_at,
     hasReplies,
@@ -283,4 +283,9 @@ function messageOf(
       }
     }),
   }
+}
+
+/** It becomes a part of an external id, which has no spaces, and 200 characters at most. */
+function webhookId(name: string): string {
+  return `webhook-${name.slice(0, 128).replaceAll(/[\s\p{Cc}]/gu, '_')}`
 }

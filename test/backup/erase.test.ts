@@ -1,14 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createBackup } from '../../src/backup/create.ts'
 import { eraseFromOlder } from '../../src/backup/erase.ts'
 import { Repository } from '../../src/backup/repository.ts'
-import { rowsIn } from '../../src/backup/row-facts.ts'
+import { fileIn, rowsIn } from '../../src/backup/row-facts.ts'
 import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { verifyBackup } from '../../src/backup/verify.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { anna, ben, chat, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 import { cutOf } from './cut-of.ts'
@@ -98,4 +99,33 @@ test('a place has the backups of one cluster', async () => {
   await backup(people())
   const other = backup(people(), { id: '2', name: 'other' })
   await expect(other).rejects.toThrow('has backups of another cluster (chat)')
+})
+
+test('files of an erased user that the cluster still has are in no backup', async () => {
+  const w = people()
+  const id = fileIdFromBytes(new Uint8Array(16).fill(1), 0)
+  w.ask(id, { kind: 'file-begin', uid: ben })
+  w.ask(id, { kind: 'file-commit', file: { size: 3, type: 'a/b', hash: '', at: 1 } })
+  const file = async function* () {
+    yield Buffer.from('ben')
+  }
+  const files = async (): Promise<number> => {
+    time.advance(60_000)
+    const cut = { ...cutOf(w, time.now()), file }
+    const made = await createBackup(cut, at, { version: 'test', clock: time }, quiet)
+    await at.prune(Infinity)
+    expect((await verifyBackup(made, at, quiet)).faults).toEqual([])
+    const rows = await Promise.all(made.partitions.flat().map((chunk) => at.get(chunk)))
+    expect(rows.flatMap(rowsIn).filter((row) => fileIn(row))).toHaveLength(made.files.length)
+    return made.files.length
+  }
+  expect(await files()).toBe(1)
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
+  expect([await files(), await files()]).toEqual([0, 0])
+})
+
+test('what a file manager leaves among the backups is none of them', async () => {
+  const { id } = await backup(people())
+  writeFileSync(join(place, 'backups', 'Thumbs.db'), '')
+  expect(await at.ids()).toEqual([id])
 })

@@ -52,3 +52,12 @@ test('no column outlives its topic, though the topic comes back under its name',
   expect(parts).toMatchObject([{ part: 'desc' }, { code: 204 }])
   for (const name of descColumns) expect(parts[0]).not.toHaveProperty(['value', name])
 })
+
+test('many small changes cannot make a description with so many values that each takes long', () => {
+  const w = group()
+  const add = (name: string) => {
+    const keys = Array.from({ length: 3_000 }, (_, n) => [`${name}${n}`, 1])
+    return codes(w.run(anna, team, set({ desc: { public: Object.fromEntries(keys) } })))
+  }
+  expect(['a', 'b', 'c'].map(add)).toEqual([[200], [200], [413]])
+})

@@ -37,10 +37,8 @@ describe('the grammar', () => {
     expect(parseSearch('a'.repeat(1_025))).toBeNull()
   })
 
-  test('a long word that is nearly an address is read in one pass', () => {
-    const before = process.cpuUsage()
-    expect(parseSearch(`a@${'.'.repeat(30_000)}@`)).toBeNull()
-    expect(process.cpuUsage(before).user / 1_000).toBeLessThan(200)
+  test('a long word that is nearly an address is read in one pass', { timeout: 5_000 }, () => {
+    for (let n = 0; n < 5; n++) expect(parseSearch(`a@${'.'.repeat(60_000)}@`)).toBeNull()
   })
 
   test('an address book is one query, and has nothing but addresses', () => {

@@ -265,15 +265,6 @@ describe('descriptions', () => {
     if (expected[0] !== 200) expect(w.written).toEqual([])
   })
 
-  test('many small changes cannot make a description with so many values that each takes long', () => {
-    const w = group()
-    const add = (name: string) => {
-      const keys = Array.from({ length: 3_000 }, (_, n) => [`${name}${n}`, 1])
-      return codes(w.run(anna, team, set({ desc: { public: Object.fromEntries(keys) } })))
-    }
-    expect(['a', 'b', 'c'].map(add)).toEqual([[200], [200], [413]])
-  })
-
   test('who is told: own other sessions, and for what all may see all members', () => {
     const w = group()
     const { events } = w.run(anna, team, set({ desc: { public: { fn: 'New' } } }))

@@ -163,7 +163,7 @@ test('what Mattermost writes for programs, deleted channels and more than one fi
   }
   const lines = (...all: object[]): string => all.map((it) => JSON.stringify(it)).join('\n')
   const hook = {
-    override_username: 'ci',
+    override_username: 'Build Bot',
     attachments: [{ title: 'Build', fields: [{ title: 'State', value: 7 }] }],
   }
   const archive = await read({
@@ -179,7 +179,7 @@ test('what Mattermost writes for programs, deleted channels and more than one fi
   expect(archive.people).toEqual([{ id: 'bot', login: 'bot', name: 'Bot', isActive: false }])
   expect(archive.chats).toMatchObject([{ id: 't:gone', name: 'gone', isClosed: true }])
   expect(await said(archive, 't:gone')).toEqual([
-    'webhook-ci: Build\nState: 7',
+    'webhook-Build_Bot: Build\nState: 7',
     'ann: two [train.jsonl]',
   ])
   await archive.close()

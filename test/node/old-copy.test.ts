@@ -1,9 +1,10 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { nodeConfig, noOverrides, resolveCluster } from '../../src/config/config.ts'
+import { MetaGroup } from '../../src/meta/meta-group.ts'
 import { exitExpelled } from '../../src/node/lifecycle.ts'
 import { FlotillaNode } from '../../src/node/node.ts'
 import { NodeRun } from '../../src/node/run-node.ts'
@@ -20,7 +21,7 @@ const file = { cluster: { name: 'c', partitions: 1 }, nodes }
 const cluster = resolveCluster(file, join(dir, 'c.json'), noOverrides)
 
 /** Resolves when the node is ready, or has ended with a code. */
-async function start(name: string): Promise<{ outcome: number | 'ready'; stop(): Promise<void> }> {
+async function start(name: string) {
   let node: FlotillaNode | undefined
   let code: number | undefined
   const run = new NodeRun(
@@ -31,19 +32,20 @@ async function start(name: string): Promise<{ outcome: number | 'ready'; stop():
   )
   await run.start()
   await expect.poll(() => code ?? node?.facts.ready().ready, { timeout: 20_000 }).toBeTruthy()
-  const stop = async (): Promise<void> => {
-    for (const step of run.stopPlan().slice(1)) await step.run()
-  }
-  return { outcome: code ?? 'ready', stop }
+  return { outcome: code ?? 'ready', stop: () => run.close(), bootId: node?.identity.bootId }
 }
 
 test('an older copy of a folder is refused however often it is started', async () => {
-  const [n1, n2, n3] = await Promise.all([start('n1'), start('n2'), start('n3')])
+  const open = vi.spyOn(MetaGroup, 'open')
+  const [n1, n2] = await Promise.all([start('n1'), start('n2')])
+  const metas: MetaGroup[] = await Promise.all(open.mock.results.map(({ value }) => value))
+  const n3 = await start('n3')
   await n3.stop()
   const [folder, copy] = [join(dir, 'n3'), join(dir, 'copy')]
   cpSync(folder, copy, { recursive: true })
   const later = await start('n3')
-  await new Promise((done) => setTimeout(done, 500)) // until both others know of this start
+  for (const meta of metas)
+    await expect.poll(() => meta.state()?.members[2]?.bootId).toBe(later.bootId)
   await later.stop()
   rmSync(folder, { recursive: true })
   cpSync(copy, folder, { recursive: true })

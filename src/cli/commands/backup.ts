@@ -51,7 +51,8 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           const about = { version: packageVersion(), cluster, clock: realClock }
           const manifest = await createBackup(cut, to, about, shownOn(line))
           const erasedFrom = await eraseFromOlder(manifest, to)
-          const isCleaned = keep !== undefined || erasedFrom.length > 0
+          // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
+          const isCleaned = keep !== undefined || (manifest.erased ?? []).length > 0
           const removed = isCleaned ? await to.prune(keep ?? Infinity) : []
           return { manifest, removed, erasedFrom }
         } finally {
