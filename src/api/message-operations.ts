@@ -365,7 +365,10 @@ async function soughtIn(
   const from = query['from'] === undefined ? undefined : String(query['from'])
   const isEmpty = search === '' && from !== undefined
   if (!isEmpty && textFinder(search) === null)
-    throw new Problem('malformed', 'say in "text" what to find, in up to 32 words, or in "from" whose messages')
+    throw new Problem(
+      'malformed',
+      'say in "text" what to find, in up to 32 words, or in "from" whose messages',
+    )
   return { search, ...(from === undefined ? {} : { from: await api.accounts.find(from) }) }
 }
 
