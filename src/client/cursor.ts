@@ -26,11 +26,9 @@ export class Cursor<M> {
    * message is deleted.
    */
   readonly #held = new Map<number, M | null>()
-  readonly #back: number
 
-  /** `since`: the first wanted seq; null for everything from the moment of attaching, and `back` seqs before it. */
-  constructor(since: number | null, deliver: (message: M) => void, back = 0) {
-    this.#back = back
+  /** `since`: the first wanted seq; null for everything from the moment of attaching. */
+  constructor(since: number | null, deliver: (message: M) => void) {
     this.#last = since === null ? null : Math.max(since, 1) - 1
     this.#deliver = deliver
   }
@@ -63,7 +61,7 @@ export class Cursor<M> {
 
   /** Takes the topic's seq, as the server gave it after an attach. */
   attached(seq: number): void {
-    this.#last ??= Math.max(seq - this.#back, 0)
+    this.#last ??= seq
     this.#target = Math.max(this.#target, seq)
     for (const early of this.#held.keys()) if (early <= this.#last) this.#held.delete(early)
     this.#drain()

@@ -30,6 +30,8 @@ export class MessageList {
   readonly #deps: ClientDeps
   readonly #listeners = new Set<() => void>()
   #since: number | undefined
+  /** History may have messages before those that are shown, and they are wanted. */
+  #hasOlder: boolean
   #shown: ShownMessages = { messages: [], ended: null }
   /** Counts attaches, so that what an earlier one says is not heard. */
   #turn = 0
@@ -44,6 +46,7 @@ export class MessageList {
     this.#client = client
     this.#topic = topic
     this.#since = options.since
+    this.#hasOlder = options.since === undefined
     this.#keep = options.keep ?? usuallyKept
     this.#deps = options.deps ?? realClientDeps
   }
@@ -68,7 +71,6 @@ export class MessageList {
     while (turn === this.#turn) {
       const { outcome, subscription } = await this.#client.subscribe(this.#topic, {
         since: this.#since,
-        back: this.#keep,
         data: (data) => turn === this.#turn && this.#add(data),
         pres: ({ what, delseq }) => what === 'del' && this.#remove(delseq as DeletedRanges),
         meta: ({ del }) => this.#remove(del?.delseq),
@@ -79,10 +81,32 @@ export class MessageList {
       })
       if (turn === this.#turn) this.#subscription = subscription
       else if (subscription !== null) this.#client.stop(subscription)
-      if (outcome.kind === 'ok' || turn !== this.#turn) return
+      if (turn !== this.#turn) return
+      if (outcome.kind === 'ok') return this.#readOlder(turn, (subscription?.lastSeq ?? 0) + 1)
       if (isFinal(outcome)) return this.#change({ ...this.#shown, ended: outcome })
-      await new Promise<void>((resolve) => this.#deps.timers.after(retryMs, resolve))
+      await this.#pause()
     }
+  }
+
+  /** Goes back by pages. Seqs do not say how far: deletions leave gaps, and a restore one of a million. */
+  async #readOlder(turn: number, next: number): Promise<void> {
+    const live = (this.#since ??= next)
+    while (turn === this.#turn && this.#hasOlder) {
+      const before = this.#shown.messages[0]?.seq ?? live
+      const { outcome, messages } = await this.#client.history(this.#topic, { before, limit: 100 })
+      if (turn !== this.#turn) return
+      if (isFinal(outcome)) return this.#change({ ...this.#shown, ended: outcome })
+      if (outcome.kind !== 'ok') await this.#pause()
+      else {
+        const all = [...messages, ...this.#shown.messages]
+        this.#hasOlder = messages.length > 0 && all.length < this.#keep
+        if (messages.length > 0) this.#change({ ...this.#shown, messages: all.slice(-this.#keep) })
+      }
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => this.#deps.timers.after(retryMs, resolve))
   }
 
   #add(data: Data): void {

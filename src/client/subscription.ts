@@ -21,8 +21,6 @@ export interface TopicHandlers {
 export interface SubscribeOptions extends TopicHandlers {
   /** The first wanted seq. Default: everything from the moment of attaching. */
   readonly since?: number | undefined
-  /** Without `since`: begin so many seqs before the moment of attaching. Deleted messages count. */
-  readonly back?: number
   /** The `set` of the first `{sub}`. For a new group: its public description. */
   readonly set?: object
 }
@@ -47,11 +45,7 @@ export class Subscription {
   constructor(topic: string, options: SubscribeOptions) {
     this.topic = topic
     this.handlers = options
-    this.#cursor = new Cursor<Data>(
-      options.since ?? null,
-      (data) => options.data?.(data),
-      options.back,
-    )
+    this.#cursor = new Cursor<Data>(options.since ?? null, (data) => options.data?.(data))
   }
 
   /** The last seq that was delivered, or skipped as deleted; 0 if there is none. */

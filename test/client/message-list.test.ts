@@ -44,7 +44,7 @@ test('a list of messages grows, forgets what is deleted, and goes on where it wa
     expect(list.current()).toBe(before)
 
     end()
-    expect(changes).toBeGreaterThan(2)
+    expect(changes).toBeGreaterThan(1)
     await ann.client.del(ann.topic, 'msg', { delseq: [{ low: 2 }], hard: true })
     for (const text of ['three', 'four', 'five', 'six']) await ann.say(text)
     const seen = changes
@@ -94,18 +94,22 @@ test('several lists show the same topic, each from its own place, and one may go
   }
 }, 60_000)
 
-test('a list asks only for the messages that it keeps', async () => {
+test('a list begins with the last messages that there are, and does not read all others', async () => {
   const node = await startNode()
   try {
     using ann = await owner(node)
-    for (let n = 1; n <= 20; n++) await ann.say(`m${n}`)
-    const list = new MessageList(ann.client, ann.topic, { keep: 3 })
-    const added: unknown[] = []
-    list.subscribe(() => added.push(list.current().messages.at(-1)?.seq))
-    await until('the last', () => added.includes(20) || undefined)
-    await ann.say('m21')
-    await until('a new one', () => added.includes(21) || undefined)
-    expect(added).toEqual([18, 19, 20, 21])
+    const { client, topic } = ann
+    for (let n = 1; n <= 400; n++) await ann.say(`m${n}`)
+    await client.request('del', { topic, what: 'msg', delseq: [{ low: 251, hi: 401 }], hard: true })
+    const list = new MessageList(client, topic, { keep: 120 })
+    const seqs = () => list.current().messages.map(({ seq }) => seq)
+    const firsts: unknown[] = []
+    list.subscribe(() => firsts.push(seqs()[0]))
+    await until('all of them', () => seqs().length === 120 || undefined)
+    await ann.say('new')
+    await until('a new one', () => seqs().includes(401) || undefined)
+    expect(seqs()).toEqual([...Array.from({ length: 119 }, (_, n) => 132 + n), 401])
+    expect(firsts).toEqual([151, 131, 132])
   } finally {
     await node.close()
   }
