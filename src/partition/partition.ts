@@ -199,25 +199,25 @@ export class Partition {
       return this.#memory.loads.add(it.kind, (done) => this.#load(slot, done))
     }
     this.#meters.evaluations.add()
+    const batch = this.#batch()
+    const before = batch.bytes
     let result: T
     try {
       result = it.rule(entity, this.#env.at(name, this.#clock.now(), this.#outbox?.isLong))
+      if (changes === null) this.#meters.swept.add(takeRows(slot, batch.effects))
     } catch (error) {
       this.#logger.error({ partition: this.id, entity: name, error }, 'a rule failed')
       this.#meters.broken.add()
       sink.refused('internal')
       return this.#again()
     }
-    const batch = this.#batch()
-    const before = batch.bytes
     const made = releaseOf(sink, result)
     batch.releases.push(made)
     if (changes !== 'nothing') batch.touch(slot)
     if (result.outbox.length > 0) {
       made.receipts = this.#outbox?.add(result.outbox, batch.effects) ?? []
     }
-    if (changes === null) this.#meters.swept.add(takeRows(slot, batch.effects))
-    else if (changes !== 'nothing') batch.expect(changes)
+    if (typeof changes === 'number') batch.expect(changes)
     if (batch.bytes - before > limits.maxEntryBytes) {
       batch.releases.pop()
       return this.#refuseTooLarge(it)

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
+import { tables } from '../../src/chat/tables.ts'
+import { emptyDescription, encodeDescription, selfKeys } from '../../src/chat/topic-rows.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
-import { entityKey } from '../../src/partition/rows.ts'
-import { publish, topic, withGroup, world } from './world.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { publish, topic, uid, withGroup, world } from './world.ts'
 
 test('nothing is answered before its entry commits, and then in the order of evaluation', async () => {
   const it = await withGroup()
@@ -152,4 +154,23 @@ test('a new owner knows what was sent in the last minute, however much was writt
   expect(await stored()).toBe(300)
   await send(7, 1, 's3')
   expect(await stored()).toBe(301)
+})
+
+test('a message of another partition whose rows break an invariant is refused once, and then taken without effect', async () => {
+  const it = await withGroup()
+  const description = rowKey(entityKey(topic), tables.self, selfKeys.description)
+  const key = Buffer.concat([it.partition.rows.prefix, description])
+  await it.store.write([{ key, value: encodeDescription(emptyDescription()) }]) // no owner: CHAT-3
+  await it.lead(2)
+  it.ask('open', { kind: 'leave', unsub: false })
+  await it.run()
+  const item = { to: topic, fact: { kind: 'user-state', uid, state: 'susp' } } as const
+  const answers: (number | null)[] = []
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const done = (upTo: number | null): void => void answers.push(upTo)
+    it.partition.receiveOutbox(2, [{ counter: 1, item }], done, () => {})
+    await it.run()
+    await it.commit()
+  }
+  expect(answers).toEqual([null, 1])
 })
