@@ -18,7 +18,7 @@ const retryMs = 1_000
 /** The same after a rule has failed: that costs the partition all that it has in memory. */
 const afterFailureMs = 60_000
 /** The topic whose rule has failed is left alone for so long, ms: it would fail again, and hold up all others. */
-const leftAloneMs = 3_600_000
+export const leftAloneMs = 3_600_000
 
 type DueMessage = ReturnType<typeof readDueKey>
 

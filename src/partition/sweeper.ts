@@ -4,7 +4,7 @@ import { sweepOf } from '../chat/retention.ts'
 import { selfKeys } from '../chat/topic-rows.ts'
 import type { Cancel, Clock, Timers } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
-import { DueTopics } from './due-topics.ts'
+import { DueTopics, leftAloneMs } from './due-topics.ts'
 import type { DueTopicsDeps } from './due-topics.ts'
 import type { Sink } from './evaluation.ts'
 import type { PartitionRows } from './partition-rows.ts'
@@ -36,6 +36,8 @@ export class Sweeper {
   readonly #ask: (name: string, ask: EntityRequest, sink: Sink<EntityResult>) => void
   readonly #broken: (error: unknown) => void
   readonly #known = new Set<string>()
+  /** Topics whose sweep has failed, and until when each is left alone, monotonic ms. It outlasts the term. */
+  readonly #failed = new Map<string, number>()
   /** Where the round continues; null: at the first topic. */
   #next: Uint8Array | null = null
   /** There may be topics whose members have limited how long messages are kept, or that need a sweep and are not known. */
@@ -121,6 +123,8 @@ export class Sweeper {
   }
 
   #sweep(name: string): void {
+    if (this.#clock.monotonic() < (this.#failed.get(name) ?? -Infinity)) return
+    this.#failed.delete(name)
     const ticking = this.#ticking
     this.#isBusy = true
     const done = (isLeft: boolean): void => {
@@ -128,7 +132,13 @@ export class Sweeper {
       this.#isBusy = false
       if (isLeft) this.#known.add(name)
     }
-    this.#ask(name, sweep, { released: () => done(false), refused: () => done(true) })
+    this.#ask(name, sweep, {
+      released: () => done(false),
+      refused: (why) => {
+        if (why === 'internal') this.#failed.set(name, this.#clock.monotonic() + leftAloneMs)
+        done(true)
+      },
+    })
   }
 
   async #findDue(): Promise<string[]> {

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { maxErased } from '../../src/chat/erasing.ts'
 import { Conversation } from '../../src/chat/conversation.ts'
 import { rowsPerStep } from '../../src/chat/open.ts'
@@ -253,4 +253,21 @@ test('a sweep that the end of a term cuts short goes on in the next one', async 
   await it.lead()
   await it.pass(20_000)
   expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([50, 50, 50, 50, 50])
+})
+
+test('a topic whose sweep breaks its rule is left alone, and the others are swept', async () => {
+  const it = (await filled(100)).restart({ keepMessages: 50 })
+  const { ask } = Conversation.prototype
+  let failures = 0
+  const spy = vi.spyOn(Conversation.prototype, 'ask')
+  onTestFinished(() => spy.mockRestore())
+  spy.mockImplementation(function (this: Conversation, request, env) {
+    if (this.name !== topics[0]) return ask.call(this, request, env)
+    failures++
+    throw new Error('broken')
+  })
+  await it.lead()
+  await it.pass(20_000)
+  expect(failures).toBe(1)
+  expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([100, 50, 50, 50, 50])
 })
