@@ -89,6 +89,7 @@ export class Proxies {
       calls,
       metrics: deps.metrics,
       isCurrent: (proxy) => this.#isCurrent(proxy),
+      isWatching: (uid, topic) => this.#proxies.get(topic)?.watchers.has(uid) === true,
       tellOwner: (topic, message) => this.#tellOwner(topic, message),
       known: (uid, topic) => this.#watches.known(uid, topic),
       later: (task) => this.#later(task),

@@ -19,6 +19,8 @@ export interface WatchCallsDeps {
   readonly metrics: Metrics
   /** False for a proxy that everybody has left. */
   isCurrent(proxy: ProxyTopic): boolean
+  /** True if the user watches the topic now, through whichever proxy. */
+  isWatching(uid: UserId, topic: TopicName): boolean
   tellOwner(topic: TopicName, message: TopicMessage): void
   /** The owner knows the watcher. */
   known(uid: UserId, topic: TopicName): void
@@ -62,8 +64,8 @@ export class WatchCalls {
         if (m[0] !== topicKinds.interested) return 'more'
         done()
         if (deps.isCurrent(proxy)) proxy.watched(m[2], m[3], m[4])
-        // They went while the owner was not known, or had not heard of them.
-        if (!proxy.watchers.has(uid))
+        // They went while the owner was not known, or had not heard of them. Who has come back since may have a new proxy.
+        if (!deps.isWatching(uid, proxy.name))
           deps.tellOwner(proxy.name, [topicKinds.unwatch, proxy.name, uid])
         deps.known(uid, proxy.name)
         if (since !== undefined && (m[5] ?? 0) >= since) this.#tellLast(proxy, uid, m[3], since)

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { p2pName } from '../../src/ids/topic-name.ts'
+import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { Client } from './world.ts'
 
@@ -110,3 +111,24 @@ test.for(['begins it', 'is written to'])(
     expect(on(b)).toMatchObject([{ topic: 'me', src: first }])
   },
 )
+
+test('who comes back while the owner of a chat is slow to answer stays online, and hears of messages', async () => {
+  const { world, a, b, chat } = await contacts()
+  const post = world.post.bind(world)
+  const held: (() => void)[] = []
+  world.post = (from, to, m) =>
+    m[0] === topicKinds.interested ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+  const [first, second] = [b.beside('first'), b.beside('second')]
+  first.send(meTopic(b.uid), { kind: 'sub' })
+  await world.settle(50)
+  first.gone()
+  second.send(meTopic(b.uid), { kind: 'sub' })
+  await world.settle(50)
+  world.post = post
+  for (const send of held) send()
+  await world.settle(graceMs + 500)
+  a.publish(chat, 'hello')
+  await world.settle()
+  expect(second.pres('msg')).toHaveLength(1)
+  expect(world.node(1).owner.online(chat, b.uid)).toBe(true)
+})
