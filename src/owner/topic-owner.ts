@@ -23,6 +23,7 @@ import type {
 import { pubCommandOf, topicKinds } from '../wire/topic-messages.ts'
 import { outcomeMessage } from './outcome-message.ts'
 import { AnswerOrder } from './answer-order.ts'
+import { Entering } from './entering.ts'
 import { isGrowing } from './growing.ts'
 import { isUnseen } from './owner-topic.ts'
 import { Interests } from './interests.ts'
@@ -55,6 +56,7 @@ export class TopicOwner implements PartitionListener {
   readonly #topics: OwnerTopics
   readonly #interests: Interests
   readonly #order = new AnswerOrder()
+  readonly #entering = new Entering()
   readonly #reads: OwnerReads
   readonly #revocations: Revocations
   readonly #count: number
@@ -181,6 +183,7 @@ export class TopicOwner implements PartitionListener {
         this.#topics.find(m[1])?.unwatch(from, m[2])
         return this.#topics.flush()
       case topicKinds.dropped:
+        this.#entering.dropped(`${from} ${m[2]} ${m[1]}`, m)
         this.#topics.find(m[1])?.detach(from, m[2], m[3], m[4])
         return this.#topics.flush()
       case topicKinds.numbersOnly:
@@ -236,8 +239,11 @@ export class TopicOwner implements PartitionListener {
     // From now on this node gets the stream, so that it misses nothing after the evaluation.
     if (command.kind === 'sub') this.#topics.open(partition.id, topic).presence.listen(from)
     const { term } = partition
+    const line = `${from} ${sid} ${topic}`
+    const entered = command.kind === 'sub' ? this.#entering.begin(line) : undefined
     partition.command(topic, actor, command, {
       released: (outcome, receipts, after) => {
+        const dropped = entered?.()
         const { lookUp } = outcome
         if (lookUp !== undefined)
           return this.#reads.lookUp(from, m, partition, lookUp, after, (it) =>
@@ -248,7 +254,6 @@ export class TopicOwner implements PartitionListener {
           this.#answer(from, call, said, term, this.#topics.reach(topic, outcome))
           this.#history(from, call, topic, partition, outcome, after, pageBytes)
         }
-        const line = `${from} ${sid} ${topic}`
         const isFree = receipts.length === 0 && !this.#order.waits(line)
         if (isFree || command.kind === 'note') send()
         else {
@@ -271,8 +276,10 @@ export class TopicOwner implements PartitionListener {
         // A later `{sub}` may be answered in this turn. This detach must not undo it.
         if (outcome.detach === true) this.#topics.flush()
         this.#placed(actor, topic, command, outcome)
+        if (dropped !== undefined) this.receive(from, dropped)
       },
       refused: (why) => {
+        entered?.()
         this.#refuse(from, call, topic, why)
         this.#topics.find(topic)?.trim(from)
       },

@@ -132,3 +132,20 @@ test('who comes back while the owner of a chat is slow to answer stays online, a
   expect(second.pres('msg')).toHaveLength(1)
   expect(world.node(1).owner.online(chat, b.uid)).toBe(true)
 })
+
+test('a session that is let in after its node has given up is not there', async () => {
+  const { world, b } = await contacts()
+  b.gone()
+  await world.settle(graceMs + 200)
+  const raft = world.groupOf(group)
+  raft.commits = false
+  const session = b.beside('late')
+  const id = session.send(group, { kind: 'sub', mode: 'JRWP' })
+  await world.settle(4_200)
+  expect(session.answer(id)).toMatchObject({ code: 504 })
+  raft.commits = true
+  raft.commit()
+  await world.settle(graceMs + 500)
+  expect(world.node(1).owner.reads(group, b.uid)).toBe(false)
+  expect(world.node(1).owner.online(group, b.uid)).toBe(false)
+})
