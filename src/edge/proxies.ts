@@ -116,7 +116,6 @@ export class Proxies {
       agentChanged: (uid, ua) => this.#watches.agentChanged(uid, ua),
       ownRights: (uid, mode) => this.#watches.hide(uid, (mode & P) === 0),
       seesOthers: (uid) => this.#proxies.get(meTopic(uid))?.hasRight(uid, P) === true,
-      detached: (sid, uid, topic) => this.#detached(sid, uid, topic),
       evicted: (subscriber, topic) => this.#evicted(subscriber, topic),
       idle: (topic) => {
         if (this.#isCurrent(topic)) this.#proxies.delete(topic.name)
@@ -293,8 +292,8 @@ export class Proxies {
   }
 
   /**
-   * The owner has evicted the session. But a report of this node, on its way at that moment, may have
-   * told it again that the session is here.
+   * The owner has evicted the session, or the topic was deleted. The owner counts the sessions of a deleted topic until it is told.
+   * And a report of this node, on its way at that moment, may have told it again that the session is here.
    */
   #evicted(subscriber: Subscriber, topic: TopicName): void {
     this.#dropped(topic, subscriber)

@@ -29,9 +29,7 @@ export interface ProxyDeps {
    * for which it was too slow; null if it came with a cursor.
    */
   behind(topic: ProxyTopic, attachment: Attachment, missed: DataEvent | null): void
-  /** The owner has detached a session. */
-  detached(sid: SessionId, uid: UserId, topic: TopicName): void
-  /** The owner has evicted a session. */
+  /** The owner has evicted a session, or the topic was deleted. */
   evicted(subscriber: Subscriber, topic: TopicName): void
   /** Nobody on this node listens any more. */
   idle(topic: ProxyTopic): void

@@ -368,10 +368,10 @@ export class ProxyTopic {
   }
 
   #close(event: TopicEvent): void {
-    for (const [sid, { uid, past }] of this.sessions) {
+    for (const [sid, { subscriber, past }] of this.sessions) {
       if (past.includes(event)) continue // it came when the topic was there again
       this.sessions.delete(sid)
-      this.#deps.detached(sid, uid, this.name)
+      this.#deps.evicted(subscriber, this.name)
     }
     this.watchers.clear()
     this.#known.clear()

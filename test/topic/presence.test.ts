@@ -149,3 +149,16 @@ test('a session that is let in after its node has given up is not there', async 
   expect(world.node(1).owner.reads(group, b.uid)).toBe(false)
   expect(world.node(1).owner.online(group, b.uid)).toBe(false)
 })
+
+test('the owner of a deleted group forgets who was there', async () => {
+  const { world, a, b } = await contacts()
+  const { owner } = world.node(1)
+  await b.beside('b on me').me()
+  const before = owner.topicCount
+  expect(await a.ask(group, { kind: 'del', what: 'topic', hard: true })).toMatchObject({
+    code: 200,
+  })
+  await world.settle(graceMs + 500)
+  expect(owner.sessions(group)).toBe(0)
+  expect(owner.topicCount).toBe(before - 1)
+})

@@ -56,7 +56,6 @@ function world() {
     agentChanged() {},
     ownRights() {},
     seesOthers: () => true,
-    detached() {},
     evicted() {},
     idle() {},
   })

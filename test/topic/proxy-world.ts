@@ -35,7 +35,6 @@ export function proxyWorld(mode = 0x0f) {
     agentChanged() {},
     ownRights() {},
     seesOthers: () => true,
-    detached() {},
     evicted() {},
     idle() {},
   })
