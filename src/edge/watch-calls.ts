@@ -28,10 +28,18 @@ export interface WatchCallsDeps {
   later(task: () => void): void
 }
 
+interface Waiting {
+  readonly proxy: ProxyTopic
+  readonly watcher: Watcher
+  readonly since: number | undefined
+}
+
 /** Tells the owners of topics which users on this node watch them. */
 export class WatchCalls {
   readonly #deps: WatchCallsDeps
   readonly #queue: FairQueue<UserId>
+  /** By user and topic. A later call takes the place of one that waits: users can ask for them faster than owners answer. */
+  readonly #waiting = new Map<string, Waiting>()
 
   constructor(deps: WatchCallsDeps) {
     this.#deps = deps
@@ -43,12 +51,20 @@ export class WatchCalls {
   }
 
   /** If the topic's latest message came at `since` or later, the user is told about it, ms. */
-  watch(proxy: ProxyTopic, watcher: Watcher, since?: number): void {
-    const [uid] = watcher
+  watch(proxy: ProxyTopic, latest: Watcher, since?: number): void {
+    const [uid, ua, visibility = 'shown'] = latest
+    const key = `${uid} ${proxy.name}`
+    const before = this.#waiting.get(key)
+    const earlier = before?.proxy === proxy ? before : undefined
+    const watcher: Watcher = earlier?.watcher[3] === true ? [uid, ua, visibility, true] : latest
     proxy.watch(watcher)
+    this.#waiting.set(key, { proxy, watcher, since: since ?? earlier?.since })
+    if (before !== undefined) return
     this.#queue.add(uid, (done) => {
+      const it = this.#waiting.get(key)
+      this.#waiting.delete(key)
       // They went while the call waited. The owner never heard of them.
-      if (proxy.watchers.has(uid)) this.#call(proxy, watcher, since, done)
+      if (it?.proxy.watchers.has(uid) === true) this.#call(it.proxy, it.watcher, it.since, done)
       else done()
     })
   }

@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest'
+import type { Calls, OnAnswer } from '../../src/edge/calls.ts'
+import { maxWatchCalls, WatchCalls } from '../../src/edge/watch-calls.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { noMetrics } from '../../src/ports.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { proxyWorld, uid } from './proxy-world.ts'
 import { Client } from './world.ts'
 
 /** Who is online, and what is told of it, when things happen at awkward moments. */
@@ -161,4 +166,30 @@ test('the owner of a deleted group forgets who was there', async () => {
   await world.settle(graceMs + 500)
   expect(owner.sessions(group)).toBe(0)
   expect(owner.topicCount).toBe(before - 1)
+})
+
+test('of many changes that wait for their turn the owner is told only the last', () => {
+  const answers: OnAnswer[] = []
+  const sent: TopicMessage[] = []
+  const call: Calls['call'] = (_partition, make, _forMs, answered) => {
+    sent.push(make(0, false))
+    answers.push(answered)
+  }
+  const watchCalls = new WatchCalls({
+    calls: { call } as Calls,
+    metrics: noMetrics,
+    isCurrent: () => true,
+    isWatching: () => true,
+    tellOwner() {},
+    known() {},
+    later() {},
+  })
+  const { proxy } = proxyWorld()
+  for (let n = 0; n < maxWatchCalls; n++) watchCalls.watch(proxy, [uid, ''])
+  watchCalls.watch(proxy, [uid, '', 'shown', true])
+  for (let n = 1; n <= 10; n++) watchCalls.watch(proxy, [uid, `app ${n}`, 'hidden'])
+  for (const answered of answers) answered([topicKinds.interested, 0, 1, 0, []], true, false)
+  expect(sent.slice(maxWatchCalls)).toEqual([
+    [topicKinds.watch, 0, proxy.name, uid, 'app 10', 'hidden', true],
+  ])
 })
