@@ -1,7 +1,10 @@
+import { P } from '../chat/access-mode.ts'
+import type { MeRow } from '../chat/ask.ts'
 import { pickColumns, putColumns, shownColumns } from '../chat/columns.ts'
 import type { GetQuery, Json, SessionId } from '../chat/command.ts'
 import type { HistoryPart, ListPart, ReplyPart } from '../chat/outcome.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
@@ -295,9 +298,19 @@ export class Answering {
     const updated = value['updated']
     value['updated'] = Math.max(typeof updated === 'number' ? updated : 0, card.updated)
     if (card.seen !== undefined && value['acs'] !== undefined && part.isUnseen !== true) {
-      value['seen'] = { when: card.seen.when, ua: card.seen.ua }
+      const { when, ua } = card.seen
+      if (await this.#seesOthers(reader.subscriber, until)) value['seen'] = { when, ua }
     }
     return metaMessage(to, part.part, value, ts)
+  }
+
+  /** False for a user who hides (protocol.md 6.2), and if that cannot be found out in time. */
+  async #seesOthers(subscriber: Subscriber, until: number): Promise<boolean> {
+    const { uid, sid } = subscriber
+    const me = this.#deps.proxies.get(meTopic(uid))
+    if (me?.sessions.get(sid)?.live === true) return me.hasRight(uid, P)
+    const answer = await this.#deps.ask(uid, { kind: 'row', uid }, until, payerOf(subscriber))
+    return (((answer as MeRow | null | undefined)?.acs.want ?? 0) & P) !== 0
   }
 
   /**

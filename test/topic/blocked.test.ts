@@ -68,6 +68,23 @@ test.each<[string, Command]>([
   expect(await seen()).toEqual([undefined, undefined])
 })
 
+test('who hides on `me` is not told when the other one was here, on any of their sessions', async () => {
+  const { world, clients } = await Scene.make(spread, 2)
+  const [a, b] = [clients[0]!, clients[1]!]
+  const chat = p2pName(a.uid, b.uid)
+  const notOnMe = new Client(world, 3, a.uid, 'not-on-me')
+  for (const client of [a, b, notOnMe]) await client.sub(chat)
+  for (const client of [a, b]) await client.me()
+  b.gone()
+  await world.settle(graceMs + 500)
+  const seen = async (client: Client): Promise<unknown> =>
+    (await client.ask(chat, { kind: 'get', query: { what: ['desc'] } })).desc.seen
+  const when = { when: expect.any(String), ua: 'test' }
+  expect([await seen(a), await seen(notOnMe)]).toEqual([when, when])
+  expect(await a.ask(meTopic(a.uid), set({ mode: 'JS' }))).toMatchObject({ code: 200 })
+  expect([await seen(a), await seen(notOnMe)]).toEqual([undefined, undefined])
+})
+
 test.each<[string, (who: UserId) => Command]>([
   ['blocked', () => set({ mode: 'N' })],
   ['banned', (user) => set({ user, mode: 'N' })],
