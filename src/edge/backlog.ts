@@ -1,4 +1,5 @@
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
+import { each, infoKey, passing } from './news-key.ts'
 
 /** There are messages up to `seq`, which nobody on this node may read, or for which there was no room. */
 interface PassedEvent {
@@ -20,6 +21,31 @@ export function withoutMessages(backlog: readonly Streamed[]): Streamed[] {
   const last = backlog.findLast(isMessage)
   const others = backlog.filter((event) => !isMessage(event) && !isNews(event))
   return last === undefined ? others : [...others, { kind: 'passed', seq: last.seq }]
+}
+
+/** Marks and other notes that stay in a full backlog. Above: the oldest go. */
+export const maxNotes = maxBacklog / 4
+
+/** Typing goes. Of marks and of who is online only the last word stays. All that changes rights stays, in its order. */
+export function withoutOldNews(backlog: readonly Streamed[]): Streamed[] {
+  const later = new Set<string>()
+  let notes = 0
+  const stays = (event: Streamed): boolean => {
+    const key = keyOf(event)
+    if (key === passing || later.has(key)) return false
+    if (key !== each) later.add(key)
+    return event.kind !== 'info' || ++notes <= maxNotes
+  }
+  return backlog.toReversed().filter(stays).reverse()
+}
+
+/** Events with one key say the same kind of thing to the same people. */
+function keyOf(event: Streamed): string {
+  if (event.kind === 'info') return infoKey(event.onlyOwn === true ? 'own' : 'all', event)
+  if (event.kind !== 'pres') return each
+  const what = event.what === 'off' ? 'on' : event.what
+  if (what !== 'on' && what !== 'read' && what !== 'recv') return each
+  return `${what} ${event.to} ${event.src} ${event.onlyUser} ${event.needs}`
 }
 
 function isMessage(event: Streamed): event is DataEvent | PassedEvent {

@@ -9,7 +9,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
-import { maxBacklog, takesOut, withoutMessages } from './backlog.ts'
+import { maxBacklog, takesOut, withoutMessages, withoutOldNews } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { KnownWatchers } from './known-watchers.ts'
@@ -227,7 +227,7 @@ export class ProxyTopic {
   #hear(event: Streamed): void {
     if (this.#backlog === null) return this.#take(event)
     if (this.#backlog.length >= Math.max(maxBacklog, 2 * this.#stayed)) {
-      this.#backlog = withoutMessages(this.#backlog)
+      this.#backlog = withoutOldNews(withoutMessages(this.#backlog))
       this.#stayed = this.#backlog.length
     }
     this.#backlog.push(event)

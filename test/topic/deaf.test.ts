@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { DataEvent, TopicEvent } from '../../src/chat/event.ts'
-import { maxBacklog, withoutMessages } from '../../src/edge/backlog.ts'
+import { maxBacklog, maxNotes, withoutMessages } from '../../src/edge/backlog.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
@@ -145,4 +145,29 @@ test('a backlog that is full of other events is not looked through for each furt
   proxy.events(1, [watched])
   for (let n = 0; n < maxBacklog + 100; n++) proxy.events(1, [{ kind: 'agent', ua: '' }])
   expect(looks).toBeLessThan(20)
+})
+
+function note(what: string, seq: number): TopicEvent {
+  return { kind: 'info', from: uid, what, seq, skipSid: '', skipOwn: false, toWatchers: false }
+}
+
+test('a full backlog drops typing and old marks, and keeps changes of rights in their place', () => {
+  const { proxy, got, session } = proxyWorld()
+  proxy.enter(session('a'), 0)
+  proxy.attaching()
+  for (let seq = 1; seq < maxBacklog / 2; seq++) proxy.events(1, [note('kp', 0), note('read', seq)])
+  proxy.events(1, [{ kind: 'modes', uid, want: 1, given: 1, member: true }])
+  proxy.events(1, [note('recv', 1), note('recv', 2)])
+  proxy.attached(1, 0, [])
+  expect(got).toMatchObject([{ info: { what: 'read', seq: maxBacklog / 2 - 1 } }])
+})
+
+test('of other notes a full backlog keeps the latest', () => {
+  const { proxy, got, session } = proxyWorld()
+  proxy.enter(session('a'), 0)
+  proxy.attaching()
+  for (let seq = 0; seq <= maxBacklog; seq++) proxy.events(1, [note('data', seq)])
+  proxy.attached(1, 0, [])
+  expect(got).toHaveLength(maxNotes + 1)
+  expect(got.at(-1).info.seq).toBe(maxBacklog)
 })
