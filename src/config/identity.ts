@@ -76,7 +76,7 @@ export function takeIdentity(config: NodeConfig, clusterKey: Uint8Array, nowMs: 
  * The cluster has refused this start, because the folder is an older copy. If the folder kept its boot id, the next start
  * would look like one that has missed nothing.
  */
-export function forgetStart(data: string, identity: Identity): void {
+export function takeStartBack(data: string, identity: Identity): void {
   const { clusterId, name, index, previousBoot, incarnation } = identity
   storeIdentity(data, { clusterId, name, index, bootId: previousBoot, incarnation })
 }

@@ -30,7 +30,7 @@ import { deliverySideOf, type DeliverySide } from './delivery-side.ts'
 import { Expelled } from './expelled.ts'
 import type { NodeFactsReader } from '../admin/node-facts.ts'
 import { splitAddress } from '../config/address.ts'
-import { forgetStart, takeIdentity, type Identity } from '../config/identity.ts'
+import { takeStartBack, takeIdentity, type Identity } from '../config/identity.ts'
 import { firstMembers, rememberMembers } from '../placement/known-members.ts'
 import { clockMembers, isRemovedMember, membersToLink } from '../placement/member-list.ts'
 import { Mint } from './mint.ts'
@@ -348,7 +348,7 @@ export class FlotillaNode implements RunningNode {
   #expelled(reason: Expulsion, by: string): void {
     const { name, data } = this.#config.self
     this.#clients.isRemoved ||= reason === 'removed'
-    if (reason === 'old-copy') forgetStart(data, this.identity)
+    if (reason === 'old-copy') takeStartBack(data, this.identity)
     this.#deps.fatal(new Expelled(reason, name, data, by))
   }
 

@@ -14,7 +14,7 @@ import { encodeEffects } from './effect.ts'
 import { EntityCache } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import type { Slot } from './entity-cache.ts'
-import type { OwnerError } from '../errors.ts'
+import { NewerFormat, type OwnerError } from '../errors.ts'
 import { changesOf, RuleEnv, timed, tooLargeOutcome } from './evaluation.ts'
 import type { Evaluation, Receipt, Sink } from './evaluation.ts'
 import { IncomingFacts } from './facts.ts'
@@ -394,7 +394,7 @@ export class Partition {
   }
 
   #broken(error: unknown): void {
-    // The store has called its onFatal, and the process is about to stop.
+    if (error instanceof NewerFormat) throw error // it ends the node; otherwise the store has done that
     this.#logger.error({ partition: this.id, error: String(error) }, 'rows cannot be read')
   }
 }
