@@ -257,6 +257,7 @@ test('a sweep that the end of a term cuts short goes on in the next one', async 
 
 test('a topic whose sweep breaks its rule is left alone, and the others are swept', async () => {
   const it = (await filled(100)).restart({ keepMessages: 50 })
+  // oxlint-disable-next-line unbound-method -- it is called with its topic below
   const { ask } = Conversation.prototype
   let failures = 0
   const spy = vi.spyOn(Conversation.prototype, 'ask')
