@@ -80,6 +80,7 @@ function stoodStill({ facts }: History, from: number, to: number): boolean {
 const notCounted: ReadonlySet<string> = new Set([
   'attach',
   'read-all',
+  'restored', // from another cluster, which is started for each backup
   'join',
   'drain',
   'activate',

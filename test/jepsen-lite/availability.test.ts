@@ -23,6 +23,12 @@ table(availability, [
   ['a majority is hit', [nemesis('start', 'x', { scope: 'all' }), ...half], [], strict],
   ['a minority is hit', [nemesis('start', 'x', { scope: 'minority' }), ...half], two, strict],
   ['only clients are hit', [nemesis('start', 'x', { scope: 'client' }), ...half], two, strict],
+  [
+    'backups are read from another cluster',
+    half.map((line) => ({ ...line, f: 'restored' })),
+    [],
+    strict,
+  ],
   ['half fails, and nobody set a floor', half, []],
   ['a machine too slow', half, 'unknown', { ...strict, minThroughput: 100_000 }],
 ])
