@@ -109,7 +109,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   }
 }
 
-/** Bodies are parsed before a route looks at the token, and to parse a large one takes seconds. */
+/** Bodies are parsed before a route looks at the token, and a large one holds up the node meanwhile. */
 function guardLargeBodies(app: FastifyInstance, options: AdminOptions): void {
   app.addHook('onRequest', async (request, reply) => {
     if (request.routeOptions.bodyLimit <= maxBodyBytes || hasToken(request, options)) return

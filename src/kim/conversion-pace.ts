@@ -1,7 +1,7 @@
 import type { Timers } from '../ports.ts'
 import type { DataObject } from '../session/client-protocol.ts'
 
-/** Formatted messages that become plain text in one step, for one client. Each may take a millisecond or two. */
+/** Formatted messages that become plain text in one step, for one client. */
 const formattedAtOnce = 16
 
 /** Lets others have their turn while many messages are converted. */

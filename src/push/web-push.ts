@@ -25,7 +25,7 @@ export class WebPush implements PushWay {
   readonly #contact: string
   readonly #keys: VapidKeys
   readonly #sender: HttpSender
-  /** By origin. To sign one takes longer than to encrypt a notice. */
+  /** By origin, so that not each notice needs a signature. */
   readonly #tokens = lruCache<string, string>(tokens.most, tokens.keptMs)
   /** Loaded with the first notice. */
   #library: Promise<Pick<typeof Library, 'generateRequestDetails' | 'getVapidHeaders'>> | null =
