@@ -4,7 +4,7 @@
  */
 export const coreMarks = [
   'raft: a campaign waits for a conf change to be applied',
-  'raft: a candidate learned from a refusal what is committed',
+  'raft: a member learned in an election what is committed',
   'raft: a heartbeat response opened a full window',
   'raft: a leader stepped down with entries not committed',
   'raft: a leader stepped down with reads pending',

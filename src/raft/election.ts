@@ -111,6 +111,8 @@ function requestVotes(core: Core, kind: 'pre-vote' | 'vote', term: Term, context
     m.term = term
     m.index = core.log.lastIndex
     m.logTerm = core.log.lastTerm
+    m.commit = core.log.committed
+    m.rejectHint = core.log.termOrNone(m.commit)
     m.context = context
     // A vote request names the log of the candidate and uses up its vote. Neither may be smaller
     // after a crash, or an old vote could elect a log that the voter never saw. So the request
@@ -120,12 +122,13 @@ function requestVotes(core: Core, kind: 'pre-vote' | 'vote', term: Term, context
   }
 }
 
-/** Answers a vote request. Only a real vote that is granted changes anything here. */
+/** Answers a vote request. Only a real vote that is granted promises anything. */
 export function onVoteRequest(core: Core, m: Message): void {
   const isPre = m.kind === 'pre-vote'
   const isFree = core.vote === none && core.lead === none
   const mayVote = core.vote === m.from || isFree || (isPre && m.term > core.term)
   const granted = mayVote && isUpToDate(core, m)
+  if (!granted) learnFromRefused(core, m)
   const answer = draftMessage(core, isPre ? 'pre-vote-response' : 'vote-response', m.from)
   if (!granted) refuse(core, answer)
   // A granted pre-vote carries the term that was asked about. A refusal carries the term that made
@@ -174,16 +177,31 @@ function refuse(core: Core, answer: MessageDraft): void {
 }
 
 /**
- * Candidates: takes over the commit index of a refusal. Returns false if that may have changed the
- * members, so that votes no longer count.
+ * Takes over the term and the commit index of a candidate that is refused. This member may be the
+ * only one that can win, and not know of the change of members that lets it. The term comes first: a
+ * leader of an earlier one may lack what is committed, and the candidate drops an answer of an
+ * earlier one.
  */
-function learnCommit(core: Core, m: Message): boolean {
+function learnFromRefused(core: Core, m: Message): void {
+  const term = m.kind === 'pre-vote' ? m.term - 1 : m.term
+  const { electionElapsed } = core
+  if (term > core.term) becomeFollower(core, term, none)
+  if (core.role === 'leader') return
+  const isStale = !learnCommit(core, m.commit, m.rejectHint)
+  if (isStale && core.role !== 'follower') becomeFollower(core, core.term, none)
+  // A candidate that cannot win must not delay this member's own campaign.
+  core.electionElapsed = electionElapsed
+}
+
+/**
+ * Another member knows the entry (index, term) as committed. Returns false if that may have changed
+ * the members, so that votes no longer count.
+ */
+function learnCommit(core: Core, index: Index, term: Term): boolean {
   const { log } = core
-  if (m.commit <= log.committed || log.termOrNone(m.commit) !== m.logTerm || m.logTerm === 0) {
-    return true
-  }
-  sometimes(true, 'raft: a candidate learned from a refusal what is committed')
-  log.commitTo(m.commit)
+  if (index <= log.committed || term === 0 || log.termOrNone(index) !== term) return true
+  sometimes(true, 'raft: a member learned in an election what is committed')
+  log.commitTo(index)
   return !hasUnappliedConfChange(core)
 }
 
@@ -203,7 +221,7 @@ export function onVoteResponse(core: Core, m: Message): void {
     if (!m.reject && m.term !== core.term + 1) return
   } else if (core.role !== 'candidate' || m.kind !== 'vote-response') return
   const result = countVote(core, m.from, !m.reject)
-  const isStale = m.reject && !learnCommit(core, m)
+  const isStale = m.reject && !learnCommit(core, m.commit, m.logTerm)
   if (result === 'pending' && !isStale) return
   if (result === 'lost' || isStale) becomeFollower(core, core.term, none)
   else if (core.role === 'pre-candidate') standReal(core, 'real')

@@ -39,14 +39,17 @@ export interface Message {
    */
   readonly index: Index
   /**
-   * From a leader: what it has committed. In append-response and refused votes: what the sender
-   * knows to be committed (in a refused vote, `logTerm` is the term of that entry).
+   * From a leader: what it has committed. In append-response, vote requests and refused votes: what
+   * the sender knows to be committed (in a refused vote, `logTerm` is the term of that entry).
    */
   readonly commit: Index
   readonly entries: readonly Entry[]
   readonly snapshot: Snapshot | null
   readonly reject: boolean
-  /** append-response with reject: up to where the logs may still agree. */
+  /**
+   * append-response with reject: up to where the logs may still agree. Vote requests: the term of the
+   * entry at `commit`; 0 if the sender does not say.
+   */
   readonly rejectHint: Index
   /**
    * heartbeat and read-index: number of the round of reads. vote: 1 if it follows a transfer. 0:
