@@ -113,12 +113,6 @@ export const corePatches: readonly Patch[] = [
   },
   {
     plants: 'K24',
-    file: 'src/raft/replication.ts',
-    find: 'peer.inflights.freeFirst()',
-    replace: "if (!mutant('K24')) $&",
-  },
-  {
-    plants: 'K24',
     file: 'src/raft/progress.ts',
     find: 'this.inflights.reset()',
     replace: "if (!mutant('K24')) $&",

@@ -5,7 +5,7 @@
 export const coreMarks = [
   'raft: a campaign waits for a conf change to be applied',
   'raft: a member learned in an election what is committed',
-  'raft: a heartbeat response opened a full window',
+  'raft: a heartbeat response found a full window',
   'raft: a leader stepped down with entries not committed',
   'raft: a leader stepped down with reads pending',
   'raft: a read waits for the first commit of the term',

@@ -168,7 +168,9 @@ export class Inflights {
   /** Frees the appends up to `index`: they have arrived. */
   freeTo(index: Index): void {
     while (this.count > 0 && (this.#indexes[this.#start] as Index) <= index) {
-      this.freeFirst()
+      this.bytes -= this.#sizes[this.#start] as number
+      this.#start = (this.#start + 1) % this.#capacity
+      this.count--
       if (this.allowed < this.maxMessages) this.allowed++
     }
   }
@@ -176,14 +178,6 @@ export class Inflights {
   /** An append was lost or overtaken, so those behind it were sent in vain. */
   narrow(): void {
     this.allowed = Math.max(1, this.count >> 1)
-  }
-
-  /** Makes room for one more append, in case all of them were lost. */
-  freeFirst(): void {
-    if (this.count === 0) return
-    this.bytes -= this.#sizes[this.#start] as number
-    this.#start = (this.#start + 1) % this.#capacity
-    this.count--
   }
 
   reset(): void {

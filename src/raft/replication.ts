@@ -131,16 +131,14 @@ function onRefusal(core: Core, peer: Progress, m: Message): void {
 }
 
 /**
- * Leaders: takes the answer to a heartbeat. What was lost on the way to that member is now sent
- * again.
+ * Leaders: takes the answer to a heartbeat. An append follows, an empty one if the window is full,
+ * and the answer to that shows what was lost. The window stays as it is: a member whose disk hangs
+ * answers heartbeats, too, and would have to keep all that it gets in memory.
  */
 export function onHeartbeatResponse(core: Core, leader: LeaderState, peer: Progress): void {
   peer.recentActive = true
   peer.probeSent = false
-  if (peer.state === 'replicate' && peer.inflights.isFull) {
-    sometimes(true, 'raft: a heartbeat response opened a full window')
-    peer.inflights.freeFirst()
-  }
+  sometimes(peer.inflights.isFull, 'raft: a heartbeat response found a full window')
   if (peer.match < core.log.lastIndex || peer.state === 'probe') peer.nudge = true
   core.sendDue = true
 }

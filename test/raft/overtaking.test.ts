@@ -70,3 +70,22 @@ test('one lost append halves the window, and each that arrives opens it by one',
   expect(widths.slice(0, 4)).toEqual([window, 0, window / 2, window])
   expect(group.member(2).applied).toBe(group.raft(1).status().commit)
 })
+
+test('a follower that answers heartbeats while its disk hangs gets one window and no more', () => {
+  const group = pair(1)
+  const [leader, follower] = [group.member(1), group.member(2)]
+  let taken = 0
+  for (let i = 0; i < 100; i++) {
+    group.tick(leader)
+    group.work(leader)
+    for (const m of group.network.splice(0)) {
+      taken += m.entries.length
+      group.deliver(m)
+    }
+    group.take(follower)
+  }
+  expect(taken).toBe(window)
+  group.store(follower)
+  group.settle()
+  expect(follower.applied).toBe(entries + 1)
+})

@@ -6,7 +6,6 @@ test('the window keeps what a list would keep, in messages and in bytes', () => 
   const act = fc.oneof(
     { weight: 12, arbitrary: fc.record({ add: fc.integer({ min: 0, max: 5 }) }) },
     { weight: 2, arbitrary: fc.record({ freeTo: fc.integer({ min: 0, max: 40 }) }) },
-    { weight: 2, arbitrary: fc.constant({ first: true }) },
     { weight: 1, arbitrary: fc.constant({ reset: true }) },
     { weight: 1, arbitrary: fc.constant({ narrow: true }) },
   )
@@ -19,7 +18,6 @@ test('the window keeps what a list would keep, in messages and in bytes', () => 
       for (const one of sequence as {
         add?: number
         freeTo?: number
-        first?: true
         reset?: true
         narrow?: true
       }[]) {
@@ -33,9 +31,6 @@ test('the window keeps what a list would keep, in messages and in bytes', () => 
           const left = twin.filter((sent) => sent.index > freeTo)
           allowed = Math.min(20, allowed + twin.length - left.length)
           twin = left
-        } else if (one.first) {
-          window.freeFirst()
-          twin.shift()
         } else if (one.narrow) {
           window.narrow()
           allowed = Math.max(1, Math.floor(twin.length / 2))
