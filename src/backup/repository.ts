@@ -24,6 +24,8 @@ export class Repository {
   readonly #seal: Seal
   /** Chunks that are known to be there. */
   readonly #known = new Set<string>()
+  /** How the mark of this process ends. Null: outside of `alone`. */
+  #ownMark: string | null = null
 
   constructor(storage: BackupStorage, seal: Seal) {
     this.storage = storage
@@ -98,6 +100,7 @@ export class Repository {
   /** From now on the backup exists. */
   async save(manifest: BackupManifest): Promise<void> {
     const packed = await this.#seal.pack(Buffer.from(JSON.stringify(manifest)))
+    await this.#confirm()
     await this.storage.write(`${manifestFolder}/${manifest.id}`, packed)
   }
 
@@ -109,9 +112,9 @@ export class Repository {
     for (const id of ids.slice(old.length)) {
       for (const chunk of chunksIn(await this.manifest(id))) needed.add(pathOf(chunk))
     }
-    for (const id of old) await this.storage.remove(`${manifestFolder}/${id}`)
+    for (const id of old) await this.#remove(`${manifestFolder}/${id}`)
     for (const path of await this.storage.list(chunkFolder)) {
-      if (!needed.has(path)) await this.storage.remove(path)
+      if (!needed.has(path)) await this.#remove(path)
     }
     return old
   }
@@ -126,28 +129,49 @@ export class Repository {
     if (seenAt + deadAfterMs > clock.now()) {
       throw this.#busy()
     }
-    const own = randomInt(1_000) // behind the point, so that who reads the time reads past it
-    let written = Buffer.alloc(0)
-    const renew = (): Promise<void> => {
-      written = Buffer.from(`${clock.now()}.${own}`)
-      return this.storage.write(markPath, written)
-    }
+    const own = `.${randomInt(2 ** 40)}` // behind the point, so that who reads the time reads past it
+    const renew = (): Promise<void> =>
+      this.storage.write(markPath, Buffer.from(`${clock.now()}${own}`))
     await renew()
     await pause(settleMs)
     // Two that began at the same moment have both found no mark. The last to write one goes on.
-    if ((await this.storage.read(markPath))?.equals(written) !== true) throw this.#busy()
+    if (!(await this.#isMarked(own))) throw this.#busy()
+    this.#ownMark = own
     let renewal = Promise.resolve()
     const renewing = setInterval(() => {
-      // If the place cannot be written, the backup itself fails with the reason.
-      renewal = renew().catch(() => undefined)
+      // If the place cannot be written or is lost, the backup itself fails with the reason.
+      renewal = this.#confirm()
+        .then(renew)
+        .catch(() => undefined)
     }, deadAfterMs / 5)
     try {
       return await write()
     } finally {
       clearInterval(renewing)
       await renewal
-      await this.storage.remove(markPath)
+      this.#ownMark = null
+      if (await this.#isMarked(own)) await this.storage.remove(markPath)
     }
+  }
+
+  async #isMarked(own: string): Promise<boolean> {
+    return (await this.storage.read(markPath))?.toString().endsWith(own) === true
+  }
+
+  /**
+   * A process that stood still, or could not reach the place, is taken for dead. What it knows of the place is worthless then:
+   * chunks that it counts on may be gone, and others may be needed. So this comes before every step that can harm a backup.
+   */
+  async #confirm(): Promise<void> {
+    if (this.#ownMark === null || (await this.#isMarked(this.#ownMark))) return
+    throw new BackupUnusable(
+      `this backup was taken for dead, and another one may have used ${this.storage.name} meanwhile. Start again`,
+    )
+  }
+
+  async #remove(path: string): Promise<void> {
+    await this.#confirm()
+    await this.storage.remove(path)
   }
 
   #busy(): BackupUnusable {

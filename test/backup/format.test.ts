@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { chunksOf } from '../../src/backup/chunks.ts'
 import type { BackupManifest } from '../../src/backup/manifest.ts'
 import { Repository } from '../../src/backup/repository.ts'
@@ -125,4 +125,42 @@ test('two backups at the same time in one place: the second has to wait, also fo
   await expect(there.alone(clock, () => Promise.resolve('too early'))).rejects.toThrow('died')
   now += 2_000
   await expect(there.alone(clock, () => Promise.resolve('late'))).resolves.toBe('late')
+})
+
+describe('a backup that was taken for dead', () => {
+  const clock = { now: () => 1_000 }
+  const opened = () => new Repository(openStorage(place), new Seal(null))
+  const othersMark = Buffer.from('2000.7')
+  const takeOver = () => openStorage(place).write('running', othersMark)
+  afterEach(() => void vi.useRealTimers())
+
+  test('stops removing chunks, for the next one may count on them', async () => {
+    const slow = opened()
+    for (const text of ['a', 'b', 'c']) await slow.put(Buffer.from(text))
+    const remove = slow.storage.remove.bind(slow.storage)
+    slow.storage.remove = (path) => remove(path).then(takeOver)
+    await expect(slow.alone(clock, () => slow.prune(1))).rejects.toThrow('taken for dead')
+    expect(await slow.storage.list('chunks')).toHaveLength(2)
+  })
+
+  test('does not come to exist, for its chunks may be gone', async () => {
+    const slow = opened()
+    const written = slow.alone(clock, async () => {
+      const { name } = await slow.put(content)
+      const next = opened()
+      await next.alone({ now: () => 302_000 }, () => next.prune(1))
+      await slow.save(manifestOf('1', [name]))
+    })
+    await expect(written).rejects.toThrow('taken for dead')
+    expect(await slow.ids()).toEqual([])
+  })
+
+  test('neither renews nor removes the mark of the next one', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+    await opened().alone(clock, async () => {
+      await takeOver()
+      vi.advanceTimersByTime(60_000)
+    })
+    expect(await openStorage(place).read('running')).toEqual(othersMark)
+  })
 })
