@@ -71,14 +71,14 @@ export async function createBackup(
     counts.addedBytes += added
     return name
   }
-  const erased: UserId[] = []
+  const erased = new Set<UserId>()
   let done = 0
   await inLanes(partitions.keys(), async (i) => {
     for await (const rows of chunksOf(source.rows(i + 1))) {
       for (const row of rows) {
         countRow(row, counts)
         const user = erasedUserIn(row)
-        if (user !== null) erased.push(user)
+        if (user !== null) erased.add(user)
         const file = fileIn(row)
         if (file !== null) found.set(file.id, { ...file, partition: i })
       }
@@ -93,8 +93,7 @@ export async function createBackup(
       `the cluster is empty, and the backups in ${to.storage.name} are not. Restore one of them, or give this cluster a place of its own`,
     )
   }
-  const isErased = new Set<string>(erased)
-  const wanted = [...found.values()].filter(({ uid }) => !isErased.has(uid))
+  const wanted = [...found.values()].filter(({ uid }) => !erased.has(uid as UserId))
   const whole = before?.files.filter((file) => to.has(file.chunks))
   const kept = new Map(whole?.map((file) => [file.id, file]))
   const files: StoredFile[] = []
@@ -119,10 +118,10 @@ export async function createBackup(
     partitions,
     files,
     missingFiles,
-    erased: erased.sort(),
+    erased: [...erased].sort(),
     ...(source.isRescued === true && { isRescued: true }),
   }
-  const cleaned = await withoutErased(manifest, before, [...found.values()], to)
+  const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
   await to.save(cleaned)
   return cleaned
 }
@@ -133,11 +132,12 @@ export async function createBackup(
  */
 function withoutErased(
   manifest: BackupManifest,
+  users: ReadonlySet<UserId>,
   before: BackupManifest | null,
   files: readonly FoundFile[],
   at: Repository,
 ): Promise<BackupManifest> {
-  const [users, known] = [new Set(manifest.erased), new Set(before?.erased)]
+  const known = new Set(before?.erased)
   const isAnyNew = [...users].some((user) => !known.has(user))
   const theirs = files.filter(({ uid }) => users.has(uid as UserId))
   const withFiles = new Set(theirs.map(({ partition }) => partition))
