@@ -54,15 +54,19 @@ const routes: readonly (readonly ['GET' | 'POST', url: string, run: Run])[] = [
     `${prefix}/users/:user`,
     (to, it) => withUser(it, (user) => to.account(user, it.rows, it.login, it.by)),
   ],
-  ['GET', `${prefix}/files/:file`, (to, it) => withFile(it, (file) => to.hasFile(file))],
+  [
+    'GET',
+    `${prefix}/files/:file`,
+    (to, it) => withFile(it, (file) => to.hasFile(file, uploaderIn(it))),
+  ],
   [
     'POST',
     `${prefix}/files/:file`,
     (to, it) =>
       withFile(it, (file) => {
-        const { size, type = '', hash = '', at, uid = '' } = it.query
+        const { size, type = '', hash = '', at } = it.query
         const facts = { size: Number(size), type, hash, at: Number(at) }
-        return to.file(file, facts, parseUserId(uid) ?? '')
+        return to.file(file, facts, uploaderIn(it))
       }),
   ],
 ]
@@ -103,6 +107,10 @@ function rowsIn(body: Uint8Array): Pick<RouteRequest, 'rows' | 'login'> {
     else login = value
   }
   return { rows, login }
+}
+
+function uploaderIn({ query }: RouteRequest): UserId | '' {
+  return parseUserId(query['uid'] ?? '') ?? ''
 }
 
 async function withTopic<T>(

@@ -107,10 +107,10 @@ export class Restorations {
 
   /**
    * → true: the cluster has the file, so its bytes need not be sent. Either way no round removes it, or the bytes that
-   * come, before its topic is back.
+   * come, before its topic is back. `uid`: who has uploaded it.
    */
-  async hasFile(file: FileId): Promise<AdminAnswer<boolean>> {
-    const held = await orderFrom(this.#topics, file, { kind: 'file-begin', uid: '', holdMs })
+  async hasFile(file: FileId, uid: UserId | ''): Promise<AdminAnswer<boolean>> {
+    const held = await orderFrom(this.#topics, file, { kind: 'file-begin', uid, holdMs })
     if (!held.ok) return held
     const found = await orderFrom(this.#topics, file, { kind: 'file-find' })
     return found.ok

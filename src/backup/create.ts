@@ -98,12 +98,12 @@ export async function createBackup(
   const kept = new Map(whole?.map((file) => [file.id, file]))
   const files: StoredFile[] = []
   const missingFiles: FileId[] = []
-  for (const { id, facts } of wanted) {
+  for (const { id, facts, uid } of wanted) {
     const known = kept.get(id)
     counts.bytes += known?.size ?? 0 // `put` counts the others
     const file = known ?? (await copyFile(source, id, facts, put))
     if (file === null) missingFiles.push(id)
-    else files.push(file)
+    else files.push({ ...file, uid })
     listener.progress(counts, files.length, wanted.length)
   }
   const manifest: BackupManifest = {

@@ -59,4 +59,6 @@ export interface StoredFile {
   /** SHA-256 of the content, hexadecimal. */
   readonly hash: string
   readonly chunks: readonly string[]
+  /** Who has uploaded it. Empty: it was at sign-up. Missing: the program was too old to say it. */
+  readonly uid?: string
 }

@@ -28,7 +28,8 @@ export interface RunningCluster {
   member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<boolean>
   /** Rejects if the account is there, or its login name belongs to somebody else. */
   account(user: UserId, rows: Uint8Array): Promise<void>
-  hasFile(file: FileId): Promise<boolean>
+  /** If not, it learns that the file is coming, and whose it is. */
+  hasFile(file: StoredFile): Promise<boolean>
   file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void>
 }
 
@@ -143,7 +144,7 @@ export class SingleRestore {
   async #fetchFiles(files: Iterable<FileId>): Promise<void> {
     for (const id of new Set(files)) {
       const file = this.#stored.get(id)
-      if (file === undefined || (await this.#to.hasFile(id))) continue
+      if (file === undefined || (await this.#to.hasFile(file))) continue
       const from = this.#from
       const parts = async function* () {
         for (const chunk of file.chunks) yield await from.get(chunk)

@@ -72,3 +72,11 @@ test('a cluster that waits for its restore does not put an empty backup before t
   await expect(backup(new World())).rejects.toThrow('the cluster is empty')
   expect((await opened().manifest('latest')).id).toBe(real.id)
 })
+
+test('a backup says who has uploaded a file, also if the one before did not', async () => {
+  const w = withFile()
+  const first = await backup(w)
+  expect(first.files).toMatchObject([{ uid: anna }])
+  await opened().save({ ...first, files: first.files.map(({ uid: _, ...file }) => file) })
+  expect((await backup(w)).files).toEqual(first.files)
+})

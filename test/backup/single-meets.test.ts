@@ -5,11 +5,13 @@ import { rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
 import type { RunningCluster } from '../../src/backup/single.ts'
 import type { Row } from '../../src/chat/entity.ts'
+import { decodeManifest } from '../../src/chat/file-manifest.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { anna, codes, limits, people, pub, team } from '../chat/world.ts'
@@ -55,7 +57,7 @@ function backUp(w: World): (meanwhile?: Meanwhile) => Promise<unknown> {
   )
   const files = [...w.rows.keys()]
     .filter((id) => id.startsWith('fil:'))
-    .map((id) => ({ id, chunks: [] }))
+    .map((id) => ({ id, chunks: [], uid: anna }))
   const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
   const decoded = (rows: Uint8Array): Row[] => rowsIn(rows).map((row) => topicRowOf(row)!)
   return (meanwhile = {}) => {
@@ -65,10 +67,10 @@ function backUp(w: World): (meanwhile?: Meanwhile) => Promise<unknown> {
         meanwhile.last?.()
         valueOf(await node.topic(topic, decoded(rows), admin))
       },
-      hasFile: async (file) => valueOf(await node.hasFile(file)),
-      async file({ id }) {
+      hasFile: async ({ id, uid }) => valueOf(await node.hasFile(id, uid as UserId)),
+      async file({ id, uid }) {
         meanwhile.bytes?.(id)
-        valueOf(await node.file(id, facts, ''))
+        valueOf(await node.file(id, facts, uid as UserId))
       },
     }
     const manifest = { partitions: [['chunk']], files } as never
@@ -107,6 +109,23 @@ test.for([
     },
   })
   expect(w.ask(file, { kind: 'file-find' })).toEqual({ file: facts, shown: false })
+})
+
+test('a file comes back as that of its uploader, so it counts for them and is erased with them', async () => {
+  const w = group()
+  const file = upload(w)
+  w.run(anna, team, pub('x', { files: [file] }))
+  const usage = () => [...w.rows.get(`use:${anna}`)!.values()]
+  const before = usage()
+  const restore = backUp(w)
+  close(w)
+  w.now += 2 * graceMs
+  expect(sweepFile(w, file)).toBe(true)
+  await restore()
+  expect([...w.rows.get(file)!.values()].map(({ value }) => decodeManifest(value).uid)).toEqual([
+    anna,
+  ])
+  expect(usage()).toEqual(before)
 })
 
 test('the files of messages that are sent later come back, too', async () => {

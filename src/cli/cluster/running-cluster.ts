@@ -1,6 +1,5 @@
 import type { RunningCluster } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
-import type { FileId } from '../../ids/file-id.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { AdminRefused } from './admin-client.ts'
@@ -43,16 +42,17 @@ export class ClusterInUse implements RunningCluster {
     await this.#send(`users/${user}`, rows)
   }
 
-  async hasFile(file: FileId): Promise<boolean> {
-    const { body } = await this.#parts.call('GET', `/v1/restorations/files/${fileText(file)}`)
+  async hasFile({ id, uid = '' }: StoredFile): Promise<boolean> {
+    const path = `/v1/restorations/files/${fileText(id)}?uid=${uid}`
+    const { body } = await this.#parts.call('GET', path)
     return (body as { value: boolean }).value
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
     const { id, at } = this.#manifest
     await sendFile(this.#parts, `/v1/restores/${encodeURIComponent(id)}`, file, parts)
-    const { size, type, hash } = file
-    const facts = new URLSearchParams({ size: String(size), type, hash, at: String(at) })
+    const { size, type, hash, uid = '' } = file
+    const facts = new URLSearchParams({ size: String(size), type, hash, at: String(at), uid })
     await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, new Uint8Array(0))
   }
 
