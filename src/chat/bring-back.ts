@@ -83,6 +83,7 @@ export function bringBackTopic(
   const state = new TopicState(name, back, isNew ? undefined : before)
   state.rare.reactions.skipTo(before.lastReaction)
   state.rare.attachments.forget(state.hiddenFrom('', 1, saved.seq + 1))
+  state.rare.scheduled.comeBack((id) => state.rare.sentKeys.find(id) !== undefined, env.now)
   const { description } = state
   description.tags = description.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
   description.epoch = (description.epoch ?? 0) + 1

@@ -164,6 +164,17 @@ export class Scheduled {
     return this.next > now ? [] : this.#take(({ due }) => due <= now, most)
   }
 
+  /**
+   * They are those of a backup. What `isDone`, by its id, was sent or deleted since, and goes. Of the others whose time is over
+   * nobody knows whether they were, or are still wanted: their authors see them as not sent.
+   */
+  comeBack(isDone: (id: string) => boolean, now: number): void {
+    this.#take(({ id }) => isDone(id), Infinity)
+    for (const it of this.takeDue(now, Infinity)) {
+      if (it.unsent === undefined) this.keepUnsent(it, 'topic-not-found', now)
+    }
+  }
+
   takeAll(): DueMessage[] {
     return this.#take(() => true, Infinity)
   }

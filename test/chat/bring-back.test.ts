@@ -134,3 +134,26 @@ test('reactions come back', () => {
   const [part] = w.run(ben, team, { kind: 'get', query: { what: ['react'] } } as never).parts
   expect(part).toMatchObject({ value: [{ seq: 2, reacts: [{ users: [anna] }] }] })
 })
+
+test('a scheduled message waits again only if its time has not come, and it was not deleted', () => {
+  const hourMs = 3_600_000
+  const schedule = (digit: string, hours: number): string => {
+    const idempotencyKey = { key: digit.repeat(16), request: 1 }
+    const message = { at: w.now + hours * hourMs, head: null, content: '"x"', idempotencyKey }
+    w.ask(team, { kind: 'schedule', uid: anna, ...message })
+    return idempotencyKey.key
+  }
+  const [missed, deleted, waiting] = [schedule('1', 1), schedule('2', 3), schedule('3', 4)]
+  backUp()
+  w.ask(team, { kind: 'unschedule', uid: anna, id: deleted })
+  w.ask(team, { kind: 'close-topic', admin })
+  w.now += 2 * hourMs
+  restore(team)
+  expect(w.ask(team, { kind: 'send-scheduled' })).toEqual({ sent: 0, unsent: 0 })
+  expect(w.ask(team, { kind: 'scheduled', uid: anna })).toMatchObject([
+    { id: waiting },
+    { id: missed, unsent: 'topic-not-found' },
+  ])
+  w.now += 2 * hourMs
+  expect(w.ask(team, { kind: 'send-scheduled' })).toEqual({ sent: 1, unsent: 0 })
+})
