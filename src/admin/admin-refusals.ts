@@ -23,6 +23,7 @@ export type AdminRefusal =
   | 'bad-login'
   | 'login-taken'
   | 'is-there'
+  | 'made-anew'
   | 'login-used'
   | 'external-id-used'
   | 'profile-runs'
@@ -163,6 +164,12 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     passing: false,
     says: (what) =>
       `${what} is there, and only what was deleted can be brought back. To look up what it had: flotilla backup show`,
+  },
+  'made-anew': {
+    status: 409,
+    passing: false,
+    says: (what) =>
+      `${what} was made and deleted again during its restore, which took restored messages along. Restore it again`,
   },
   'login-used': {
     status: 409,

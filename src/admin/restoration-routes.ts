@@ -37,12 +37,12 @@ const routes: readonly (readonly ['GET' | 'POST', url: string, run: Run])[] = [
   [
     'POST',
     `${prefix}/topics/:topic/messages`,
-    (to, it) => withTopic(it, (topic) => to.messages(topic, it.rows)),
+    (to, it) => withTopic(it, (topic) => to.messages(topic, it.rows, lifeIn(it))),
   ],
   [
     'POST',
     `${prefix}/topics/:topic`,
-    (to, it) => withTopic(it, (topic) => to.topic(topic, it.rows, it.by)),
+    (to, it) => withTopic(it, (topic) => to.topic(topic, it.rows, lifeIn(it), it.by)),
   ],
   [
     'POST',
@@ -107,6 +107,10 @@ function rowsIn(body: Uint8Array): Pick<RouteRequest, 'rows' | 'login'> {
     else login = value
   }
   return { rows, login }
+}
+
+function lifeIn({ query }: RouteRequest): number {
+  return Number(query['life']) || 0
 }
 
 function uploaderIn({ query }: RouteRequest): UserId | '' {

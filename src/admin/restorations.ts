@@ -38,6 +38,10 @@ function namesOf(account: UserRecord['account'], login: LoginRecord | null): Sav
   return names
 }
 
+function whyNot(answer: EntityResponse): AdminRefusal {
+  return answer === 'made-anew' ? answer : 'is-there'
+}
+
 /**
  * Brings single topics and users of a backup back into the running cluster. `rows`: as the backup has them. Only what was deleted
  * can be brought back, so nothing that people have now is lost.
@@ -49,24 +53,39 @@ export class Restorations {
     this.#topics = topics
   }
 
-  /** Messages of a topic that is not there yet. They are seen when `topic` brings it back. */
-  async messages(topic: TopicName, rows: readonly Row[]): Promise<AdminAnswer<unknown>> {
+  /**
+   * Messages of a topic that is not there yet. They are seen when `topic` brings it back. → the `life` to name with all that
+   * follows; 0: not known.
+   */
+  async messages(
+    topic: TopicName,
+    rows: readonly Row[],
+    life: number,
+  ): Promise<AdminAnswer<number>> {
     for (let n = 0; n < maxSweeps; n++) {
-      const taken = await orderFrom(this.#topics, topic, { kind: 'restore-messages', rows })
-      if (!taken.ok || taken.value === 'ok') return taken
-      if (taken.value !== 'erasing') return refusalOf('is-there', topic)
+      const taken = await orderFrom(this.#topics, topic, { kind: 'restore-messages', rows, life })
+      if (!taken.ok) return taken
+      if (typeof taken.value === 'number') return { ok: true, value: taken.value }
+      if (taken.value === 'ok') return { ok: true, value: life } // an owner of 0.2.0
+      if (taken.value !== 'erasing') return refusalOf(whyNot(taken.value), topic)
       const swept = await orderFrom(this.#topics, topic, { kind: 'sweep' })
       if (!swept.ok) return swept
     }
     return refusalOf('no-answer')
   }
 
-  async topic(topic: TopicName, rows: readonly Row[], by: string): Promise<AdminAnswer<unknown>> {
+  async topic(
+    topic: TopicName,
+    rows: readonly Row[],
+    life: number,
+    by: string,
+  ): Promise<AdminAnswer<unknown>> {
     const { tags, epoch } = new TopicState(topic, rows).description
     const claimed = await this.#claim(topic, tags, epoch)
     if (!claimed.ok) return claimed
-    const order = { kind: 'restore-topic', rows, claimed: claimed.value, admin: by } as const
-    return this.#done(await orderFrom(this.#topics, topic, order), 'is-there', topic)
+    const order = { kind: 'restore-topic', rows, life, claimed: claimed.value, admin: by } as const
+    const made = await orderFrom(this.#topics, topic, order)
+    return made.ok && made.value !== 'ok' ? refusalOf(whyNot(made.value), topic) : made
   }
 
   /** Into a topic that others have kept. */

@@ -21,9 +21,10 @@ import type { TopicRow } from './row-facts.ts'
 /** A running cluster that takes single topics and users back. `rows`: as in a Raft entry. */
 export interface RunningCluster {
   hasTopic(topic: TopicName): Promise<boolean>
-  messages(topic: TopicName, rows: Uint8Array): Promise<void>
-  /** Rejects if the topic is there. */
-  topic(topic: TopicName, rows: Uint8Array): Promise<void>
+  /** `life`: 0 at first, and then what the last call returned. */
+  messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number>
+  /** Rejects if the topic is there, or has been since its first messages came. */
+  topic(topic: TopicName, rows: Uint8Array, life: number): Promise<void>
   /** Into a topic that is there. False: the user is a member already, or never was. */
   member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<boolean>
   /** Rejects if the account is there, or its login name belongs to somebody else. */
@@ -204,6 +205,7 @@ class OpenTopic {
   #isWanted = false
   #messages: Effect[] = []
   #bytes = 0
+  #life = 0
 
   constructor(name: TopicName, deps: OpenTopicDeps) {
     this.name = name
@@ -232,7 +234,7 @@ class OpenTopic {
       ...attachments.all(),
       ...scheduled.files(),
     ])
-    await this.#deps.to.topic(this.name, encodeEffects(this.#small))
+    await this.#deps.to.topic(this.name, encodeEffects(this.#small), this.#life)
     return true
   }
 
@@ -248,7 +250,7 @@ class OpenTopic {
 
   /** Also an empty part: it says whether the topic may come back. */
   async #send(): Promise<void> {
-    await this.#deps.to.messages(this.name, encodeEffects(this.#messages))
+    this.#life = await this.#deps.to.messages(this.name, encodeEffects(this.#messages), this.#life)
     this.#deps.sent(this.#messages.length)
     this.#messages = []
     this.#bytes = 0

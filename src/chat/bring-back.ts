@@ -17,23 +17,28 @@ import { listed, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
 import { UserRecord } from './user-record.ts'
 
+interface InLife {
+  /** {@link lifeOf} the topic, as it answered to the first messages. 0: not known. Missing: the sender is of 0.2.0. */
+  readonly life?: number
+}
+
 /** Requests that bring a part of a backup back. A part of the requests to entities. */
 export type RestoreRequest =
   /**
    * Conversation that is not there: writes messages of a backup, which nobody sees yet. → 'ok' | 'live' (it is
-   * there) | 'erasing' (`sweep` first, until it answers false)
+   * there) | 'erasing' (`sweep` first, until it answers false) | 'made-anew'. With a `life`, that takes the place of 'ok'.
    */
-  | { readonly kind: 'restore-messages'; readonly rows: readonly Row[] }
+  | ({ readonly kind: 'restore-messages'; readonly rows: readonly Row[] } & InLife)
   /**
    * Conversation that is not there: comes back with these rows of a backup, which are those of all tables below messages.
-   * `claimed`: its unique tags. → 'ok' | 'live'
+   * `claimed`: its unique tags. → 'ok' | 'live' | 'made-anew'
    */
-  | {
+  | ({
       readonly kind: 'restore-topic'
       readonly rows: readonly Row[]
       readonly claimed: readonly string[]
       readonly admin: string
-    }
+    } & InLife)
   /** Conversation: takes a member back, as the rows of a backup say. → boolean: has done so */
   | { readonly kind: 'restore-member'; readonly uid: UserId; readonly rows: readonly Row[] }
   /** User who was deleted: the account comes back, without login name and topics. → 'ok' | 'live' */
@@ -51,6 +56,14 @@ interface BroughtBack<S> {
   readonly state: S
   readonly writes: readonly Write[]
   readonly result: EntityResult
+}
+
+/**
+ * Of a topic that is not there. It changes if the topic is made and deleted again, which takes the messages along that a
+ * restore has written so far. Never 0.
+ */
+export function lifeOf({ head }: TopicState): number {
+  return head.deletions + 1
 }
 
 /**

@@ -6,7 +6,7 @@ import { J, P, channelReaderMode } from './access-mode.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, FoundRow, MeRow, RowTimes } from './ask.ts'
 import { ownColumns, pickColumns, shownColumns } from './columns.ts'
-import { bringBackMember, bringBackTopic, lastWrites } from './bring-back.ts'
+import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
 import { isOffered } from './command.ts'
 import type { Actor, Command } from './command.ts'
 import { withAudit } from './audit.ts'
@@ -124,18 +124,8 @@ export class Conversation implements Entity {
       case 'give-topic':
         return this.#tellingFiles(moderate(this.#state, ask, env))
       case 'restore-messages':
-      case 'restore-topic': {
-        if (this.#state.live) return respond('live')
-        if (this.#state.hasHiddenRows) return respond('erasing')
-        if (ask.kind === 'restore-messages') {
-          this.#restored.push(...ask.rows)
-          return respond('ok')
-        }
-        const { state, writes, result } = bringBackTopic(this.#state, ask, env)
-        this.#state = state
-        this.#restored = this.#restored.concat(writes)
-        return result
-      }
+      case 'restore-topic':
+        return this.#restore(ask, env)
       case 'restore-member':
         return this.#state.live ? bringBackMember(this.#state, ask, env) : respond(false)
       case 'call-end': {
@@ -162,6 +152,24 @@ export class Conversation implements Entity {
       default:
         return unreachable(ask)
     }
+  }
+
+  #restore(
+    ask: Extract<EntityRequest, { kind: 'restore-messages' | 'restore-topic' }>,
+    env: Env,
+  ): EntityResult {
+    if (this.#state.live) return respond('live')
+    const life = lifeOf(this.#state)
+    if ((ask.life ?? 0) > 0 && ask.life !== life) return respond('made-anew')
+    if (this.#state.hasHiddenRows) return respond('erasing')
+    if (ask.kind === 'restore-messages') {
+      this.#restored.push(...ask.rows)
+      return respond(ask.life === undefined ? 'ok' : life)
+    }
+    const { state, writes, result } = bringBackTopic(this.#state, ask, env)
+    this.#state = state
+    this.#restored = this.#restored.concat(writes)
+    return result
   }
 
   fact(fact: Fact, env: Env): EntityResult {

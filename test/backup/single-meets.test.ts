@@ -14,7 +14,7 @@ import type { FileId } from '../../src/ids/file-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
-import { anna, codes, limits, people, pub, team } from '../chat/world.ts'
+import { anna, chat, codes, limits, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 
 // The restore of one topic takes its time, and the cluster's own rounds go on meanwhile.
@@ -37,8 +37,8 @@ function upload(w: World, n = 0): FileId {
   return file
 }
 
-const rowsOf = (w: World): Row[] =>
-  [...w.rows.get(team)!.values()].sort((a, b) => a.table - b.table || Buffer.compare(a.key, b.key))
+const rowsOf = (w: World, topic = team): Row[] =>
+  [...w.rows.get(topic)!.values()].sort((a, b) => a.table - b.table || Buffer.compare(a.key, b.key))
 const isThere = (w: World, file: FileId): boolean => w.ask(file, { kind: 'file-find' }) !== null
 const sweepFile = (w: World, file: FileId): unknown => w.ask(file, { kind: 'file-sweep', graceMs })
 const close = (w: World): unknown => w.ask(team, { kind: 'close-topic', admin })
@@ -51,9 +51,12 @@ interface Meanwhile {
 }
 
 /** Takes a backup now. Call the result to restore the topic from it. */
-function backUp(w: World): (meanwhile?: Meanwhile) => Promise<unknown> {
+function backUp(w: World, saved = team): (meanwhile?: Meanwhile) => Promise<unknown> {
   const chunk = encodeEffects(
-    rowsOf(w).map(({ table, key, value }) => ({ key: rowKey(entityKey(team), table, key), value })),
+    rowsOf(w, saved).map(({ table, key, value }) => ({
+      key: rowKey(entityKey(saved), table, key),
+      value,
+    })),
   )
   const files = [...w.rows.keys()]
     .filter((id) => id.startsWith('fil:'))
@@ -62,10 +65,11 @@ function backUp(w: World): (meanwhile?: Meanwhile) => Promise<unknown> {
   const decoded = (rows: Uint8Array): Row[] => rowsIn(rows).map((row) => topicRowOf(row)!)
   return (meanwhile = {}) => {
     const to: Pick<RunningCluster, 'messages' | 'topic' | 'hasFile' | 'file'> = {
-      messages: async (topic, rows) => void valueOf(await node.messages(topic, decoded(rows))),
-      async topic(topic, rows) {
+      messages: async (topic, rows, life) =>
+        valueOf(await node.messages(topic, decoded(rows), life)),
+      async topic(topic, rows, life) {
         meanwhile.last?.()
-        valueOf(await node.topic(topic, decoded(rows), admin))
+        valueOf(await node.topic(topic, decoded(rows), life, admin))
       },
       hasFile: async ({ id, uid }) => valueOf(await node.hasFile(id, uid as UserId)),
       async file({ id, uid }) {
@@ -80,7 +84,7 @@ function backUp(w: World): (meanwhile?: Meanwhile) => Promise<unknown> {
       from,
       to as RunningCluster,
       { progress() {} } as never,
-    ).topic(team)
+    ).topic(saved)
   }
 }
 
@@ -169,6 +173,19 @@ test('the deleted topic is not trimmed while its messages come back', async () =
   w.limits = { ...limits, keepMessages: 100 }
   await restore({ last: () => w.ask(team, { kind: 'sweep' }) })
   expect(rowsOf(w).filter(({ table }) => table === tables.messages)).toHaveLength(50)
+})
+
+test('a chat that is made and deleted during its restore does not come back without its messages', async () => {
+  const w = people()
+  const open = () => w.run(anna, chat, { kind: 'sub' })
+  const remove = () => w.ask(chat, { kind: 'close-topic', admin })
+  open()
+  w.run(anna, chat, pub('x'))
+  const restore = backUp(w, chat)
+  remove()
+  await expect(restore({ last: () => [open(), remove()] })).rejects.toThrow('made-anew')
+  await restore()
+  expect(rowsOf(w, chat).filter(({ table }) => table === tables.messages)).toHaveLength(1)
 })
 
 test('reactions get numbers that were never used', async () => {

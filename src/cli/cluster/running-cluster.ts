@@ -26,12 +26,13 @@ export class ClusterInUse implements RunningCluster {
     }
   }
 
-  async messages(topic: TopicName, rows: Uint8Array): Promise<void> {
-    await this.#send(`topics/${topic}/messages`, rows)
+  async messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number> {
+    const answer = await this.#send(`topics/${topic}/messages?life=${life}`, rows)
+    return typeof answer === 'number' ? answer : life // a node of 0.2.0 does not say it
   }
 
-  async topic(topic: TopicName, rows: Uint8Array): Promise<void> {
-    await this.#send(`topics/${topic}`, rows)
+  async topic(topic: TopicName, rows: Uint8Array, life: number): Promise<void> {
+    await this.#send(`topics/${topic}?life=${life}`, rows)
   }
 
   async member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<boolean> {
