@@ -157,3 +157,15 @@ test('a scheduled message waits again only if its time has not come, and it was 
   w.now += 2 * hourMs
   expect(w.ask(team, { kind: 'send-scheduled' })).toEqual({ sent: 1, unsent: 0 })
 })
+
+test('nobody sees the messages of a restore that was broken off, also in a chat that begins again', () => {
+  const rows = backup.get(chat)!.filter((row) => row.table === tables.messages)
+  w.ask(chat, { kind: 'close-topic', admin })
+  // In the second world there has never been such a chat.
+  for (const world of [w, people()]) {
+    expect(world.ask(chat, { kind: 'restore-messages', rows })).toBe('ok')
+    world.run(anna, chat, { kind: 'sub' })
+    const { parts } = world.run(anna, chat, { kind: 'get', query: { what: ['data'] } } as never)
+    expect(parts.flatMap((part) => (part.kind === 'history' ? part.ranges : []))).toEqual([])
+  }
+})
