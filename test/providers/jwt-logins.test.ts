@@ -104,6 +104,18 @@ test('keys change, and their server may be away', async () => {
   expect(await late.check(await tokenOf({}))).toEqual({ error: 'provider-away' })
 })
 
+test('a server that answers with something else than a key set counts as away, and the token stays good', async () => {
+  let answer: object = { status: 'maintenance' }
+  await using server = createServer((_, response) => response.end(JSON.stringify(answer)))
+  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys`
+  const remote = new JwtLogins([{ ...shop, keys: url }], clock)
+  const token = await tokenOf({})
+  expect(await remote.check(token)).toEqual({ error: 'provider-away' })
+  answer = { keys: [own.jwk] }
+  expect(await remote.check(token)).toHaveProperty('externalId')
+})
+
 test('settings say what is wrong with them', () => {
   const path = join(folder, 'logins.json')
   const settings = (value: object) => {
