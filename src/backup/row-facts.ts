@@ -43,8 +43,9 @@ export function countRow(row: Effect, counts: Counts): void {
   if (found === null) return
   if (found.table === tables.messages) counts.messages++
   if (found.table !== tables.self || found.key.length > 0) return
-  if (kindOf(nameOf(found)) === 'me') counts.users++
-  else counts.topics++
+  const kind = kindOf(nameOf(found))
+  if (kind === 'me') counts.users++
+  else if (kind !== 'fnd') counts.topics++ // that is only the search text of a user
 }
 
 /** The user whom a row tells to be erased. Null: none. */

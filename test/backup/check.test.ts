@@ -2,9 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { CutCheck } from '../../src/backup/check.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { ChangedRows } from '../../src/backup/changed-rows.ts'
-import { topicRowOf } from '../../src/backup/row-facts.ts'
+import { countRow, topicRowOf } from '../../src/backup/row-facts.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { fndTopic } from '../../src/ids/topic-name.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import {
   counterValue,
@@ -85,4 +86,11 @@ test('restored rows: the same messages, and a topic that has leapt', () => {
   const deletions = out.map(topicRowOf).filter((row) => row?.table === tables.deletion)
   expect(deletions.map((row) => numberFromKey(row!.key))).toEqual([1_001])
   expect(faultsOf([out])).toEqual([])
+})
+
+test('the search text of a user is not counted as a topic', () => {
+  const counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
+  const key = rowKey(entityKey(fndTopic(anna)), tables.self, new Uint8Array(0))
+  for (const row of [...rowsOfWorld(), { key, value: Buffer.of(1) }]) countRow(row, counts)
+  expect(counts).toMatchObject({ topics: 1, messages: 5 })
 })
