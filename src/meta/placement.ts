@@ -2,6 +2,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { assign } from '../ring/assignment.ts'
+import type { RingMember } from '../ring/assignment.ts'
 import { placed } from '../ring/table.ts'
 import type { Table } from '../ring/table.ts'
 import type { MetaCommand } from './command.ts'
@@ -69,17 +70,33 @@ function newEdges({ state, reports }: Scene): MetaCommand[] {
 /**
  * Computes which nodes should hold each partition. Active members hold partitions, draining ones
  * give theirs away, joining and removed ones and edges do not count. Returns the table in force itself if it
- * already says so. For the largest clusters this takes up to half a second, so keep the result
- * while the state stays the same.
+ * already says so. For the largest clusters this takes up to half a second, so keep the result:
+ * {@link PreferredTable}.
  */
 export function preferredTable(state: MetaState): Table {
   const { partitions, replicationFactor, vnodes, table: previous } = state
-  const able = dataMembers(state).filter((member) => member.state !== 'joining')
-  if (!able.some((member) => member.state === 'active')) return previous
-  const members = able.map(({ index, zone, state: is }) => {
-    return { index, zone, weight: is === 'active' ? 1 : 0 }
-  })
+  const members = ringMembers(state)
+  if (members.every(({ weight }) => weight === 0)) return previous
   return assign({ members, partitions, replicationFactor, vnodes, previous })
+}
+
+function ringMembers(state: MetaState): RingMember[] {
+  return dataMembers(state)
+    .filter((member) => member.state !== 'joining')
+    .map(({ index, zone, state: is }) => ({ index, zone, weight: is === 'active' ? 1 : 0 }))
+}
+
+/** Keeps {@link preferredTable} while its input stays the same. Restarts, tokens and edges do not change that. */
+export class PreferredTable {
+  #last: { readonly input: string; readonly previous: Table; readonly table: Table } | null = null
+
+  of(state: MetaState): Table {
+    const input = JSON.stringify([state.replicationFactor, state.vnodes, ringMembers(state)])
+    if (this.#last?.input !== input || this.#last.previous !== state.table) {
+      this.#last = { input, previous: state.table, table: preferredTable(state) }
+    }
+    return this.#last.table
+  }
 }
 
 /**

@@ -9,7 +9,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { memberAt } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
-import { decide, defaultPlacementLimits, preferredTable } from '../meta/placement.ts'
+import { decide, defaultPlacementLimits, PreferredTable } from '../meta/placement.ts'
 import type {
   ChangeOrder,
   LedGroup,
@@ -18,7 +18,6 @@ import type {
   PlacementLimits,
 } from '../meta/placement.ts'
 import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Timers } from '../ports.ts'
-import type { Table } from '../ring/table.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import { succeed } from './succession.ts'
@@ -63,11 +62,9 @@ export class PlacementLink {
   #isSubmitting = false
   /** What this node has reported since all its groups are quiescent. `facts`: the same without the groups that it leads. */
   #quiet: { readonly facts: string; readonly bytes: Uint8Array } | null = null
-  /**
-   * The table that follows from a state. It is kept, because computing it takes long in large
-   * clusters.
-   */
-  #preferred: { readonly state: MetaState; readonly table: Table } | null = null
+  readonly #preferred = new PreferredTable()
+  /** The state of the last decision. */
+  #decided: MetaState | null = null
 
   constructor(deps: PlacementLinkDeps, limits: PlacementLimits = defaultPlacementLimits) {
     this.#deps = deps
@@ -158,11 +155,11 @@ export class PlacementLink {
   #decide(state: MetaState): void {
     const { meta, self, logger } = this.#deps
     const reports = this.reports()
-    if (this.#preferred?.state !== state) this.#preferred = { state, table: preferredTable(state) }
-    else if (this.#isSettled) return
+    if (this.#decided === state && this.#isSettled) return
+    this.#decided = state
     const { commands, orders } = decide(
       { state, reports, limits: this.#limits },
-      this.#preferred.table,
+      this.#preferred.of(state),
     )
     this.#isSettled = commands.length === 0 && orders.length === 0
     if (commands.length > 0 && !this.#isSubmitting) {
