@@ -84,3 +84,9 @@ groups:
         annotations:
           summary: 'A command failed on {{ $labels.node }} because of a bug'
           cure: Please report it with the line of the log that says `a rule failed`.
+      - alert: FlotillaRowUnreadable
+        expr: increase(flotilla_partition_entities_unreadable_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} refuses a topic or user, because one of its rows cannot be parsed'
+          cure: The line of the log that says `a row cannot be parsed` names it, and says what to do.

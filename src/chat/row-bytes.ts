@@ -2,8 +2,8 @@ import { assert } from '../assert.ts'
 import { refuseNewer } from '../errors.ts'
 
 /**
- * The first byte of each row. Another one stops the node (CHAT-4), because an older program must
- * not guess.
+ * The first byte of each row. A higher one stops the node, because an older program must not
+ * guess. Any other breaks CHAT-4.
  */
 export const rowVersion = 1
 

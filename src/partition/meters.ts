@@ -6,6 +6,7 @@ export interface PartitionMeters {
   readonly commits: Histogram
   readonly evaluations: Counter
   readonly opened: Counter
+  readonly unreadable: Counter
   readonly full: Counter
   readonly broken: Counter
   readonly messages: Gauge
@@ -30,6 +31,10 @@ export function partitionMeters(metrics: Metrics): PartitionMeters {
       'Commands, requests and facts evaluated; each uses an entity',
     ),
     opened: metrics.counter('partition_entities_opened_total', 'Entities read from their rows'),
+    unreadable: metrics.counter(
+      'partition_entities_unreadable_total',
+      'Topics, users and other entities that could not be opened, because a row cannot be parsed',
+    ),
     full: metrics.counter(
       'partition_queue_full_total',
       'Evaluations refused because too many bytes were uncommitted',

@@ -178,6 +178,12 @@ export class PartitionRows {
     return rows.concat(await this.#latest(entity, now - repeatMs))
   }
 
+  /** As `Store.verify`, for all rows of an entity. */
+  async verify(entity: Uint8Array): Promise<void> {
+    const { gte, lt } = tableRange(entity, 0, 0xff)
+    await this.#store.verify?.({ gte: join(this.prefix, gte), lt: join(this.prefix, lt) })
+  }
+
   /** Nobody writes them meanwhile: the entity is not open. */
   async #belowMessages(entity: Uint8Array): Promise<Row[]> {
     const rows: Row[] = []

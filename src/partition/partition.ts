@@ -11,9 +11,8 @@ import { OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch
 import { Deliveries } from './deliveries.ts'
 import type { DeliveryOptions } from './deliveries.ts'
 import { encodeEffects } from './effect.ts'
-import { EntityCache } from './entity-cache.ts'
+import { EntityCache, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
-import type { Slot } from './entity-cache.ts'
 import { NewerFormat, type OwnerError } from '../errors.ts'
 import { changesOf, RuleEnv, timed, tooLargeOutcome } from './evaluation.ts'
 import type { Evaluation, Receipt, Sink } from './evaluation.ts'
@@ -21,7 +20,7 @@ import { IncomingFacts } from './facts.ts'
 import { Inbox } from './inbox.ts'
 import { partitionMeters } from './meters.ts'
 import type { PartitionMeters } from './meters.ts'
-import { entityFrom } from './open-entity.ts'
+import { EntityOpener, Unreadable } from './open-entity.ts'
 import { Outbox } from './outbox.ts'
 import type { SendOutbox } from './outbox.ts'
 import type { PartitionDeps, PartitionGroup, PartitionListener } from './partition-deps.ts'
@@ -66,6 +65,7 @@ export class Partition {
   readonly #env: RuleEnv
   readonly #sweeper: Sweeper
   readonly #facts: IncomingFacts
+  readonly #opener: EntityOpener
 
   constructor(deps: PartitionDeps) {
     this.id = deps.id
@@ -83,6 +83,7 @@ export class Partition {
       this.#group.applied(index)
       this.#memory.entities.settle()
     })
+    this.#opener = new EntityOpener(deps, this.#rows, this.#meters)
     this.#memory = deps.memory
     this.#queue = new ReleaseQueue(deps.memory.uncommitted, deps.clock, this.#meters.commits)
     this.#entities = this.#newCache()
@@ -206,6 +207,7 @@ export class Partition {
       result = it.rule(entity, this.#env.at(name, this.#clock.now(), this.#outbox?.isLong))
       if (changes === null) this.#meters.swept.add(takeRows(slot, batch.effects))
     } catch (error) {
+      if (error instanceof Unreadable) return sink.refused('internal')
       this.#logger.error({ partition: this.id, entity: name, error }, 'a rule failed')
       this.#meters.broken.add()
       sink.refused('internal')
@@ -311,12 +313,10 @@ export class Partition {
   #load(slot: Slot, done: () => void): void {
     if (slot.isRead || slot.cache !== this.#entities) return done()
     slot.isRead = true
-    const read = this.#rows.readEntity(slot.key, this.#clock.now())
-    read.finally(done).then(
-      async (rows) => {
-        if (slot.cache !== this.#entities) return // dropped meanwhile; its waiting tasks were called
-        const entity = await entityFrom(slot.name, rows, this.#timers)
-        if (slot.cache !== this.#entities) return
+    const isWanted = (): boolean => slot.cache === this.#entities
+    this.#opener.open(slot, done, isWanted).then(
+      (entity) => {
+        if (!isWanted()) return // dropped meanwhile; its waiting tasks were called
         slot.entity = entity
         slot.cache.reweigh(slot)
         this.#meters.opened.add()

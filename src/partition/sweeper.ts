@@ -153,10 +153,19 @@ export class Sweeper {
       }
       const times = await this.#rows.ownRow(found.entity, selfKeys.times)
       const erasing = await this.#rows.ownRow(found.entity, selfKeys.erasing)
-      const { isDue, isLimited } = sweepOf(found.head, times, this.#clock.now(), this.#limits)
+      const { isDue, isLimited } = this.#judge(found.head, times)
       if (isDue || erasing !== undefined) due.push(found.name)
       this.#needsAnother ||= isLimited
     }
     return due
+  }
+
+  /** Rows that cannot be parsed count as due: the partition deals with them when it opens the topic, and the round goes on. */
+  #judge(head: Uint8Array, times: Uint8Array | undefined): ReturnType<typeof sweepOf> {
+    try {
+      return sweepOf(head, times, this.#clock.now(), this.#limits)
+    } catch {
+      return { isDue: true, isLimited: false }
+    }
   }
 }

@@ -235,6 +235,11 @@ export class LevelStore implements Store {
     })
   }
 
+  async verify(range: KeyRange): Promise<void> {
+    await this.#scrub?.checkNow(await this.#lasting.read(async () => this.#db.tablesOf(range)))
+    if (this.#queue.broken || this.#closing !== null) throw new StoreBroken('the store has ended')
+  }
+
   sync(): Promise<void> {
     return this.#queue.flush()
   }

@@ -14,7 +14,7 @@ export interface ScrubDeps {
   /** The folder of LevelDB. */
   readonly dir: string
   readonly timers: Timers
-  /** Called once. `fault` names file and block. */
+  /** `fault` names file and block. */
   damaged(fault: string): void
   /** The folder cannot be read. The scrub goes on later. */
   failed(error: unknown): void
@@ -25,6 +25,8 @@ export class Scrub {
   readonly #deps: ScrubDeps
   #cancel: Cancel = () => undefined
   #isClosed = false
+  /** The last check that was asked for out of turn. */
+  #urgent: Promise<void> = Promise.resolve()
 
   constructor(deps: ScrubDeps) {
     this.#deps = deps
@@ -34,6 +36,18 @@ export class Scrub {
   close(): void {
     this.#isClosed = true
     this.#cancel()
+  }
+
+  /** Verifies these files without rests, one caller after the other. Resolves when it has told what it found. */
+  checkNow(names: readonly string[]): Promise<void> {
+    const checked = this.#urgent.then(() => this.#firstFault(names, () => this.#yield()))
+    this.#urgent = checked.then(
+      (fault) => {
+        if (fault !== null && !this.#isClosed) this.#deps.damaged(fault)
+      },
+      (error: unknown) => this.#deps.failed(error),
+    )
+    return this.#urgent
   }
 
   #round(): void {
@@ -53,12 +67,16 @@ export class Scrub {
 
   async #checkAll(): Promise<string | null> {
     const names = (await readdir(this.#deps.dir)).filter((name) => name.endsWith('.ldb'))
+    return this.#firstFault(names, () => this.#pause(fileEveryMs))
+  }
+
+  async #firstFault(names: readonly string[], rest: () => Promise<void>): Promise<string | null> {
     for (const name of names) {
-      await this.#pause(fileEveryMs)
+      await rest()
       if (this.#isClosed) return null
       if ((await this.#check(name)) === null) continue
       // Look twice: this ends the node.
-      await this.#pause(fileEveryMs)
+      await rest()
       const fault = await this.#check(name)
       if (fault !== null) return `${name}: ${fault}`
     }
@@ -77,9 +95,14 @@ export class Scrub {
     let blocks = 0
     for (const fault of checkTable(file)) {
       if (fault !== null) return fault
-      if (++blocks % blocksAtOnce === 0) await this.#pause(1)
+      if (++blocks % blocksAtOnce === 0) await this.#yield()
     }
     return null
+  }
+
+  /** Too short to be worth cancelling. */
+  #yield(): Promise<void> {
+    return new Promise((resolve) => void this.#deps.timers.after(1, resolve))
   }
 
   #pause(ms: number): Promise<void> {

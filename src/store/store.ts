@@ -98,6 +98,11 @@ export interface Store {
    * Only for a node that others can refill. A store without this method has no files.
    */
   scrub?(timers: Timers, logger: Logger): void
+  /**
+   * Rows of `range` make no sense: the scrub verifies their files now. Damage ends the node, and this is rejected with
+   * {@link StoreBroken}. Without a scrub nothing is verified.
+   */
+  verify?(range: KeyRange): Promise<void>
   /** Resolves when all writes that were called before it would survive a loss of power. */
   sync(): Promise<void>
   /**

@@ -39,6 +39,9 @@ export function world(deliveries: DeliveryOptions | null = null) {
   const state = { refuse: '' }
   /** By the name of the histogram. */
   const observed = new Map<string, number[]>()
+  /** By the name of the counter. */
+  const counted = new Map<string, number>()
+  const errors: object[] = []
   const partition = new Partition({
     id: 1,
     group: {
@@ -56,9 +59,12 @@ export function world(deliveries: DeliveryOptions | null = null) {
     partitions: 1,
     timers: time,
     clock: time,
-    logger: silentLogger,
+    logger: { ...silentLogger, error: (facts) => void errors.push(facts) },
     metrics: {
       ...noMetrics,
+      counter: (name) => ({
+        add: (by = 1) => void counted.set(name, (counted.get(name) ?? 0) + by),
+      }),
       histogram: (name) => ({
         observe: (value) => void observed.set(name, [...(observed.get(name) ?? []), value]),
       }),
@@ -91,7 +97,7 @@ export function world(deliveries: DeliveryOptions | null = null) {
     deliveries,
   })
   const run = async (): Promise<void> => {
-    for (let i = 0; i < 20; i++) {
+    for (let i = 0; i < 40; i++) {
       time.advance(0)
       await Promise.resolve()
     }
@@ -116,7 +122,8 @@ export function world(deliveries: DeliveryOptions | null = null) {
     partition.lead(term)
     await run()
   }
-  return { observed, partition, time, store, log, told, reads, state, sent, run, commit, ask, lead }
+  const seen = { observed, counted, errors }
+  return { ...seen, partition, time, store, log, told, reads, state, sent, run, commit, ask, lead }
 }
 
 export async function withGroup(deliveries: DeliveryOptions | null = null) {

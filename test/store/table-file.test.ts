@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
-import { noMetrics } from '../../src/ports.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { forgetStart, noteStart, refuseDamaged } from '../../src/store/damage.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { Scrub } from '../../src/store/scrub.ts'
+import { StoreBroken } from '../../src/store/store.ts'
 import { checkTable } from '../../src/store/table-file.ts'
 import { until } from '../e2e/cluster.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -76,6 +77,40 @@ test('the scrub finds it in a store that runs', async () => {
   await passes('the fault', () => faults.length > 0)
   expect(faults).toEqual([expect.stringMatching(/\.ldb: the checksum of the block at 0 is wrong/)])
   scrub.close()
+})
+
+test('the files of a range are verified on demand, and only those', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-verify-'))
+  const fatal: Error[] = []
+  const onFatal = (error: Error): void => void fatal.push(error)
+  const store = await LevelStore.open(folder, { onFatal, metrics: noMetrics })
+  const rangeOf = (n: number) => ({ gte: Buffer.of(0, 1, n), lt: Buffer.of(0, 1, n + 1) })
+  try {
+    await store.write([{ key: Buffer.of(0, 1, 0x9c, 0x0a), value: Buffer.alloc(8) }])
+    await store.sync()
+    // Only the short pauses end, so the usual round does not begin.
+    const timers = Object.assign(new VirtualTime(), {
+      after: (ms: number, then: () => void) => {
+        if (ms === 1) setImmediate(then)
+        return () => {}
+      },
+    })
+    store.scrub(timers, silentLogger)
+    await store.verify(rangeOf(0x9c))
+    for (const name of readdirSync(folder).filter((it) => it.endsWith('.ldb'))) {
+      const bytes = readFileSync(join(folder, name))
+      bytes[10]! ^= 1
+      writeFileSync(join(folder, name), bytes)
+    }
+    await store.verify(rangeOf(0x9b))
+    expect(fatal).toEqual([])
+    await expect(store.verify(rangeOf(0x9c))).rejects.toThrow(StoreBroken)
+    expect(fatal).toHaveLength(1)
+    await expect(refuseDamaged(folder)).rejects.toThrow('could not read')
+  } finally {
+    await store.close()
+    rmSync(folder, { recursive: true })
+  }
 })
 
 test('a file that is still being written says nothing', () => {

@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest'
+import { tables } from '../../src/chat/tables.ts'
+import { selfKeys } from '../../src/chat/topic-rows.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { StoreBroken } from '../../src/store/store.ts'
+import type { KeyRange } from '../../src/store/store.ts'
+import { publish, topic, uid, withGroup } from './world.ts'
+
+const other = grpTopic(7, 8)
+const metric = 'partition_entities_unreadable_total'
+
+/** A new owner of two groups. One row of the first is cut short. */
+async function withBadRow(own: Uint8Array) {
+  const it = await withGroup()
+  it.ask('a', publish(1))
+  it.ask('b', { kind: 'sub', create: 'grp' }, other)
+  await it.run()
+  await it.commit()
+  const key = Buffer.concat([it.partition.rows.prefix, rowKey(entityKey(topic), tables.self, own)])
+  await it.store.write([{ key, value: Uint8Array.of(1) }])
+  await it.lead(2)
+  it.sent.length = it.told.length = 0
+  return { ...it, key }
+}
+
+test.each(['head', 'description'] as const)(
+  'P10: a %s that cannot be parsed costs its topic alone',
+  async (row) => {
+    const it = await withBadRow(selfKeys[row])
+    it.ask('good', publish(1), other)
+    it.ask('bad', publish(2))
+    await it.run()
+    it.ask('again', publish(2))
+    await it.commit()
+    expect(it.sent).toEqual(['bad internal', 'again internal', 'good 202'])
+    expect(it.told).not.toContain('lost')
+    const cure = expect.stringContaining('digest')
+    expect(it.errors).toEqual([expect.objectContaining({ entity: topic, cure })])
+    expect(it.counted.get(metric)).toBe(1)
+  },
+)
+
+test('a message from another partition to such a topic does not hold up later ones', async () => {
+  const it = await withBadRow(selfKeys.description)
+  const fact = { kind: 'tag', target: uid, gone: false } as never
+  const messages = [topic, 'tag:a'].map((to, at) => ({ counter: at + 1, item: { to, fact } }))
+  const answers: (number | null)[] = []
+  for (let i = 0; i < 2; i++) {
+    it.partition.receiveOutbox(
+      2,
+      messages,
+      (upTo) => answers.push(upTo),
+      () => {},
+    )
+    await it.run()
+    await it.commit()
+  }
+  expect(answers).toEqual([null, 2])
+  expect(await it.store.get(it.key)).toEqual(Uint8Array.of(1))
+})
+
+test('the round of the sweeper goes past such a topic', async () => {
+  const it = await withBadRow(selfKeys.head)
+  for (let i = 0; i < 3; i++) {
+    it.time.advance(500)
+    await it.run()
+  }
+  expect(it.errors).toEqual([expect.objectContaining({ entity: topic })])
+})
+
+test('P11: if the disk has changed the row, nothing is refused: the next owner serves', async () => {
+  const it = await withBadRow(selfKeys.description)
+  const covered: boolean[] = []
+  const verify = ({ gte, lt }: KeyRange): Promise<void> => {
+    covered.push(it.key.compare(gte) >= 0 && it.key.compare(lt) < 0)
+    return Promise.reject(new StoreBroken('damaged'))
+  }
+  Object.assign(it.store, { verify })
+  it.ask('a', publish(2))
+  await it.run()
+  expect([covered, it.sent, it.counted.get(metric)]).toEqual([[true], [], undefined])
+})
