@@ -73,6 +73,7 @@ export function program(words: readonly string[]): Argv {
     .demandCommand(1, 'Say which command.')
     .recommendCommands()
     .strict()
+    .check((argv, declared) => unheard(words, argv, declared as unknown as Declared) ?? true)
     .version(packageVersion())
     .help()
     .alias('help', 'h')
@@ -87,6 +88,29 @@ export function program(words: readonly string[]): Argv {
       self.showHelp((help) => say(usageFault(fault, help)))
       process.exit(exitCodes.usage.code)
     })
+}
+
+/** The names of the options of a command, by their kind. */
+type Declared = Readonly<Record<'array' | 'boolean' | 'string', readonly string[]>>
+
+/**
+ * Finds what yargs accepts although the command would not do what was said: it makes a list of a text that is there
+ * twice, and takes every value of a switch but `true` for no.
+ */
+function unheard(
+  words: readonly string[],
+  argv: Readonly<Record<string, unknown>>,
+  declared: Declared,
+): string | undefined {
+  const twice = declared.string.find(
+    (name) => Array.isArray(argv[name]) && !declared.array.includes(name),
+  )
+  if (twice !== undefined)
+    return `Say --${twice} once. The parts of a list have commas between them.`
+  const unclear = declared.boolean.find((name) =>
+    words.some((word) => word.startsWith(`--${name}=`) && !/=(true|false)$/.test(word)),
+  )
+  return unclear === undefined ? undefined : `--${unclear} stands alone, or takes true or false.`
 }
 
 /**

@@ -159,6 +159,10 @@ describe('exit codes', () => {
     [['serve', '--config', three], 'config'],
     [['serve', '--config', three, '--node', 'n9'], 'config'],
     [['key', 'new'], 'usage'],
+    [['config', 'check', '--config', three, '--sign-up', 'closed', '--sign-up', 'closed'], 'usage'],
+    [['import', 'nowhere.zip', '--dry-run=yes'], 'usage'],
+    [['app', 'new', '--scope'], 'usage'],
+    [['serve', '--config', three, '--listen-admin', '127.0.0.1:1'], 'usage'],
     [['backup', 'list', 'nowhere'], 'failed'],
   ] as const)('%j ends as %s', async ([args, exit]) => {
     const ended = await flotilla(args)

@@ -10,7 +10,7 @@ import { wholeNumber } from '../whole-number.ts'
 
 type NewArguments = PeopleArguments & {
   readonly note: string
-  readonly scope: readonly AppRequest['scopes'][number][]
+  readonly scope?: readonly AppRequest['scopes'][number][]
   readonly as: string
   readonly rate: number
 }
@@ -23,8 +23,8 @@ const newCommand: CommandModule<object, NewArguments> = {
       .options(whereaboutsOptions)
       .option('scope', {
         type: 'array',
+        requiresArg: true,
         choices: appScopes,
-        default: ['send', 'read', 'users', 'groups', 'push'],
         defaultDescription: 'all; with --as: send read groups',
         describe: 'what it may do',
       })
@@ -46,8 +46,7 @@ const newCommand: CommandModule<object, NewArguments> = {
       })
       .option('json', jsonOption) as never,
   handler: async ({ note, scope, as, rate, json, ...where }) => {
-    const isDefault = scope.length === appScopes.length
-    const scopes = as !== '' && isDefault ? ['send', 'read', 'groups'] : scope
+    const scopes = scope ?? (as === '' ? appScopes : ['send', 'read', 'groups'])
     const body = { note, scopes, as, perSecond: rate }
     const made = await askPeople(where, (admin) => admin.people<NewApp>('POST', ['apps'], { body }))
     if (json) return printJson(made)

@@ -38,7 +38,7 @@ export const serveCommand: CommandModule<object, ServeArguments> = {
       .option('config', {
         type: 'string',
         requiresArg: true,
-        conflicts: ['join', 'data', 'name', 'zone', 'peer', 'client', 'admin', 'api'],
+        conflicts: Object.keys(joinFlags),
         describe: 'for a founder: cluster file; cluster-config/ has examples',
       })
       .option('node', {
