@@ -25,20 +25,15 @@ export function say(line: string): void {
 /**
  * Whoever reads the output may have enough before its end, as in `flotilla status | head -1`. Then a command
  * ends without a complaint. If the output cannot be written, as on a full disk, it has failed. A server goes on
- * in both cases.
+ * in both cases. Remarks that nobody takes end nothing: a change would be left half done.
  */
 export function endWithReader(isServer: boolean): void {
-  if (isServer) {
-    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
-    return
-  }
+  process.stderr.on('error', () => {})
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (isServer) return
     if (error.code === 'EPIPE') process.exit(0)
     say(`flotilla: the output is not complete: ${error.message}`)
     process.exit(exitCodes.failed.code)
-  })
-  process.stderr.on('error', (error: NodeJS.ErrnoException) => {
-    process.exit(error.code === 'EPIPE' ? 0 : exitCodes.failed.code)
   })
 }
 

@@ -1,4 +1,5 @@
-import { execFile } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { Server } from 'node:http'
@@ -132,6 +133,12 @@ test('output that cannot be written is a failure, told in one line', async () =>
     code: exitCodes.failed.code,
     stderr: expect.stringMatching(/^flotilla: the output is not complete: ENOSPC[^\n]*\n$/),
   })
+})
+
+test('a command goes on to its own end when nobody reads its remarks', async () => {
+  const child = spawn(process.execPath, [program, 'top', '--admin', '127.0.0.1:1'])
+  child.stderr.destroy()
+  expect(await once(child, 'exit')).toEqual([exitCodes.unreachable.code, null])
 })
 
 test('top says at once whom it asks, and then what they do', async () => {
