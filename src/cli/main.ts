@@ -22,7 +22,8 @@ async function main(): Promise<void> {
     const exit = exitOf(error)
     const cause = error instanceof StepFailed ? error.cause : error
     if (isBug(cause)) say(String((cause as Error).stack))
-    process.exit(exitCodes[exit].code)
+    // A pipe takes long output in parts, and the rest would be lost.
+    process.stdout.write('', () => process.exit(exitCodes[exit].code))
   }
 }
 

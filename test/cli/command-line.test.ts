@@ -197,6 +197,14 @@ describe('exit codes', () => {
     expect(err).toMatch(/\nflotilla: Say which command.\n$/)
   })
 
+  test('JSON that is longer than a pipe is whole, also if the cluster is not well', async () => {
+    state.readiness = { ready: false, reasons: ['behind '.repeat(100_000)] }
+    const { code, out } = await flotilla(['status', '--admin', admin.address, '--json'])
+    state.readiness = { ready: true, reasons: [] }
+    expect(code).toBe(exitCodes.unhealthy.code)
+    expect(JSON.parse(out).nodes).toHaveLength(1)
+  })
+
   test('a node that is not ready, or ill', async () => {
     state.readiness = { ready: false, reasons: ['group 3 is behind'] }
     const unready = await flotilla(['status', '--admin', admin.address])
