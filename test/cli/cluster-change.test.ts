@@ -228,7 +228,36 @@ describe('nodes', () => {
     expect(err.includes('still holds')).toBe(isUp)
   })
 
+  test('replace waits for a node that holds data, though an edge joins first', async () => {
+    const join = (index: number, role: { role?: 'edge' }): void => {
+      void meta.submit({
+        kind: 'add-member',
+        name: `n${index}`,
+        address: `127.0.0.1:700${index}`,
+        clientAddress: '',
+        zone: '',
+        bootId: 1,
+        incarnation: '',
+        tokenHash: meta.state().tokens[0]!.hash,
+        nowMs: Date.now(),
+      })
+      const at = { address: `127.0.0.1:700${index}`, clientAddress: '', bootId: 1, incarnation: '' }
+      void meta.submit({ kind: 'set-address', index, ...at, ...role })
+      void meta.submit({ kind: 'set-state', index, expect: 'joining', state: 'active' })
+    }
+    down.add(2)
+    let looks = 0
+    looking = () => {
+      if (++looks === 3) join(5, { role: 'edge' })
+      if (looks === 5) join(6, {})
+    }
+    expect(await run('nodes', 'replace', 'n2')).toBe('ok')
+    expect(err).toContain('n6 is active')
+    expect(await run('nodes', 'replace', 'n3', '--with', 'n5')).toBe('refused')
+  })
+
   test.for([
+    [['nodes', 'replace', 'n2', '--with', 'n2'], 'refused', 'Name the new node'],
     [['nodes', 'drain', 'n9'], 'refused', 'no member is called n9'],
     [['nodes', 'remove', 'n9'], 'refused', 'n1, n2, n3, n4'],
     [['token', 'revoke', 'abc'], 'refused', 'token new'],

@@ -84,7 +84,10 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
   handler: (argv) =>
     changing(argv, async (change, line, nodes) => {
       const before = (await change.report()).nodes.map((node) => node.index)
-      const { up } = await change.member(argv.name)
+      const { up, role } = await change.member(argv.name)
+      // Edges hold nothing, and join by themselves whenever a node starts with more of them.
+      const canReplace = (node: MemberProgress): boolean =>
+        node.name !== argv.name && (node.role !== 'edge' || role === 'edge')
       if (argv.with === undefined) {
         const { token } = await newToken(nodes, argv.valid)
         say('On the new machine:\n')
@@ -92,11 +95,16 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
         if (argv.json) say(join)
         else print(join)
         say(`\nIf this is interrupted: flotilla nodes replace ${argv.name} --with NEW-NODE\n`)
-      } else await change.member(argv.with)
+      } else if (!canReplace(await change.member(argv.with))) {
+        const says = `${argv.with} cannot take what ${argv.name} holds. Name the new node: flotilla nodes lists all`
+        throw new CommandFailed('refused', says)
+      }
       const fresh = await change.becomesActive((all) =>
-        all.find((node) =>
-          argv.with === undefined ? !before.includes(node.index) : node.name === argv.with,
-        ),
+        all
+          .filter(canReplace)
+          .find((node) =>
+            argv.with === undefined ? !before.includes(node.index) : node.name === argv.with,
+          ),
       )
       line.end()
       say(`${fresh.name} is active`)
