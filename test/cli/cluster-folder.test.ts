@@ -1,10 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { busyPorts, openClusterFolder } from '../../src/cli/cluster/cluster-folder.ts'
 import type { FolderOptions } from '../../src/cli/cluster/cluster-folder.ts'
+import { LocalCluster } from '../../src/cli/cluster/local-cluster.ts'
 import { peerCertificate, readCertificate } from '../../src/config/certificates.ts'
 import { loadCluster, noOverrides } from '../../src/config/config.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
@@ -69,6 +70,15 @@ test('with TLS it has certificates of its own, also when it began without', asyn
   const fresh = await openClusterFolder(wish({ dir: `${dir}2`, nodes: 1, tls: true }))
   expect([fresh.isTls, fresh.fresh]).toEqual([true, true])
   expect(statSync(join(fresh.dir, 'tls/node-key.pem')).mode & 0o777).toBe(0o600)
+})
+
+test('a cluster that another process runs is not switched to TLS', async () => {
+  const { file } = await openClusterFolder(wish({ nodes: 1, basePort: 20_000 }))
+  const before = readFileSync(file, 'utf8')
+  writeFileSync(join(dir, 'up.pid'), `${process.ppid}\n`)
+  const listener = { nodeReady: () => {}, nodeDied: () => {} }
+  await expect(LocalCluster.open(wish({ tls: true }), listener)).rejects.toThrow('already')
+  expect(readFileSync(file, 'utf8')).toBe(before)
 })
 
 test('a folder without a cluster', () => {

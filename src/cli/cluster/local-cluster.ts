@@ -1,5 +1,5 @@
 import { rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { splitAddress } from '../../config/address.ts'
 import { readListener } from '../../session/listener-text.ts'
 import type { NodeSeed } from '../../config/cluster-file.ts'
@@ -48,6 +48,7 @@ export class LocalCluster {
     listener: ClusterListener,
     cores = 0,
   ): Promise<LocalCluster> {
+    refuseTaken(resolve(options.dir)) // to open it may change its cluster file and certificates
     const folder = await withoutRunning(await openClusterFolder(options))
     takeFolder(folder)
     return new LocalCluster(folder, listener, cores)
@@ -162,14 +163,17 @@ function portsOf({ client, admin, peer, api }: NodeSeed): number[] {
 
 const lockName = 'up.pid'
 
-function takeFolder(folder: ClusterFolder): void {
-  const lock = join(folder.dir, lockName)
-  const other = livingProcess(lock)
+function takeFolder({ dir }: ClusterFolder): void {
+  refuseTaken(dir)
+  writeFileSync(join(dir, lockName), `${process.pid}\n`)
+}
+
+function refuseTaken(dir: string): void {
+  const other = livingProcess(join(dir, lockName))
   if (other !== undefined && other !== process.pid) {
     throw new CommandFailed(
       'failed',
-      `process ${other} runs the cluster in ${folder.dir} already; see: flotilla status`,
+      `process ${other} runs the cluster in ${dir} already; see: flotilla status`,
     )
   }
-  writeFileSync(lock, `${process.pid}\n`)
 }
