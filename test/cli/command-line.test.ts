@@ -165,6 +165,7 @@ describe('exit codes', () => {
     [['config', 'check', '--config', three, '--tick-ms', '1'], 'config'],
     [['serve', '--config', three], 'config'],
     [['serve', '--config', three, '--node', 'n9'], 'config'],
+    [['hooks', 'replay', '--since', '5'], 'usage'],
     [['key', 'new'], 'usage'],
     [['config', 'check', '--config', three, '--sign-up', 'closed', '--sign-up', 'closed'], 'usage'],
     [['import', 'nowhere.zip', '--dry-run=yes'], 'usage'],

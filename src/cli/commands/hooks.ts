@@ -110,7 +110,9 @@ const replayCommand: CommandModule<object, PeopleArguments & { readonly since: s
   handler: async ({ since, json, ...where }) => {
     const ago = parseDuration(since)
     const from = ago === undefined ? Date.parse(since) : Date.now() - ago
-    if (Number.isNaN(from) || from < 0) {
+    // Date.parse makes a day of long ago out of a number alone.
+    const isClear = ago !== undefined || /^\d{4}-\d\d-\d\d/.test(since)
+    if (!isClear || Number.isNaN(from) || from < 0) {
       throw new CommandFailed('usage', '--since takes 30m, 2h, 1d, or a time of ISO 8601')
     }
     const { answers, missing } = await askEach(where, (admin) =>
