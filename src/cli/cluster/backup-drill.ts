@@ -7,6 +7,7 @@ import { NewPlaces } from '../../backup/new-places.ts'
 import type { Repository } from '../../backup/repository.ts'
 import { leapAfter, restoreBackup } from '../../backup/restore.ts'
 import { verifyBackup, verifyRows } from '../../backup/verify.ts'
+import { CommandFailed } from '../exit-codes.ts'
 import { ClusterCut, EmptyCluster } from './backup-client.ts'
 import { clusterFileName, findCluster } from './find-cluster.ts'
 import { LocalCluster } from './local-cluster.ts'
@@ -18,6 +19,8 @@ export interface DrillResult extends Counts {
   readonly faults: readonly string[]
 }
 
+const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
 /** Restores a backup into a new cluster on this machine, compares the two, and removes the cluster again. */
 export async function drill(
   manifest: BackupManifest,
@@ -25,6 +28,10 @@ export async function drill(
   { nodes, partitions }: { readonly nodes: number; readonly partitions?: number | undefined },
   listener: BackupProgress,
 ): Promise<DrillResult> {
+  // These are about the cluster that people use: its backups, its bucket, its hooks, its admin token.
+  for (const name of Object.keys(process.env)) {
+    if (name.startsWith('FLOTILLA_')) delete process.env[name]
+  }
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-drill-'))
   const cluster = await LocalCluster.open(
     {
@@ -37,30 +44,46 @@ export async function drill(
     },
     { nodeReady: () => undefined, nodeDied: () => undefined },
   )
+  // The folder has all messages of the backup without encryption, so it goes after Ctrl-C as well.
+  let interrupt = (): void => {}
+  const interrupted = new Promise<never>((_, reject) => {
+    interrupt = () => reject(new CommandFailed('failed', 'the drill was interrupted'))
+  })
+  for (const signal of endSignals) process.on(signal, interrupt)
   try {
-    await cluster.start()
-    const [node] = findCluster({ config: join(cluster.folder.dir, clusterFileName) })
-    if (node === undefined) throw new Error('the new cluster has no node')
-    const now = Date.now()
-    const to = new EmptyCluster(node.admin)
-    const prepared = await to.prepare(manifest.id)
-    const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now)
-    const backup = await verifyBackup(manifest, from, listener, places)
-    const options = { places, leap: leapAfter(manifest.at, now), now }
-    await restoreBackup(manifest, from, to, options, listener)
-    const restoreMs = Date.now() - now
-    const cut = await ClusterCut.take(node.admin)
-    const restored = await verifyRows(cut, listener)
-    await cut.end()
-    const faults = [...backup.faults, ...restored.faults]
-    for (const what of ['users', 'topics', 'messages'] as const) {
-      const [there, here] = [restored.counts[what], backup.counts[what]]
-      if (there !== here) faults.push(`${there} ${what} were restored, and the backup has ${here}`)
-    }
-    if (restored.digest !== backup.digest) faults.push('messages differ')
-    return { id: manifest.id, restoreMs, ...backup.counts, faults }
+    return await Promise.race([compared(cluster, manifest, from, listener), interrupted])
   } finally {
     await cluster.stop()
     rmSync(dir, { recursive: true, force: true })
+    for (const signal of endSignals) process.off(signal, interrupt)
   }
+}
+
+async function compared(
+  cluster: LocalCluster,
+  manifest: BackupManifest,
+  from: Repository,
+  listener: BackupProgress,
+): Promise<DrillResult> {
+  await cluster.start()
+  const [node] = findCluster({ config: join(cluster.folder.dir, clusterFileName) })
+  if (node === undefined) throw new Error('the new cluster has no node')
+  const now = Date.now()
+  const to = new EmptyCluster(node.admin)
+  const prepared = await to.prepare(manifest.id)
+  const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now)
+  const backup = await verifyBackup(manifest, from, listener, places)
+  const options = { places, leap: leapAfter(manifest.at, now), now }
+  await restoreBackup(manifest, from, to, options, listener)
+  const restoreMs = Date.now() - now
+  const cut = await ClusterCut.take(node.admin)
+  const restored = await verifyRows(cut, listener)
+  await cut.end()
+  const faults = [...backup.faults, ...restored.faults]
+  for (const what of ['users', 'topics', 'messages'] as const) {
+    const [there, here] = [restored.counts[what], backup.counts[what]]
+    if (there !== here) faults.push(`${there} ${what} were restored, and the backup has ${here}`)
+  }
+  if (restored.digest !== backup.digest) faults.push('messages differ')
+  return { id: manifest.id, restoreMs, ...backup.counts, faults }
 }

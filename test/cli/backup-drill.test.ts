@@ -1,0 +1,42 @@
+import { existsSync } from 'node:fs'
+import { afterEach, expect, test, vi } from 'vitest'
+import type { BackupManifest } from '../../src/backup/manifest.ts'
+import type { Repository } from '../../src/backup/repository.ts'
+import { drill } from '../../src/cli/cluster/backup-drill.ts'
+import { LocalCluster } from '../../src/cli/cluster/local-cluster.ts'
+
+afterEach(() => {
+  vi.restoreAllMocks()
+  vi.unstubAllEnvs()
+})
+
+/** A drill that gets as far as the start of its nodes. */
+function drillUntil(start: (cluster: LocalCluster) => Promise<void>): Promise<unknown> {
+  vi.spyOn(LocalCluster.prototype, 'start').mockImplementation(function (this: LocalCluster) {
+    return start(this)
+  })
+  const size = { nodes: 1, partitions: 4 }
+  return drill({} as BackupManifest, {} as Repository, size, { progress: () => {} })
+}
+
+test('the nodes of a drill do not get the options of the cluster that people use', async () => {
+  vi.stubEnv('FLOTILLA_BACKUP_FOLDER', '/mnt/backups')
+  const ended = drillUntil(async () => {
+    throw new Error(`backups go to ${process.env['FLOTILLA_BACKUP_FOLDER'] ?? 'no place'}`)
+  })
+  await expect(ended).rejects.toThrow('no place')
+})
+
+test('a drill that is interrupted removes its cluster', async () => {
+  let dir = ''
+  const others = process.listeners('SIGINT')
+  const ended = drillUntil(async ({ folder }) => {
+    dir = folder.dir
+    const own = process.listeners('SIGINT').find((it) => !others.includes(it))
+    if (own === undefined) throw new Error('the process would end at once')
+    own('SIGINT')
+    await new Promise(() => {})
+  })
+  await expect(ended).rejects.toThrow('interrupted')
+  expect(existsSync(dir)).toBe(false)
+})
