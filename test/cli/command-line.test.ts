@@ -172,6 +172,7 @@ describe('exit codes', () => {
     [['app', 'new', '--scope'], 'usage'],
     [['serve', '--config', three, '--listen-admin', '127.0.0.1:1'], 'usage'],
     [['backup', 'list', 'nowhere'], 'failed'],
+    [['backup', 'rescue', 'saved', '--data', 'mistyped'], 'usage'],
   ] as const)('%j ends as %s', async ([args, exit]) => {
     const ended = await flotilla(args)
     expect(ended).toMatchObject({ code: exitCodes[exit].code, out: '' })

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import type { CommandModule } from 'yargs'
 import { createBackup } from '../../backup/create.ts'
 import { Rescue } from '../../backup/rescue.ts'
@@ -73,6 +75,13 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
 }
 
 async function opened(folder: string): Promise<StoppedNode> {
+  // To open it would make it, and it would then look like the folder of a damaged node.
+  if (!existsSync(join(folder, 'log'))) {
+    throw new CommandFailed(
+      'usage',
+      `${folder} is no data folder of a node: those have a folder log in them`,
+    )
+  }
   const { openStoppedNode } = await import('../../placement/stopped-node.ts')
   try {
     return await openStoppedNode(folder)
