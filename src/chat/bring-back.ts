@@ -126,6 +126,7 @@ export function bringBackMember(
   const member = s.enter(uid, env.now, saved.reader)
   member.want = saved.want & ~O
   member.given = saved.given & ~O
+  member.taken = saved.taken
   member.read = Math.max(member.read, Math.min(saved.read, s.head.seq))
   member.recv = Math.max(member.recv, member.read)
   member.own = saved.own

@@ -2,7 +2,7 @@ import { assert } from '../assert.ts'
 import { userIdBytes, userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AccessMode } from './access-mode.ts'
-import { J, effective } from './access-mode.ts'
+import { J, O, effective, fullMode } from './access-mode.ts'
 import type { OwnColumns } from './columns.ts'
 import type { Json } from './command.ts'
 import { RowReader, RowWriter, fromJsonRow, jsonRow } from './row-bytes.ts'
@@ -15,6 +15,8 @@ export class Member {
   readonly uid: UserId
   want: AccessMode = 0
   given: AccessMode = 0
+  /** What an admin has taken away, and none has given back. Unlike `given` it outlasts a time as a reader. */
+  taken: AccessMode = 0
   /** Reads a channel, by its `chn` name. */
   reader = false
   /** Has joined without all others being told, or has another name, and has not written since (large-group.ts). */
@@ -60,6 +62,23 @@ export class Member {
   get banned(): boolean {
     return (this.given & J) === 0
   }
+
+  /** Banned, or without some other right by the will of an admin. Such a row is never forgotten. */
+  get isRestricted(): boolean {
+    return this.banned || this.taken !== 0
+  }
+
+  /** The most that somebody who has left can get without an admin, in whatever way they come back. */
+  get ceiling(): AccessMode {
+    return this.reader && !this.banned ? fullMode & ~this.taken : this.given
+  }
+
+  /** An admin sets `given`. A ban is on record there, and takes nothing else away. */
+  give(given: AccessMode): void {
+    const had = this.reader || (given & J) === 0 ? 0 : this.given & ~O
+    this.taken = (this.taken | had) & ~given
+    this.given = given
+  }
 }
 
 /** The key of the row with the member's own columns: the member's key and one more byte. */
@@ -74,7 +93,7 @@ export function ownKey(key: Uint8Array): Uint8Array {
 const readerBit = 1
 const unknownBit = 2
 
-/** `wrote` stands last, and only if it says more than `read`: rows of earlier versions end before it. */
+/** `wrote` and `taken` stand last, and only if they say something: rows of earlier versions end before them. */
 export function encodeMember(member: Member, seq: number): Uint8Array {
   assert(member.read <= member.recv, 'CHAT-2', { read: member.read, recv: member.recv })
   assert(member.recv <= seq, 'CHAT-2', { recv: member.recv, seq })
@@ -89,7 +108,9 @@ export function encodeMember(member: Member, seq: number): Uint8Array {
     .varint(member.updated)
     .varint(member.marked)
     .varint(member.left)
-  if (member.wrote > member.read) row.varint(member.wrote)
+  const wrote = member.wrote > member.read ? member.wrote : 0
+  if (wrote > 0 || member.taken !== 0) row.varint(wrote)
+  if (member.taken !== 0) row.byte(member.taken)
   return row.done()
 }
 
@@ -109,6 +130,7 @@ export function decodeMember(key: Uint8Array, value: Uint8Array): Member {
   member.marked = row.varint()
   member.left = row.varint()
   if (!row.atEnd) member.wrote = row.varint()
+  if (!row.atEnd) member.taken = row.byte()
   return member
 }
 

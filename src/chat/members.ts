@@ -8,7 +8,7 @@ import { Member, decodeMember, decodeOwn, encodeMember, encodeOwn, ownKey } from
 import type { Write } from './outcome.ts'
 import { tables } from './tables.ts'
 
-/** Rows of former members that are kept, bans not counted. Above: the one who left first is forgotten. */
+/** Rows of former members that are kept, restricted ones not counted. Above: the one who left first is forgotten. */
 export const maxGone = 1_024
 
 const keyBytes = 8
@@ -22,7 +22,7 @@ export class Members {
   #removed: Member[] = []
   #subscribers = 0
   #readers = 0
-  /** Former members who are not banned. */
+  /** Former members who are not restricted. */
   #gone = 0
   /** Null until too many have left. */
   #firstGone: FirstToLeave<UserId, Member> | null = null
@@ -157,7 +157,7 @@ export class Members {
   leave(member: Member, now: number): void {
     this.#forgetMarks(member)
     this.#uncount(member)
-    if (!member.banned) this.#gone++
+    if (!member.isRestricted) this.#gone++
     member.left = now
     member.updated = now
     member.clear = 0
@@ -172,9 +172,9 @@ export class Members {
   /** Changes what is on record for somebody who has left. */
   giveFormer(member: Member, given: AccessMode): void {
     this.#uncountGone(member)
-    member.given = given
-    if (!member.banned) this.#gone++
-    this.#firstGone = null // it must not find somebody who is banned
+    member.give(given)
+    if (!member.isRestricted) this.#gone++
+    this.#firstGone = null // it must not find somebody who is restricted
     this.touch(member)
   }
 
@@ -236,7 +236,7 @@ export class Members {
   #insert(member: Member): void {
     this.#byUser.set(member.uid, member)
     if (member.left === 0) this.#count(member)
-    else if (!member.banned) this.#gone++
+    else if (!member.isRestricted) this.#gone++
   }
 
   #enterOrder(member: Member): void {
@@ -261,11 +261,11 @@ export class Members {
   }
 
   #uncountGone(member: Member): void {
-    if (!member.banned) this.#gone--
+    if (!member.isRestricted) this.#gone--
   }
 
   #forgetOne(now: number): void {
-    this.#firstGone ??= new FirstToLeave(this.#byUser, (member) => !member.banned)
+    this.#firstGone ??= new FirstToLeave(this.#byUser, (member) => !member.isRestricted)
     const first = this.#firstGone.find(now)
     const member = first === undefined ? undefined : this.#byUser.get(first)
     sometimes(member !== undefined, 'chat: somebody who left was forgotten')

@@ -30,8 +30,8 @@ export function isNobody({ description }: TopicState, { uid }: Member): boolean 
 }
 
 /**
- * Somebody who visits this open group, with the rights of a new member. Undefined if it is not open, or
- * the user may not read there. The result belongs to no list of members.
+ * Somebody who visits this open group, with the rights of a new member and no more than they had as a member.
+ * Undefined if it is not open, or the user may not read there. The result belongs to no list of members.
  */
 export function visitorOf(
   s: TopicState,
@@ -39,8 +39,9 @@ export function visitorOf(
   level: AuthLevel = 'auth',
 ): Member | undefined {
   const { open, defaults } = s.description
-  if (!s.live || open !== true || s.members.get(uid)?.banned === true) return undefined
-  const mode = newcomerMode(level, defaults, false) & (J | R | W | P)
+  if (!s.live || open !== true) return undefined
+  const ceiling = s.members.get(uid)?.ceiling ?? fullMode
+  const mode = newcomerMode(level, defaults, false) & (J | R | W | P) & ceiling
   if ((mode & (J | R)) !== (J | R)) return undefined
   const visitor = new Member(uid)
   visitor.want = mode

@@ -90,7 +90,8 @@ function setPeer(t: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart
 
 function give(t: Turn, target: Member, given: AccessMode): CtrlPart {
   const before = { want: target.want, given: target.given }
-  setRights(t, target, { want: target.want, given })
+  target.give(given)
+  setRights(t, target, target)
   tellModes(t, target, before)
   if ((given & J) === 0 && (before.given & J) !== 0) {
     t.d.events.push({ kind: 'evict', uid: target.uid, unsub: false })
@@ -142,14 +143,15 @@ function invite(
   const before = s.members.get(user)
   if (asked === undefined && before?.banned === true && !isAdmin(caller.mode)) return replies.denied
   // What an admin has taken away, only an admin gives back.
-  const isBound = before !== undefined && !before.reader && !isAdmin(caller.mode)
-  const given = asked ?? (s.description.defaults.auth | J) & (isBound ? before.given : ~0)
-  const want = before !== undefined && !before.reader ? before.want : card.defacs.auth & given & ~O
+  const isBound = before !== undefined && !isAdmin(caller.mode)
+  const given = asked ?? (s.description.defaults.auth | J) & (isBound ? before.ceiling : ~0)
+  const wasMember = before !== undefined && !before.reader
+  const want = wasMember ? before.want : card.defacs.auth & given & ~O
   if ((want & J) === 0) return replies.rejected
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
   const member = s.enter(user, env.now, false)
-  member.want = want
-  member.given = given
+  if (asked !== undefined && wasMember) member.give(given)
+  setRights(t, member, { want, given })
   tellModes(t, member, undefined)
   listed(t, member)
   return ok({ acs: acs(want, given), user })

@@ -1,5 +1,5 @@
 import { sometimes } from '../assert.ts'
-import { J, O, R, channelReaderMode, parseMode } from './access-mode.ts'
+import { J, O, R, channelReaderMode, fullMode, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SubCommand } from './command.ts'
 import type { Member } from './member.ts'
@@ -31,7 +31,10 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
       return policy(`a channel has at most ${most} readers (max-channel-readers)`)
     }
   } else if (members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
+  const lacked = lackedRights(t)
   const member = s.enter(actor.uid, env.now, actor.asChan)
+  // The `given` of a reader does not say what they lacked as a member.
+  if (member.reader) member.taken = lacked
   member.want = rights.want
   member.given = rights.given
   tellModes(t, member, undefined)
@@ -44,18 +47,27 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
  * Null if the user may not join. Former members get what newcomers get, but no more than they had: so nobody lifts a ban
  * by leaving, comes back by themselves to a group that is closed, or is an admin again after an admin removed them.
  */
-function newcomerRights({ s, actor }: Turn, asked: AccessMode | undefined): Rights | null {
-  const { defaults, channel } = s.description
-  const before = s.members.get(actor.uid)
-  const usual = newcomerMode(actor.level, defaults, channel) & ~O
-  const isNew = before === undefined || (before.reader && !before.banned)
-  const given = isNew ? usual : before.given & usual
+function newcomerRights(t: Turn, asked: AccessMode | undefined): Rights | null {
+  const usual = usualRights(t)
+  const given = usual & (t.s.members.get(t.actor.uid)?.ceiling ?? fullMode)
   const want = asked ?? usual
   return (given & J) === 0 || (want & O) !== 0 ? null : { want, given }
 }
 
-function readerRights({ s, actor }: Turn, asked: AccessMode | undefined): Rights | null {
-  if (s.members.get(actor.uid)?.banned === true) return null
+function usualRights({ s, actor }: Turn): AccessMode {
+  const { defaults, channel } = s.description
+  return newcomerMode(actor.level, defaults, channel) & ~O
+}
+
+/** What somebody who has left would not get, although newcomers do, or an admin has taken it. */
+function lackedRights(t: Turn): AccessMode {
+  const before = t.s.members.get(t.actor.uid)
+  return before === undefined ? 0 : before.taken | (usualRights(t) & ~before.ceiling)
+}
+
+function readerRights(t: Turn, asked: AccessMode | undefined): Rights | null {
+  const given = channelReaderMode & ~lackedRights(t)
+  if (t.s.members.get(t.actor.uid)?.banned === true || (given & R) === 0) return null
   const want = ((asked ?? channelReaderMode) & channelReaderMode) | J | R
-  return { want, given: channelReaderMode }
+  return { want, given }
 }

@@ -38,6 +38,7 @@ export function dacsOf(before: Rights | undefined, after: Rights): Dacs {
 export function setRights(t: Turn, member: Member, rights: Rights): void {
   member.want = rights.want
   member.given = rights.given
+  member.taken &= ~rights.given
   member.updated = t.env.now
   t.s.members.touch(member)
 }

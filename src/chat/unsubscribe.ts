@@ -77,12 +77,12 @@ export function takeOut(t: Turn, member: Member): void {
   s.deletions.forget(member.uid)
   tellGone(t, member)
   unlisted(t, member)
-  if (s.kind === 'p2p' && s.members.count === 0) closeTopic(t, isOut)
+  if (s.kind === 'p2p' && s.members.count === 0) closeTopic(t, isKept)
 }
 
-/** Blocked the topic, or was banned from it. */
-function isOut({ want, given }: Member): boolean {
-  return (want & given & J) === 0
+/** Blocked the topic, or the other one has taken rights away. */
+function isKept({ want, isRestricted }: Member): boolean {
+  return (want & J) === 0 || isRestricted
 }
 
 /**

@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest'
 import type { Command, SubCommand } from '../../src/chat/command.ts'
+import { maxGone } from '../../src/chat/members.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { anna, ben, chat, codes, people, pub, team } from './world.ts'
+import { openGroupTopic } from '../../src/session/open-groups.ts'
+import { anna, ben, carl, chat, codes, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 /** What holds when somebody was banned, was removed, or has blocked somebody, and then leaves and comes back. */
@@ -98,4 +101,71 @@ test('who is blocked without a chat does not hear of it, even if it is done twic
   expect(w.ask(ben, { kind: 'list' })).toEqual([])
   expect(enter(w, anna, chat)).toBe(200)
   expect(w.ask(ben, { kind: 'list' })).toEqual([chat])
+})
+
+const leave: Command = { kind: 'leave', unsub: true }
+const give = (mode: string): Command => ({ kind: 'set', sub: { user: ben, mode } })
+const asChan = { asChan: true }
+
+/** A channel that anybody may join, and that Ben has left with these rights. */
+function channelLeftWith(mode: string): World {
+  const w = group({ create: 'chn', desc: { defacs: { auth: 'JRWPS' } } })
+  for (const uid of [ben, carl]) enter(w, uid, team)
+  w.run(anna, team, give(mode))
+  w.run(ben, team, leave)
+  return w
+}
+
+test.each<[string, (w: World) => unknown, number]>([
+  ['by himself', () => {}, 403],
+  ['invited by a member', (w) => w.run(carl, team, give('')), 403],
+  ['invited by an admin', (w) => w.run(anna, team, give('')), 202],
+])('who may not write, reads the channel for a while, and comes back %s', (_, back, code) => {
+  const w = channelLeftWith('JRP')
+  for (const command of [sub(), leave, sub(), leave]) {
+    expect(codes(w.run(ben, team, command, asChan))).toEqual([200])
+  }
+  back(w)
+  expect(enter(w, ben, team)).toBe(200)
+  w.run(ben, team, sub({ mode: 'JRWP' }))
+  expect(codes(w.run(ben, team, pub('again')))).toEqual([code])
+})
+
+test('who may not read does not read as a reader of the channel either', () => {
+  expect(codes(channelLeftWith('JWP').run(ben, team, sub(), asChan))).toEqual([403])
+})
+
+test('who may not write in an open group does not write as a visitor either', () => {
+  const w = people()
+  const topic = openGroupTopic('live://1')!
+  const visit = sub({ open: 'live://1' })
+  w.run(anna, topic, visit)
+  for (const uid of [anna, ben]) enter(w, uid, topic)
+  w.ask(topic, { kind: 'give-topic', to: anna, admin: 'root' })
+  expect(codes(w.run(anna, topic, give('JRP')))).toEqual([200])
+  w.run(ben, topic, leave)
+  expect(codes(w.run(ben, topic, visit))).toEqual([200])
+  expect(codes(w.run(ben, topic, pub('again')))).toEqual([403])
+})
+
+test('who may not write in a chat may not after both have left it', () => {
+  const w = people()
+  for (const uid of [anna, ben]) enter(w, uid, chat)
+  w.run(anna, chat, give('JRPA'))
+  for (const uid of [anna, ben]) w.run(uid, chat, leave)
+  expect(enter(w, ben, chat)).toBe(200)
+  expect(codes(w.run(ben, chat, pub('again')))).toEqual([403])
+})
+
+test('who may not write is not forgotten, however many leave after him', () => {
+  const w = channelLeftWith('JRP')
+  w.shadowed = false
+  const entity = w.entity(team)
+  for (let i = 0; i <= maxGone; i++) {
+    w.now++
+    const actor = w.actor(userIdFromHalves(1, i), team)
+    for (const command of [sub(), leave]) entity.evaluate(actor, command, w.env(team))
+  }
+  expect(enter(w, ben, team)).toBe(200)
+  expect(codes(w.run(ben, team, pub('again')))).toEqual([403])
 })
