@@ -31,6 +31,8 @@ interface Account {
   readonly lease: Lease
   /** The highest serial that this node knows. */
   serial: number
+  /** The revocation with that serial has closed the account. */
+  isClosed: boolean
   readonly sessions: Principal[]
 }
 
@@ -44,7 +46,12 @@ interface Lease {
   until: number
   /** Accounts that must be checked one by one, because a revocation may have been missed. */
   unsure: Set<UserId>
-  /** Those of them about which the owner was asked. It has not answered. */
+  /**
+   * Accounts that have come since the last renewal. A revocation may have been missed while their login was checked. They become
+   * unsure together: one by one, a steady flow of logins could keep the lease from being renewed.
+   */
+  readonly fresh: Set<UserId>
+  /** Those of the unsure about which the owner was asked. It has not answered. */
   readonly asked: Set<UserId>
   /** How often something may have been missed. An answer to an earlier question proves nothing. */
   gaps: number
@@ -117,12 +124,14 @@ export class Logins {
     const lease = this.#lease(partitionOf(uid, this.#count))
     let account = lease.accounts.get(uid)
     if (account === undefined) {
-      account = { uid, lease, serial, sessions: [] }
+      account = { uid, lease, serial, isClosed: false, sessions: [] }
       lease.accounts.set(uid, account)
+      lease.fresh.add(uid)
     }
+    if (serial < account.serial) return false
     account.sessions.push(principal)
     this.#accounts.set(sid, account)
-    if (serial > account.serial) this.#end(account, { uid, serial, by: '', closed: false })
+    if (serial > account.serial) this.revoked({ uid, serial, by: '', closed: false })
     return true
   }
 
@@ -138,6 +147,7 @@ export class Logins {
     if (sessions.length > 0) return
     lease.accounts.delete(uid)
     lease.unsure.delete(uid)
+    lease.fresh.delete(uid)
     lease.asked.delete(uid)
     if (lease.accounts.size === 0) this.#leases.delete(lease.partition)
   }
@@ -189,6 +199,7 @@ export class Logins {
       // The owner has just answered: nobody can log in without that.
       until: this.#clock.monotonic() + this.#leaseMs,
       unsure: new Set(),
+      fresh: new Set(),
       asked: new Set(),
       gaps: 0,
       asking: 0,
@@ -200,10 +211,15 @@ export class Logins {
   }
 
   #end(account: Account, revocation: Revocation): void {
-    account.serial = Math.max(account.serial, revocation.serial)
-    for (const session of account.sessions.filter((it) => it.serial < revocation.serial)) {
-      if (session.sid !== revocation.by) this.#ended.add()
-      session.revoked(revocation)
+    const { serial } = revocation
+    if (serial <= account.serial) return
+    account.serial = serial
+    account.isClosed = revocation.closed
+    for (const session of account.sessions.filter((it) => it.serial < serial)) {
+      // Whoever asked for this one is not spared an earlier one that was missed.
+      const by = session.serial === serial - 1 ? revocation.by : ''
+      if (session.sid !== by) this.#ended.add()
+      session.revoked({ ...revocation, by })
     }
   }
 
@@ -214,8 +230,9 @@ export class Logins {
 
   /** A question or its answer may have been lost, and nobody noticed. So this waits for none of them. */
   #askMore(lease: Lease): void {
-    for (const uid of lease.asked) lease.unsure.add(uid)
+    for (const uid of [...lease.asked, ...lease.fresh]) lease.unsure.add(uid)
     lease.asked.clear()
+    lease.fresh.clear()
     if (lease.unsure.size > 0) this.#askUnsure(lease)
     else this.#askAny(lease)
   }
@@ -266,9 +283,9 @@ export class Logins {
     }
   }
 
-  #heard({ uid, serial: known }: Account, serial: number): void {
+  #heard({ uid, serial: known, isClosed }: Account, serial: number): void {
     const closed = serial === 0
-    if (!closed && serial <= known) return
+    if (closed ? isClosed : serial <= known) return
     sometimes(true, 'edge: a revocation that was missed was found by asking')
     this.revoked({ uid, serial: closed ? known + 1 : serial, by: '', closed })
   }

@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest'
+import type { Revocation } from '../../src/chat/outcome.ts'
+import { Logins } from '../../src/edge/logins.ts'
+import { partitionOf } from '../../src/ids/routing-key.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
+import { noMetrics } from '../../src/ports.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+
+const uid = userIdFromHalves(0, 1)
+
+/** The logins of a node by themselves. `serials`: what the owner answers, if it is not 1. */
+function node() {
+  const time = new VirtualTime()
+  const serials = new Map<UserId, number>()
+  const logins = new Logins({
+    partitions: 1,
+    leaseMs: 10_000,
+    ask: (about) => Promise.resolve(serials.get(about) ?? 1),
+    clock: time,
+    timers: time,
+    metrics: noMetrics,
+  })
+  const session = (sid: string, serial: number, user = uid) => {
+    const told: Revocation[] = []
+    const it = {
+      sid,
+      uid: user,
+      serial,
+      told,
+      revoked(revocation: Revocation): void {
+        told.push(revocation)
+        if (revocation.by === sid) it.serial = revocation.serial
+        else logins.end(sid)
+      },
+    }
+    return it
+  }
+  const renew = async (): Promise<void> => {
+    time.advance(2_000)
+    await new Promise(setImmediate)
+  }
+  return { logins, serials, session, renew }
+}
+
+test('who deletes their account is not closed a second time while they wait for the answer', async () => {
+  const { logins, serials, session, renew } = node()
+  const own = session('own', 1)
+  logins.begin(own)
+  serials.set(uid, 0)
+  logins.revoked({ uid, serial: 2, by: 'own', closed: true })
+  await renew()
+  expect(own.told).toMatchObject([{ by: 'own' }])
+})
+
+test('an old login is refused after a newer one has shown that it is revoked', () => {
+  const { logins, session } = node()
+  expect(logins.begin(session('new', 2))).toBe(true)
+  expect(logins.begin(session('old', 1))).toBe(false)
+})
+
+test('a login that was being checked while news were lost ends at the next renewal', async () => {
+  const { logins, serials, session, renew } = node()
+  for (let i = 2; i < 10; i++) logins.begin(session(`s${i}`, 1, userIdFromHalves(0, i)))
+  await renew()
+  serials.set(uid, 2)
+  logins.ownerChanged(partitionOf(uid, 1))
+  const late = session('late', 1)
+  logins.begin(late)
+  await renew()
+  expect(late.told).toMatchObject([{ serial: 2 }])
+})
+
+test('a session does not outlive a missed revocation by asking for the next one', () => {
+  const { logins, session } = node()
+  const own = session('own', 1)
+  logins.begin(own)
+  logins.revoked({ uid, serial: 3, by: 'own', closed: false })
+  expect(own.told).toMatchObject([{ by: '' }])
+})
