@@ -349,15 +349,8 @@ export class ProxyTopic {
 
   #evict(event: EvictEvent): void {
     for (const attachment of this.sessions.ofUser(event.uid)) {
-      const { sid } = attachment.subscriber
-      if (!attachment.live) continue
-      if (attachment.past.includes(event)) continue
-      attachment.leave()
-      if (attachment.asked === 0) {
-        this.sessions.delete(sid)
-        this.#deps.evicted(attachment.subscriber, this.name)
-      }
-      if (sid === event.exceptSid) continue
+      if (!this.#takeOut(attachment, event)) continue
+      if (attachment.subscriber.sid === event.exceptSid) continue
       const topic = clientTopicName(this.name, attachment.uid, attachment.asChan)
       const { unsub } = event
       const to = { id: undefined, topic }
@@ -368,14 +361,21 @@ export class ProxyTopic {
   }
 
   #close(event: TopicEvent): void {
-    for (const [sid, { subscriber, past }] of this.sessions) {
-      if (past.includes(event)) continue // it came when the topic was there again
-      this.sessions.delete(sid)
-      this.#deps.evicted(subscriber, this.name)
-    }
+    for (const attachment of this.sessions.values()) this.#takeOut(attachment, event)
     this.watchers.clear()
     this.#known.clear()
     if (this.isIdle) this.#deps.idle(this)
+  }
+
+  /** False if the event is older than the session's stay. A `{sub}` that is under way keeps its attachment: its answer decides. */
+  #takeOut(attachment: Attachment, event: TopicEvent): boolean {
+    if (!attachment.live || attachment.past.includes(event)) return false
+    attachment.leave()
+    if (attachment.asked === 0) {
+      this.sessions.delete(attachment.subscriber.sid)
+      this.#deps.evicted(attachment.subscriber, this.name)
+    }
+    return true
   }
 
   #modes(uid: UserId, want: number, given: number, member: boolean, reader: boolean): void {

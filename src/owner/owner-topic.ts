@@ -90,7 +90,10 @@ export class OwnerTopic {
         continue
       }
       if (event.kind === 'account') continue
-      if (event.kind === 'closed') this.#calls?.close()
+      if (event.kind === 'closed') {
+        this.#calls?.close()
+        this.#admissions = null
+      }
       if (!this.presence.isEmpty) {
         this.#events ??= []
         this.#events.push(event.kind === 'data' ? flat(event) : event)
@@ -161,15 +164,16 @@ export class OwnerTopic {
 
   /**
    * An answer that lets the user in must wait. Call the result when it leaves: it returns the rights as
-   * they are then. The node takes those in an answer for newer than all that it has heard.
+   * they are then. The node takes those in an answer for newer than all that it has heard. Null: the topic was
+   * deleted meanwhile.
    */
-  letIn(uid: UserId, attach: Attach): () => Attach {
+  letIn(uid: UserId, attach: Attach): () => Attach | null {
     const admission: Admission = { uid, attach }
     this.#admissions ??= new Set()
     this.#admissions.add(admission)
     return () => {
-      this.#admissions?.delete(admission)
-      if (this.#admissions?.size === 0) this.#admissions = null
+      if (this.#admissions?.delete(admission) !== true) return null
+      if (this.#admissions.size === 0) this.#admissions = null
       return admission.attach
     }
   }

@@ -264,7 +264,8 @@ export class TopicOwner implements PartitionListener {
             const holds = this.#topics.find(topic)?.presence.holds(from, sid) === true
             const latest = letIn?.()
             if (latest === undefined) send()
-            else if (holds && partition.term === term) send({ ...outcome, attach: latest })
+            else if (latest !== null && holds && partition.term === term)
+              send({ ...outcome, attach: latest })
             else this.#refuse(from, call, topic, 'term-changed')
           })
           // What went to other partitions should have arrived there before the client goes on.

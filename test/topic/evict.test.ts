@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { J } from '../../src/chat/access-mode.ts'
@@ -136,4 +137,30 @@ test('who was let in again behind his eviction stays, also where both waited for
   expect([...proxy.sessions.keys()]).toEqual(['s3'])
   proxy.events(1, [{ kind: 'evict', uid, unsub: true }])
   expect(proxy.sessions.size).toBe(0)
+})
+
+test('a chat that ends while a {sub} begins it again: the session is attached', async () => {
+  const scene = await Scene.make(apart, 2)
+  const { world } = scene
+  const [a, b] = [scene.client(0), scene.client(1)]
+  const chat = p2pName(a.uid, b.uid)
+  await a.sub(chat)
+  await b.sub(chat)
+  await b.ask(chat, { kind: 'leave', unsub: true })
+  const other = a.beside('s9')
+  a.send(chat, { kind: 'leave', unsub: true })
+  expect((await other.sub(chat)).code).toBe(200)
+  await world.settle()
+  expect(world.node(2).hub.isAttached(other.sid, chat)).toBe(true)
+})
+
+test('a group that is deleted while the answer to a {sub} waits: the session is not attached', async () => {
+  const scene = await Scene.make(apart, 2)
+  const { world } = scene
+  const [a, b] = [scene.client(0), scene.client(1)]
+  await b.ask(group, { kind: 'leave', unsub: true })
+  b.send(group, { kind: 'sub' })
+  a.send(group, { kind: 'del', what: 'topic', hard: true })
+  await world.settle(5_000)
+  expect(world.node(3).hub.isAttached(b.sid, group)).toBe(false)
 })
