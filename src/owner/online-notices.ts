@@ -50,7 +50,7 @@ export class OnlineNotices implements Audience {
   readonly #announcer: Announcer
   /** Not null while nodes may still report who was here under the owner before. */
   #inheriting: Cancel | null = null
-  /** Members who have no P here. */
+  /** Members who have no P here. Of a group only those who are here: any number may have left it. */
   #muted: Set<UserId> | null = null
   /** The program of each user that others were last told. Null: of none. */
   #agents: Map<UserId, string> | null = null
@@ -145,6 +145,7 @@ export class OnlineNotices implements Audience {
 
   /** Takes note of a member's rights. Returns true if the member became visible or hidden by that. */
   learn(uid: UserId, mode: number): boolean {
+    if (this.#kind === 'grp' && !this.#presence.isHere(uid)) return false
     const isMuted = !isSeeing(mode)
     if (isMuted === (this.#muted?.has(uid) === true)) return false
     this.#muted ??= new Set()
@@ -176,7 +177,10 @@ export class OnlineNotices implements Audience {
 
   #check(uid: UserId, ms: number): void {
     if (this.#kind !== 'p2p' && this.#kind !== 'grp') return
-    if (this.#kind === 'grp') this.#countHeads()
+    if (this.#kind === 'grp') {
+      if (this.#muted?.has(uid) === true && !this.#presence.isHere(uid)) this.#muted.delete(uid)
+      this.#countHeads()
+    }
     this.#announcer.check(uid, ms)
     if (this.#kind === 'grp') this.#announcer.check('topic', ms)
   }
