@@ -3,6 +3,7 @@ import { ServerInterceptingCall } from '@grpc/grpc-js'
 import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js'
 import { Shares } from '../limits.ts'
 import type { Cancel, Timers } from '../ports.ts'
+import type { UnfinishedMessages } from '../session/unfinished-messages.ts'
 import { grpcStatus } from './grpc-stream.ts'
 
 /** Calls for files whose user is not known yet, half of them from one address. Above: UNAVAILABLE. */
@@ -18,19 +19,38 @@ const lingerMs = 1_000
  */
 export class CallGate {
   readonly #timers: Timers
+  readonly #unfinished: Pick<UnfinishedMessages, 'holds'>
   readonly #strangers = new Shares()
   #count = 0
   /** What lets a call go on, by its headers. */
   readonly #waiting = new WeakMap<Metadata, () => void>()
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, unfinished: Pick<UnfinishedMessages, 'holds'>) {
+    this.#unfinished = unfinished
     this.#timers = timers
   }
 
-  /** For the call of a session, which has a place and deadlines of its own. */
-  ofSession(call: ServerInterceptingCallInterface): ServerInterceptingCall {
-    const onCancel = (): void => this.#cutSoon(streamOf(call))
-    return new ServerInterceptingCall(call, { start: (next) => next({ onCancel }) })
+  /** For the call of a session, which has a place and deadlines of its own. Its unfinished message counts as that of a WebSocket does. */
+  ofSession(
+    call: ServerInterceptingCallInterface,
+    addressOf: (headers: Metadata) => string,
+  ): ServerInterceptingCall {
+    const stream = streamOf(call)
+    const onReceiveMetadata = (headers: Metadata, next: (headers: Metadata) => void): void => {
+      const address = addressOf(headers)
+      const sender = { hoards: () => void stream.destroy() }
+      let held = 0
+      const count = (): void => {
+        const bytes = stream.destroyed ? 0 : unfinishedBytes(call)
+        if (bytes !== held) this.#unfinished.holds(address, sender, (held = bytes))
+      }
+      stream.on('data', count).once('close', count)
+      next(headers)
+    }
+    const onCancel = (): void => this.#cutSoon(stream)
+    return new ServerInterceptingCall(call, {
+      start: (next) => next({ onReceiveMetadata, onCancel }),
+    })
   }
 
   /** For a call that brings or fetches a file. Its handler gets one message, and more after `proven`. */
@@ -103,6 +123,14 @@ const tooMany = 'too many calls for files begin at the same time: try again in 2
 /** The library has no public way to it. test/grpc/strangers.test.ts fails if a new version moves it. */
 function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
   return (call as unknown as { readonly stream: Http2Stream }).stream
+}
+
+/** What the library has collected of the next message. Private as well, and watched by the same test. */
+function unfinishedBytes(call: ServerInterceptingCallInterface): number {
+  const { readMessageSize: size, readMessageRemaining: missing } = (
+    call as unknown as { decoder: { readMessageSize: number; readMessageRemaining: number } }
+  ).decoder
+  return missing === 0 ? 0 : size - missing
 }
 
 /**

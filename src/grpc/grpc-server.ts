@@ -61,7 +61,7 @@ export class GrpcServer implements ConnectionServer {
   constructor(options: GrpcOptions, deps: ConnectionServerDeps) {
     this.#options = options
     this.#deps = deps
-    this.#gate = new CallGate(deps.timers)
+    this.#gate = new CallGate(deps.timers, deps.unfinished)
   }
 
   get size(): number {
@@ -80,12 +80,10 @@ export class GrpcServer implements ConnectionServer {
     const messages = messagesOf(counting(MessageLoop, types, 'ClientMsg'), maxMessageBytes)
     const gate: ServerInterceptor = ({ path }, call) => {
       refuseCompressed(call)
-      if (path === MessageLoop.path) return this.#gate.ofSession(call)
-      const getPeer = (): string => call.getPeer()
-      return this.#gate.ofFile(
-        call,
-        (metadata) => this.#callerOf({ getPeer, metadata })?.address ?? '',
-      )
+      const addressOf = (metadata: Metadata): string =>
+        this.#callerOf({ getPeer: () => call.getPeer(), metadata })?.address ?? ''
+      if (path === MessageLoop.path) return this.#gate.ofSession(call, addressOf)
+      return this.#gate.ofFile(call, addressOf)
     }
     const rpc = new RpcServer({
       interceptors: [gate],

@@ -9,6 +9,7 @@ import type { Claim } from './http-who.ts'
 import type { Refusal } from './refusal.ts'
 import type { TurnFlusher } from './send-queue.ts'
 import type { TranslatedClient } from './translated-client.ts'
+import type { UnfinishedMessages } from './unfinished-messages.ts'
 import type { Vouching } from './vouching.ts'
 
 /**
@@ -69,6 +70,8 @@ export interface ConnectionServerDeps {
   who(claim: Claim, address: string): Promise<Person | Refusal>
   /** As in HttpCall. */
   pays(address: string, ms: number): Promise<void> | undefined
+  /** Counts the messages of which only a part has come, together with those of all other clients. */
+  readonly unfinished: Pick<UnfinishedMessages, 'holds'>
   /** Begins a session for the client, and gives its id. Null: it cannot now. */
   begin(connection: SessionConnection, address: string): SessionId | null
 }

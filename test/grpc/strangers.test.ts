@@ -3,8 +3,10 @@ import type { ClientHttp2Session } from 'node:http2'
 import { deflateSync, gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
-import { silentLogger } from '../../src/ports.ts'
+import { MemoryShare } from '../../src/limits.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { ConnectionServerDeps } from '../../src/session/client-protocol.ts'
+import { UnfinishedMessages } from '../../src/session/unfinished-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { definition, noFiles } from './stock-client.ts'
@@ -13,15 +15,22 @@ import { definition, noFiles } from './stock-client.ts'
 let server: GrpcServer
 let connection: ClientHttp2Session
 let time: VirtualTime
+/** Why a session is refused. */
+let refusal: 503 | null
 
 beforeEach(async () => {
   time = new VirtualTime()
+  refusal = 503
+  const memory = new MemoryShare(1_000, noMetrics.gauge('held', ''))
   const deps = {
+    unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
+    begin: () => 'sid',
+    flusher: { memory },
     timers: time,
     logger: silentLogger,
     guard: () => {},
     takesClients: () => true,
-    admits: () => 503,
+    admits: () => refusal,
     addressOf: ({ headers }: { headers: { from?: string } }) => headers.from ?? 'here',
     who: ({ secret }: { secret: string }) =>
       secret === 'y' ? Promise.resolve({}) : new Promise(() => {}),
@@ -106,6 +115,19 @@ test.for(['LargeFileServe', 'MessageLoop'])(
     await eventually(() => ended.stream.closed)
   },
 )
+
+test('unfinished messages of sessions share a bound, and the address that holds most loses calls', async () => {
+  refusal = null
+  const part = framed(Buffer.alloc(300), 400)
+  const other = call('MessageLoop', part, { from: 'elsewhere' })
+  const finished = call('MessageLoop', part)
+  await seen()
+  finished.stream.write(Buffer.alloc(100))
+  await seen()
+  const calls = Array.from({ length: 5 }, () => call('MessageLoop', part))
+  await eventually(() => calls.filter(({ stream }) => stream.closed).length === 3)
+  expect([other.stream.closed, finished.stream.closed]).toEqual([false, false])
+})
 
 test('the upload of a user gives its place back, and may take long', async () => {
   const calls = []
