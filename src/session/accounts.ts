@@ -1,9 +1,12 @@
 import type { EntityResponse } from '../chat/ask.ts'
 import type { LoginRecord } from '../chat/ask.ts'
 import type { Json, UserCard } from '../chat/command.ts'
+import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Person } from './check-secret.ts'
+import { refusal } from './refusal.ts'
+import type { Refusal } from './refusal.ts'
 import { inTime } from './session-deps.ts'
 import type { SessionDeps } from './session-deps.ts'
 import { validatedFeature } from './token.ts'
@@ -94,6 +97,26 @@ export function admission(deps: SessionDeps, who: Person): { readonly [key: stri
   const expires = deps.clock.now() + deps.options.tokenLifetimeS * 1_000
   const token = deps.tokens.issue({ ...who, expires, features: validatedFeature })
   return { user: who.uid, authlvl: who.level, token, expires }
+}
+
+export function loginKey(login: string): string {
+  return uniqueNameKey(`basic:${login}`)
+}
+
+/**
+ * To be called when a password was right and the card has been read. The password may have changed during the check, and the
+ * card may be newer than the password: then the answer is `changed`. Null: it is still the same.
+ */
+export async function refuseOldPassword(
+  { topics }: Pick<SessionDeps, 'topics'>,
+  login: string,
+  checked: LoginRecord,
+  changed: Refusal,
+  until?: number,
+): Promise<Refusal | null> {
+  const still = await topics.ask(loginKey(login), { kind: 'login-find' }, until)
+  if (still === undefined) return refusal('no-owner')
+  return isLoginRecord(still) && still.secret === checked.secret ? null : changed
 }
 
 export function isLoginRecord(answer: EntityResponse | undefined): answer is LoginRecord {

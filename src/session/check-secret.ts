@@ -1,7 +1,6 @@
 import type { AuthLevel, UserCard } from '../chat/command.ts'
-import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { cardOf, cardSoon, isLoginRecord } from './accounts.ts'
+import { cardOf, cardSoon, isLoginRecord, loginKey, refuseOldPassword } from './accounts.ts'
 import { cures } from './cures.ts'
 import { personOf } from './login-providers.ts'
 import { isRefusal, refusal } from './refusal.ts'
@@ -60,18 +59,15 @@ async function basic(
   if (said === null) return cures.notBasic
   const { login, password } = said
   if (login.length > 2 * maxLoginLength) return refusal('auth-failed')
-  const answer = await deps.topics.ask(uniqueNameKey('basic:' + login), { kind: 'login-find' })
+  const answer = await deps.topics.ask(loginKey(login), { kind: 'login-find' })
   if (answer === undefined) return refusal('no-owner')
   const record = isLoginRecord(answer) ? answer : undefined
   const isGood = await deps.passwords.check({ address, login, password }, record?.secret)
   if (typeof isGood === 'string') return refusal(isGood)
   if (!isGood || record === undefined) return refusal('auth-failed')
   const card = await cardSoon(deps, record.uid)
-  // The password may have changed during the check, and the card may be newer than the password.
-  const still = await deps.topics.ask(uniqueNameKey('basic:' + login), { kind: 'login-find' })
-  if (still === undefined) return refusal('no-owner')
-  if (!isLoginRecord(still) || still.secret !== record.secret) return refusal('auth-failed')
-  return personBehind(card, record.level, login)
+  const refused = await refuseOldPassword(deps, login, record, refusal('auth-failed'))
+  return refused ?? personBehind(card, record.level, login)
 }
 
 async function token(deps: SessionDeps, secret: Buffer): Promise<Person | Refusal> {

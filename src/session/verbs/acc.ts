@@ -2,7 +2,6 @@ import type { EntityResponse } from '../../chat/ask.ts'
 import type { AuthLevel } from '../../chat/command.ts'
 import type { Proved } from '../../chat/proved-addresses.ts'
 import type { NewAccount } from '../../chat/fact.ts'
-import { uniqueNameKey } from '../../ids/routing-key.ts'
 import { parseUserId } from '../../ids/user-id.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { Unanswered } from '../../edge/topics.ts'
@@ -14,8 +13,10 @@ import {
   cardSoon,
   deadlineOf,
   isLoginRecord,
+  loginKey,
   mayChangeLogin,
   passwordToStore,
+  refuseOldPassword,
   stillUnproved,
 } from '../accounts.ts'
 import { cures } from '../cures.ts'
@@ -221,11 +222,8 @@ async function madeBefore(
   const isRight = (await inTime(deps, until - deps.clock.monotonic(), checked)) ?? 'queue-full'
   if (typeof isRight === 'string') return refusal(isRight)
   if (!isRight) return taken
-  // The password may have changed during the check, and the card may be newer than the password.
-  const still = await deps.topics.ask(loginKey(login), { kind: 'login-find' }, until)
-  if (still === undefined) return refusal('no-owner')
-  if (!isLoginRecord(still) || still.secret !== known.secret) return taken
-  return { ...account, uid: known.uid, at: card.created, serial: card.serial }
+  const refused = await refuseOldPassword(deps, login, known, taken, until)
+  return refused ?? { ...account, uid: known.uid, at: card.created, serial: card.serial }
 }
 
 /** The addresses that the new user is going to prove, or why there can be no account with them. */
@@ -273,10 +271,6 @@ async function claimLogin(
   if (secret === undefined) return new Unanswered('queue-full') // nothing was changed yet
   const create = { kind: 'login-create', account, secret, key: account.uid } as const
   return deps.topics.order(loginKey(login), create, until)
-}
-
-function loginKey(login: string): string {
-  return uniqueNameKey(`basic:${login}`)
 }
 
 /** Logs the new user in. The account appears a moment after its name was claimed. */
