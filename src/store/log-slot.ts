@@ -9,13 +9,18 @@ export interface LogSlot {
   readonly id: GroupId
   readonly log: GroupLog
   readonly positions: PositionIndex
+  /**
+   * For each record that replaces entries and is not on disk yet, in their order: the first index
+   * that it replaces. From there on `positions` still point to the old entries.
+   */
+  readonly replacing: Index[]
 }
 
 /** `memory`: what was kept when the group was removed from this node. */
 export function newSlot(id: GroupId, memory?: Memory): LogSlot {
   const log = new GroupLog()
   if (memory !== undefined) log.remember(memory)
-  return { id, log, positions: new PositionIndex() }
+  return { id, log, positions: new PositionIndex(), replacing: [] }
 }
 
 export interface MemoryBound {
@@ -45,10 +50,16 @@ export function boundMemory(slots: Iterable<LogSlot>, held: number, bound: Memor
 }
 
 /** Drops about `bytes` of the oldest entries from memory, as far as they are on disk and not behind `upTo`. Returns the bytes. */
-export function evict({ log, positions }: LogSlot, bytes: number, upTo: Index): number {
+export function evict(slot: LogSlot, bytes: number, upTo: Index): number {
+  const { log } = slot
   const before = log.bytes
-  if (bytes > 0) log.evict(log.evictionPoint(bytes, Math.min(upTo, positions.last)))
+  if (bytes > 0) log.evict(log.evictionPoint(bytes, Math.min(upTo, lastOnDisk(slot))))
   return before - log.bytes
+}
+
+/** Up to here the disk has the same entries as the log. */
+function lastOnDisk({ positions, replacing }: LogSlot): Index {
+  return replacing.reduce((last, from) => Math.min(last, from - 1), positions.last)
 }
 
 export function statesOf(slots: Iterable<LogSlot>): Map<GroupId, GroupState> {

@@ -123,7 +123,6 @@ export class Reclaim {
    */
   async #collect(slot: LogSlot, to: Index): Promise<readonly Entry[] | null> {
     const found: Entry[] = []
-    let loaded = 0
     for (let next = slot.log.firstIndex(); next <= to;) {
       if (this.#slots.get(slot.id) !== slot) return null // removed meanwhile: nothing can be loaded
       if (to > slot.log.lastIndex()) return null // overwritten meanwhile, which freed the segment
@@ -133,8 +132,6 @@ export class Reclaim {
         next += some.length
       } catch (error) {
         if (!(error instanceof Unavailable)) throw error
-        if (loaded === next) return null // the disk still has what was overwritten: the next write asks again
-        loaded = next
         await this.#load(slot.id, next, to + 1)
         if (slot.log.firstIndex() > (found[0]?.index ?? next)) return null // cut meanwhile
       }

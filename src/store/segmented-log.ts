@@ -199,11 +199,14 @@ export class SegmentedLog implements Log {
 
   append(group: GroupId, step: Step, sync: boolean, done: () => void): void {
     const slot = this.#slot(group)
-    const { log, positions } = slot
+    const { log, positions, replacing } = slot
+    const { hardState, entries, snapshot, conf } = step
+    const from = snapshot !== null ? snapshot.index + 1 : (entries[0]?.index ?? Infinity)
+    const replaces = snapshot !== null || from <= log.lastIndex()
     const before = log.bytes
     log.step(step)
+    if (replaces) replacing.push(from)
     this.#memoryBytes += log.bytes - before
-    const { hardState, entries, snapshot, conf } = step
     const confs = snapshot !== null ? [{ index: snapshot.index, conf: snapshot.conf }] : []
     if (conf !== null) confs.push(conf)
     const marker = snapshot === null ? null : { index: snapshot.index, term: snapshot.term }
@@ -212,6 +215,7 @@ export class SegmentedLog implements Log {
     const [first, last] = [entries[0], entries[entries.length - 1]]
     const moves = first !== undefined || snapshot !== null
     const settled = (at: Position): void => {
+      if (replaces) replacing.shift()
       if (snapshot !== null) positions.clear()
       if (first !== undefined && last !== undefined) positions.add(first.index, last.index, at)
       this.#reclaim.consider()

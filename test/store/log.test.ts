@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import type { Timers } from '../../src/ports.ts'
 import { noMetrics } from '../../src/ports.ts'
+import { emptyConfState } from '../../src/raft/entry.ts'
 import type { DiskFile } from '../../src/store/disk.ts'
 import { MemoryLog } from '../../src/store/memory-log.ts'
 import { NodeDisk } from '../../src/store/node-disk.ts'
@@ -303,3 +304,31 @@ test('a read that goes on in an older segment keeps it, although its entries are
   expect(await has(2)).toBe(false)
   await log.close()
 })
+
+test.for([
+  ['an append', null],
+  ['a snapshot', { index: 2, term: 2, conf: emptyConfState }],
+] as const)(
+  'entries that replace others by %s stay in memory until they are on disk',
+  async ([, snapshot]) => {
+    const log = await SegmentedLog.openOn(new FaultyDisk(), options)
+    await store(log, 1, { hardState: state(1, 1, 0), entries: run(1, 6, 1) })
+    const first = store(log, 1, { hardState: state(2, 0, 0), snapshot, entries: run(3, 6, 2) })
+    await Promise.resolve() // its write begins, so the next record gets another one
+    const second = store(log, 1, { hardState: state(3, 0, 0), entries: run(5, 6, 3) })
+    const heldFrom = (): number => (log.release(1, 6), log.group(1).heldFrom)
+    expect(heldFrom()).toBe(3)
+    await first
+    expect(heldFrom()).toBe(5)
+    await second
+    expect(heldFrom()).toBe(7)
+    await log.load(1, 3, 7)
+    expect(
+      log
+        .group(1)
+        .entries(3, 7, Infinity)
+        .map(({ term }) => term),
+    ).toEqual([2, 2, 3, 3])
+    await log.close()
+  },
+)
