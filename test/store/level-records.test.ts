@@ -1,9 +1,18 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs'
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import { damagedPart } from '../../src/store/damage.ts'
+import { hasLostWrites } from '../../src/store/level-records.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-records-'))
@@ -103,3 +112,14 @@ test('a write-ahead log that was cut leaves the first rows, never a hole', async
     expect(await opened(dir)).toBe('damaged')
   }
 }, 60_000)
+
+test('write-ahead logs are in the order of their numbers, also when those get a seventh digit', async () => {
+  const dir = mkdtempSync(join(folder, 'old-'))
+  const beginsWithLog = [2, 0xbf, 0x84, 0x3d] // 999,999
+  writeFileSync(join(dir, 'MANIFEST-000002'), Uint8Array.of(0, 0, 0, 0, 4, 0, 1, ...beginsWithLog))
+  writeFileSync(join(dir, 'CURRENT'), 'MANIFEST-000002\n')
+  for (const name of ['999999.log', '1000001.log']) writeFileSync(join(dir, name), '')
+  expect(await hasLostWrites(dir)).toBe(false)
+  rmSync(join(dir, '999999.log'))
+  await expect(hasLostWrites(dir)).rejects.toThrow('999999.log is missing')
+})

@@ -332,3 +332,17 @@ test.for([
     await log.close()
   },
 )
+
+test('a segment is deleted if the second of two records in one write frees it', async () => {
+  const disk = new FaultyDisk()
+  const before = await SegmentedLog.openOn(disk, options)
+  await store(before, 1, { hardState: state(1, 1, 0), entries: run(1, 1, 1) })
+  await before.close()
+  const log = await SegmentedLog.openOn(disk, options)
+  await Promise.all([
+    store(log, 2, { hardState: state(1, 1, 0), entries: run(1, 1, 1) }),
+    remove(log, 1),
+  ])
+  await expect.poll(() => disk.list()).not.toContain(segmentName(1))
+  await log.close()
+})

@@ -65,3 +65,10 @@ test('what is written again twice, and less of it the second time, keeps the seg
   expect(index.pinned(1)).toEqual({ to: 5, bytes: 30 })
   expect(index.pinned(2)).toBe(null)
 })
+
+test('it counts what keeps a segment only until that is more than enough', () => {
+  const index = new PositionIndex()
+  for (let entry = 1; entry <= 100; entry++) index.add(entry, entry, at(1))
+  expect(index.pinned(1, 20)?.bytes).toBe(30)
+  expect(index.pinned(1, 1_000)).toEqual({ to: 100, bytes: 1_000 })
+})
