@@ -49,10 +49,11 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
    * Writes a batch whose keys and values are bytes already. abstract-level would copy, check and
    * encode each of them, which was measured to take as long again as LevelDB itself. The methods
    * with `_` are those that it calls then, and its documentation gives them to implementations. An
-   * array of operations takes LevelDB's binding twice as long as one batch that is used again. The
-   * database must be open.
+   * array of operations takes LevelDB's binding twice as long as one batch that is used again. It
+   * rejects if the database is not open, as the checks would.
    */
   async batchAsIs(ops: readonly Op[]): Promise<void> {
+    if (this.status !== 'open') throw new Error('the database is not open')
     const batch = this.#batch ?? (this as unknown as Underneath)._chainedBatch()
     this.#batch = null
     let bytes = 0

@@ -380,3 +380,14 @@ test('LevelDB holds on to one batch at most, however large they were', async () 
   await under.destroy()
   expect(held).toBe(1)
 })
+
+test('a batch does not reach a database that has begun to close', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'flotilla-closing-'))
+  const db = new PlainLevel(dir)
+  await db.open()
+  Object.assign(db, { _chainedBatch: () => expect.unreachable('a batch was begun') })
+  const closed = db.close()
+  await expect(db.batchAsIs([])).rejects.toThrow('not open')
+  await closed
+  await rm(dir, { recursive: true })
+})
