@@ -4,7 +4,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { makeFolder } from '../store/make-folder.ts'
 import { ConfigRefused } from './cluster-file.ts'
 import type { NodeConfig } from './config.ts'
-import { readIfThere, writeDurably } from './durable-file.ts'
+import { overwriteDurably, readIfThere, writeDurably } from './durable-file.ts'
 
 /** What a data folder says about its node. */
 export interface Identity {
@@ -17,8 +17,8 @@ export interface Identity {
    */
   readonly bootId: number
   /**
-   * The boot id of the start before this one. 0: this is the first. It shows when somebody put back
-   * an older copy of the folder.
+   * The boot id of the last start before this one that the cluster may have been told of. 0: none.
+   * It shows when somebody put back an older copy of the folder.
    */
   readonly previousBoot: number
   /**
@@ -33,7 +33,10 @@ export interface Identity {
 export type StoredIdentity = Pick<
   Identity,
   'clusterId' | 'name' | 'index' | 'bootId' | 'incarnation'
->
+> & {
+  /** Only while the start with `bootId` does not count: see countStart. */
+  readonly previousBoot?: number
+}
 
 /**
  * The id of a cluster follows from what it began with and from its first secret. All first nodes have
@@ -58,27 +61,40 @@ export function takeIdentity(config: NodeConfig, clusterKey: Uint8Array, nowMs: 
   const stored = storedIdentity(self.data)
   const fault = stored === undefined ? missing(config) : foreign(stored, self.name, clusterId)
   if (fault !== null) throw new ConfigRefused(identityPath(self.data), [fault])
-  const previousBoot = stored?.bootId ?? 0
-  const identity: StoredIdentity = {
+  const previousBoot = stored?.previousBoot ?? stored?.bootId ?? 0
+  const identity = {
     clusterId,
     name: self.name,
     index: stored?.index ?? position,
-    bootId: Math.max(previousBoot + 1, nowMs),
+    bootId: Math.max((stored?.bootId ?? 0) + 1, nowMs),
+    previousBoot,
     // Folders of older versions have none. They get one now, and the next announcement tells the
     // cluster.
     incarnation: stored?.incarnation ?? newIncarnation(),
   }
   storeIdentity(self.data, identity)
-  return { ...identity, previousBoot, fresh: stored === undefined }
+  return { ...identity, fresh: stored === undefined }
 }
 
 /**
- * The cluster has refused this start, because the folder is an older copy. If the folder kept its boot id, the next start
- * would look like one that has missed nothing.
+ * Call this before the cluster is told of this start. Until then the start does not count as a previous one: if it
+ * did, an older copy of a folder that was started once without the others would seem to have missed nothing.
+ */
+export function countStart(data: string, identity: Identity): void {
+  const { clusterId, name, index, bootId, incarnation } = identity
+  const path = identityPath(data)
+  const text = JSON.stringify({ clusterId, name, index, bootId, incarnation })
+  // As long as what it replaces, so that it can be written on a full disk.
+  overwriteDurably(path, `${text}\n`.padEnd(readIfThere(path)?.length ?? 0))
+}
+
+/**
+ * The cluster has refused this start, because the folder is an older copy. The start may count already, if a node that
+ * lags has let it in. The next one would then look like one that has missed nothing.
  */
 export function takeStartBack(data: string, identity: Identity): void {
-  const { clusterId, name, index, previousBoot, incarnation } = identity
-  storeIdentity(data, { clusterId, name, index, bootId: previousBoot, incarnation })
+  const { clusterId, name, index, bootId, previousBoot, incarnation } = identity
+  storeIdentity(data, { clusterId, name, index, bootId, previousBoot, incarnation })
 }
 
 /** Undefined if the folder belongs to nobody yet. */

@@ -1,5 +1,5 @@
 import type { NodeConfig } from '../config/config.ts'
-import type { Identity } from '../config/identity.ts'
+import { countStart, type Identity } from '../config/identity.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { noNode } from '../ids/node-index.ts'
@@ -105,6 +105,7 @@ export class ClusterSide {
       lead: () => replicas.get(metaGroup)?.lead ?? noNode,
       linked: () => deps.others().filter(isUp),
       post,
+      beforeTelling: () => countStart(config.self.data, identity),
       onRemoved: () => deps.onRemoved(),
       timers,
       logger,

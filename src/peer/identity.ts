@@ -21,7 +21,7 @@ export interface PeerSelf extends PeerIdentity {
   readonly clusterId: string
   /** Random hex digits, made together with the data folder. If they differ, it is another disk. */
   readonly incarnation: string
-  /** The boot id of the start before this one, as the data folder has it. 0: there was none. */
+  /** The boot id of the last earlier start that counts, as the data folder has it. 0: none. */
   readonly previousBoot: BootId
 }
 

@@ -31,6 +31,8 @@ export interface AnnounceDeps {
   /** The other nodes to which messages can be posted now. */
   linked(): readonly NodeIndex[]
   post(to: NodeIndex, m: PeerMessage): boolean
+  /** Called once, before anybody is told. From then on the cluster may know this start. */
+  beforeTelling(): void
   /** The cluster has committed that this node is no longer a member. */
   onRemoved(): void
   readonly timers: Timers
@@ -52,6 +54,7 @@ export class AddressAnnouncer {
   #telling: Cancel = () => {}
   #turn = 0
   #tries = 0
+  #hasBegun = false
   /** For each node, 0 for this one: the refusal that was logged last. */
   readonly #loggedRefusals = new Map<NodeIndex, string>()
 
@@ -81,6 +84,7 @@ export class AddressAnnouncer {
     }
     const lead = this.#deps.lead()
     if (lead === self.index) {
+      this.#begin()
       void this.#submit(self).then((why) => this.#hearRefusal(0, self.address, why))
       return
     }
@@ -96,8 +100,14 @@ export class AddressAnnouncer {
     const isFirst = this.#turn++ % 2 === 0 && lead !== noNode && nodes.includes(lead)
     const to = isFirst ? lead : nodes[this.#turn % nodes.length]
     if (to === undefined) return
+    this.#begin()
     const { address, clientAddress, bootId, incarnation } = self
     this.#deps.post(to, [peerKinds.announce, address, clientAddress, bootId, incarnation])
+  }
+
+  #begin(): void {
+    if (!this.#hasBegun) this.#deps.beforeTelling()
+    this.#hasBegun = true
   }
 
   async #handOn(from: NodeIndex, m: PeerMessage): Promise<void> {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { nodeConfig, noOverrides, resolveCluster } from '../../src/config/config.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
-import { takeIdentity } from '../../src/config/identity.ts'
+import { countStart, takeIdentity, takeStartBack } from '../../src/config/identity.ts'
 
 const key = new Uint8Array(32).fill(1)
 let dir: string
@@ -25,12 +25,19 @@ function config(names = ['n1', 'n2'], self = 'n2', data = 'home'): NodeConfig {
   return nodeConfig(resolveCluster(file, join(dir, 'c.json'), noOverrides), self, 'c.json')
 }
 
+/** A start that gets as far as to tell the cluster. */
+function announced(nowMs: number) {
+  const identity = takeIdentity(config(), key, nowMs)
+  countStart(config().self.data, identity)
+  return identity
+}
+
 test('the first start makes a disk and an index; later ones keep both and count up', () => {
-  const first = takeIdentity(config(), key, 1_000)
+  const first = announced(1_000)
   expect(first).toMatchObject({ index: 2, name: 'n2', bootId: 1_000, previousBoot: 0, fresh: true })
   expect(first.incarnation).toMatch(/^[0-9a-f]{32}$/)
   // The clock stands, or was set back.
-  const second = takeIdentity(config(), key, 1_000)
+  const second = announced(1_000)
   const third = takeIdentity(config(), key, 5)
   expect([second.bootId, second.previousBoot]).toEqual([1_001, 1_000])
   expect([third.bootId, third.previousBoot]).toEqual([1_002, 1_001])
@@ -44,11 +51,20 @@ test('an emptied folder is another disk', () => {
 })
 
 test('an older copy shows by the start before it', () => {
-  takeIdentity(config(), key, 1_000)
+  announced(1_000)
   const copy = readFileSync(join(dir, 'home/identity.json'))
-  const second = takeIdentity(config(), key, 2_000)
+  const second = announced(2_000)
   writeFileSync(join(dir, 'home/identity.json'), copy)
   expect(takeIdentity(config(), key, 3_000).previousBoot).toBeLessThan(second.bootId)
+})
+
+test('a start that told nobody, or was taken back, is no previous one, and its boot id is used up', () => {
+  announced(1_000)
+  takeIdentity(config(), key, 2_000)
+  const refused = announced(5)
+  expect(refused).toMatchObject({ bootId: 2_001, previousBoot: 1_000 })
+  takeStartBack(config().self.data, refused)
+  expect(announced(5)).toMatchObject({ bootId: 2_002, previousBoot: 1_000 })
 })
 
 test('a folder from before disks had names gets one, and keeps it', () => {

@@ -20,8 +20,8 @@ const nodes = ['n1', 'n2', 'n3'].map((name, at) => {
 const file = { cluster: { name: 'c', partitions: 1 }, nodes }
 const cluster = resolveCluster(file, join(dir, 'c.json'), noOverrides)
 
-/** Resolves when the node is ready, or has ended with a code. */
-async function start(name: string) {
+/** Resolves when the node is ready, or has ended with a code. `isAlone`: as soon as it runs. */
+async function start(name: string, isAlone = false) {
   let node: FlotillaNode | undefined
   let code: number | undefined
   const run = new NodeRun(
@@ -31,13 +31,14 @@ async function start(name: string) {
     silentLogger,
   )
   await run.start()
-  await expect.poll(() => code ?? node?.facts.ready().ready, { timeout: 20_000 }).toBeTruthy()
+  if (!isAlone)
+    await expect.poll(() => code ?? node?.facts.ready().ready, { timeout: 20_000 }).toBeTruthy()
   return { outcome: code ?? 'ready', stop: () => run.close(), bootId: node?.identity.bootId }
 }
 
-test('an older copy of a folder is refused however often it is started', async () => {
+test('an older copy of a folder is refused however often it is started, with or without the others', async () => {
   const open = vi.spyOn(MetaGroup, 'open')
-  const [n1, n2] = await Promise.all([start('n1'), start('n2')])
+  let [n1, n2] = await Promise.all([start('n1'), start('n2')])
   const metas: MetaGroup[] = await Promise.all(open.mock.results.map(({ value }) => value))
   const n3 = await start('n3')
   await n3.stop()
@@ -49,6 +50,10 @@ test('an older copy of a folder is refused however often it is started', async (
   await later.stop()
   rmSync(folder, { recursive: true })
   cpSync(copy, folder, { recursive: true })
+
+  await Promise.all([n1.stop(), n2.stop()])
+  await (await start('n3', true)).stop()
+  ;[n1, n2] = await Promise.all([start('n1'), start('n2')])
 
   const outcomes = []
   for (let round = 0; round < 2; round++) {

@@ -60,6 +60,7 @@ async function start(index: number, state: MetaState, bootId = 10): Promise<Memb
     lead: () => leader,
     linked: () => others().filter((it) => it !== index && node.peers.isUp(it)),
     post: (to, m) => node.peers.post(to, m),
+    beforeTelling: () => undefined,
     onRemoved: () => void removals.push('removed'),
     timers: { ...realTimers, every: (_ms, task) => realTimers.every(10, task) },
     logger: node.seen.logger,
