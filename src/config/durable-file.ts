@@ -8,6 +8,7 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs'
+import { open, readFile, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isNoSpace } from '../errors.ts'
 
@@ -52,6 +53,30 @@ export function overwriteDurably(path: string, content: string): void {
     } finally {
       closeSync(file)
     }
+  }
+}
+
+/** As overwriteDurably, but the event loop goes on. The file must exist, and nothing else may write it meanwhile. */
+export async function overwriteInBackground(path: string, content: string): Promise<void> {
+  const draft = `${path}.draft`
+  try {
+    await syncFile(draft, 'w', content)
+    await rename(draft, path)
+    await syncFile(dirname(path), 'r')
+  } catch (error) {
+    await rm(draft, { force: true })
+    if (!isNoSpace(error) || (await readFile(path, 'utf8')).length !== content.length) throw error
+    await syncFile(path, 'r+', content)
+  }
+}
+
+async function syncFile(path: string, flags: string, content?: string): Promise<void> {
+  const file = await open(path, flags, 0o600)
+  try {
+    if (content !== undefined) await file.writeFile(content)
+    await file.sync()
+  } finally {
+    await file.close()
   }
 }
 

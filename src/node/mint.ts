@@ -2,24 +2,44 @@ import { join } from 'node:path'
 import { IdCipher } from '../ids/cipher.ts'
 import { IdMint, isMintRefusal } from '../ids/id-mint.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import { Snowflake } from '../ids/snowflake.ts'
+import { reserveMarginMs, Snowflake } from '../ids/snowflake.ts'
 import { id64ToBigInt } from '../ids/snowflake.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Clock } from '../ports.ts'
-import { overwriteDurably, readIfThere, writeDurably } from '../config/durable-file.ts'
+import type { Clock, Logger } from '../ports.ts'
+import {
+  overwriteDurably,
+  overwriteInBackground,
+  readIfThere,
+  writeDurably,
+} from '../config/durable-file.ts'
 
-/** Mints the ids of this node. Their ceiling is on disk before they are used (P7). */
+/**
+ * Mints the ids of this node. Their ceiling is on disk before they are used (P7). Only the first id of a run waits
+ * for that. Later ceilings are saved in the background, and meanwhile the time in ids stays behind the clock.
+ */
 export class Mint {
   readonly #snowflake: Snowflake
   readonly #ids: IdMint
   readonly #clock: Clock
+  readonly #logger: Logger
   readonly #path: string
+  /** The last one that this run has saved. 0: none. */
+  #ceiling = 0
+  #saving: Promise<void> | null = null
+  #hasFailed = false
+  #isClosed = false
 
   /** `folder`: the data folder of the node. `idKey`: 16 bytes, the same on all nodes. */
-  constructor(folder: string, machine: NodeIndex, idKey: Uint8Array, clock: Clock) {
+  constructor(
+    folder: string,
+    machine: NodeIndex,
+    idKey: Uint8Array,
+    { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  ) {
     this.#path = join(folder, 'snowflake-ceiling')
     this.#clock = clock
+    this.#logger = logger
     const saved = readIfThere(this.#path)
     // As long as a ceiling will be, so that there is space for one when the disk is full.
     if (saved === undefined) writeDurably(this.#path, '0'.repeat(String(clock.now()).length))
@@ -53,19 +73,44 @@ export class Mint {
     return id64ToBigInt(id).toString(36)
   }
 
-  #next(nowMs: number): ReturnType<Snowflake['next']> {
-    const id = this.#snowflake.next(nowMs)
-    if (id !== 'needs-ceiling') return id
-    this.#reserve()
-    return this.#snowflake.next(nowMs)
+  /** Nothing is saved once this has resolved: it could replace a higher ceiling of the next run. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#saving
   }
 
-  /** Waits for one small sync, at most once in a few seconds. */
-  #reserve(): void {
-    const ceiling = this.#snowflake.ceilingToSave(this.#clock.now())
+  #next(nowMs: number): ReturnType<Snowflake['next']> {
+    if (this.#saving === null && !this.#isClosed) this.#renew(nowMs)
+    // The margin holds four million ids, however long the disk takes or the node was idle.
+    return this.#snowflake.next(Math.min(nowMs, this.#ceiling - reserveMarginMs))
+  }
+
+  #renew(nowMs: number): void {
+    const ceiling = this.#snowflake.ceilingToSave(nowMs)
     if (ceiling === null) return // there is enough room
-    overwriteDurably(this.#path, String(ceiling))
+    if (this.#ceiling === 0) {
+      // The first id must follow the clock: a folder that was restored knows no earlier ceiling.
+      overwriteDurably(this.#path, String(ceiling))
+      return this.#reserve(ceiling)
+    }
+    this.#saving = overwriteInBackground(this.#path, String(ceiling))
+      .then(
+        () => this.#reserve(ceiling),
+        (error: unknown) => this.#failed(error),
+      )
+      .finally(() => (this.#saving = null))
+  }
+
+  #reserve(ceiling: number): void {
     this.#snowflake.reserve(ceiling)
+    this.#ceiling = ceiling
+    this.#hasFailed = false
+  }
+
+  #failed(error: unknown): void {
+    const says = 'the ceiling of ids cannot be saved: it is tried again with the next id'
+    if (!this.#hasFailed) this.#logger.warn({ error: String(error) }, says)
+    this.#hasFailed = true
   }
 }
 

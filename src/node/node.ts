@@ -178,7 +178,7 @@ export class FlotillaNode implements RunningNode {
     this.administration = this.#makeAdministration()
     const newUser = () => this.#mint.user()
     this.people = peopleOf({ ...this.#parts(opened), newUser, deliveries: this.#deliveries })
-    this.#mint = new Mint(config.self.data, identity.index, deps.keys.idKey, deps.clock)
+    this.#mint = new Mint(config.self.data, identity.index, deps.keys.idKey, deps)
     this.#clients = new ClientSide({
       ...this.#parts(opened),
       deliveries: this.#deliveries,
@@ -393,7 +393,7 @@ export class FlotillaNode implements RunningNode {
     this.#groups.stop()
     this.#meta.close()
     this.#peers.close()
-    await settled
+    await Promise.all([settled, this.#mint.close()])
     await this.#log.close()
     await this.#store.close()
   }
