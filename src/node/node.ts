@@ -1,19 +1,13 @@
-import { join } from 'node:path'
-import { Copies } from '../files/copies.ts'
-import { CopyDisk } from '../files/copy-disk.ts'
 import { Files } from '../files/files.ts'
 import { checkKeeper, filesOf } from './file-side.ts'
 import { GroupHost } from '../group/group-host.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import { MetaGroup } from '../meta/meta-group.ts'
-import type { MetaState } from '../meta/meta-state.ts'
-import { ClusterClock } from '../peer/cluster-clock.ts'
+import type { MetaGroup } from '../meta/meta-group.ts'
+import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Expulsion } from '../peer/handshake.ts'
 import type { PeerMembers } from '../peer/identity.ts'
 import { Peers } from '../peer/peers.ts'
-import { LevelStore } from '../store/level-store.ts'
 import type { Log } from '../store/log.ts'
-import { SegmentedLog } from '../store/segmented-log.ts'
 import type { Store } from '../store/store.ts'
 import { TopicLayer } from './topic-layer.ts'
 import { ClientSide } from './client-side.ts'
@@ -30,25 +24,25 @@ import { deliverySideOf, type DeliverySide } from './delivery-side.ts'
 import { Expelled } from './expelled.ts'
 import type { NodeFactsReader } from '../admin/node-facts.ts'
 import { splitAddress } from '../config/address.ts'
-import { takeStartBack, takeIdentity, type Identity } from '../config/identity.ts'
-import { firstMembers, rememberMembers } from '../placement/known-members.ts'
-import { clockMembers, isRemovedMember, membersToLink } from '../placement/member-list.ts'
-import { Mint } from './mint.ts'
-import { openNodeData } from '../placement/node-data.ts'
-import { MetaLink } from '../placement/meta-link.ts'
+import { takeStartBack, type Identity } from '../config/identity.ts'
+import { rememberMembers } from '../placement/known-members.ts'
+import { isRemovedMember } from '../placement/member-list.ts'
+import type { Mint } from './mint.ts'
+import { closeNodeData } from '../placement/node-data.ts'
+import type { MetaLink } from '../placement/meta-link.ts'
 import type { Backups } from '../backup/backups.ts'
 import type { People } from '../admin/people.ts'
 import { peopleOf } from './people-side.ts'
 import { NodeAdministration } from '../admin/node-administration.ts'
 import { backupSideOf, type BackupSide } from './backup-side.ts'
-import type { Opened } from './opened.ts'
+import { openNode, type Opened } from './opened.ts'
 import { RaftLinks } from './raft-links.ts'
 import { Replicas } from '../placement/replicas.ts'
 import type { NodeDeps, RunningNode } from './running-node.ts'
-import { chatLimits, logOptions, raftOptions, seedOf, storeOptions } from './room-options.ts'
+import { chatLimits, raftOptions } from './room-options.ts'
 
 /**
- * One server with all its parts. Only this file builds parts of several rooms. It opens them from
+ * One server with all its parts. Only this file and opened.ts build parts of several rooms. It opens them from
  * the disk upwards and closes them in the opposite order.
  */
 export class FlotillaNode implements RunningNode {
@@ -85,47 +79,18 @@ export class FlotillaNode implements RunningNode {
    * rejects.
    */
   static async start(config: NodeConfig, machine: NodeDeps): Promise<FlotillaNode> {
-    let known: MetaGroup | undefined
-    const first = firstMembers(config)
-    const state = (): MetaState | null => known?.state() ?? null
-    const members = (): PeerMembers => membersToLink(state(), first)
-    const clocks = clockMembers(state, first, config)
-    const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
-    const deps: NodeDeps = { ...machine, clock: time }
-    const identity = takeIdentity(config, deps.keys.clusterKey, deps.clock.now())
-    const { data } = config.self
-    const { log, store } = await openNodeData(config, {
-      ...deps,
-      self: identity.index,
-      openLog: (onFatal) => SegmentedLog.open(join(data, 'log'), logOptions(config, deps, onFatal)),
-      openStore: (fatal) => LevelStore.open(join(data, 'data'), storeOptions(config, deps, fatal)),
-    })
-    const seed = seedOf(config, identity.clusterId)
-    const metaLink = new MetaLink(deps, identity.bootId)
-    const meta = await MetaGroup.open({
-      store,
-      seed,
-      clock: deps.clock,
-      timers: deps.timers,
-      metrics: deps.metrics,
-      log: deps.logger.child({ room: 'meta' }),
-      forward: (lead, command) => metaLink.forward(lead, command),
-      onFatal: (error) => deps.fatal(error),
-    })
-    const partitions = meta.state()?.partitions ?? config.cluster.partitions
-    const disk = new CopyDisk({ ...deps, self: identity.index, log })
-    const copies = await Copies.open(join(data, 'files'), partitions, disk)
-    known = meta
-    const parts = { log, store, seed, meta, metaLink, copies, partitions }
-    const node = new FlotillaNode(config, deps, { time, identity, members, ...parts })
+    const { deps, opened } = await openNode(config, machine)
+    const { meta, seed } = opened
+    let node: FlotillaNode | undefined
     try {
+      node = new FlotillaNode(config, deps, opened)
       meta.onChange(({ formatVersion }) => checkClusterFormat(formatVersion))
-      meta.onChange(rememberMembers(data, seed, deps.logger))
-      await checkKeeper(config, parts)
+      meta.onChange(rememberMembers(config.self.data, seed, deps.logger))
+      await checkKeeper(config, opened)
       await node.#replicas.start()
       await node.#listen()
     } catch (error) {
-      await node.close()
+      await (node?.close() ?? closeNodeData(opened))
       throw error
     }
     return node
@@ -178,7 +143,7 @@ export class FlotillaNode implements RunningNode {
     this.administration = this.#makeAdministration()
     const newUser = () => this.#mint.user()
     this.people = peopleOf({ ...this.#parts(opened), newUser, deliveries: this.#deliveries })
-    this.#mint = new Mint(config.self.data, identity.index, deps.keys.idKey, deps)
+    this.#mint = opened.mint
     this.#clients = new ClientSide({
       ...this.#parts(opened),
       deliveries: this.#deliveries,
@@ -381,6 +346,14 @@ export class FlotillaNode implements RunningNode {
   }
 
   async #close(): Promise<void> {
+    try {
+      await this.#closeParts()
+    } finally {
+      await closeNodeData({ log: this.#log, store: this.#store })
+    }
+  }
+
+  async #closeParts(): Promise<void> {
     await this.#clients.close()
     this.facts.close()
     this.#backups.close()
@@ -394,7 +367,5 @@ export class FlotillaNode implements RunningNode {
     this.#meta.close()
     this.#peers.close()
     await Promise.all([settled, this.#mint.close()])
-    await this.#log.close()
-    await this.#store.close()
   }
 }

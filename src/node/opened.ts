@@ -1,12 +1,23 @@
-import type { Identity } from '../config/identity.ts'
-import type { Copies } from '../files/copies.ts'
-import type { MetaGroup } from '../meta/meta-group.ts'
+import { join } from 'node:path'
+import type { NodeConfig } from '../config/config.ts'
+import { takeIdentity, type Identity } from '../config/identity.ts'
+import { Copies } from '../files/copies.ts'
+import { CopyDisk } from '../files/copy-disk.ts'
+import { MetaGroup } from '../meta/meta-group.ts'
 import type { MetaState } from '../meta/meta-state.ts'
-import type { ClusterClock } from '../peer/cluster-clock.ts'
+import { ClusterClock } from '../peer/cluster-clock.ts'
 import type { PeerMembers } from '../peer/identity.ts'
-import type { MetaLink } from '../placement/meta-link.ts'
+import { firstMembers } from '../placement/known-members.ts'
+import { clockMembers, membersToLink } from '../placement/member-list.ts'
+import { MetaLink } from '../placement/meta-link.ts'
+import { closeNodeData, openNodeData } from '../placement/node-data.ts'
+import { LevelStore } from '../store/level-store.ts'
 import type { Log } from '../store/log.ts'
+import { SegmentedLog } from '../store/segmented-log.ts'
 import type { Store } from '../store/store.ts'
+import { Mint } from './mint.ts'
+import { logOptions, seedOf, storeOptions } from './room-options.ts'
+import type { NodeDeps } from './running-node.ts'
 
 /** What a node opens before it makes its parts. */
 export interface Opened {
@@ -21,6 +32,53 @@ export interface Opened {
   readonly meta: MetaGroup
   readonly metaLink: MetaLink
   readonly copies: Copies
+  readonly mint: Mint
   /** How many there are in the cluster. */
   readonly partitions: number
+}
+
+/** Opens what is in the data folder, all of it or nothing. The `deps` that it returns have the time of the cluster. */
+export async function openNode(
+  config: NodeConfig,
+  machine: NodeDeps,
+): Promise<{ readonly deps: NodeDeps; readonly opened: Opened }> {
+  let known: MetaGroup | undefined
+  const first = firstMembers(config)
+  const state = (): MetaState | null => known?.state() ?? null
+  const members = (): PeerMembers => membersToLink(state(), first)
+  const clocks = clockMembers(state, first, config)
+  const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
+  const deps: NodeDeps = { ...machine, clock: time }
+  const identity = takeIdentity(config, deps.keys.clusterKey, deps.clock.now())
+  const { data } = config.self
+  const { log, store } = await openNodeData(config, {
+    ...deps,
+    self: identity.index,
+    openLog: (onFatal) => SegmentedLog.open(join(data, 'log'), logOptions(config, deps, onFatal)),
+    openStore: (fatal) => LevelStore.open(join(data, 'data'), storeOptions(config, deps, fatal)),
+  })
+  try {
+    const mint = new Mint(data, identity.index, deps.keys.idKey, deps)
+    const seed = seedOf(config, identity.clusterId)
+    const metaLink = new MetaLink(deps, identity.bootId)
+    const meta = await MetaGroup.open({
+      store,
+      seed,
+      clock: deps.clock,
+      timers: deps.timers,
+      metrics: deps.metrics,
+      log: deps.logger.child({ room: 'meta' }),
+      forward: (lead, command) => metaLink.forward(lead, command),
+      onFatal: (error) => deps.fatal(error),
+    })
+    const partitions = meta.state()?.partitions ?? config.cluster.partitions
+    const disk = new CopyDisk({ ...deps, self: identity.index, log })
+    const copies = await Copies.open(join(data, 'files'), partitions, disk)
+    known = meta
+    const parts = { log, store, seed, meta, metaLink, copies, mint, partitions }
+    return { deps, opened: { time, identity, members, ...parts } }
+  } catch (error) {
+    await closeNodeData({ log, store })
+    throw error
+  }
 }

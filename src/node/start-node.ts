@@ -43,7 +43,7 @@ const lookMs = 10
 
 /**
  * Starts a node for a test, or inside another program. It is of the profile `development`: anybody who reaches its
- * address can sign up. Rejects if it cannot start.
+ * address can sign up. Rejects if it cannot start, and has then closed what it opened.
  */
 export async function startNode(options: EmbeddedOptions = {}): Promise<EmbeddedNode> {
   if (options.data !== undefined) return startIn(options.data, options, () => undefined)
@@ -72,11 +72,18 @@ async function startIn(
   const resolved = resolveCluster(parseClusterFile(file, 'startNode'), path, noOverrides)
   let node: RunningNode | undefined
   let apiKey = ''
+  let exitCode: number | undefined
   let end = (_code: number): void => {}
   const ended = new Promise<number>((done) => (end = done))
   // A fatal error would end a process of its own. Here the node must be stopped, or it would go on in doubt (P11).
-  const exit = (code: number): void =>
-    code > exitForced ? void run.close().then(() => end(code)) : end(code)
+  const exit = (code: number): void => {
+    exitCode = code
+    if (code <= exitForced) return end(code)
+    // What a start under way still opens must be closed, too.
+    void Promise.allSettled([started])
+      .then(() => run.close())
+      .then(() => end(code))
+  }
   const run: NodeRun = new NodeRun(
     nodeConfig(resolved, undefined, path),
     async (config, deps) => {
@@ -85,8 +92,17 @@ async function startIn(
     },
     { on: () => undefined, exit },
   )
-  await run.start()
-  await isReady(() => node?.facts.ready().ready === true)
+  const started: Promise<void> = run.start()
+  await started
+  const isReady = await comesTrue(
+    () => exitCode !== undefined || node?.facts.ready().ready === true,
+  )
+  if (exitCode !== undefined)
+    throw new Error(`the node ended with code ${await ended} as it started`)
+  if (!isReady) {
+    await run.close()
+    throw new Error(`the node was not ready within ${readyMs} ms`)
+  }
   let closing: Promise<void> | undefined
   const close = async (): Promise<void> => {
     run.lifecycle.signal('closed by its program')
@@ -123,10 +139,12 @@ async function appKeyOf({ people }: RunningNode, as: string): Promise<string> {
   throw new Error(made.says)
 }
 
-async function isReady(check: () => boolean): Promise<void> {
+/** False if it does not within `readyMs`. */
+async function comesTrue(check: () => boolean): Promise<boolean> {
   const until = performance.now() + readyMs
   while (!check()) {
-    if (performance.now() > until) throw new Error(`the node was not ready within ${readyMs} ms`)
+    if (performance.now() > until) return false
     await new Promise((done) => setTimeout(done, lookMs))
   }
+  return true
 }

@@ -76,6 +76,11 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
   }
 }
 
+/** The store is closed even if the log cannot be. */
+export function closeNodeData({ log, store }: NodeData): Promise<void> {
+  return log.close().finally(() => store.close())
+}
+
 async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
   let isOpen = false
   // Until all is open the error is in the rejection, and may be healed.
@@ -96,8 +101,8 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
       throw error
     }
   } catch (error) {
-    const fault = isClaim(error) ? await damagedTable(join(config.self.data, 'data')) : null
-    await log.close()
+    const checked = isClaim(error) ? damagedTable(join(config.self.data, 'data')) : null
+    const fault = await Promise.resolve(checked).finally(() => log.close())
     throw fault === null ? error : new StoreDamaged(fault, { cause: error })
   }
 }

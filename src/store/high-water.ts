@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { assert } from '../assert.ts'
 import type { Disk, DiskFile } from './disk.ts'
@@ -131,6 +132,22 @@ export class HighWater {
       await Promise.all(this.#files.map((file) => writeSlot(file, slot)))
     }
   }
+}
+
+/** Nobody can refill a node that does not know up to where it has forgotten. */
+const forgottenCure =
+  'Cure: remove the node (flotilla nodes remove NAME --dead), move its folder away, and join with a token. If it was the only node, restore a backup'
+
+/** The mark is made before the first segment, so segments without it are damage. */
+export async function openHighWater(disk: Disk, hasBegun: boolean): Promise<HighWater> {
+  const found = await HighWater.open(disk)
+  if (found !== null) return found
+  if (hasBegun || (await disk.list()).some((name) => name.endsWith('.seg'))) {
+    const says =
+      'the files "high-water" and "high-water-copy" are missing, and with them what this node has promised'
+    throw new LogDamaged('bad-high-water', `${says}. ${forgottenCure}`)
+  }
+  return HighWater.create(disk, randomBytes(incarnationBytes))
 }
 
 function isBehind(mark: Mark, other: Mark): boolean {

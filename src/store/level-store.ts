@@ -139,11 +139,16 @@ export class LevelStore implements Store {
       if (!(await droppedRows(dir))) await restoreLife(dir, life)
       throw error
     })
-    const dropped = isShort || (await droppedRows(dir))
-    sometimes(dropped, 'store: LevelDB left out rows of a damaged WAL')
-    const doubtful = life.isDoubtful || dropped
-    if (!doubtful) await whenFree(space, () => writeLife(dir, 'open'))
-    return new LevelStore(dir, db, { doubtful, format }, options)
+    try {
+      const dropped = isShort || (await droppedRows(dir))
+      sometimes(dropped, 'store: LevelDB left out rows of a damaged WAL')
+      const doubtful = life.isDoubtful || dropped
+      if (!doubtful) await whenFree(space, () => writeLife(dir, 'open'))
+      return new LevelStore(dir, db, { doubtful, format }, options)
+    } catch (error) {
+      await db.close()
+      throw error
+    }
   }
 
   get doubtful(): boolean {

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import { assert } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Counter, Gauge, Metrics } from '../ports.ts'
@@ -8,9 +7,9 @@ import { synced } from './disk.ts'
 import { unwatchedSpace } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import type { GroupLog } from './group-log.ts'
-import { HighWater, ceilingFor } from './high-water.ts'
+import { ceilingFor, openHighWater, type HighWater } from './high-water.ts'
 import type { Log, LogStats, Step } from './log.ts'
-import { LogBroken, LogDamaged } from './log.ts'
+import { LogBroken } from './log.ts'
 import type { LogSlot, MemoryBound } from './log-slot.ts'
 import { boundMemory, evict, newSlot, statesOf } from './log-slot.ts'
 import { LogWriter } from './log-writer.ts'
@@ -21,8 +20,7 @@ import { readEntries } from './read-back.ts'
 import { Reclaim } from './reclaim.ts'
 import type { LogRecord } from './record.ts'
 import { recover } from './recovery.ts'
-import type { Recovered } from './recovery.ts'
-import { incarnationBytes, segmentName } from './segment.ts'
+import { segmentName, type Segment } from './segment.ts'
 import { SegmentChain } from './segment-chain.ts'
 
 export interface SegmentedLogOptions {
@@ -49,9 +47,8 @@ export interface SegmentedLogOptions {
   readonly maxSegments?: number
 }
 
-/** Nobody can refill a node that does not know up to where it has forgotten. */
-const forgottenCure =
-  'Cure: remove the node (flotilla nodes remove NAME --dead), move its folder away, and join with a token. If it was the only node, restore a backup'
+type Closable = Pick<Log, 'close'>
+
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 64 * mebibyte
 const defaultMemoryBytes = 128 * mebibyte
@@ -83,7 +80,7 @@ export class SegmentedLog implements Log {
   #markedAt = 0
   #closing: Promise<void> | null = null
 
-  /** Throws {@link LogDamaged} if the folder is in use, or if what it holds cannot be trusted. */
+  /** Throws LogDamaged if the folder is in use, or if what it holds cannot be trusted. */
   static open(dir: string, options: SegmentedLogOptions): Promise<SegmentedLog> {
     return SegmentedLog.openOn(new NodeDisk(dir, options.metrics), options)
   }
@@ -91,29 +88,35 @@ export class SegmentedLog implements Log {
   static async openOn(on: Disk, options: SegmentedLogOptions): Promise<SegmentedLog> {
     const disk = new PatientDisk(on, options.space ?? unwatchedSpace)
     await disk.lock()
+    const opened: Closable[] = []
     try {
-      return await SegmentedLog.#open(disk, options)
+      return await SegmentedLog.#open(disk, options, opened)
     } catch (error) {
+      // The node may set damaged segments aside, and open the log again.
+      await Promise.allSettled(opened.map((it) => it.close()))
       await disk.close()
       throw error
     }
   }
 
-  static async #open(disk: Disk, options: SegmentedLogOptions): Promise<SegmentedLog> {
+  /** Adds to `opened` what must be closed if it fails. */
+  static async #open(
+    disk: Disk,
+    options: SegmentedLogOptions,
+    opened: Closable[],
+  ): Promise<SegmentedLog> {
     const bound: MemoryBound = {
       maxBytes: options.memoryBytes ?? defaultMemoryBytes,
       floorBytes: options.groupFloorBytes ?? defaultGroupFloorBytes,
     }
     const highWater = await openHighWater(disk, options.hasBegun ?? false)
+    opened.push(highWater)
     const { incarnation } = highWater
-    let found: Recovered
-    try {
-      found = await recover(disk, incarnation, highWater.mark, bound)
-    } catch (error) {
-      await highWater.close() // the node may set the damaged segments aside, and open the log again
-      throw error
-    }
-    const segments = []
+    const found = await recover(disk, incarnation, highWater.mark, bound)
+    const segments: Segment[] = []
+    const segmentBytes = options.segmentBytes ?? defaultSegmentBytes
+    const chain = new SegmentChain(disk, incarnation, segmentBytes, segments)
+    opened.push(chain)
     for (const number of found.segments) {
       segments.push({ number, file: await disk.open(segmentName(number)), readers: 0 })
     }
@@ -121,8 +124,6 @@ export class SegmentedLog implements Log {
     // counts, so it must be on disk.
     const last = segments.at(-1)
     if (last !== undefined) await synced(last.file)
-    const segmentBytes = options.segmentBytes ?? defaultSegmentBytes
-    const chain = new SegmentChain(disk, incarnation, segmentBytes, segments)
     // The lost records can only have held promises of terms up to the ceiling.
     const { ceiling, fence } = highWater.mark
     if (found.isShort) await highWater.save({ lost: true, fence: Math.max(fence, ceiling) })
@@ -306,10 +307,14 @@ export class SegmentedLog implements Log {
   async #close(): Promise<void> {
     await this.#reclaim.end()
     await this.#writer.flush()
-    if (!this.#writer.broken) await this.#mark()
-    await this.#highWater.close()
-    await this.#chain.close()
-    await this.#disk.close()
+    try {
+      if (!this.#writer.broken) await this.#mark()
+    } finally {
+      await this.#highWater
+        .close()
+        .finally(() => this.#chain.close())
+        .finally(() => this.#disk.close())
+    }
   }
 
   #slot(id: GroupId): LogSlot {
@@ -369,18 +374,6 @@ export class SegmentedLog implements Log {
 }
 
 const nothing = { hardState: null, marker: null, owed: null, confs: [], entries: [] } as const
-
-/** The mark is made before the first segment, so segments without it are damage. */
-async function openHighWater(disk: Disk, hasBegun: boolean): Promise<HighWater> {
-  const found = await HighWater.open(disk)
-  if (found !== null) return found
-  if (hasBegun || (await disk.list()).some((name) => name.endsWith('.seg'))) {
-    const says =
-      'the files "high-water" and "high-water-copy" are missing, and with them what this node has promised'
-    throw new LogDamaged('bad-high-water', `${says}. ${forgottenCure}`)
-  }
-  return HighWater.create(disk, randomBytes(incarnationBytes))
-}
 
 function broken(cause: unknown): LogBroken {
   return cause instanceof LogBroken ? cause : new LogBroken('the log has failed', { cause })

@@ -1,7 +1,8 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
+import { FlotillaNode } from '../../src/node/node.ts'
 import { NodeRun } from '../../src/node/run-node.ts'
 import { FlotillaClient } from '../../src/client/client.ts'
 import { startNode } from '../../src/node/start-node.ts'
@@ -217,4 +218,51 @@ test('P11: after a fatal error it serves nobody, although its process goes on', 
 test('what is wrong with the options is said', async () => {
   const wrong = startNode({ options: { 'max-message-sise': 1 } })
   await expect(wrong).rejects.toThrow(/max-message-s/)
+})
+
+/** The folder is free: a node can be started in it, in this process. */
+async function startsAgain(data: string): Promise<void> {
+  await (await startNode({ data })).close()
+  rmSync(data, { recursive: true })
+}
+
+test.for(['files', 'snowflake-ceiling', 'data/LIFE.new'])(
+  'a start that fails at %s leaves log and store closed',
+  async (name) => {
+    const data = mkdtempSync(join(tmpdir(), 'flotilla-failed-'))
+    const obstacle = join(data, name)
+    if (name === 'files') writeFileSync(obstacle, '')
+    else mkdirSync(obstacle, { recursive: true })
+    await expect(startNode({ data })).rejects.toThrow('start step "node" failed')
+    rmSync(obstacle, { recursive: true })
+    await startsAgain(data)
+  },
+)
+
+test('a fatal error during the start fails it, and leaves nothing open', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-failed-'))
+  const start = FlotillaNode.start.bind(FlotillaNode)
+  const failing = vi.spyOn(FlotillaNode, 'start').mockImplementation((config, deps) => {
+    deps.fatal(new Error('a broken invariant'))
+    return start(config, deps)
+  })
+  await expect(startNode({ data }).finally(() => failing.mockRestore())).rejects.toThrow('code 70')
+  await startsAgain(data)
+})
+
+test('a node that does not get ready is closed', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-failed-'))
+  const start = FlotillaNode.start.bind(FlotillaNode)
+  const now = performance.now.bind(performance)
+  vi.spyOn(FlotillaNode, 'start').mockImplementation(async (config, deps) => {
+    const node = await start(config, deps)
+    const facts = node.facts.ready()
+    vi.spyOn(node.facts, 'ready').mockImplementation(() => {
+      vi.spyOn(performance, 'now').mockReturnValueOnce(now() + 3_600_000)
+      return { ...facts, ready: false }
+    })
+    return node
+  })
+  await expect(startNode({ data }).finally(() => vi.restoreAllMocks())).rejects.toThrow('not ready')
+  await startsAgain(data)
 })

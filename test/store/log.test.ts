@@ -346,3 +346,11 @@ test('a segment is deleted if the second of two records in one write frees it', 
   await expect.poll(() => disk.list()).not.toContain(segmentName(1))
   await log.close()
 })
+
+test('a log whose last mark cannot be written gives up its folder all the same', async () => {
+  const disk = new FaultyDisk()
+  const log = await SegmentedLog.openOn(disk, options)
+  disk.failWriteIn = 1
+  await expect(log.close()).rejects.toThrow('the write failed')
+  await expect(disk.lock()).resolves.toBeUndefined()
+})
