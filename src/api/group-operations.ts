@@ -1,3 +1,4 @@
+import { J, groupAuthMode, modeText } from '../chat/access-mode.ts'
 import type { Json, SetSub } from '../chat/command.ts'
 import { aliasesOf } from '../chat/tag-list.ts'
 import { clearMark } from '../chat/json-merge.ts'
@@ -17,6 +18,7 @@ interface CreateBody {
   readonly public?: Json
   readonly tags?: readonly string[]
   readonly channel?: boolean
+  readonly byInvitation?: boolean
   readonly members?: readonly string[]
 }
 
@@ -41,6 +43,12 @@ const create = operation<CreateBody>({
       public: { description: 'what others see; apps expect {"fn": "Lunch"}' },
       tags: { type: 'array', items: { type: 'string' }, maxItems: 16 },
       channel: { type: 'boolean', default: false },
+      byInvitation: {
+        type: 'boolean',
+        default: false,
+        description:
+          'nobody becomes a member by themselves; otherwise whoever knows the name of a group may. Channels stay open to readers',
+      },
       members: {
         type: 'array',
         items: userText,
@@ -69,10 +77,14 @@ const create = operation<CreateBody>({
     const others = new Set(found.map(({ uid }) => uid).filter((uid) => uid !== user.uid))
     const topic = id as TopicName
     const { tags, public: shown } = body
+    const desc = {
+      ...(shown === undefined ? {} : { public: shown }),
+      ...(body.byInvitation === true ? { defacs: { auth: modeText(groupAuthMode & ~J) } } : {}),
+    }
     const command = {
       kind: 'sub',
       create: body.channel === true ? 'chn' : 'grp',
-      ...(shown === undefined ? {} : { desc: { public: shown } }),
+      desc,
       ...(tags === undefined ? {} : { tags }),
     } as const
     try {

@@ -54,6 +54,7 @@ export class ImportedGroups {
       owner: this.#deps.people.find(this.#ownerOf(chat))?.uid,
       public: { fn: chat.name, ...about },
       tags: tags.slice(0, maxTags),
+      ...(chat.isOpen ? {} : { byInvitation: true }),
       members: this.#uids(chat.members).slice(0, firstMembers),
     }
     const key = `${this.#deps.archive.system} chat ${chat.id}`
