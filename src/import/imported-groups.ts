@@ -17,6 +17,8 @@ export interface GroupsDeps {
 const firstMembers = 100
 const membersAtOnce = 16
 const maxTags = 16
+/** Owns the groups that have no members. Nobody can log in to this account, and no archive has such an id. */
+const nobody = '(nobody)'
 
 /** Makes the groups of an archive, and members of them. */
 export class ImportedGroups {
@@ -51,7 +53,7 @@ export class ImportedGroups {
     // People find open groups by their tags.
     const tags = chat.isOpen ? chat.name.split(/[\s:]+/).filter((it) => it !== '') : []
     const json = {
-      owner: this.#deps.people.find(this.#ownerOf(chat))?.uid,
+      owner: await this.#ownerOf(chat),
       public: { fn: chat.name, ...about },
       tags: tags.slice(0, maxTags),
       ...(chat.isOpen ? {} : { byInvitation: true }),
@@ -62,11 +64,13 @@ export class ImportedGroups {
     return made.topic
   }
 
-  /** Who made it there, if they can still look after it. */
-  #ownerOf({ owner = '', members }: Chat): string {
+  /** Who made it there, if they can still look after it. An owner reads everything, so no outsider gets a private one. */
+  async #ownerOf({ owner = '', members, isOpen }: Chat): Promise<string> {
+    const inside = members.includes(owner) ? [owner, ...members] : members
     const [anybody = ''] = this.#active
-    const best = members.includes(owner) ? [owner, ...members] : [...members, owner]
-    return best.find((id) => this.#active.has(id)) ?? anybody
+    const best = isOpen ? [...inside, owner, anybody] : inside
+    const id = best.find((it) => this.#active.has(it)) ?? inside[0] ?? nobody
+    return (await this.#deps.people.bringUnlisted(id)).uid
   }
 
   #uids(ids: readonly string[]): string[] {
@@ -75,8 +79,8 @@ export class ImportedGroups {
 
   /** Those who had left when the archive was made are members while their messages come. */
   async guests(chat: Chat, topic: string): Promise<Guests> {
-    const { calls, progress, people } = this.#deps
-    const own = [...this.#uids(chat.members), people.find(this.#ownerOf(chat))?.uid]
+    const { calls, progress } = this.#deps
+    const own = [...this.#uids(chat.members), await this.#ownerOf(chat)]
     const before = await progress.guests(chat.id)
     const know = (uids: readonly string[]): Promise<void> => progress.knowGuests(chat.id, uids)
     return new Guests({ calls, members: `/v1/groups/${topic}/members`, own, before, know })
@@ -92,7 +96,7 @@ interface GuestsDeps {
   readonly calls: Pick<ApiCalls, 'call'>
   /** The path of the members. */
   readonly members: string
-  readonly own: readonly (string | undefined)[]
+  readonly own: readonly string[]
   /** Who still was a guest when an earlier run ended. */
   readonly before: readonly string[]
   readonly know: (uids: readonly string[]) => Promise<void>
@@ -101,7 +105,7 @@ interface GuestsDeps {
 /** Those who write or react in a group without being members of it any more. */
 export class Guests {
   readonly #deps: GuestsDeps
-  readonly #own: ReadonlySet<string | undefined>
+  readonly #own: ReadonlySet<string>
   /** Whoever may be a member, also because of an earlier run. */
   readonly #guests: Set<string>
   /** Whom this run has made members. */

@@ -79,3 +79,17 @@ test('only members get into a private channel, and not who had left it', async (
     stranger: await enters(here['A4'], here['G1']),
   }).toEqual({ open: true, member: true, former: false, stranger: false })
 })
+
+test('a private channel whose members are all gone is given to no outsider', async () => {
+  const here = await bring('orphans', {
+    'users.json': [...people('B1', 'B2'), { id: 'B3', name: 'B3', deleted: true }],
+    'groups.json': [
+      { id: 'G2', name: 'old', creator: 'B2', members: ['B3'] },
+      { id: 'G3', name: 'empty', members: [] },
+    ],
+    'empty/2021-01-01.json': [{ user: 'B3', text: 'secret', ts: '1609500000.0' }],
+  })
+  expect((await api.get(`/v1/groups/${here['G2']}`)).body.members).toEqual([here['B3']])
+  const empty = (await api.get(`/v1/groups/${here['G3']}`)).body
+  expect(empty).toMatchObject({ members: [here['(nobody)']], last: 1 })
+})
