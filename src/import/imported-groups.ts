@@ -31,21 +31,39 @@ export class ImportedGroups {
     this.#active = new Set(active.map(({ id }) => id))
   }
 
-  /** Makes the group, unless an earlier run has, and members of those who have joined since. */
+  /** Makes the group, unless an earlier run has, and brings who has joined or left since. */
   async bring(chat: Chat): Promise<string> {
     const { progress, calls } = this.#deps
     const known = await progress.chat(chat.id)
-    const before = new Set(await progress.members(chat.id))
+    const before = await progress.members(chat.id)
     const topic = known.topic ?? (await this.#make(chat))
-    const added = chat.members.filter((id) => !before.has(id))
+    const added = without(chat.members, before)
     const late =
       known.topic === undefined ? this.#uids(added).slice(firstMembers) : this.#uids(added)
     await someAtOnce(membersAtOnce, late, (uid) =>
       calls.call('PUT', `/v1/groups/${topic}/members/${uid}`, { json: {} }),
     )
     if (known.topic === undefined) await progress.knowChat(chat.id, { topic })
-    if (added.length > 0) await progress.knowMembers(chat.id, chat.members)
+    const left = without(before, chat.members)
+    if (left.length > 0) await this.#dismiss(chat, topic, this.#uids(left))
+    if (added.length + left.length > 0) await progress.knowMembers(chat.id, chat.members)
     return topic
+  }
+
+  /** They must not read what was written after they left. An owner cannot be removed, so the group gets another one first. */
+  async #dismiss(chat: Chat, topic: string, uids: readonly string[]): Promise<void> {
+    const { calls } = this.#deps
+    const group = `/v1/groups/${topic}`
+    const { owner } = await calls.call<{ owner: string }>('GET', group)
+    const heir = uids.includes(owner) ? await this.#ownerOf(chat) : owner
+    if (heir !== owner) {
+      await calls.call('PUT', `${group}/members/${heir}`, { json: {} })
+      await calls.call('PUT', `${group}/owner/${heir}`)
+    }
+    const others = uids.filter((uid) => uid !== heir)
+    await someAtOnce(membersAtOnce, others, (uid) =>
+      calls.call('DELETE', `${group}/members/${uid}`),
+    )
   }
 
   async #make(chat: Chat): Promise<string> {
@@ -90,6 +108,11 @@ export class ImportedGroups {
   async close(topic: string): Promise<void> {
     await this.#deps.calls.call('PUT', `/v1/groups/${topic}/writers`, { json: { who: onlyAdmins } })
   }
+}
+
+function without(ids: readonly string[], others: readonly string[]): string[] {
+  const unwanted = new Set(others)
+  return ids.filter((id) => !unwanted.has(id))
 }
 
 interface GuestsDeps {

@@ -93,3 +93,14 @@ test('a private channel whose members are all gone is given to no outsider', asy
   const empty = (await api.get(`/v1/groups/${here['G3']}`)).body
   expect(empty).toMatchObject({ members: [here['(nobody)']], last: 1 })
 })
+
+test('who has left a channel between two exports is no member any more, also its owner', async () => {
+  const withMembers = (...members: string[]): ExportFiles => ({
+    'users.json': people('D1', 'D2', 'D3'),
+    'groups.json': [{ id: 'G4', name: 'board', creator: 'D1', members }],
+  })
+  await bring('leavers', withMembers('D1', 'D2', 'D3'))
+  const here = await bring('leavers', withMembers('D3'))
+  const group = (await api.get(`/v1/groups/${here['G4']}`)).body
+  expect(group).toMatchObject({ owner: here['D3'], members: [here['D3']] })
+})
