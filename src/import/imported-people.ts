@@ -19,18 +19,27 @@ export interface ImportedPeopleDeps {
   made(): void
 }
 
+const placeholders = /\{(id|login|email)\}/g
+
 /** The people of an archive, and their accounts. */
 export class ImportedPeople {
   readonly #deps: ImportedPeopleDeps
   #known = new Map<string, KnownPerson>()
   readonly #underWay = new Map<string, Promise<KnownPerson>>()
+  /** How many people of the archive would get each login name. Different names there may be the same here. */
+  readonly #wishes = new Map<string, number>()
 
   constructor(deps: ImportedPeopleDeps) {
     this.#deps = deps
+    for (const login of deps.archive.people.map((person) => loginFrom(person.login))) {
+      this.#wishes.set(login, (this.#wishes.get(login) ?? 0) + 1)
+    }
   }
 
   /** What was done in another cluster says nothing of this one. */
   async begin(): Promise<void> {
+    const { externalId: pattern } = this.#deps.options
+    if (pattern !== undefined && pattern.search(placeholders) < 0) throw new SameExternalId()
     this.#known = await this.#deps.progress.people()
     const [known] = this.#known.values()
     if (known === undefined) return
@@ -94,7 +103,7 @@ export class ImportedPeople {
     if (pattern === undefined || !isActive) return undefined
     if (email === undefined && pattern.includes('{email}')) return undefined
     const values: Readonly<Record<string, string>> = { id, login, email: email ?? '' }
-    return pattern.replaceAll(/\{(id|login|email)\}/g, (_, name: string) => values[name] ?? '')
+    return pattern.replaceAll(placeholders, (_, name: string) => values[name] ?? '')
   }
 
   /** Whoever has this external id already is the same person. */
@@ -117,6 +126,7 @@ export class ImportedPeople {
     let wanted = loginFrom(person.login)
     for (let number = 1; ; number++) {
       const login = number === 1 ? wanted : `${wanted}${number}`
+      if (number > 1 && this.#wishes.has(login)) continue
       const json = { login, password, public: { fn: person.name } }
       const key = `${archive.system} login ${person.id} ${login}`
       try {
@@ -130,8 +140,8 @@ export class ImportedPeople {
           continue
         }
         if (error.error !== 'taken') throw error
-        if (options.sameLogins && error.user !== undefined && number === 1)
-          return { uid: error.user }
+        const isTheirs = options.sameLogins && number === 1 && this.#wishes.get(login) === 1
+        if (isTheirs && error.user !== undefined) return { uid: error.user }
       }
     }
   }
@@ -140,6 +150,12 @@ export class ImportedPeople {
 /** The folder with the progress is of another cluster. */
 export class OtherCluster extends Error {
   override readonly message = 'the progress is of an import into another cluster'
+}
+
+/** The pattern for external ids says nothing of the person. */
+export class SameExternalId extends Error {
+  override readonly message =
+    'everybody would get the same account: --external-id needs {email}, {login} or {id}'
 }
 
 /** Their letters look alike, so that a login name may have those of one only. */

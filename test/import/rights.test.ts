@@ -104,3 +104,17 @@ test('who has left a channel between two exports is no member any more, also its
   const group = (await api.get(`/v1/groups/${here['G4']}`)).body
   expect(group).toMatchObject({ owner: here['D3'], members: [here['D3']] })
 })
+
+test('people whose login names become the same here do not share an account', async () => {
+  const { user } = (await api.post('/v1/users', { login: 'eve', password: 'correct horse' })).body
+  const users = ['eve', 'jo-li', 'jo_li', 'jo_li2'].map((name, i) => ({ id: `E${i}`, name }))
+  const files = { 'users.json': users, 'channels.json': [] }
+  const here = await bring('alike', files, { sameLogins: true })
+  expect(here['E0']).toBe(user)
+  expect(new Set(Object.values(here)).size).toBe(4)
+})
+
+test('an external id that is the same for everybody is refused', async () => {
+  const files = { 'users.json': people('F1', 'F2'), 'channels.json': [] }
+  await expect(bring('typo', files, { externalId: 'corp:{mail}' })).rejects.toThrow('same account')
+})

@@ -134,7 +134,7 @@ async function bring(said: Bringing): Promise<void> {
     { readArchive },
     { ApiCalls },
     { Importer, GroupTooLarge },
-    { OtherCluster },
+    { OtherCluster, SameExternalId },
     { ImportProgress },
   ] = await Promise.all([
     import('../../import/read-archive.ts'),
@@ -179,7 +179,11 @@ async function bring(said: Bringing): Promise<void> {
     explain(report, logins)
   } catch (error) {
     line.end()
-    if (error instanceof GroupTooLarge || error instanceof OtherCluster) {
+    if (
+      error instanceof GroupTooLarge ||
+      error instanceof OtherCluster ||
+      error instanceof SameExternalId
+    ) {
       await endKey(said, progress, app)
       const cure =
         error instanceof OtherCluster ? `: say --progress with another folder than ${folder}` : ''
