@@ -10,8 +10,10 @@ import { readSlack, slackRoots } from './slack.ts'
 export async function readArchive(path: string, folder: string): Promise<Archive> {
   const files = await openArchive(path)
   const roots = slackRoots(files)
-  if (roots.length > 0) return readSlack(files, roots)
   const parts = mattermostFiles(files)
+  // What people have sent may have any name, but lies deeper than what the system has written.
+  const depthOf = ([first]: readonly string[]): number => first?.split('/').length ?? Infinity
+  if (roots.length > 0 && depthOf(roots) <= depthOf(parts)) return readSlack(files, roots)
   if (parts.length > 0) {
     return readMattermost(files, parts, new MessageSorter(join(folder, 'messages')))
   }

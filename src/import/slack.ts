@@ -36,21 +36,28 @@ const lists = [
   { file: 'dms.json', kind: 'two', isOpen: false },
 ] as const
 
-const userLists = /(^|\/)(org_)?users\.json$/
+const userLists = ['org_users.json', 'users.json']
 
 /**
- * The folders of an export that list chats: one of a workspace. An organisation has its own and `teams/NAME/` for each
- * workspace. Empty: this is no export of Slack.
+ * The folders of an export that may list people and chats: the topmost one with people. An organisation has also `teams/NAME/`
+ * for each workspace. Lists anywhere else are files that somebody has sent. Empty: this is no export of Slack.
  */
 export function slackRoots({ names }: ArchiveFiles): string[] {
-  if (!names.some((name) => userLists.test(name))) return []
-  const found = names.filter((name) => lists.some(({ file }) => name.split('/').at(-1) === file))
-  return [...new Set(found.map((name) => name.slice(0, name.lastIndexOf('/') + 1)))].toSorted()
+  const foldersWith = (wanted: readonly string[]): string[] =>
+    names
+      .filter((name) => wanted.includes(name.slice(name.lastIndexOf('/') + 1)))
+      .map((name) => name.slice(0, name.lastIndexOf('/') + 1))
+  const topOf = (folder: string): string => folder.replace(/(?<=^|\/)teams\/[^/]+\/$/, '')
+  const withPeople = foldersWith(userLists)
+  const [top] = withPeople.map(topOf).toSorted((a, b) => a.length - b.length)
+  const withChats = foldersWith(lists.map(({ file }) => file)).filter((it) => topOf(it) === top)
+  if (withChats.length === 0) return []
+  return [...new Set([...withChats, ...withPeople.filter((it) => topOf(it) === top)])].toSorted()
 }
 
 /** Reads the export of a Slack workspace or organisation. Throws ArchiveUnusable. */
 export async function readSlack(files: ArchiveFiles, roots: readonly string[]): Promise<Archive> {
-  const users = await usersOf(files)
+  const users = await usersOf(files, roots)
   const people = users.map(personOf)
   const names = new Map(people.map(({ id, name }) => [id, name]))
   const bots = new Map(
@@ -172,9 +179,13 @@ function groupedByDay(days: readonly Day[]): Iterable<readonly string[]> {
 }
 
 /** Everybody once: an organisation lists its people for itself, and again for each workspace. */
-async function usersOf(files: ArchiveFiles): Promise<readonly SlackUser[]> {
+async function usersOf(
+  files: ArchiveFiles,
+  roots: readonly string[],
+): Promise<readonly SlackUser[]> {
   const users = new Map<string, SlackUser>()
-  for (const name of files.names.filter((it) => userLists.test(it))) {
+  const wanted = new Set(roots.flatMap((root) => userLists.map((file) => root + file)))
+  for (const name of files.names.filter((it) => wanted.has(it))) {
     for (const user of (await readJson(files, name)) as readonly SlackUser[]) {
       // They may have left one workspace and still be in another.
       if (users.get(user.id)?.deleted !== false) users.set(user.id, user)

@@ -210,3 +210,22 @@ test('posts of Mattermost keep their ids when they are edited, and reactions the
   expect(new Set(before).size).toBe(2)
   expect(await idsOf(post('one, edited', { reactions }), post('two'))).toEqual(before)
 })
+
+test('files that people have sent are not taken for lists of the export', async () => {
+  const sent = {
+    'users.json': [{ id: 'U9', name: 'sample' }],
+    'groups.json': [{ id: 'G1', name: 'wages', members: ['U9'] }],
+  }
+  const within = (at: string): ExportFiles =>
+    Object.fromEntries(Object.entries(sent).map(([name, it]) => [at + name, it]))
+  const slack = await read({
+    'acme/users.json': [{ id: 'U1', name: 'ann' }],
+    'acme/groups.json': [{ id: 'G1', name: 'wages', members: ['U1'] }],
+    'acme/__uploads/F2/train.jsonl': '{}',
+    ...within('acme/__uploads/F1/'),
+  })
+  expect(slack).toMatchObject({ people: [{ id: 'U1' }], chats: [{ members: ['U1'] }] })
+  const mattermost = await read({ 'import.jsonl': '', ...within('data/1/') })
+  expect(mattermost.system).toBe('mattermost')
+  await mattermost.close()
+})
