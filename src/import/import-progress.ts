@@ -14,8 +14,8 @@ export interface KnownPerson {
 export interface KnownChat {
   /** The group, or the chat of two as its messages name it. Missing: it has not begun. */
   readonly topic?: string
-  /** Up to here its messages are in the cluster: the time of the last one, ms, and the ids with that time. */
-  readonly upTo?: { readonly at: number; readonly ids: readonly string[] }
+  /** The time of its last message in the cluster, ms. No older one can follow. */
+  readonly upTo?: { readonly at: number }
 }
 
 /** The message that began a thread. */
@@ -139,11 +139,11 @@ export class ImportProgress {
   async knowMessage(
     chat: string,
     message: string,
-    known: KnownMessage | undefined,
+    known: KnownMessage,
     end?: KnownChat,
   ): Promise<void> {
     const batch = this.#level.batch()
-    if (known !== undefined) batch.put(messageKey(chat, message), known)
+    batch.put(messageKey(chat, message), known)
     if (end !== undefined) batch.put(`chat:${chat}`, end)
     await batch.write()
   }

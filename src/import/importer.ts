@@ -5,7 +5,13 @@ import type { Json } from '../chat/command.ts'
 import { ApiRefused } from './api-calls.ts'
 import type { ApiBody, ApiCalls } from './api-calls.ts'
 import type { Archive, Chat, Mentions, OldFile, OldMessage } from './archive.ts'
-import type { ImportProgress, KnownFile, KnownPerson, KnownRoot } from './import-progress.ts'
+import type {
+  ImportProgress,
+  KnownFile,
+  KnownMessage,
+  KnownPerson,
+  KnownRoot,
+} from './import-progress.ts'
 import { ImportedGroups } from './imported-groups.ts'
 import { ImportedPeople } from './imported-people.ts'
 import { ImportedReactions } from './imported-reactions.ts'
@@ -124,18 +130,25 @@ export class Importer {
     let { upTo: end, topic = group } = await progress.chat(chat.id)
     for await (const message of this.#archive.messages(chat)) {
       const { id, at } = message
-      if (end !== undefined && (at < end.at || (at === end.at && end.ids.includes(id)))) {
-        if (topic !== undefined) await this.#bringNews(chat, { topic, guests }, message)
+      // Its time says nothing of that: the reader may give it another one in a later export.
+      const known = await progress.message(chat.id, id)
+      if (known !== undefined) {
+        if (topic !== undefined) await this.#bringNews(chat, { topic, guests }, message, known)
+        continue
+      }
+      if (end !== undefined && at < end.at) {
+        this.#leaveOut('messages that are older than those of an earlier run')
         continue
       }
       const author = await this.#people.bringUnlisted(message.from, message.fromName)
       await guests?.let(author.uid)
       const place = await this.#bringMessage(chat, group, message, author)
-      topic ??= place?.topic
-      const reacted = place && (await this.#reactions.bring({ ...place, guests }, message))
-      end = { at, ids: end?.at === at ? [...end.ids, id] : [id] }
-      const known = place && { seq: place.seq, ...(reacted && { reacted }) }
-      await progress.knowMessage(chat.id, id, known, { ...(topic && { topic }), upTo: end })
+      if (place === undefined) continue // the next run tries again, unless a newer one is taken
+      topic ??= place.topic
+      const reacted = await this.#reactions.bring({ ...place, guests }, message)
+      end = { at }
+      const stored = { seq: place.seq, ...(reacted && { reacted }) }
+      await progress.knowMessage(chat.id, id, stored, { topic, upTo: end })
       this.#shown()
     }
     await guests?.leave()
@@ -149,13 +162,10 @@ export class Importer {
     chat: Chat,
     place: Omit<MessagePlace, 'seq'>,
     message: OldMessage,
+    { seq, reacted: before }: KnownMessage,
   ): Promise<void> {
-    const { id, reactions, hasReplies } = message
-    if (!hasReplies && reactions.length === 0) return
+    const { id, hasReplies } = message
     const { progress } = this.#deps
-    const known = await progress.message(chat.id, id)
-    if (known === undefined) return
-    const { seq, reacted: before } = known
     if (hasReplies && (await progress.root(chat.id, id)) === undefined) {
       const author = await this.#people.bringUnlisted(message.from, message.fromName)
       const text = message.text(this.#mentions)

@@ -307,3 +307,37 @@ test('progress in one cluster says nothing of another', async () => {
   const path = join(folder, 'slack.zip')
   await expect(bring(path, 'other')).rejects.toThrow(OtherCluster)
 })
+
+const oneChannel = (name: string): object => ({
+  'users.json': [{ id: 'W1', name: 'walt', deleted: true }],
+  'channels.json': [{ id: name, name, members: ['W1'] }],
+})
+
+test('a later export doubles nothing behind a late answer, and tells what is too old', async () => {
+  const root = say('1609500000.0', 'W1', 'one')
+  const first = {
+    ...oneChannel('threads'),
+    'threads/2021-01-01.json': [root],
+    'threads/2021-01-02.json': [say('1609600000.0', 'W1', 'two')],
+  }
+  await bring(writeFolder(join(folder, 'threads'), first), 'threads-done')
+  const later = writeFolder(join(folder, 'threads-later'), {
+    ...first,
+    'threads/2020-01-01.json': [say('1577880000.0', 'W1', 'zero')],
+    'threads/2021-01-01.json': [root, say('1609900000.0', 'W1', 'three')],
+  })
+  const before = key
+  key = await node.newAppKey() // as each import has
+  const { messages, leftOut } = await bring(later, 'threads-done').finally(() => (key = before))
+  expect({ messages, leftOut: [...leftOut.values()] }).toEqual({ messages: 1, leftOut: [1] })
+})
+
+test('what was refused because the key had ended comes with the next run', async () => {
+  const files = { ...oneChannel('keys'), 'keys/2021-01-01.json': [say('1609500000.0', 'W1', 'a')] }
+  const path = writeFolder(join(folder, 'keys'), files)
+  const ended = new ApiCalls({ addresses: [node.api], key: 'ended' })
+  await bring(path, 'keys-done', {}, (calls) => ({
+    call: (method, to, body) => (to.endsWith('/messages') ? ended : calls).call(method, to, body),
+  })).finally(() => ended.close())
+  expect(await bring(path, 'keys-done')).toMatchObject({ messages: 1 })
+})
