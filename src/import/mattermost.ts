@@ -246,7 +246,9 @@ class DistinctIds {
     if (post.create_at !== this.#at) this.#seen = new Set()
     this.#at = post.create_at
     const hash = createHash('sha256').update(post.message ?? '')
-    const distinct = this.#seen.has(id) ? `${id}-${hash.digest('base64url').slice(0, 12)}` : id
+    const byText = `${id}-${hash.digest('base64url').slice(0, 12)}`
+    const distinct =
+      [id, byText].find((it) => !this.#seen.has(it)) ?? `${byText}-${this.#seen.size}`
     this.#seen.add(distinct)
     return distinct
   }

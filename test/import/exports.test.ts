@@ -229,3 +229,13 @@ test('files that people have sent are not taken for lists of the export', async 
   expect(mattermost.system).toBe('mattermost')
   await mattermost.close()
 })
+
+test('posts of Mattermost with the same time and text have ids of their own', async () => {
+  const post = { team: 't', channel: 'c', user: 'ann', create_at: 5, message: '' }
+  const line = `${JSON.stringify({ type: 'post', post })}\n`
+  const archive = await read({ 'import.jsonl': line.repeat(4) })
+  const ids = new Set<string>()
+  for await (const { id } of archive.messages(archive.chats[0]!)) ids.add(id)
+  await archive.close()
+  expect(ids.size).toBe(4)
+})
