@@ -77,7 +77,7 @@ export class ImportedPeople {
     const account =
       isActive && externalId === undefined
         ? await this.#withLogin(person)
-        : { uid: await this.#user(person, externalId ?? `${this.#deps.archive.system}:${id}`) }
+        : { uid: await this.#user(person, externalId ?? this.#lockedIdOf(id)) }
     this.#deps.made()
     return this.#know(id, { ...account, name })
   }
@@ -104,6 +104,11 @@ export class ImportedPeople {
     if (email === undefined && pattern.includes('{email}')) return undefined
     const values: Readonly<Record<string, string>> = { id, login, email: email ?? '' }
     return pattern.replaceAll(placeholders, (_, name: string) => values[name] ?? '')
+  }
+
+  /** For those who cannot log in. Programs are known by any name, but an external id has no spaces, and 200 characters at most. */
+  #lockedIdOf(id: string): string {
+    return `${this.#deps.archive.system}:${id.slice(0, 200).replaceAll(/[\s\p{Cc}]/gu, '_')}`
   }
 
   /** Whoever has this external id already is the same person. */

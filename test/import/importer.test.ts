@@ -341,3 +341,10 @@ test('what was refused because the key had ended comes with the next run', async
   })).finally(() => ended.close())
   expect(await bring(path, 'keys-done')).toMatchObject({ messages: 1 })
 })
+
+test('a program of Slack that is known by its name alone may have spaces in it', async () => {
+  const message = { subtype: 'bot_message', username: 'Build Bot', text: 'ok', ts: '1609500000.0' }
+  const files = { ...oneChannel('builds'), 'builds/2021-01-01.json': [message] }
+  const report = await bring(writeFolder(join(folder, 'builds'), files), 'builds-done')
+  expect(report).toMatchObject({ messages: 1 })
+})
