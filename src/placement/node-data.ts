@@ -13,6 +13,7 @@ import {
   setAside,
   StoreDamaged,
 } from '../store/damage.ts'
+import { closeAll } from '../store/close-all.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import { damagedTable } from '../store/table-file.ts'
@@ -78,7 +79,7 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
 
 /** The store is closed even if the log cannot be. */
 export function closeNodeData({ log, store }: NodeData): Promise<void> {
-  return log.close().finally(() => store.close())
+  return closeAll([log, store])
 }
 
 async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
@@ -101,9 +102,12 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
       throw error
     }
   } catch (error) {
-    const checked = isClaim(error) ? damagedTable(join(config.self.data, 'data')) : null
-    const fault = await Promise.resolve(checked).finally(() => log.close())
-    throw fault === null ? error : new StoreDamaged(fault, { cause: error })
+    try {
+      const fault = isClaim(error) ? await damagedTable(join(config.self.data, 'data')) : null
+      throw fault === null ? error : new StoreDamaged(fault, { cause: error })
+    } finally {
+      await log.close()
+    }
   }
 }
 

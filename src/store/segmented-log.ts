@@ -3,6 +3,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { Counter, Gauge, Metrics } from '../ports.ts'
 import type { Entry, Index, Term } from '../raft/entry.ts'
 import type { Disk } from './disk.ts'
+import { closeAll, type Closable } from './close-all.ts'
 import { synced } from './disk.ts'
 import { unwatchedSpace } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
@@ -46,8 +47,6 @@ export interface SegmentedLogOptions {
    */
   readonly maxSegments?: number
 }
-
-type Closable = Pick<Log, 'close'>
 
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 64 * mebibyte
@@ -310,10 +309,7 @@ export class SegmentedLog implements Log {
     try {
       if (!this.#writer.broken) await this.#mark()
     } finally {
-      await this.#highWater
-        .close()
-        .finally(() => this.#chain.close())
-        .finally(() => this.#disk.close())
+      await closeAll([this.#highWater, this.#chain, this.#disk])
     }
   }
 

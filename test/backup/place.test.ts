@@ -77,6 +77,6 @@ test('a backup says who has uploaded a file, also if the one before did not', as
   const w = withFile()
   const first = await backup(w)
   expect(first.files).toMatchObject([{ uid: anna }])
-  await opened().save({ ...first, files: first.files.map(({ uid: _, ...file }) => file) })
+  await opened().save({ ...first, files: first.files.map(({ uid: _uid, ...file }) => file) })
   expect((await backup(w)).files).toEqual(first.files)
 })

@@ -19,7 +19,7 @@ const clock = { now: () => now, monotonic: () => 0 }
 const open = (logger = silentLogger) => new Mint(dir, 1, new Uint8Array(16), { clock, logger })
 const saved = (): number => Number(readFileSync(join(dir, 'snowflake-ceiling'), 'utf8'))
 const timeOf = (session: string): number => {
-  const id = [...session].reduce((sum, digit) => sum * 36n + BigInt(parseInt(digit, 36)), 0n)
+  const id = session.split('').reduce((sum, digit) => sum * 36n + BigInt(parseInt(digit, 36)), 0n)
   return Number(id >> 22n) + epochMs
 }
 
