@@ -49,8 +49,9 @@ function sendAppendsTo(core: Core, leader: LeaderState, peer: Progress): void {
  * committed.
  */
 function owesEmptyAppend(core: Core, leader: LeaderState, peer: Progress): boolean {
-  if (peer.state === 'snapshot' || peer.probeSent) return false
+  if (peer.state === 'snapshot') return false
   if (peer.nudge) return true
+  if (peer.probeSent) return false
   if (peer.sentCommit >= core.log.committed || peer.sentCommit >= peer.next - 1) return false
   // Members act on a change of members when they know that it is committed, and a leader that leaves
   // waits for that.
@@ -131,13 +132,12 @@ function onRefusal(core: Core, peer: Progress, m: Message): void {
 }
 
 /**
- * Leaders: takes the answer to a heartbeat. An append follows, an empty one if the window is full,
- * and the answer to that shows what was lost. The window stays as it is: a member whose disk hangs
- * answers heartbeats, too, and would have to keep all that it gets in memory.
+ * Leaders: takes the answer to a heartbeat. An append follows, an empty one if the window is full or
+ * a probe is on its way, and the answer to that shows what was lost. No entries are sent beyond that:
+ * a member whose disk hangs answers heartbeats, too.
  */
 export function onHeartbeatResponse(core: Core, leader: LeaderState, peer: Progress): void {
   peer.recentActive = true
-  peer.probeSent = false
   sometimes(peer.inflights.isFull, 'raft: a heartbeat response found a full window')
   if (peer.match < core.log.lastIndex || peer.state === 'probe') peer.nudge = true
   core.sendDue = true
