@@ -10,9 +10,11 @@ import type { PeerMembers } from '../peer/identity.ts'
 import { firstMembers } from '../placement/known-members.ts'
 import { clockMembers, membersToLink } from '../placement/member-list.ts'
 import { MetaLink } from '../placement/meta-link.ts'
-import { closeNodeData, openNodeData } from '../placement/node-data.ts'
+import { closeNodeData, openNodeData, type NodeData } from '../placement/node-data.ts'
+import { whenFree } from '../store/free-space.ts'
 import { LevelStore } from '../store/level-store.ts'
 import type { Log } from '../store/log.ts'
+import { NodeDisk } from '../store/node-disk.ts'
 import { SegmentedLog } from '../store/segmented-log.ts'
 import type { Store } from '../store/store.ts'
 import { Mint } from './mint.ts'
@@ -49,14 +51,8 @@ export async function openNode(
   const clocks = clockMembers(state, first, config)
   const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
   const deps: NodeDeps = { ...machine, clock: time }
-  const identity = takeIdentity(config, deps.keys.clusterKey, deps.clock.now())
   const { data } = config.self
-  const { log, store } = await openNodeData(config, {
-    ...deps,
-    self: identity.index,
-    openLog: (onFatal) => SegmentedLog.open(join(data, 'log'), logOptions(config, deps, onFatal)),
-    openStore: (fatal) => LevelStore.open(join(data, 'data'), storeOptions(config, deps, fatal)),
-  })
+  const { identity, log, store } = await takeFolder(config, deps)
   try {
     const mint = new Mint(data, identity.index, deps.keys.idKey, deps)
     const seed = seedOf(config, identity.clusterId)
@@ -79,6 +75,29 @@ export async function openNode(
     return { deps, opened: { time, identity, members, ...parts } }
   } catch (error) {
     await closeNodeData({ log, store })
+    throw error
+  }
+}
+
+/** The lock of the log comes first: identity and store of a node that runs must not be touched. */
+async function takeFolder(
+  config: NodeConfig,
+  deps: NodeDeps,
+): Promise<NodeData & { readonly identity: Identity }> {
+  const { data } = config.self
+  const disk = new NodeDisk(join(data, 'log'), deps.metrics)
+  await whenFree(deps.space, () => disk.lock())
+  try {
+    const identity = takeIdentity(config, deps.keys.clusterKey, deps.clock.now())
+    const opened = await openNodeData(config, {
+      ...deps,
+      self: identity.index,
+      openLog: (onFatal) => SegmentedLog.openOn(disk, logOptions(config, deps, onFatal)),
+      openStore: (fatal) => LevelStore.open(join(data, 'data'), storeOptions(config, deps, fatal)),
+    })
+    return { ...opened, identity }
+  } catch (error) {
+    await disk.close()
     throw error
   }
 }

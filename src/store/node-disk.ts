@@ -47,9 +47,10 @@ export class NodeDisk implements Disk {
    * Node has no file locks. LevelDB has, and the kernel releases them when the process dies, which
    * no file with a process id can promise. So the lock is an empty database. If it is damaged,
    * nothing is lost, and it is made anew, except for `LOCK`: another process that locks at the same
-   * moment must meet the same file.
+   * moment must meet the same file. You may call it twice.
    */
   async lock(): Promise<void> {
+    if (this.#lock !== null) return
     await mkdir(this.#dir, { recursive: true })
     const dir = join(this.#dir, 'lock')
     if ((await this.#tryLock(dir)) === null) return

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
@@ -226,7 +226,18 @@ async function startsAgain(data: string): Promise<void> {
   rmSync(data, { recursive: true })
 }
 
-test.for(['files', 'snowflake-ceiling', 'data/LIFE.new'])(
+test('a second node in the same folder leaves the identity of the first alone', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-twice-'))
+  const identity = (): string => readFileSync(join(data, 'identity.json'), 'utf8')
+  const first = await startNode({ data })
+  const before = identity()
+  await expect(startNode({ data })).rejects.toThrow('another process uses')
+  expect(identity()).toBe(before)
+  await first.close()
+  await startsAgain(data)
+})
+
+test.for(['identity.json', 'files', 'snowflake-ceiling', 'data/LIFE.new'])(
   'a start that fails at %s leaves log and store closed',
   async (name) => {
     const data = mkdtempSync(join(tmpdir(), 'flotilla-failed-'))
