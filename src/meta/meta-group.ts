@@ -111,9 +111,12 @@ export class MetaGroup {
     this.#show()
   }
 
-  /** Reads what an earlier run of this node stored. */
+  /** Reads what an earlier run of this node stored. Throws SeedMismatch if that run ended for it. */
   static async open(options: MetaGroupOptions): Promise<MetaGroup> {
-    return new MetaGroup(options, await readSaved(options.store))
+    const saved = await readSaved(options.store)
+    const mismatch = laterMismatch(options.seed, saved.state)
+    if (mismatch !== null) throw mismatch
+    return new MetaGroup(options, saved)
   }
 
   /**
@@ -239,7 +242,9 @@ export class MetaGroup {
     for (const [index, waiting] of this.#waiting) {
       if (index <= saved.applied) this.#finish(index, waiting, { ok: false, failed: 'no-answer' })
     }
-    this.#tell()
+    const mismatch = laterMismatch(this.#options.seed, saved.state)
+    if (mismatch === null) this.#tell()
+    else this.#options.onFatal(mismatch)
   }
 
   /** Lets everybody go who waits. You may call it twice. */
@@ -316,10 +321,7 @@ export class MetaGroup {
   #checkSeed(committed: MetaState): void {
     const { seed } = this.#options
     if (seed === null || isSame(seed, committed)) return
-    const text = `cluster ${committed.clusterId} was started from another member list or other settings`
-    this.#options.onFatal(
-      new SeedMismatch(`${text} than this node's configuration of ${seed.clusterId}`),
-    )
+    this.#options.onFatal(mismatchOf(seed, committed))
   }
 
   /** Adds the clock of the node that proposes, because tokens expire by it. */
@@ -352,6 +354,21 @@ interface Waiting {
 
 function failure(failed: MetaFailure): Promise<MetaOutcome> {
   return Promise.resolve({ ok: false, failed })
+}
+
+function mismatchOf(seed: MetaState, committed: MetaState): SeedMismatch {
+  const text = `cluster ${committed.clusterId} was started from another member list or other settings`
+  return new SeedMismatch(`${text} than this node's configuration of ${seed.clusterId}`)
+}
+
+/** A later state still has all that the first voters follow from. Null: it fits the seed. */
+function laterMismatch(seed: MetaState | null, later: MetaState | null): SeedMismatch | null {
+  if (seed === null || later === null) return null
+  const origin = ({ clusterId, partitions, replicationFactor, vnodes, members }: MetaState) => {
+    const founders = members.slice(0, seed.members.length).map(({ name, zone }) => [name, zone])
+    return JSON.stringify([clusterId, partitions, replicationFactor, vnodes, founders])
+  }
+  return origin(seed) === origin(later) ? null : mismatchOf(seed, later)
 }
 
 function isSame(a: MetaState, b: MetaState): boolean {

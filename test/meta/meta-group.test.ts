@@ -144,6 +144,19 @@ describe('start', () => {
     expect(fatal[0]).toBeInstanceOf(SeedMismatch)
   })
 
+  test.for([
+    [{ zone: 'elsewhere' }, true],
+    [{ address: '127.0.0.1:9', bootId: 7, state: 'removed' }, false],
+  ] as const)('a snapshot whose founders have %o: the node must stop: %s', async ([has, stops]) => {
+    const { meta, store, fatal } = await bench()
+    const members = frozenState(4).members.map((member) => ({ ...member, ...has }))
+    await meta.restoring()
+    await writeSaved(store, { state: { ...frozenState(4), members }, applied: 9 })
+    await meta.restored()
+    expect(fatal).toEqual(stops ? [expect.any(SeedMismatch)] : [])
+    expect((await bench({ store }).catch((it: unknown) => it)) instanceof SeedMismatch).toBe(stops)
+  })
+
   test('META-4: no call before the group is attached', async () => {
     const options = { clock: { now: () => 0, monotonic: () => 0 }, metrics: noMetrics }
     const meta = await MetaGroup.open({
