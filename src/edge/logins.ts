@@ -47,8 +47,8 @@ interface Lease {
   /** Accounts that must be checked one by one, because a revocation may have been missed. */
   unsure: Set<UserId>
   /**
-   * Accounts that have come since the last renewal. A revocation may have been missed while their login was checked. They become
-   * unsure together: one by one, a steady flow of logins could keep the lease from being renewed.
+   * New accounts about which nobody has asked yet. A revocation may have been missed while their login was checked. The lease
+   * does not wait for them: a steady flow of logins would keep it from being renewed.
    */
   readonly fresh: Set<UserId>
   /** Those of the unsure about which the owner was asked. It has not answered. */
@@ -230,11 +230,19 @@ export class Logins {
 
   /** A question or its answer may have been lost, and nobody noticed. So this waits for none of them. */
   #askMore(lease: Lease): void {
-    for (const uid of [...lease.asked, ...lease.fresh]) lease.unsure.add(uid)
+    for (const uid of lease.asked) lease.unsure.add(uid)
     lease.asked.clear()
-    lease.fresh.clear()
     if (lease.unsure.size > 0) this.#askUnsure(lease)
+    else if (lease.fresh.size > 0) this.#askFresh(lease)
     else this.#askAny(lease)
+  }
+
+  #askFresh(lease: Lease): void {
+    for (const uid of lease.fresh) {
+      if (lease.asking >= maxAsking) return
+      const account = lease.accounts.get(uid)
+      if (account !== undefined) void this.#askAbout(lease, account)
+    }
   }
 
   /** The owner's answer comes after everything that the owner has sent before. */
@@ -261,6 +269,7 @@ export class Logins {
     const { gaps } = lease
     const askedAt = this.#clock.monotonic()
     lease.askedAt = askedAt
+    lease.fresh.delete(uid)
     lease.asking++
     const serial = await this.#ask(uid, { kind: 'serial' })
     lease.asking--
@@ -280,6 +289,7 @@ export class Logins {
     if (lease.unsure.size > 0) this.#askUnsure(lease)
     else if (lease.asked.size === 0 && lease.gaps === gaps) {
       lease.until = Math.max(lease.until, askedAt + this.#leaseMs)
+      this.#askFresh(lease)
     }
   }
 

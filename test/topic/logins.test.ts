@@ -9,14 +9,17 @@ import { VirtualTime } from '../peer/virtual-time.ts'
 
 const uid = userIdFromHalves(0, 1)
 
-/** The logins of a node by themselves. `serials`: what the owner answers, if it is not 1. */
-function node() {
+/** The logins of a node by themselves. `serials`: what the owner answers, if it is not 1. `answerMs`: how long that takes. */
+function node(answerMs = 0) {
   const time = new VirtualTime()
   const serials = new Map<UserId, number>()
   const logins = new Logins({
     partitions: 1,
     leaseMs: 10_000,
-    ask: (about) => Promise.resolve(serials.get(about) ?? 1),
+    ask: async (about) => {
+      if (answerMs > 0) await new Promise<void>((resolve) => time.after(answerMs, resolve))
+      return serials.get(about) ?? 1
+    },
     clock: time,
     timers: time,
     metrics: noMetrics,
@@ -36,11 +39,11 @@ function node() {
     }
     return it
   }
-  const renew = async (): Promise<void> => {
-    time.advance(2_000)
+  const pass = async (ms: number): Promise<void> => {
+    time.advance(ms)
     await new Promise(setImmediate)
   }
-  return { logins, serials, session, renew }
+  return { logins, serials, session, pass, renew: () => pass(2_000) }
 }
 
 test('who deletes their account is not closed a second time while they wait for the answer', async () => {
@@ -77,4 +80,22 @@ test('a session does not outlive a missed revocation by asking for the next one'
   logins.begin(own)
   logins.revoked({ uid, serial: 3, by: 'own', closed: false })
   expect(own.told).toMatchObject([{ by: '' }])
+})
+
+test.each([
+  ['more come than can be asked about', 200, 20],
+  ['answers take longer than the pause between renewals', 2_500, 1],
+])('logins do not cost those who are here their lease if %s', async (_, answerMs, perStep) => {
+  const { logins, session, pass } = node(answerMs)
+  const here = session('here', 1)
+  logins.begin(here)
+  let refused = 0
+  for (let step = 1; step <= 200; step++) {
+    for (let i = 0; i < perStep; i++) {
+      logins.begin(session(`${step} ${i}`, 1, userIdFromHalves(step, i)))
+    }
+    await pass(100)
+    if (!logins.isSure(here)) refused++
+  }
+  expect(refused).toBe(0)
 })
