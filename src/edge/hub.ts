@@ -85,7 +85,7 @@ export class Hub implements Topics {
     this.#logins = new Logins({
       partitions,
       leaseMs: deps.loginLeaseMs,
-      ask,
+      ask: order,
       clock,
       timers,
       metrics,

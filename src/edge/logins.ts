@@ -6,6 +6,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel, Clock, Counter, Metrics, Timers } from '../ports.ts'
+import { Unanswered } from './topics.ts'
 import type { Principal } from './topics.ts'
 
 /** How often a lease is renewed, ms. */
@@ -63,11 +64,11 @@ interface Lease {
   turn: number
 }
 
-/** Asks the owner of the user's partition. Undefined if no answer comes in time. */
+/** Asks the owner of the user's partition. */
 export type AskSerial = (
   uid: UserId,
   ask: Extract<EntityRequest, { kind: 'serial' }>,
-) => Promise<EntityResponse | undefined>
+) => Promise<EntityResponse | Unanswered>
 
 /**
  * The accounts that are logged in on this node, and whether their logins are still valid.
@@ -273,10 +274,11 @@ export class Logins {
     lease.asking++
     const serial = await this.#ask(uid, { kind: 'serial' })
     lease.asking--
-    if (serial === undefined) {
+    if (serial instanceof Unanswered) {
       // The timer asks again.
       lease.asked.delete(uid)
       if (lease.accounts.has(uid)) lease.unsure.add(uid)
+      if (serial.why === 'internal') this.#giveUp(account)
       return
     }
     // Null comes from a node that does not know this request yet, because accounts are never
@@ -291,6 +293,11 @@ export class Logins {
       lease.until = Math.max(lease.until, askedAt + this.#leaseMs)
       this.#askFresh(lease)
     }
+  }
+
+  /** The owner cannot read the account, so no answer will come, and the lease would end for all. Tokens stay valid. */
+  #giveUp({ uid, serial, sessions }: Account): void {
+    for (const session of [...sessions]) session.revoked({ uid, serial, by: '', closed: false })
   }
 
   #heard({ uid, serial: known, isClosed }: Account, serial: number): void {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Revocation } from '../../src/chat/outcome.ts'
 import { Logins } from '../../src/edge/logins.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -12,7 +13,7 @@ const uid = userIdFromHalves(0, 1)
 /** The logins of a node by themselves. `serials`: what the owner answers, if it is not 1. `answerMs`: how long that takes. */
 function node(answerMs = 0) {
   const time = new VirtualTime()
-  const serials = new Map<UserId, number>()
+  const serials = new Map<UserId, number | Unanswered>()
   const logins = new Logins({
     partitions: 1,
     leaseMs: 10_000,
@@ -98,4 +99,15 @@ test.each([
     if (!logins.isSure(here)) refused++
   }
   expect(refused).toBe(0)
+})
+
+test('P10: an account that its owner cannot read costs its own sessions, and not the lease of others', async () => {
+  const { logins, serials, session, renew } = node()
+  const [bad, good] = [session('bad', 1), session('good', 1, userIdFromHalves(0, 2))]
+  for (const it of [bad, good]) logins.begin(it)
+  serials.set(uid, new Unanswered('internal'))
+  for (let i = 0; i < 10; i++) await renew()
+  expect([logins.isSure(good), good.told.length, bad.told.length]).toEqual([true, 0, 1])
+  // Nothing was revoked: the same token is good if another replica can read the account.
+  expect(logins.begin(session('again', 1))).toBe(true)
 })
