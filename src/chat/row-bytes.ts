@@ -1,5 +1,5 @@
 import { assert } from '../assert.ts'
-import { refuseNewer } from '../errors.ts'
+import { NewerFormat, refuseNewer } from '../errors.ts'
 
 /**
  * The first byte of each row. A higher one stops the node, because an older program must not
@@ -117,6 +117,16 @@ export function knowRow(bytes: Uint8Array): void {
   if (version === rowVersion) return
   refuseNewer('a row of a topic', version, rowVersion)
   assert(false, 'CHAT-4', { version })
+}
+
+/** For those who go through the rows of many entities. Undefined: `parse` has met a row that cannot be parsed. Throws NewerFormat. */
+export function ifReadable<T>(parse: () => T): T | undefined {
+  try {
+    return parse()
+  } catch (error) {
+    if (error instanceof NewerFormat) throw error
+    return undefined
+  }
 }
 
 const encoder = new TextEncoder()

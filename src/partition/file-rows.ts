@@ -1,5 +1,6 @@
 import { decodeManifest } from '../chat/file-manifest.ts'
 import type { Manifest } from '../chat/file-manifest.ts'
+import { ifReadable } from '../chat/row-bytes.ts'
 import { fileIdFromBytes } from '../ids/file-id.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -12,6 +13,7 @@ const pageRows = 1_000
 
 /**
  * The manifests of a partition's files as this replica has applied them, in the order of their ids.
+ * One that cannot be parsed is left out. Its file stays: nothing is removed unless the owner says that it is gone.
  */
 export async function* fileManifests(
   partition: GroupId,
@@ -23,7 +25,8 @@ export async function* fileManifests(
   for (;;) {
     const rows = await store.range({ gte, lt, limit: pageRows })
     for (const [key, value] of rows) {
-      yield [fileIdFromBytes(key, prefix.length + 2), decodeManifest(value)]
+      const manifest = ifReadable(() => decodeManifest(value))
+      if (manifest !== undefined) yield [fileIdFromBytes(key, prefix.length + 2), manifest]
     }
     const last = rows.at(-1)
     if (last === undefined || rows.length < pageRows) return

@@ -2,7 +2,7 @@ import type { FoundAccount, FoundGroup } from '../chat/ask.ts'
 import type { Json } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
 import { isObject } from '../chat/json-merge.ts'
-import { fromJsonRow } from '../chat/row-bytes.ts'
+import { fromJsonRow, ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { decodeDescription, decodeHead } from '../chat/topic-rows.ts'
 import type { Account } from '../chat/user-record.ts'
@@ -30,7 +30,7 @@ const rowsOfEach = { users: 1, groups: 2 } as const
 
 /**
  * Lists the users or the groups of a partition behind `after`, in the order of their keys. It looks at
- * `limit` entities, with one short read for each. Deleted groups are left out.
+ * `limit` entities, with one short read for each. Deleted groups are left out, and so is what cannot be parsed.
  */
 export async function listEntities(
   rows: PartitionRows,
@@ -48,7 +48,7 @@ export async function listEntities(
     const entity = entityOf(next[0][0])
     last = topicFromKey(entity)
     const self = next.flatMap(([key, value]) => selfRow(entity, key, value))
-    const it = what === 'users' ? accountOf(last, self) : groupOf(last, self)
+    const it = ifReadable(() => (what === 'users' ? accountOf : groupOf)(last, self)) ?? null
     if (it !== null) found.push(it)
     from = behindEntity(entity)
   }

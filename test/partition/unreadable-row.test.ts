@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest'
+import { jsonRow } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { selfKeys } from '../../src/chat/topic-rows.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
+import { fileManifests } from '../../src/partition/file-rows.ts'
+import { listEntities } from '../../src/partition/listing.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { StoreBroken } from '../../src/store/store.ts'
 import type { KeyRange } from '../../src/store/store.ts'
@@ -80,4 +84,23 @@ test('P11: if the disk has changed the row, nothing is refused: the next owner s
   it.ask('a', publish(2))
   await it.run()
   expect([covered, it.sent, it.counted.get(metric)]).toEqual([[true], [], undefined])
+})
+
+test.each(['head', 'description'] as const)('a list of groups goes past such a %s', async (row) => {
+  const it = await withBadRow(selfKeys[row])
+  const { found } = await listEntities(it.partition.rows, 'groups', '', 10)
+  expect(found).toMatchObject([{ topic: other }])
+})
+
+test('the round of files goes past such a manifest', async () => {
+  const { partition, store } = await withGroup()
+  const files = [1, 2].map((n) => fileIdFromBytes(Buffer.alloc(16, n)))
+  const values = [Uint8Array.of(1), jsonRow({ uid, named: 0, shown: 0, since: 0 })]
+  for (const [i, file] of files.entries()) {
+    const key = rowKey(entityKey(file), tables.self, new Uint8Array(0))
+    await store.write([{ key: Buffer.concat([partition.rows.prefix, key]), value: values[i]! }])
+  }
+  const found: string[] = []
+  for await (const [file] of fileManifests(partition.id, store)) found.push(file)
+  expect(found).toEqual([files[1]])
 })
