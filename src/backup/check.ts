@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto'
-import { RowReader } from '../chat/row-bytes.ts'
+import { RowReader, ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { decodeHead } from '../chat/topic-rows.ts'
 import { numberFromKey } from '../chat/row-bytes.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
-import type { TopicName } from '../ids/topic-name.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { Effect } from '../partition/effect.ts'
 import { isEntityRow, readMailRow } from '../partition/rows.ts'
@@ -15,7 +14,7 @@ import type { TopicRow } from './row-facts.ts'
 /**
  * Checks that the rows of all partitions belong to one moment: whatever one of them has taken from another, that one has sent; what is
  * sent and not taken is still there; the topics in the lists of users exist; no message is beyond the end of its topic.
- * Give it the rows of each partition in the order of their keys.
+ * A row that cannot be parsed proves nothing. Give it the rows of each partition in the order of their keys.
  */
 export class CutCheck {
   /** `source target` → the last message that was sent, or taken. */
@@ -68,14 +67,10 @@ export class CutCheck {
       const name = nameOf(row)
       if (kindOf(name) === 'me') return
       this.#topics.add(name)
-      this.#current = { name, seq: decodeHead(value).seq }
+      this.#current = { name, seq: ifReadable(() => decodeHead(value).seq) ?? Infinity }
     }
     if (table !== tables.list) return
-    const reader = new RowReader(value)
-    reader.varint()
-    const isLeft = reader.varint() > 0
-    const topic: TopicName = topicFromKey(key)
-    if (!isLeft) this.#listed.add(topic)
+    if (ifReadable(() => isLeft(value)) === false) this.#listed.add(topicFromKey(key))
   }
 
   #message({ entity, key, value }: TopicRow): void {
@@ -99,4 +94,11 @@ export class CutCheck {
       this.#waiting.set(lane, waiting.add(row.counter))
     }
   }
+}
+
+/** Of a row in the list of a user. */
+function isLeft(value: Uint8Array): boolean {
+  const reader = new RowReader(value)
+  reader.varint()
+  return reader.varint() > 0
 }

@@ -10,7 +10,7 @@ import { eraseFromBackup } from './erase.ts'
 import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
-import { countRow, erasedUserIn, fileIn } from './row-facts.ts'
+import { countRow, erasedUserIn, fileIn, noteUnreadable } from './row-facts.ts'
 import { backupFormat, BackupUnusable } from './seal.ts'
 
 /** The moment of the cluster that a backup shows. */
@@ -72,11 +72,13 @@ export async function createBackup(
     return name
   }
   const erased = new Set<UserId>()
+  const unreadable = new Set<string>()
   let done = 0
   await inLanes(partitions.keys(), async (i) => {
     for await (const rows of chunksOf(source.rows(i + 1))) {
       for (const row of rows) {
         countRow(row, counts)
+        noteUnreadable(row, unreadable)
         const user = erasedUserIn(row)
         if (user !== null) erased.add(user)
         const file = fileIn(row)
@@ -87,12 +89,7 @@ export async function createBackup(
     }
     listener.progress(counts, ++done, partitions.length)
   })
-  // Deleted accounts keep a row. So this is a new cluster with the file and secret of a lost one.
-  if (counts.users === 0 && before !== null && before.counts.users > 0) {
-    throw new BackupUnusable(
-      `the cluster is empty, and the backups in ${to.storage.name} are not. Restore one of them, or give this cluster a place of its own`,
-    )
-  }
+  refuseEmpty(counts, before, to)
   const wanted = [...found.values()].filter(({ uid }) => !erased.has(uid as UserId))
   const whole = before?.files.filter((file) => to.has(file.chunks))
   const kept = new Map(whole?.map((file) => [file.id, file]))
@@ -119,11 +116,20 @@ export async function createBackup(
     files,
     missingFiles,
     erased: [...erased].sort(),
+    ...(unreadable.size > 0 && { unreadable: [...unreadable].sort() }),
     ...(source.isRescued === true && { isRescued: true }),
   }
   const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
   await to.save(cleaned)
   return cleaned
+}
+
+/** Deleted accounts keep a row. So a cluster without any is a new one with the file and secret of a lost one. */
+function refuseEmpty(counts: Counts, before: BackupManifest | null, to: Repository): void {
+  if (counts.users > 0 || before === null || before.counts.users === 0) return
+  throw new BackupUnusable(
+    `the cluster is empty, and the backups in ${to.storage.name} are not. Restore one of them, or give this cluster a place of its own`,
+  )
 }
 
 /**

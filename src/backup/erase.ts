@@ -1,7 +1,7 @@
 import { decodeManifest } from '../chat/file-manifest.ts'
 import { decodeMessage } from '../chat/message-row.ts'
 import { Reactions } from '../chat/reactions.ts'
-import { fromJsonRow, numberFromKey } from '../chat/row-bytes.ts'
+import { fromJsonRow, ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import type { Row } from '../chat/entity.ts'
 import type { Write } from '../chat/outcome.ts'
 import { joinSpans } from '../chat/seq-ranges.ts'
@@ -121,8 +121,13 @@ class Erasure {
     if (isFileRow(row.key)) this.files.push(fileIdFromBytes(row.key, 2))
   }
 
-  /** The row as it may stay: itself, a changed one, or null. */
+  /** The row as it may stay: itself, a changed one, or null. Nobody knows whose a row is that cannot be parsed, so it stays. */
   without(row: Effect): Effect | null {
+    const left = ifReadable(() => this.#without(row))
+    return left === undefined ? row : left
+  }
+
+  #without(row: Effect): Effect | null {
     const { key, value } = row
     if (value === null) return row
     const found = topicRowOf(row)
@@ -140,7 +145,8 @@ class Erasure {
   hide(name: TopicName, rows: readonly Row[]): readonly Write[] {
     const spans = this.#messages.get(name)
     if (spans === undefined) return []
-    const state = new TopicState(name, rows)
+    const state = ifReadable(() => new TopicState(name, rows))
+    if (state === undefined) return []
     if (state.live) state.hide('', joinSpans(spans))
     return state.takeWrites()
   }
@@ -158,7 +164,8 @@ class Erasure {
     }
     if (kind !== 'me' || !this.#has(parseUserId(name))) return row
     if (table !== tables.self || key.length > 0) return null
-    const record = new UserRecord([found])
+    const record = ifReadable(() => new UserRecord([found]))
+    if (record === undefined) return null // the key says whose it is
     if (record.account === null || record.account.erased === true) return row
     emptyAccount(record.account)
     record.account.erased = true

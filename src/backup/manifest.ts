@@ -31,6 +31,8 @@ export interface BackupManifest {
   readonly files: readonly StoredFile[]
   /** Files that no node could give. */
   readonly missingFiles: readonly FileId[]
+  /** Topics, users and files with a row that cannot be parsed; the first 100. Their rows are in it as they were. Missing: none is known. */
+  readonly unreadable?: readonly string[]
   /** Users who have asked to be forgotten. Nothing of theirs is in it. Missing: there are none. */
   readonly erased?: readonly UserId[]
   /** It was made of what a lost cluster had left, so its partitions may be of different moments. Missing: false. */

@@ -5,6 +5,7 @@ import { usageOfAll } from '../chat/file-manifest.ts'
 import { namesInFact, namesInRow, senderOf } from '../chat/held-names.ts'
 import { invitationsName } from '../chat/invitations.ts'
 import type { OutboxItem } from '../chat/outcome.ts'
+import { ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { fileIdFromBytes } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -62,7 +63,7 @@ export class NewPlaces {
   take(partition: GroupId, row: Effect): void {
     const found = this.#grows ? topicRowOf(row) : null
     if (found?.table === tables.self) {
-      for (const name of namesInRow(nameOf(found), found)) this.#know(name)
+      for (const name of ifReadable(() => namesInRow(nameOf(found), found)) ?? []) this.#know(name)
     }
     if (isEntityRow(row.key) || row.value === null) return
     const mail = readMailRow(row.key, row.value)

@@ -1,6 +1,9 @@
 import type { FileFacts } from '../chat/ask.ts'
 import { decodeManifest } from '../chat/file-manifest.ts'
+import { namesInRow } from '../chat/held-names.ts'
+import { ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
+import { decodeHead } from '../chat/topic-rows.ts'
 import { UserRecord } from '../chat/user-record.ts'
 import { fileIdFromBytes } from '../ids/file-id.ts'
 import type { FileId } from '../ids/file-id.ts'
@@ -53,7 +56,29 @@ export function erasedUserIn(row: Effect): UserId | null {
   const found = topicRowOf(row)
   if (found === null || found.table !== tables.self || found.key.length > 0) return null
   const uid = parseUserId(nameOf(found))
-  return uid !== null && new UserRecord([found]).account?.erased === true ? uid : null
+  if (uid === null) return null
+  return ifReadable(() => new UserRecord([found]).account?.erased) === true ? uid : null
+}
+
+/** Names that are told. A bug may have written any number of such rows. */
+const maxUnreadable = 100
+
+/** Adds the topic, user or file to `names` if the row says what it is, and cannot be parsed. Members and messages are not looked at. */
+export function noteUnreadable(row: Effect, names: Set<string>): void {
+  const { key, value } = row
+  if (names.size >= maxUnreadable || value === null || !isEntityRow(key)) return
+  const found = topicRowOf(row)
+  if (found?.table === tables.self) {
+    if (ifReadable(() => parseOwn(found)) === undefined) names.add(nameOf(found))
+  } else if (isFileRow(key) && ifReadable(() => decodeManifest(value).uid) === undefined) {
+    names.add(fileIdFromBytes(entityOf(key), 1))
+  }
+}
+
+function parseOwn(row: TopicRow): object {
+  const name = nameOf(row)
+  const isHead = row.key.length === 0 && kindOf(name) !== 'me' && kindOf(name) !== 'fnd'
+  return isHead ? decodeHead(row.value) : namesInRow(name, row)
 }
 
 /** The file that a row tells of, if it is there as a whole. */
@@ -62,6 +87,6 @@ export function fileIn({
   value,
 }: Effect): { id: FileId; facts: FileFacts; uid: string } | null {
   if (!isEntityRow(key) || !isFileRow(key) || value === null) return null
-  const { file, uid } = decodeManifest(value)
+  const { file, uid = '' } = ifReadable(() => decodeManifest(value)) ?? {}
   return file === undefined ? null : { id: fileIdFromBytes(entityOf(key), 1), facts: file, uid }
 }

@@ -3,6 +3,7 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { Row } from './entity.ts'
 import type { Write } from './outcome.ts'
+import { ifReadable } from './row-bytes.ts'
 import type { Span } from './seq-ranges.ts'
 import { TopicState } from './topic-state.ts'
 import { UserRecord } from './user-record.ts'
@@ -18,7 +19,7 @@ export interface Leap {
  * The rows of a topic or user that change when they are restored from a backup. Clients may have seen
  * more than the backup has, and ask for what came after that. So the numbers of a topic go on behind
  * everything that it can have reached, the gap counts as deleted for everybody, and all descriptions
- * count as changed now. `rows`: all tables below messages.
+ * count as changed now. `rows`: all tables below messages. If one cannot be parsed, none changes: no owner opens them either.
  */
 export function leapRows(name: string, rows: readonly Row[], leap: Leap): readonly Write[] {
   if (parseUserId(name) !== null) return userRows(rows, leap)
@@ -27,8 +28,8 @@ export function leapRows(name: string, rows: readonly Row[], leap: Leap): readon
 }
 
 function userRows(rows: readonly Row[], { now }: Leap): readonly Write[] {
-  const record = new UserRecord(rows)
-  if (record.account === null) return []
+  const record = ifReadable(() => new UserRecord(rows))
+  if (record === undefined || record.account === null) return []
   record.account.updated = now
   record.account.privateUpdated = now
   record.touchAccount()
@@ -36,7 +37,8 @@ function userRows(rows: readonly Row[], { now }: Leap): readonly Write[] {
 }
 
 function topicRows(name: TopicName, rows: readonly Row[], { by, now }: Leap): readonly Write[] {
-  const s = new TopicState(name, rows)
+  const s = ifReadable(() => new TopicState(name, rows))
+  if (s === undefined) return []
   const { head } = s
   if (head.state === 'none') return []
   const gap: Span = [head.seq + 1, head.seq + by + 1]

@@ -17,7 +17,14 @@ import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { explained, nodeOf, oneOf, openRepository, tellOrigin } from './backup-place.ts'
 import type { OneBackup } from './backup-place.ts'
-import { contentOf, counted, firstFaults, refuseFaults, shownOn } from './backup-texts.ts'
+import {
+  contentOf,
+  counted,
+  firstFaults,
+  refuseFaults,
+  shownOn,
+  tellUnreadable,
+} from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
 type RestoreArguments = OneBackup & Whereabouts & { leap?: number; topic?: string; user?: string }
@@ -73,6 +80,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const tookMs = Date.now() - began
     if (json) printJson({ id: manifest.id, ...counts, files: manifest.files.length, tookMs })
     else say(`${manifest.id} is restored: ${contentOf(counts)} in ${(tookMs / 1_000).toFixed(1)} s`)
+    if (!json) tellUnreadable(manifest)
   },
 }
 

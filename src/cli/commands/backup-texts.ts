@@ -21,8 +21,13 @@ export function summaryOf({
   counts,
   files,
   missingFiles,
+  unreadable,
 }: BackupManifest) {
-  const of = { files: files.length, missingFiles: missingFiles.length }
+  const of = {
+    files: files.length,
+    missingFiles: missingFiles.length,
+    ...(unreadable && { unreadable }),
+  }
   return { id, at: new Date(at).toISOString(), tookMs, heldMs, version, ...counts, ...of }
 }
 
@@ -39,6 +44,11 @@ export function sizeText(bytes: number): string {
   const units = ['bytes', 'kB', 'MB', 'GB', 'TB']
   const unit = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3))
   return `${(bytes / 1_000 ** unit).toFixed(unit === 0 ? 0 : 1)} ${units[unit]}`
+}
+
+export function tellUnreadable({ unreadable }: BackupManifest): void {
+  if (unreadable === undefined) return
+  say(`these have a row that cannot be parsed, which is kept as it is:\n${firstFaults(unreadable)}`)
 }
 
 /** Of a rescued backup nobody can expect that it fits together: then people only hear of it. */

@@ -21,7 +21,14 @@ import { explained, nodeOf, oneOf, openRepository, withPlace } from './backup-pl
 import type { OneBackup, PlaceArguments } from './backup-place.ts'
 import { rescueCommand } from './backup-rescue.ts'
 import { drillCommand, restoreCommand } from './backup-restore.ts'
-import { contentOf, refuseFaults, shownOn, sizeText, summaryOf } from './backup-texts.ts'
+import {
+  contentOf,
+  refuseFaults,
+  shownOn,
+  sizeText,
+  summaryOf,
+  tellUnreadable,
+} from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
 const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep?: number }> = {
@@ -71,6 +78,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
         `${manifest.missingFiles.length} files could not be read from any node, and are not in it`,
       )
     }
+    tellUnreadable(manifest)
     if (erasedFrom.length > 0) {
       say(`erased users were taken out of older backups: ${erasedFrom.join(', ')}`)
     }
@@ -132,6 +140,7 @@ const verifyCommand: CommandModule<object, OneBackup> = {
     })
     line.end()
     if (json) printJson({ ...summaryOf(manifest), faults })
+    else tellUnreadable(manifest)
     refuseFaults(manifest, faults)
     if (!json) say(`${manifest.id} is complete: ${contentOf(manifest.counts)}`)
   },
