@@ -27,12 +27,12 @@ export class ImportedPeople {
   #known = new Map<string, KnownPerson>()
   readonly #underWay = new Map<string, Promise<KnownPerson>>()
   /** How many people of the archive would get each login name. Different names there may be the same here. */
-  readonly #wishes = new Map<string, number>()
+  readonly #peopleByLogin = new Map<string, number>()
 
   constructor(deps: ImportedPeopleDeps) {
     this.#deps = deps
     for (const login of deps.archive.people.map((person) => loginFrom(person.login))) {
-      this.#wishes.set(login, (this.#wishes.get(login) ?? 0) + 1)
+      this.#peopleByLogin.set(login, (this.#peopleByLogin.get(login) ?? 0) + 1)
     }
   }
 
@@ -131,7 +131,7 @@ export class ImportedPeople {
     let wanted = loginFrom(person.login)
     for (let number = 1; ; number++) {
       const login = number === 1 ? wanted : `${wanted}${number}`
-      if (number > 1 && this.#wishes.has(login)) continue
+      if (number > 1 && this.#peopleByLogin.has(login)) continue
       const json = { login, password, public: { fn: person.name } }
       const key = `${archive.system} login ${person.id} ${login}`
       try {
@@ -145,7 +145,7 @@ export class ImportedPeople {
           continue
         }
         if (error.error !== 'taken') throw error
-        const isTheirs = options.sameLogins && number === 1 && this.#wishes.get(login) === 1
+        const isTheirs = options.sameLogins && number === 1 && this.#peopleByLogin.get(login) === 1
         if (isTheirs && error.user !== undefined) return { uid: error.user }
       }
     }
