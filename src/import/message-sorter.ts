@@ -9,6 +9,7 @@ export class MessageSorter<Message> {
   readonly #level: Level<string, Message>
   #waiting: { type: 'put'; key: string; value: Message }[] = []
   #count = 0
+  #written: Promise<void> = Promise.resolve()
 
   constructor(folder: string) {
     this.#level = new Level(folder, { valueEncoding: 'json' })
@@ -20,7 +21,7 @@ export class MessageSorter<Message> {
     await this.#level.clear()
   }
 
-  /** `at`: ms since 1970. */
+  /** `at`: a whole number of up to 16 digits, such as ms or µs since 1970. */
   async put(chat: string, at: number, message: Message): Promise<void> {
     const key = `${keyOf(chat)}${digits(at)}${digits(this.#count++)}`
     this.#waiting.push({ type: 'put', key, value: message })
@@ -37,10 +38,12 @@ export class MessageSorter<Message> {
     return this.#level.close()
   }
 
+  /** Also waits for what another caller has begun to write: several chats are read at the same time. */
   async #write(): Promise<void> {
     const messages = this.#waiting
     this.#waiting = []
-    if (messages.length > 0) await this.#level.batch(messages)
+    if (messages.length > 0) this.#written = this.#written.then(() => this.#level.batch(messages))
+    await this.#written
   }
 }
 

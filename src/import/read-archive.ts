@@ -13,9 +13,12 @@ export async function readArchive(path: string, folder: string): Promise<Archive
   const parts = mattermostFiles(files)
   // What people have sent may have any name, but lies deeper than what the system has written.
   const depthOf = ([first]: readonly string[]): number => first?.split('/').length ?? Infinity
-  if (roots.length > 0 && depthOf(roots) <= depthOf(parts)) return readSlack(files, roots)
+  const sorted = join(folder, 'messages')
+  if (roots.length > 0 && depthOf(roots) <= depthOf(parts)) {
+    return readSlack(files, roots, new MessageSorter(sorted))
+  }
   if (parts.length > 0) {
-    return readMattermost(files, parts, new MessageSorter(join(folder, 'messages')))
+    return readMattermost(files, parts, new MessageSorter(sorted))
   }
   files.close()
   throw new ArchiveUnusable(

@@ -1,6 +1,7 @@
 import { readJson } from './archive-files.ts'
 import type { ArchiveFiles } from './archive-files.ts'
 import type { Archive, Chat, OldPerson } from './archive.ts'
+import type { MessageSorter } from './message-sorter.ts'
 import { isWritten, SlackMessages } from './slack-messages.ts'
 import type { SlackMessage } from './slack-messages.ts'
 
@@ -56,7 +57,11 @@ export function slackRoots({ names }: ArchiveFiles): string[] {
 }
 
 /** Reads the export of a Slack workspace or organisation. Throws ArchiveUnusable. */
-export async function readSlack(files: ArchiveFiles, roots: readonly string[]): Promise<Archive> {
+export async function readSlack(
+  files: ArchiveFiles,
+  roots: readonly string[],
+  sorter: MessageSorter<SlackMessage>,
+): Promise<Archive> {
   const users = await usersOf(files, roots)
   const people = users.map(personOf)
   const names = new Map(people.map(({ id, name }) => [id, name]))
@@ -67,7 +72,7 @@ export async function readSlack(files: ArchiveFiles, roots: readonly string[]): 
   const channels = new Map(listed.map(({ channel: { id, name = '' } }) => [id, name]))
   const messages = new SlackMessages({ bots, channels }, files)
   const folders = foldersOf(files)
-  const days = new Map<string, Day[]>()
+  const days = new Map<string, string[]>()
   const chats = new Map<string, Chat>()
   const pairs = new Map<string, string>()
   for (const { root, file, kind, isOpen, channel } of listed) {
@@ -97,7 +102,7 @@ export async function readSlack(files: ArchiveFiles, roots: readonly string[]): 
     }
   }
   const sizes = sizesOf(files, days)
-  const whole = [...sizes.values()].reduce((sum, size) => sum + size, 0)
+  const count = await sortMessages(files, days, sorter)
   let read = 0
   return {
     system: 'slack',
@@ -105,21 +110,16 @@ export async function readSlack(files: ArchiveFiles, roots: readonly string[]): 
     chats: [...chats.values()].sort((a, b) => (sizes.get(b.id) ?? 0) - (sizes.get(a.id) ?? 0)),
     unread: new Map(folders.size === 0 ? [] : [[unlisted, folders.size]]),
     async *messages({ id }) {
-      let latest = 0
-      for (const sameDay of groupedByDay(days.get(id) ?? [])) {
-        const found = await Promise.all(sameDay.map((name) => readJson(files, name)))
-        const written = (found.flat() as readonly SlackMessage[]).filter(isWritten)
-        const rising = written.toSorted((a, b) => Number(a.ts) - Number(b.ts))
-        for (const message of rising.map((it) => messages.read(it))) {
-          // Some exporters put an answer where its thread began. It keeps its place.
-          latest = Math.max(latest, message.at)
-          yield { ...message, at: latest }
-        }
-        for (const name of sameDay) read += files.sizeOf(name)
+      for await (const message of sorter.of(id)) {
+        yield messages.read(message)
+        read++
       }
     },
-    done: () => read / Math.max(1, whole),
-    close: async () => files.close(),
+    done: () => read / Math.max(1, count),
+    async close() {
+      files.close()
+      await sorter.close()
+    },
   }
 }
 
@@ -140,21 +140,15 @@ async function listedIn(files: ArchiveFiles, roots: readonly string[]): Promise<
   return found
 }
 
-interface Day {
-  /** As 2024-02-29. */
-  readonly day: string
-  readonly file: string
-}
-
-/** The days of each folder that has some. */
-function foldersOf({ names }: ArchiveFiles): Map<string, Day[]> {
-  const folders = new Map<string, Day[]>()
+/** The files of each folder that has some for days, as 2024-02-29.json. */
+function foldersOf({ names }: ArchiveFiles): Map<string, string[]> {
+  const folders = new Map<string, string[]>()
   for (const file of names) {
-    const [, folder, day] = /^(.+)\/(\d{4}-\d\d-\d\d)\.json$/.exec(file) ?? []
-    if (folder === undefined || day === undefined) continue
+    const [, folder] = /^(.+)\/\d{4}-\d\d-\d\d\.json$/.exec(file) ?? []
+    if (folder === undefined) continue
     const known = folders.get(folder)
-    if (known === undefined) folders.set(folder, [{ day, file }])
-    else known.push({ day, file })
+    if (known === undefined) folders.set(folder, [file])
+    else known.push(file)
   }
   return folders
 }
@@ -162,20 +156,31 @@ function foldersOf({ names }: ArchiveFiles): Map<string, Day[]> {
 /** How much each chat has, bytes. */
 function sizesOf(
   files: ArchiveFiles,
-  days: ReadonlyMap<string, readonly Day[]>,
+  days: ReadonlyMap<string, readonly string[]>,
 ): ReadonlyMap<string, number> {
-  const sizeOf = (all: readonly Day[]): number =>
-    all.reduce((sum, { file }) => sum + files.sizeOf(file), 0)
+  const sizeOf = (all: readonly string[]): number =>
+    all.reduce((sum, file) => sum + files.sizeOf(file), 0)
   return new Map([...days].map(([id, all]) => [id, sizeOf(all)]))
 }
 
-/** The files of each day, the first day first. */
-function groupedByDay(days: readonly Day[]): Iterable<readonly string[]> {
-  const groups = new Map<string, string[]>()
-  for (const { day, file } of days.toSorted((a, b) => (a.day < b.day ? -1 : 1))) {
-    groups.set(day, [...(groups.get(day) ?? []), file])
+/** Some exporters put an answer into the day on which its thread began. Returns how many messages there are. */
+async function sortMessages(
+  files: ArchiveFiles,
+  days: ReadonlyMap<string, readonly string[]>,
+  sorter: MessageSorter<SlackMessage>,
+): Promise<number> {
+  await sorter.begin()
+  let count = 0
+  for (const [chat, names] of days) {
+    for (const name of names) {
+      const found = [await readJson(files, name)].flat() as readonly SlackMessage[]
+      for (const message of found.filter(isWritten)) {
+        await sorter.put(chat, Math.round(Number(message.ts) * 1_000_000), message)
+        count++
+      }
+    }
   }
-  return groups.values()
+  return count
 }
 
 /** Everybody once: an organisation lists its people for itself, and again for each workspace. */

@@ -239,3 +239,17 @@ test('posts of Mattermost with the same time and text have ids of their own', as
   await archive.close()
   expect(ids.size).toBe(4)
 })
+
+test('a late answer in the file of its thread changes the time of no other message', async () => {
+  const say = (ts: string) => ({ user: 'U1', text: 'hi', ts })
+  const archive = await read({
+    'users.json': [],
+    'channels.json': [{ id: 'C1', name: 'lunch' }],
+    'lunch/2024-01-01.json': [say('1.000000'), say('9.000002')],
+    'lunch/2024-01-02.json': [say('2.000000'), say('9.000001')],
+  })
+  const found: string[] = []
+  for await (const { id, at } of archive.messages(archive.chats[0]!)) found.push(`${id} ${at}`)
+  await archive.close()
+  expect(found).toEqual(['1.000000 1000', '2.000000 2000', '9.000001 9000', '9.000002 9000'])
+})

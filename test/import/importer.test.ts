@@ -228,8 +228,8 @@ test('an import that ends anywhere goes on, and nothing is there twice or missin
     'one',
     'two',
     'three',
-    'four',
     'five',
+    'four',
   ])
   const group = (await api.get(`/v1/groups/${topic}`)).body
   const anna = (await api.get('/v1/users?text=Anna')).body.users

@@ -1,9 +1,12 @@
-import { Readable } from 'node:stream'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { fromMarkdown } from '../../src/import/markdown.ts'
 import { fromMrkdwn } from '../../src/import/mrkdwn.ts'
 import { emojiOf } from '../../src/import/emoji.ts'
-import { readSlack } from '../../src/import/slack.ts'
+import { readArchive } from '../../src/import/read-archive.ts'
+import { writeFolder } from './old-exports.ts'
 
 const people = (id: string) =>
   id === 'U1' || id === 'ann' ? { uid: 'usrAnn', name: 'Ann' } : undefined
@@ -96,20 +99,19 @@ test('what programs have said in Slack with blocks alone is there', async () => 
     { text: '', attachments: [{ fallback: '[no preview available]', blocks: [section('Done')] }] },
     { text: 'Hello', blocks: [section('Hello')] },
   ].map((message, i) => ({ type: 'message', bot_id: 'B1', ts: `${i + 1}.0`, ...message }))
-  const files: Readonly<Record<string, unknown>> = {
+  const files = {
     'users.json': [],
     'channels.json': [{ id: 'C1', name: 'builds' }],
     'builds/2021-03-01.json': said,
   }
-  const open = async (name: string) => Readable.from([JSON.stringify(files[name])])
-  const archive = await readSlack(
-    { names: Object.keys(files), open, sizeOf: () => 0, close: () => undefined },
-    [''],
-  )
+  const folder = mkdtempSync(join(tmpdir(), 'texts-'))
+  const archive = await readArchive(writeFolder(join(folder, 'export'), files), folder)
   const texts: unknown[] = []
   for await (const message of archive.messages(archive.chats[0]!)) {
     texts.push(message.text(people).done().content)
   }
+  await archive.close()
+  rmSync(folder, { recursive: true })
   expect(texts).toEqual(['Build 7\nIt <failed>\nmain', 'Done', 'Hello'])
 })
 
