@@ -77,9 +77,12 @@ export interface OldFile {
   /** In pixels, of pictures whose size is known. */
   readonly width?: number
   readonly height?: number
-  /** Rejects if it cannot be had. */
+  /** Rejects with FileMissing if it can never be had. */
   open(): Promise<Readable>
 }
 
 /** The archive cannot be read. The message says why. */
 export class ArchiveUnusable extends Error {}
+
+/** A file is not there, and another attempt would not change that. The message says why. */
+export class FileMissing extends Error {}

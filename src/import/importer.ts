@@ -4,6 +4,7 @@ import { imageSize } from 'image-size'
 import type { Json } from '../chat/command.ts'
 import { ApiRefused } from './api-calls.ts'
 import type { ApiBody, ApiCalls } from './api-calls.ts'
+import { FileMissing } from './archive.ts'
 import type { Archive, Chat, Mentions, OldFile, OldMessage } from './archive.ts'
 import type {
   ImportProgress,
@@ -31,6 +32,8 @@ export interface ImportDeps {
 
 export interface ImportOptions extends PeopleOptions {
   readonly withFiles: boolean
+  /** A file that keeps failing is left out. Otherwise the import ends there. */
+  readonly skipFailingFiles?: boolean
   /** `max-subscriber-count` of the cluster, if that is known. */
   readonly maxMembers?: number | undefined
 }
@@ -108,7 +111,7 @@ export class Importer {
     await someAtOnce(peopleAtOnce, [...members], async (id) => {
       if (this.#people.find(id) === undefined) await this.#people.bringUnlisted(id)
     })
-    await someAtOnce(chatsAtOnce, chats, (chat) => this.#bringChat(chat))
+    await someAtOnce(chatsAtOnce, chats, (chat, ended) => this.#bringChat(chat, ended))
     return this.#report
   }
 
@@ -123,12 +126,13 @@ export class Importer {
 
   // --- chats ---
 
-  async #bringChat(chat: Chat): Promise<void> {
+  async #bringChat(chat: Chat, ended: AbortSignal): Promise<void> {
     const { progress } = this.#deps
     const group = chat.kind === 'group' ? await this.#groups.bring(chat) : undefined
     const guests = group === undefined ? undefined : await this.#groups.guests(chat, group)
     let { upTo: end, topic = group } = await progress.chat(chat.id)
     for await (const message of this.#archive.messages(chat)) {
+      ended.throwIfAborted()
       const { id, at } = message
       // Its time says nothing of that: the reader may give it another one in a later export.
       const known = await progress.message(chat.id, id)
@@ -243,7 +247,7 @@ export class Importer {
 
   readonly #mentions: Mentions = (id) => this.#people.find(id)
 
-  /** If the file cannot be had or is refused, its name stays. */
+  /** If the file can never be had or is refused, its name stays. No later run can add it, so other failures end this one. */
   async #bringFile(
     file: OldFile,
     place: string,
@@ -267,7 +271,13 @@ export class Importer {
       else to.file('IM', { ...data, ...size })
       this.#report.files++
     } catch (error) {
-      missing(error instanceof Error ? error.message : String(error))
+      const { message: why } = error as Error
+      const isFinal = error instanceof FileMissing || error instanceof ApiRefused
+      if (isFinal || this.#deps.options.skipFailingFiles === true) return missing(why)
+      const cure = 'Try again later, or go on without such files: --skip-failing-files'
+      throw new Error(`the file ${JSON.stringify(name)} did not come: ${why}. ${cure}`, {
+        cause: error,
+      })
     }
   }
 

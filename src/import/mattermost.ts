@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import mime from 'mime'
 import type { ArchiveFiles } from './archive-files.ts'
-import { ArchiveUnusable } from './archive.ts'
+import { ArchiveUnusable, FileMissing } from './archive.ts'
 import { textOfAttachment } from './program-attachment.ts'
 import type { ProgramAttachment } from './program-attachment.ts'
 import type { Archive, Chat, OldMessage, OldPerson } from './archive.ts'
@@ -279,7 +279,7 @@ function messageOf(
         name: path.slice(path.lastIndexOf('/') + 1),
         type: mime.getType(path) ?? 'application/octet-stream',
         open: async () => {
-          if (place === undefined) throw new Error('not in the archive')
+          if (place === undefined) throw new FileMissing('not in the archive')
           return files.open(place)
         },
       }

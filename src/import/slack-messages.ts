@@ -1,9 +1,9 @@
-import { Readable } from 'node:stream'
-import type { ReadableStream } from 'node:stream/web'
 import type { ArchiveFiles } from './archive-files.ts'
 import { textOfAttachment } from './program-attachment.ts'
 import type { ProgramAttachment } from './program-attachment.ts'
+import { FileMissing } from './archive.ts'
 import type { Mentions, OldFile, OldMessage, OldReaction } from './archive.ts'
+import { download } from './download.ts'
 import { fromMrkdwn } from './mrkdwn.ts'
 import type { RichTextWriter } from './rich-text.ts'
 import { textOfBlocks } from './slack-blocks.ts'
@@ -143,8 +143,8 @@ export class SlackMessages {
       ...(width === undefined || height === undefined ? {} : { width, height }),
       open: async () => {
         if (upload !== undefined) return this.#files.open(upload)
-        if (mode === 'tombstone') throw new Error('deleted in Slack')
-        if (url === undefined) throw new Error('Slack does not give them out')
+        if (mode === 'tombstone') throw new FileMissing('deleted in Slack')
+        if (url === undefined) throw new FileMissing('Slack does not give them out')
         return download(url, type)
       },
     }
@@ -170,16 +170,4 @@ function attachmentText(attachment: SlackAttachment): string {
   if (url !== undefined && isShared !== true) return '' // the preview of a link in the text
   const said = textOfAttachment({ ...attachment, text: text || textOfBlocks(blocks) })
   return isShared === true && author ? `*${author}*\n${said}` : said
-}
-
-/** Without a valid key Slack sends the page for logging in. */
-async function download(url: string, type: string): Promise<Readable> {
-  const answer = await fetch(url)
-  const isPage = answer.headers.get('content-type')?.startsWith('text/html') === true
-  const isLogin = isPage && (type !== 'text/html' || answer.redirected)
-  if (!answer.ok || answer.body === null || isLogin) {
-    await answer.body?.cancel()
-    throw new Error(answer.ok ? 'Slack asks for a login' : `Slack answered ${answer.status}`)
-  }
-  return Readable.fromWeb(answer.body as ReadableStream)
 }

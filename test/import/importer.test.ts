@@ -26,8 +26,14 @@ let api: ApiClient
 let key: string
 let slackFiles = ''
 const folder = mkdtempSync(join(tmpdir(), 'import-'))
+/** What Slack answers for the file `/flaky`, one after the other. 0: it breaks off. */
+let failures: number[] = []
 const slack = createServer(({ url = '' }, response) => {
-  if (url === '/menu.png?t=xoxe-1') response.end(pictureBytes)
+  if (url === '/flaky') {
+    const status = failures.shift() ?? 200
+    if (status === 0) response.write('a ', () => response.destroy())
+    else response.writeHead(status, { 'retry-after': '0' }).end('a file')
+  } else if (url === '/menu.png?t=xoxe-1') response.end(pictureBytes)
   else response.writeHead(404).end()
 })
 
@@ -216,7 +222,7 @@ test('an import that ends anywhere goes on, and nothing is there twice or missin
     isDone = await bring(path, 'old-team-done', {}, dying).then(
       () => true,
       (error: Error) => {
-        expect(error.message).toBe('killed')
+        expect(error.message).toContain('killed')
         return false
       },
     )
@@ -347,4 +353,27 @@ test('a program of Slack that is known by its name alone may have spaces in it',
   const files = { ...oneChannel('builds'), 'builds/2021-01-01.json': [message] }
   const report = await bring(writeFolder(join(folder, 'builds'), files), 'builds-done')
   expect(report).toMatchObject({ messages: 1 })
+})
+
+function withFlakyFile(name: string): string {
+  const files = [{ name: 'a.txt', mimetype: 'text/plain', url_private: `${slackFiles}/flaky` }]
+  const day = [say('1609500000.0', 'W1', 'look', { files })]
+  return writeFolder(join(folder, name), { ...oneChannel(name), [`${name}/2021-01-01.json`]: day })
+}
+
+test('a file comes although Slack is busy at first, or breaks off', async () => {
+  failures = [429, 503, 0]
+  const report = await bring(withFlakyFile('busy'), 'busy-done')
+  expect(report).toMatchObject({ files: 1, leftOut: new Map() })
+  expect(failures).toEqual([])
+})
+
+test('a file that keeps failing ends the import, and comes with the next run', async () => {
+  const path = withFlakyFile('failing')
+  failures = Array.from({ length: 7 }, () => 500)
+  await expect(bring(path, 'failing-done')).rejects.toThrow('Slack answered 500')
+  expect(await bring(path, 'failing-done')).toMatchObject({ messages: 1, files: 1 })
+  failures = Array.from({ length: 7 }, () => 500)
+  const report = await bring(withFlakyFile('skipped'), 'skipped-done', { skipFailingFiles: true })
+  expect(report).toMatchObject({ messages: 1, files: 0 })
 })

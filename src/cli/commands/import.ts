@@ -20,6 +20,7 @@ type ImportArguments = Whereabouts & {
   readonly 'same-logins': boolean
   readonly 'external-id'?: string
   readonly files: boolean
+  readonly 'skip-failing-files': boolean
   readonly progress?: string
   readonly json: boolean
 }
@@ -65,6 +66,11 @@ export const importCommand: CommandModule<object, ImportArguments> = {
         type: 'boolean',
         default: true,
         describe: 'with pictures and files; those of Slack are fetched from there',
+      })
+      .option('skip-failing-files', {
+        type: 'boolean',
+        default: false,
+        describe: 'go on without a file that keeps failing; no later run adds it',
       })
       .option('progress', {
         type: 'string',
@@ -162,6 +168,7 @@ async function bring(said: Bringing): Promise<void> {
         sameLogins: said['same-logins'],
         externalId: said['external-id'],
         withFiles: said.files,
+        skipFailingFiles: said['skip-failing-files'],
         maxMembers,
       },
       shown: ({ people, messages, done }) => {
