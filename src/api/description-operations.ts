@@ -1,15 +1,21 @@
-import type { Json } from '../chat/command.ts'
+import type { Json, SetDesc } from '../chat/command.ts'
 import { clearMark, isObject } from '../chat/json-merge.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { meTopic } from '../ids/topic-name.ts'
 import { actAs } from './acting.ts'
 import type { ActingUser } from './acting.ts'
-import { ownGroup } from './group-operations.ts'
+import { invitedOnly, ownGroup } from './group-operations.ts'
 import { operation, topicText, userText } from './operation.ts'
 import type { Api, Operation } from './operation.ts'
+import { Problem } from './problem.ts'
 
 interface ChangeBody {
   readonly public: Json
+}
+
+interface GroupChangeBody extends Partial<ChangeBody> {
+  readonly tags?: readonly string[]
+  readonly byInvitation?: true
 }
 
 const body = {
@@ -34,22 +40,50 @@ const changeUser = operation<ChangeBody>({
   mints: 'session',
   async run(api, call) {
     const user = await api.accounts.acting(call.app, call.params['user'])
-    return describe(api, user, meTopic(user.uid), call)
+    return describe(api, user, meTopic(user.uid), call.id, { public: marked(call.body.public) })
   },
 })
 
-const changeGroup = operation<ChangeBody>({
+const changeGroup = operation<GroupChangeBody>({
   method: 'PATCH',
   path: '/v1/groups/{topic}',
   scope: 'groups',
-  says: 'Changes what others see of a group or channel.',
+  says: 'Changes what others see of a group or channel, how they find it, and whether they may join.',
   params: { topic: topicText },
-  body,
+  body: {
+    required: [],
+    properties: {
+      ...body.properties,
+      tags: {
+        type: 'array',
+        items: { type: 'string' },
+        maxItems: 16,
+        description: 'in place of those that it has',
+      },
+      byInvitation: {
+        enum: [true],
+        description:
+          'from now on nobody becomes a member by themselves; who is invited gets the usual rights',
+      },
+    },
+  },
   answer,
   mints: 'session',
   async run(api, call) {
     const { topic, user } = await ownGroup(api, call)
-    return describe(api, user, topic, call)
+    const { public: shown, tags, byInvitation } = call.body
+    if (Object.keys(call.body).length === 0) {
+      throw new Problem('malformed', 'say what changes: "public", "tags" or "byInvitation"')
+    }
+    const { changed } = await describe(api, user, topic, call.id, {
+      ...(shown === undefined ? {} : { public: marked(shown) }),
+      ...(byInvitation === true ? { defacs: invitedOnly } : {}),
+    })
+    if (tags === undefined) return { changed }
+    // A command of its own, because only the first answer to each is looked at.
+    const command = { kind: 'set', tags: tags.length === 0 ? [clearMark] : tags } as const
+    const { code } = await actAs(api.topics, user, call.id, topic, command)
+    return { changed: changed || code < 300 }
   },
 })
 
@@ -59,9 +93,9 @@ async function describe(
   api: Api,
   user: ActingUser,
   topic: TopicName,
-  { id, body: { public: change } }: { readonly id: string; readonly body: ChangeBody },
+  id: string,
+  desc: SetDesc,
 ): Promise<{ readonly changed: boolean }> {
-  const desc = { public: marked(change) }
   const { code } = await actAs(api.topics, user, id, topic, { kind: 'set', desc, key: id })
   return { changed: code < 300 }
 }

@@ -25,6 +25,9 @@ interface CreateBody {
 /** Members that a group may begin with. More come one by one. */
 const maxFirstMembers = 100
 
+/** The default rights of a group that nobody joins by themselves. */
+export const invitedOnly = { auth: modeText(groupAuthMode & ~J) }
+
 const groupName = {
   type: 'string',
   pattern: '^(grp|chn)[A-Za-z0-9_-]{11}$',
@@ -79,7 +82,7 @@ const create = operation<CreateBody>({
     const { tags, public: shown } = body
     const desc = {
       ...(shown === undefined ? {} : { public: shown }),
-      ...(body.byInvitation === true ? { defacs: { auth: modeText(groupAuthMode & ~J) } } : {}),
+      ...(body.byInvitation === true ? { defacs: invitedOnly } : {}),
     }
     const command = {
       kind: 'sub',

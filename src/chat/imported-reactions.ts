@@ -40,8 +40,9 @@ export function importReactions(
   for (const { uid, val } of reactions) {
     if (known.has(uid)) continue
     const isFit = val !== '' && val !== clearMark && val.length <= maxReactionLength
-    const mayRead = ((s.members.subscribed(uid)?.mode ?? 0) & (J | R)) === (J | R)
-    if (!isFit || !mayRead || !s.rare.reactions.set(seq, uid, val)) {
+    // Somebody who had left is there only to write, and must not read.
+    const isMember = ((s.members.subscribed(uid)?.mode ?? 0) & J) !== 0
+    if (!isFit || !isMember || !s.rare.reactions.set(seq, uid, val)) {
       refused++
       continue
     }

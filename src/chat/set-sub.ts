@@ -1,6 +1,6 @@
 import { otherUser } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { D, J, O, isAdmin, isSharer, parseMode } from './access-mode.ts'
+import { D, J, O, R, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SetCommand } from './command.ts'
 import type { Member } from './member.ts'
@@ -146,7 +146,9 @@ function invite(
   const isBound = before !== undefined && !isAdmin(caller.mode)
   const given = asked ?? (s.description.defaults.auth | J) & (isBound ? before.ceiling : ~0)
   const wasMember = before !== undefined && !before.reader
-  const want = wasMember ? before.want : card.defacs.auth & given & ~O
+  // Who was there only to write, as the guests of an import are, would otherwise never read.
+  const missed = wasMember && (before.want & R) === 0 ? s.description.defaults.auth & ~J : 0
+  const want = wasMember ? before.want | (card.defacs.auth & missed) : card.defacs.auth & given & ~O
   if ((want & J) === 0) return replies.rejected
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
   const member = s.enter(user, env.now, false)

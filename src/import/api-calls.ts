@@ -43,6 +43,11 @@ export class ApiRefused extends Error {
   }
 }
 
+/** True if the cluster refuses because of one account or group, so that other calls may succeed. */
+export function isLocalRefusal(error: unknown): error is ApiRefused {
+  return error instanceof ApiRefused && [403, 404, 422].includes(error.status)
+}
+
 interface Problem {
   readonly status?: number
   readonly error?: string

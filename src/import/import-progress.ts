@@ -9,6 +9,8 @@ export interface KnownPerson {
   /** With which they log in, if the import has made both. */
   readonly login?: string
   readonly password?: string
+  /** The import has suspended them, because a later export said that they had left. */
+  readonly isSuspended?: boolean
 }
 
 export interface KnownChat {
@@ -111,6 +113,15 @@ export class ImportProgress {
 
   async knowMembers(chat: string, members: readonly string[]): Promise<void> {
     await this.#level.put(`members:${chat}`, members)
+  }
+
+  /** Whether an import has seen to it that nobody joins the group by themselves. Version 0.2.0 did not. */
+  async isPrivate(chat: string): Promise<boolean> {
+    return (await this.#level.get(`private:${chat}`)) === true
+  }
+
+  async knowPrivate(chat: string): Promise<void> {
+    await this.#level.put(`private:${chat}`, true)
   }
 
   /** The ids here of those who are members only while messages come. */

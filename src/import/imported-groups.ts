@@ -1,7 +1,7 @@
 import { onlyAdmins } from '../chat/writers.ts'
-import { ApiRefused } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { Archive, Chat } from './archive.ts'
+import { GroupMembers, Guests } from './group-members.ts'
 import type { ImportProgress } from './import-progress.ts'
 import type { ImportedPeople } from './imported-people.ts'
 import { someAtOnce } from './some-at-once.ts'
@@ -11,19 +11,29 @@ export interface GroupsDeps {
   readonly calls: Pick<ApiCalls, 'call'>
   readonly progress: ImportProgress
   readonly people: ImportedPeople
+  readonly leaveOut: (why: string) => void
 }
 
-/** Members with whom a group begins. The others follow. */
-const firstMembers = 100
+/** A group as the cluster tells of it. */
+interface Group {
+  readonly topic: string
+  readonly owner: string
+  readonly tags: readonly string[]
+  readonly members: readonly string[]
+}
+
 const membersAtOnce = 16
 const maxTags = 16
 /** Owns the groups that have no members. Nobody can log in to this account, and no archive has such an id. */
 const nobody = '(nobody)'
+/** The rights of guests in a private group. */
+const writeOnly = 'JW'
 
 /** Makes the groups of an archive, and members of them. */
 export class ImportedGroups {
   readonly #deps: GroupsDeps
   readonly #active: ReadonlySet<string>
+  #deactivated: ReadonlySet<string> | undefined
 
   constructor(deps: GroupsDeps) {
     this.#deps = deps
@@ -31,42 +41,62 @@ export class ImportedGroups {
     this.#active = new Set(active.map(({ id }) => id))
   }
 
-  /** Makes the group, unless an earlier run has, and brings who has joined or left since. */
-  async bring(chat: Chat): Promise<string> {
+  /** Makes the group, unless an earlier run has, and brings what has changed since. Then its messages may come. */
+  async bring(chat: Chat): Promise<{ readonly topic: string; readonly guests: Guests }> {
     const { progress, calls } = this.#deps
-    const known = await progress.chat(chat.id)
+    const topic = (await progress.chat(chat.id)).topic ?? (await this.#make(chat))
+    const group = await calls.call<Group>('GET', `/v1/groups/${topic}`)
+    const members = new GroupMembers(calls, topic)
     const before = await progress.members(chat.id)
-    const topic = known.topic ?? (await this.#make(chat))
-    const added = without(chat.members, before)
-    const late =
-      known.topic === undefined ? this.#uids(added).slice(firstMembers) : this.#uids(added)
-    await someAtOnce(membersAtOnce, late, (uid) =>
-      calls.call('PUT', `/v1/groups/${topic}/members/${uid}`, { json: {} }),
-    )
-    if (known.topic === undefined) await progress.knowChat(chat.id, { topic })
-    const left = without(before, chat.members)
-    if (left.length > 0) await this.#dismiss(chat, topic, this.#uids(left))
-    if (added.length + left.length > 0) await progress.knowMembers(chat.id, chat.members)
-    return topic
+    const isClosing = !chat.isOpen && !(await progress.isPrivate(chat.id))
+    // Anybody may have joined a group that was found by its tags.
+    const wasOpen = isClosing && group.tags.length > 0
+    const known = wasOpen ? group.members : this.#uids(before)
+    const left = without(known, this.#uids(chat.members))
+    const owner = await this.#keepOwned(chat, group, left)
+    const stale = await progress.guests(chat.id)
+    const gone = without([...new Set([...left, ...stale])], [owner])
+    await someAtOnce(membersAtOnce, gone, (uid) => members.remove(uid))
+    if (isClosing) {
+      await calls.call('PATCH', `/v1/groups/${topic}`, { json: { byInvitation: true, tags: [] } })
+      await progress.knowPrivate(chat.id)
+    }
+    const own = new Set([...without(group.members, gone), owner])
+    const refused = await this.#admit(without(chat.members, before), members, own)
+    await progress.knowMembers(chat.id, without(chat.members, refused))
+    const know = (uids: readonly string[]): Promise<void> => progress.knowGuests(chat.id, uids)
+    await know([])
+    const rights = chat.isOpen ? undefined : writeOnly
+    return { topic, guests: new Guests({ members, own, rights, know }) }
   }
 
-  /** They must not read what was written after they left. An owner cannot be removed, so the group gets another one first. */
-  async #dismiss(chat: Chat, topic: string, uids: readonly string[]): Promise<void> {
+  /** Adds them to the group, and to `own`. Returns who was refused: the next run tries again. */
+  async #admit(ids: readonly string[], members: GroupMembers, own: Set<string>): Promise<string[]> {
+    const refused: string[] = []
+    await someAtOnce(membersAtOnce, ids, async (id) => {
+      const { uid } = await this.#deps.people.bringUnlisted(id)
+      const refusal = own.has(uid) ? undefined : await members.add(uid)
+      if (refusal === undefined) return void own.add(uid)
+      refused.push(id)
+      this.#deps.leaveOut(`members: ${refusal.message}`)
+    })
+    return refused
+  }
+
+  /** An owner cannot be removed, and nobody writes in the group of a suspended one. Returns who owns it now. */
+  async #keepOwned(chat: Chat, { topic, owner }: Group, left: readonly string[]): Promise<string> {
+    if (!left.includes(owner) && !this.#isDeactivated(owner)) return owner
     const { calls } = this.#deps
-    const group = `/v1/groups/${topic}`
-    const { owner } = await calls.call<{ owner: string }>('GET', group)
-    const heir = uids.includes(owner) ? await this.#ownerOf(chat) : owner
+    const heir = await this.#ownerOf(chat)
     if (heir !== owner) {
-      await calls.call('PUT', `${group}/members/${heir}`, { json: {} })
-      await calls.call('PUT', `${group}/owner/${heir}`)
+      await new GroupMembers(calls, topic).add(heir)
+      await calls.call('PUT', `/v1/groups/${topic}/owner/${heir}`)
     }
-    const others = uids.filter((uid) => uid !== heir)
-    await someAtOnce(membersAtOnce, others, (uid) =>
-      calls.call('DELETE', `${group}/members/${uid}`),
-    )
+    return heir
   }
 
   async #make(chat: Chat): Promise<string> {
+    const { archive, calls, progress } = this.#deps
     const about = chat.about === undefined ? {} : { note: chat.about }
     // People find open groups by their tags.
     const tags = chat.isOpen ? chat.name.split(/[\s:]+/).filter((it) => it !== '') : []
@@ -75,33 +105,35 @@ export class ImportedGroups {
       public: { fn: chat.name, ...about },
       tags: tags.slice(0, maxTags),
       ...(chat.isOpen ? {} : { byInvitation: true }),
-      members: this.#uids(chat.members).slice(0, firstMembers),
     }
-    const key = `${this.#deps.archive.system} chat ${chat.id}`
-    const made = await this.#deps.calls.call<{ topic: string }>('POST', '/v1/groups', { json, key })
-    return made.topic
+    // The cluster refuses a key that came with something else before, even if that failed.
+    const key = `${archive.system} chat ${chat.id} ${JSON.stringify(json)}`
+    const { topic } = await calls.call<{ topic: string }>('POST', '/v1/groups', { json, key })
+    await progress.knowChat(chat.id, { topic })
+    if (!chat.isOpen) await progress.knowPrivate(chat.id)
+    return topic
   }
 
   /** Who made it there, if they can still look after it. An owner reads everything, so no outsider gets a private one. */
   async #ownerOf({ owner = '', members, isOpen }: Chat): Promise<string> {
+    const { people } = this.#deps
     const inside = members.includes(owner) ? [owner, ...members] : members
     const [anybody = ''] = this.#active
     const best = isOpen ? [...inside, owner, anybody] : inside
-    const id = best.find((it) => this.#active.has(it)) ?? inside[0] ?? nobody
-    return (await this.#deps.people.bringUnlisted(id)).uid
+    for (const id of [...best.filter((it) => this.#active.has(it)), ...inside]) {
+      const person = await people.bringUnlisted(id)
+      if (!this.#isDeactivated(person.uid) && (await people.canAct(person))) return person.uid
+    }
+    return (await people.bringUnlisted(nobody)).uid
+  }
+
+  #isDeactivated(uid: string): boolean {
+    this.#deactivated ??= new Set(this.#uids(this.#deps.people.deactivated().map(({ id }) => id)))
+    return this.#deactivated.has(uid)
   }
 
   #uids(ids: readonly string[]): string[] {
     return ids.flatMap((id) => this.#deps.people.find(id)?.uid ?? [])
-  }
-
-  /** Those who had left when the archive was made are members while their messages come. */
-  async guests(chat: Chat, topic: string): Promise<Guests> {
-    const { calls, progress } = this.#deps
-    const own = [...this.#uids(chat.members), await this.#ownerOf(chat)]
-    const before = await progress.guests(chat.id)
-    const know = (uids: readonly string[]): Promise<void> => progress.knowGuests(chat.id, uids)
-    return new Guests({ calls, members: `/v1/groups/${topic}/members`, own, before, know })
   }
 
   /** Nobody writes there any more. */
@@ -113,65 +145,4 @@ export class ImportedGroups {
 function without(ids: readonly string[], others: readonly string[]): string[] {
   const unwanted = new Set(others)
   return ids.filter((id) => !unwanted.has(id))
-}
-
-interface GuestsDeps {
-  readonly calls: Pick<ApiCalls, 'call'>
-  /** The path of the members. */
-  readonly members: string
-  readonly own: readonly string[]
-  /** Who still was a guest when an earlier run ended. */
-  readonly before: readonly string[]
-  readonly know: (uids: readonly string[]) => Promise<void>
-}
-
-/** Those who write or react in a group without being members of it any more. */
-export class Guests {
-  readonly #deps: GuestsDeps
-  readonly #own: ReadonlySet<string>
-  /** Whoever may be a member, also because of an earlier run. */
-  readonly #guests: Set<string>
-  /** Whom this run has made members. */
-  readonly #entered = new Set<string>()
-
-  constructor(deps: GuestsDeps) {
-    this.#deps = deps
-    this.#own = new Set(deps.own)
-    this.#guests = new Set(deps.before.filter((uid) => !this.#own.has(uid)))
-  }
-
-  async let(uid: string): Promise<void> {
-    if (this.#own.has(uid) || this.#entered.has(uid)) return
-    try {
-      await this.#enter(uid)
-    } catch (error) {
-      if (!(error instanceof ApiRefused) || this.#guests.size === 1) throw error
-      await this.leave() // the group is full
-      await this.#enter(uid)
-    }
-  }
-
-  async #enter(uid: string): Promise<void> {
-    const { calls, members, know } = this.#deps
-    this.#guests.add(uid)
-    await know([...this.#guests])
-    await calls.call('PUT', `${members}/${uid}`, { json: {} })
-    this.#entered.add(uid)
-  }
-
-  async leave(): Promise<void> {
-    if (this.#guests.size === 0) return
-    const { calls, members, know } = this.#deps
-    for (const uid of this.#guests) {
-      try {
-        await calls.call('DELETE', `${members}/${uid}`)
-      } catch (error) {
-        const isOwner = error instanceof ApiRefused && error.status === 403
-        if (!isOwner) throw error
-      }
-    }
-    this.#guests.clear()
-    this.#entered.clear()
-    await know([])
-  }
 }

@@ -1,5 +1,5 @@
 import type { ApiCalls } from './api-calls.ts'
-import { ApiRefused } from './api-calls.ts'
+import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { Archive, OldPerson } from './archive.ts'
 import type { ImportProgress, KnownPerson } from './import-progress.ts'
 
@@ -26,6 +26,7 @@ export class ImportedPeople {
   readonly #deps: ImportedPeopleDeps
   #known = new Map<string, KnownPerson>()
   readonly #underWay = new Map<string, Promise<KnownPerson>>()
+  readonly #states = new Map<string, string>()
   /** How many people of the archive would get each login name. Different names there may be the same here. */
   readonly #peopleByLogin = new Map<string, number>()
 
@@ -60,6 +61,7 @@ export class ImportedPeople {
   async bring(person: OldPerson): Promise<KnownPerson> {
     const { id, name } = person
     const known = this.#known.get(id)
+    if (known?.isSuspended === true && person.isActive) return this.#setState(id, known, 'resume')
     if (known !== undefined) return known.name === id && name !== id ? this.#named(person) : known
     const begun = this.#underWay.get(id) ?? this.#make(person)
     this.#underWay.set(id, begun)
@@ -69,6 +71,40 @@ export class ImportedPeople {
   /** Whom the archive does not list: they are of another workspace, or a program. */
   bringUnlisted(id: string, name = id): Promise<KnownPerson> {
     return this.bring({ id, login: id, name, isActive: false })
+  }
+
+  /** False: their account is suspended or deleted. */
+  async canAct({ uid }: KnownPerson): Promise<boolean> {
+    if (!this.#states.has(uid)) {
+      const { state } = await this.#deps.calls.call<{ state: string }>('GET', `/v1/users/${uid}`)
+      this.#states.set(uid, state)
+    }
+    return this.#states.get(uid) === 'ok'
+  }
+
+  /** Those who got a password from an earlier run, and have left since. Other logins are not for the import to end. */
+  deactivated(): OldPerson[] {
+    return this.#deps.archive.people.filter(
+      ({ id, isActive }) => !isActive && this.#known.get(id)?.password !== undefined,
+    )
+  }
+
+  /** After that nothing can be brought in their name. */
+  async suspend({ id }: OldPerson): Promise<void> {
+    const known = this.#known.get(id) as KnownPerson
+    if (known.isSuspended !== true) await this.#setState(id, known, 'suspend')
+  }
+
+  /** A suspension by an administrator is not remembered, so that no import ends it. */
+  async #setState(id: string, known: KnownPerson, how: 'suspend' | 'resume'): Promise<KnownPerson> {
+    const path = `/v1/users/${known.uid}/${how}`
+    try {
+      const { changed } = await this.#deps.calls.call<{ changed: boolean }>('POST', path)
+      return await this.#know(id, { ...known, isSuspended: how === 'suspend' && changed })
+    } catch (error) {
+      if (!(error instanceof ApiRefused) || error.status !== 404) throw error
+      return known // deleted
+    }
   }
 
   async #make(person: OldPerson): Promise<KnownPerson> {
@@ -85,9 +121,12 @@ export class ImportedPeople {
   /** Only their messages say what they are called. */
   async #named({ id, name }: OldPerson): Promise<KnownPerson> {
     const known = this.#known.get(id) as KnownPerson
-    await this.#deps.calls.call('PATCH', `/v1/users/${known.uid}`, {
-      json: { public: { fn: name } },
-    })
+    try {
+      const json = { public: { fn: name } }
+      await this.#deps.calls.call('PATCH', `/v1/users/${known.uid}`, { json })
+    } catch (error) {
+      if (!isLocalRefusal(error)) throw error
+    }
     return this.#know(id, { ...known, name })
   }
 

@@ -4,7 +4,7 @@ import { ApiRefused } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { OldMessage } from './archive.ts'
 import { emojiOf } from './emoji.ts'
-import type { Guests } from './imported-groups.ts'
+import type { Guests } from './group-members.ts'
 import type { ImportedPeople } from './imported-people.ts'
 
 export interface ReactionsDeps {

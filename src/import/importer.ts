@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { Readable } from 'node:stream'
 import { imageSize } from 'image-size'
 import type { Json } from '../chat/command.ts'
-import { ApiRefused } from './api-calls.ts'
+import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { ApiBody, ApiCalls } from './api-calls.ts'
 import { FileMissing } from './archive.ts'
 import type { Archive, Chat, Mentions, OldFile, OldMessage } from './archive.ts'
@@ -91,7 +91,11 @@ export class Importer {
       this.#shown()
     }
     this.#people = new ImportedPeople({ ...deps, made })
-    this.#groups = new ImportedGroups({ ...deps, people: this.#people })
+    this.#groups = new ImportedGroups({
+      ...deps,
+      people: this.#people,
+      leaveOut: (why) => this.#leaveOut(why),
+    })
     this.#reactions = new ImportedReactions({
       calls: deps.calls,
       people: this.#people,
@@ -111,7 +115,16 @@ export class Importer {
     await someAtOnce(peopleAtOnce, [...members], async (id) => {
       if (this.#people.find(id) === undefined) await this.#people.bringUnlisted(id)
     })
-    await someAtOnce(chatsAtOnce, chats, (chat, ended) => this.#bringChat(chat, ended))
+    await someAtOnce(chatsAtOnce, chats, async (chat, ended) => {
+      try {
+        await this.#bringChat(chat, ended)
+      } catch (error) {
+        // Somebody has deleted the group here, or suspended its owner.
+        if (!isLocalRefusal(error)) throw error
+        this.#leaveOut(`chat ${JSON.stringify(chat.name)}: ${error.message}`)
+      }
+    })
+    await someAtOnce(peopleAtOnce, this.#people.deactivated(), (it) => this.#people.suspend(it))
     return this.#report
   }
 
@@ -128,8 +141,7 @@ export class Importer {
 
   async #bringChat(chat: Chat, ended: AbortSignal): Promise<void> {
     const { progress } = this.#deps
-    const group = chat.kind === 'group' ? await this.#groups.bring(chat) : undefined
-    const guests = group === undefined ? undefined : await this.#groups.guests(chat, group)
+    const { topic: group, guests } = chat.kind === 'group' ? await this.#groups.bring(chat) : {}
     let { upTo: end, topic = group } = await progress.chat(chat.id)
     for await (const message of this.#archive.messages(chat)) {
       ended.throwIfAborted()
@@ -145,7 +157,11 @@ export class Importer {
         continue
       }
       const author = await this.#people.bringUnlisted(message.from, message.fromName)
-      await guests?.let(author.uid)
+      const refusal = await guests?.let(author.uid)
+      if (refusal !== undefined) {
+        this.#leaveOut(`messages: ${refusal.message}`)
+        continue
+      }
       const place = await this.#bringMessage(chat, group, message, author)
       if (place === undefined) continue // the next run tries again, unless a newer one is taken
       topic ??= place.topic

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { FlotillaClient } from '../../src/client/client.ts'
-import { ApiCalls } from '../../src/import/api-calls.ts'
+import { ApiCalls, ApiRefused } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
 import { Importer } from '../../src/import/importer.ts'
-import type { ImportOptions } from '../../src/import/importer.ts'
+import type { ImportOptions, ImportReport } from '../../src/import/importer.ts'
 import { readArchive } from '../../src/import/read-archive.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
@@ -18,6 +18,8 @@ let node: EmbeddedNode
 let api: ApiClient
 let key: string
 let count = 0
+/** Of the latest import. */
+let report: ImportReport
 const folder = mkdtempSync(join(tmpdir(), 'import-rights-'))
 
 beforeAll(async () => {
@@ -32,14 +34,20 @@ afterAll(async () => {
 })
 
 /** Returns what the people and groups of the archive are called here, by their ids there. */
-async function bring(name: string, files: ExportFiles, options: Partial<ImportOptions> = {}) {
+async function bring(
+  name: string,
+  files: ExportFiles,
+  options: Partial<ImportOptions> = {},
+  meddle = (calls: ApiCalls): Pick<ApiCalls, 'call'> => calls,
+) {
   const archive = await readArchive(writeFolder(join(folder, String(count++)), files), folder)
   const progress = new ImportProgress(join(folder, name))
   await progress.open()
   const calls = new ApiCalls({ addresses: [node.api], key })
   try {
     const settings = { sameLogins: false, withFiles: true, ...options }
-    await new Importer({ archive, calls, progress, options: settings, shown: () => {} }).run()
+    const deps = { archive, calls: meddle(calls), progress, options: settings, shown: () => {} }
+    report = await new Importer(deps).run()
     const here: Record<string, string | undefined> = {}
     for (const [id, { uid }] of await progress.people()) here[id] = uid
     for (const { id } of archive.chats) here[id] = (await progress.chat(id)).topic
@@ -117,4 +125,123 @@ test('people whose login names become the same here do not share an account', as
 test('an external id that is the same for everybody is refused', async () => {
   const files = { 'users.json': people('F1', 'F2'), 'channels.json': [] }
   await expect(bring('typo', files, { externalId: 'corp:{mail}' })).rejects.toThrow('same account')
+})
+
+const say = (ts: number, user: string, more = {}): object => {
+  return { user, text: `at ${ts}`, ts: `${1_609_500_000 + ts}.0`, ...more }
+}
+
+async function reads(user: string | undefined, topic: string | undefined): Promise<boolean> {
+  const { body } = await api.get(`/v1/topics/${topic}/messages?as=${user}`)
+  return body.messages?.length > 0
+}
+
+test('accounts and groups that were suspended or deleted here stop no later run', async () => {
+  const users = people('H1', 'H2', 'H3', 'H4')
+  const channels = [
+    { id: 'C5', name: 'kept', members: ['H1'] },
+    { id: 'C6', name: 'deleted', members: ['H1'] },
+  ]
+  const trial = await bring('refused', { 'users.json': users, 'channels.json': channels })
+  await api.post(`/v1/users/${trial['H2']}/suspend`, {})
+  await api.call('DELETE', `/v1/users/${trial['H3']}`)
+  await api.call('DELETE', `/v1/groups/${trial['C6']}`)
+  const members = ['H2', 'H3', 'H1', 'H4']
+  const reactions = [{ name: 'tada', users: ['H3', 'H4'] }]
+  const files = {
+    'users.json': users,
+    'channels.json': [...channels, { id: 'C7', name: 'new' }].map((it) => ({ ...it, members })),
+    'kept/2021-01-01.json': [say(1, 'H2'), say(2, 'H3'), say(3, 'H1', { reactions })],
+  }
+  const here = await bring('refused', files)
+  expect(report).toMatchObject({ chats: 2, messages: 1, reactions: 1 })
+  const told = [...report.leftOut].filter(([why]) => why.startsWith('members'))
+  expect(told.map(([, times]) => times)).toEqual([2, 2])
+  await api.post(`/v1/users/${here['H2']}/resume`, {})
+  await bring('refused', files)
+  expect((await api.get(`/v1/groups/${here['C7']}`)).body.members).toContain(here['H2'])
+})
+
+test('somebody who is in too many topics is left out, and the others come', async () => {
+  const users = people('I1', 'I2')
+  const { I2: full } = await bring('full', { 'users.json': users, 'channels.json': [] })
+  const files = {
+    'users.json': users,
+    'channels.json': [{ id: 'C8', name: 'full', members: ['I1'] }],
+    'full/2021-01-01.json': [say(1, 'I2'), say(2, 'I1')],
+  }
+  await bring('full', files, {}, (calls) => ({
+    async call(method, path, body) {
+      if (method !== 'PUT' || !path.endsWith(`/${full}`)) return calls.call(method, path, body)
+      throw new ApiRefused({ status: 422, error: 'policy', detail: 'too many' })
+    },
+  }))
+  expect(report).toMatchObject({ messages: 1, leftOut: new Map([['messages: too many', 1]]) })
+})
+
+test('who was deactivated between two exports is suspended, after their last message', async () => {
+  const exported = (deleted: boolean, ...day: object[]): ExportFiles => ({
+    'users.json': [{ id: 'J1', name: 'J1', deleted }, ...people('J2')],
+    'groups.json': [{ id: 'G5', name: 'team', creator: 'J1', members: ['J1', 'J2'] }],
+    'team/2021-01-01.json': day,
+  })
+  await bring('deactivated', exported(false))
+  const here = await bring('deactivated', exported(true, say(1, 'J1')))
+  const state = async () => (await api.get(`/v1/users/${here['J1']}`)).body.state
+  expect(await state()).toBe('susp')
+  const group = (await api.get(`/v1/groups/${here['G5']}`)).body
+  expect(group).toMatchObject({ owner: here['J2'], last: 1 })
+  await bring('deactivated', exported(false))
+  expect(await state()).toBe('ok')
+})
+
+test('a channel that became private between two exports is not found or joined any more', async () => {
+  const users = people('K1', 'K2', 'K3')
+  const channels = [{ id: 'C9', name: 'plans', members: ['K1'] }]
+  const here = await bring('closing', { 'users.json': users, 'channels.json': channels })
+  expect(await enters(here['K2'], here['C9'])).toBe(true)
+  await bring('closing', { 'users.json': users, 'groups.json': channels })
+  const group = (await api.get(`/v1/groups/${here['C9']}`)).body
+  expect(group).toMatchObject({ tags: [], members: [here['K1']] })
+  expect(await enters(here['K2'], here['C9'])).toBe(false)
+  expect(await enters(here['K3'], here['C9'])).toBe(false)
+})
+
+test('a private channel that version 0.2.0 left open is closed, and keeps who was invited', async () => {
+  const users = people('L1', 'L2', 'L3')
+  const here = await bring('old', { 'users.json': users, 'channels.json': [] })
+  const made = await api.post('/v1/groups', { owner: here['L1'], members: [here['L2']] })
+  const { topic } = made.body
+  const progress = new ImportProgress(join(folder, 'old'))
+  await progress.knowChat('G6', { topic })
+  await progress.knowMembers('G6', ['L1'])
+  await progress.close()
+  const groups = [{ id: 'G6', name: 'old', members: ['L1'] }]
+  await bring('old', { 'users.json': users, 'groups.json': groups })
+  expect(await enters(here['L2'], topic)).toBe(true)
+  expect(await enters(here['L3'], topic)).toBe(false)
+})
+
+test('who had left a private channel cannot read it as a guest, but does when they are back', async () => {
+  const reactions = [{ name: 'tada', users: ['M2'] }]
+  const withMembers = (...members: string[]): ExportFiles => ({
+    'users.json': people('M1', 'M2'),
+    'groups.json': [{ id: 'G7', name: 'secret', members }],
+    'secret/2021-01-01.json': [say(1, 'M2'), say(2, 'M1', { reactions })],
+  })
+  let guest = ''
+  const interrupted = bring('guests', withMembers('M1'), {}, (calls) => ({
+    async call(method, path, body) {
+      if (method !== 'DELETE') return calls.call(method, path, body)
+      guest = path
+      throw new Error('killed')
+    },
+  }))
+  await expect(interrupted).rejects.toThrow('killed')
+  const [topic, , user] = guest.split('/').slice(-3)
+  expect(await reads(user, topic)).toBe(false)
+  const { messages } = (await api.get(`/v1/topics/${topic}/messages`)).body
+  expect(messages).toMatchObject([{ from: user }, { react: [{ users: [user] }] }])
+  await bring('guests', withMembers('M1', 'M2'))
+  expect(await reads(user, topic)).toBe(true)
 })

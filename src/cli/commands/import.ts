@@ -248,8 +248,11 @@ async function endKey(
 
 /** Returns the file with the passwords that people get. Null: nobody does. */
 async function writeLogins(folder: string, progress: ImportProgress): Promise<string | null> {
-  const rows = [...(await progress.people()).values()].flatMap(({ name, login, password }) =>
-    login === undefined || password === undefined ? [] : [[login, password, name]],
+  const rows = [...(await progress.people()).values()].flatMap(
+    ({ name, login, password, isSuspended }) =>
+      login === undefined || password === undefined || isSuspended === true
+        ? []
+        : [[login, password, name]],
   )
   if (rows.length === 0) return null
   const file = join(folder, 'logins.csv')

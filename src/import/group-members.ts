@@ -1,0 +1,83 @@
+import { isLocalRefusal } from './api-calls.ts'
+import type { ApiCalls, ApiRefused } from './api-calls.ts'
+
+/** Adds and removes the members of one group. */
+export class GroupMembers {
+  readonly #calls: Pick<ApiCalls, 'call'>
+  readonly #path: string
+
+  constructor(calls: Pick<ApiCalls, 'call'>, topic: string) {
+    this.#calls = calls
+    this.#path = `/v1/groups/${topic}/members`
+  }
+
+  /** Returns the refusal, if they cannot be one: suspended, deleted, in too many topics, or the group is full. */
+  async add(uid: string, rights?: string): Promise<ApiRefused | undefined> {
+    try {
+      await this.#calls.call('PUT', `${this.#path}/${uid}`, { json: { rights } })
+      return undefined
+    } catch (error) {
+      if (isLocalRefusal(error)) return error
+      throw error
+    }
+  }
+
+  /** Who has blocked the group cannot be removed, and could come back. They lose their rights. */
+  async remove(uid: string): Promise<void> {
+    try {
+      await this.#calls.call('DELETE', `${this.#path}/${uid}`)
+    } catch (error) {
+      if (!isLocalRefusal(error) || (await this.add(uid, 'N')) !== undefined) throw error
+    }
+  }
+}
+
+interface GuestsDeps {
+  readonly members: GroupMembers
+  /** Who is a member anyway. */
+  readonly own: ReadonlySet<string>
+  /** Undefined: those of the group. */
+  readonly rights: string | undefined
+  /** Remembers who may be a guest, in case this run ends. */
+  readonly know: (uids: readonly string[]) => Promise<void>
+}
+
+/** Those who write or react in a group without being members of it any more. By that `users erase` finds their messages. */
+export class Guests {
+  readonly #deps: GuestsDeps
+  readonly #entered = new Set<string>()
+  readonly #refused = new Map<string, ApiRefused>()
+
+  constructor(deps: GuestsDeps) {
+    this.#deps = deps
+  }
+
+  /** Returns the refusal, if they cannot come in. */
+  async let(uid: string): Promise<ApiRefused | undefined> {
+    if (this.#deps.own.has(uid) || this.#entered.has(uid)) return undefined
+    if (this.#refused.has(uid)) return this.#refused.get(uid)
+    let refusal = await this.#enter(uid)
+    if (refusal?.error === 'policy' && this.#entered.size > 0) {
+      await this.leave() // the group may be full
+      refusal = await this.#enter(uid)
+    }
+    if (refusal !== undefined) this.#refused.set(uid, refusal)
+    return refusal
+  }
+
+  async #enter(uid: string): Promise<ApiRefused | undefined> {
+    const { members, rights, know } = this.#deps
+    await know([...this.#entered, uid])
+    const refusal = await members.add(uid, rights)
+    if (refusal === undefined) this.#entered.add(uid)
+    else await know([...this.#entered])
+    return refusal
+  }
+
+  async leave(): Promise<void> {
+    if (this.#entered.size === 0) return
+    for (const uid of this.#entered) await this.#deps.members.remove(uid)
+    this.#entered.clear()
+    await this.#deps.know([])
+  }
+}
