@@ -128,6 +128,11 @@ export class Importer {
     return this.#report
   }
 
+  /** So far, also if the run has failed. */
+  get leftOut(): ReadonlyMap<string, number> {
+    return this.#report.leftOut
+  }
+
   #checkSizes(): void {
     const { maxMembers = Infinity } = this.#deps.options
     const sizes = this.#archive.chats.map(({ name, members }) => ({ name, size: members.length }))

@@ -27,6 +27,7 @@ type ImportArguments = Whereabouts & {
 
 /** How often progress is shown, ms: to people, and in a file. */
 const showEveryMs = process.stderr.isTTY ? 1_000 : 10_000
+const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const scopes: AppRequest['scopes'] = ['send', 'users', 'groups']
 
 /** Brings the people, groups and messages of another chat system. */
@@ -98,7 +99,7 @@ async function tell(path: string, folder: string, json: boolean): Promise<void> 
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   try {
     const archive = await readArchive(path, folder)
-    const { system, people, chats } = archive
+    const { system, people, chats, unread } = archive
     let [messages, reactions, files] = [0, 0, 0]
     for (const chat of chats) {
       for await (const message of archive.messages(chat)) {
@@ -120,10 +121,11 @@ async function tell(path: string, folder: string, json: boolean): Promise<void> 
       reactions,
       files,
     }
-    if (json) return printJson(found)
+    if (json) return printJson({ ...found, leftOut: Object.fromEntries(unread) })
     say(
       `${system}: ${found.people} people (${active} still there), ${found.chats} chats, ${messages} messages, ${reactions} reactions, ${files} files`,
     )
+    sayLeftOut(unread)
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
@@ -178,7 +180,7 @@ async function bring(said: Bringing): Promise<void> {
         line.progress(parts, done, 1)
       },
     })
-    const report = await importer.run()
+    const report = await runAndTell(importer, line)
     await endKey(said, progress, app)
     line.end()
     const logins = await writeLogins(folder, progress)
@@ -202,6 +204,34 @@ async function bring(said: Bringing): Promise<void> {
     calls.close()
     await Promise.all([archive.close(), progress.close()])
   }
+}
+
+/** The next run does not come to the same messages again, so one that ends early tells what it has left out. */
+async function runAndTell(
+  importer: { readonly leftOut: ReadonlyMap<string, number>; run(): Promise<ImportReport> },
+  line: ProgressLine,
+): Promise<ImportReport> {
+  const tellSoFar = (): void => {
+    line.end()
+    sayLeftOut(importer.leftOut)
+  }
+  const onSignal = (signal: NodeJS.Signals): void => {
+    tellSoFar()
+    process.kill(process.pid, signal) // nobody listens any more, so it ends the process
+  }
+  for (const signal of endSignals) process.once(signal, onSignal)
+  try {
+    return await importer.run()
+  } catch (error) {
+    tellSoFar()
+    throw error
+  } finally {
+    for (const signal of endSignals) process.off(signal, onSignal)
+  }
+}
+
+function sayLeftOut(leftOut: ReadonlyMap<string, number>): void {
+  for (const [why, count] of leftOut) say(`left out: ${count} ${why}`)
 }
 
 /** The nodes that serve the API, as the cluster file names them. */
@@ -270,6 +300,6 @@ function explain(report: ImportReport, logins: string | null) {
   say(
     `${people} new people, ${messages} messages, ${reactions} reactions and ${files} files in ${chats} chats`,
   )
-  for (const [why, count] of leftOut) say(`left out: ${count} ${why}`)
+  sayLeftOut(leftOut)
   if (logins !== null) say(`Login names and first passwords are in ${logins}`)
 }

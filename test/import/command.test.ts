@@ -1,0 +1,62 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, afterEach, expect, test, vi } from 'vitest'
+import { importCommand } from '../../src/cli/commands/import.ts'
+import { ApiCalls } from '../../src/import/api-calls.ts'
+import { writeFolder } from './old-exports.ts'
+
+vi.mock('../../src/cli/commands/people-call.ts', () => ({
+  jsonOption: {},
+  askPeople: async () => ({ id: 'app', key: 'key' }),
+}))
+
+const folder = mkdtempSync(join(tmpdir(), 'import-command-'))
+const archive = writeFolder(join(folder, 'export'), {
+  'users.json': [{ id: 'U1', name: 'ann' }],
+  'channels.json': [],
+  'unlisted/2021-01-01.json': [],
+})
+const leftOut = 'left out: 1 conversations that the export does not list\n'
+
+afterEach(() => vi.restoreAllMocks())
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+/** Returns what the command has said, line by line. */
+function run(name: string, more = {}): { said: string[]; done: Promise<void> } {
+  const said: string[] = []
+  vi.spyOn(process.stderr, 'write').mockImplementation((line) => said.push(String(line)) > 0)
+  const words = { archive, api: ['127.0.0.1:1'], progress: join(folder, name), ...more }
+  return { said, done: importCommand.handler(words as never) as Promise<void> }
+}
+
+test('a dry run tells what cannot be brought', async () => {
+  const { said, done } = run('dry', { 'dry-run': true })
+  await done
+  expect(said).toContain(leftOut)
+})
+
+test('a run that fails tells what it has left out', async () => {
+  vi.spyOn(ApiCalls.prototype, 'call').mockRejectedValue(new Error('no node'))
+  const { said, done } = run('failed')
+  await expect(done).rejects.toThrow('no node')
+  expect(said).toContain(leftOut)
+})
+
+test('a run that is interrupted tells what it has left out, and then ends', async () => {
+  let before: string[] = []
+  vi.spyOn(process, 'kill').mockImplementation(() => {
+    before = [...said]
+    return true
+  })
+  const others = process.listeners('SIGINT')
+  vi.spyOn(ApiCalls.prototype, 'call').mockImplementation(async () => {
+    for (const listener of process.listeners('SIGINT')) {
+      if (!others.includes(listener)) listener('SIGINT')
+    }
+    throw new Error('ended')
+  })
+  const { said, done } = run('interrupted')
+  await expect(done).rejects.toThrow('ended')
+  expect(before).toContain(leftOut)
+})
