@@ -79,8 +79,8 @@ export function writeMembership(data: string, membership: Membership): void {
 }
 
 /**
- * Makes the configuration of a node that has joined. It remembers changed `addresses` and `listen`
- * addresses, and tells the cluster when it has started. Throws ConfigRefused.
+ * Makes the configuration of a node that has joined, with changed `addresses` and `listen` addresses.
+ * It writes nothing. Throws ConfigRefused.
  */
 export function memberConfig(
   data: string,
@@ -109,8 +109,6 @@ export function memberConfig(
     ...addresses,
     ...(Object.keys(heard).length === 0 ? {} : { listen: heard }),
   }
-  const isMoved = JSON.stringify(self) !== JSON.stringify(known.self)
-  if (isMoved) writeMembership(folder, { ...known, self })
   const { index, clusterId, cluster, members } = known
   const { zone, role, ...places } = self
   const seed: NodeSeed = { ...places, data: folder, ...(zone === '' ? {} : { zone }) }
@@ -121,6 +119,15 @@ export function memberConfig(
     options,
     joined: { index, clusterId, firstMembers: members, ...(role === undefined ? {} : { role }) },
   }
+}
+
+/** Keeps the addresses of a node that has joined for its next start. Call it when the node has started with them. */
+export function rememberAddresses({ joined, self: { data, ...seed } }: NodeConfig): void {
+  const known = joined === null ? undefined : readMembership(data)
+  if (known === undefined) return
+  const self = { ...known.self, ...seed }
+  const isMoved = JSON.stringify(self) !== JSON.stringify(known.self)
+  if (isMoved) writeMembership(data, { ...known, self })
 }
 
 /** `prefix`: that of the command-line flags that set the addresses. */

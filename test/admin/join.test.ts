@@ -19,7 +19,7 @@ import { noOverrides } from '../../src/config/config.ts'
 import { takeIdentity } from '../../src/config/identity.ts'
 import { joinCluster } from '../../src/admin/join.ts'
 import type { JoinDeps, JoinOptions } from '../../src/admin/join.ts'
-import { memberConfig, readMembership } from '../../src/config/membership.ts'
+import { memberConfig, readMembership, rememberAddresses } from '../../src/config/membership.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { NodeAdministration } from '../../src/admin/node-administration.ts'
 import { lastingKeys, readSecret } from '../../src/config/secrets.ts'
@@ -239,9 +239,9 @@ describe('refused for good', () => {
 test('the membership: addresses may change, what is wrong is told', async () => {
   await joinCluster(await wish(), around())
   const data = join(dir, 'n4')
-  expect(memberConfig(data, { peer: '127.0.0.1:7999' }, noOverrides).self.peer).toBe(
-    '127.0.0.1:7999',
-  )
+  const moved = memberConfig(data, { peer: '127.0.0.1:7999' }, noOverrides)
+  expect(moved.self.peer).toBe('127.0.0.1:7999')
+  rememberAddresses(moved)
   expect(memberConfig(data, {}, noOverrides).self).toMatchObject({
     peer: '127.0.0.1:7999',
     client: self.client,

@@ -15,6 +15,8 @@ import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import type { NodeStatus } from '../../src/admin/facts.ts'
 import type { MemberVitals, Vitals } from '../../src/admin/vitals.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
+import { readMembership, writeMembership } from '../../src/config/membership.ts'
+import { createSecretFile } from '../../src/config/secrets.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { packageFolder } from '../../src/node/version.ts'
 import { fakeFacts, idleAdministration } from '../admin/fake-facts.ts'
@@ -253,6 +255,33 @@ test('serve --explain prints both plans and starts nothing', async () => {
   expect(
     steps.filter((step) => ['data', 'secret', 'admin', 'node', 'drain'].includes(step!)),
   ).toEqual(['data', 'secret', 'admin', 'node', 'drain', 'node', 'admin'])
+})
+
+/** The data folder of a node that has joined, and whose admin address is taken. */
+function joinedFolder(): string {
+  const data = mkdtempSync(join(dir, 'joined-'))
+  const places = { client: '127.0.0.1:1', peer: '127.0.0.1:2', admin: admin.address }
+  const cluster = { name: 'c', partitions: 1, replicationFactor: 1, virtualNodes: 1 }
+  createSecretFile(join(data, 'secret'))
+  writeMembership(data, {
+    format: 1,
+    clusterId: 'c1',
+    index: 4,
+    cluster: { ...cluster, profile: 'development' },
+    self: { name: 'n4', zone: 'east', ...places },
+    members: [],
+    options: {},
+  })
+  return data
+}
+
+test('an address that a node has not started with is not remembered', async () => {
+  const data = joinedFolder()
+  const before = readMembership(data)
+  const moved = ['serve', '--data', data, '--peer', '127.0.0.1:3']
+  expect((await flotilla([...moved, '--explain'])).out).toContain('peer 127.0.0.1:3')
+  expect((await flotilla(moved)).err).toContain('EADDRINUSE')
+  expect(readMembership(data)).toEqual(before)
 })
 
 test('the environment overrides the file, and print says so', async () => {
