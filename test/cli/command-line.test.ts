@@ -284,6 +284,17 @@ test('an address that a node has not started with is not remembered', async () =
   expect(readMembership(data)).toEqual(before)
 })
 
+test('a node that has joined takes no other name or zone', async () => {
+  const explain = ['serve', '--data', joinedFolder(), '--explain']
+  expect((await flotilla([...explain, '--name', 'n4', '--zone', 'east'])).code).toBe(0)
+  for (const flag of ['--name', '--zone']) {
+    expect(await flotilla([...explain, flag, 'other'])).toMatchObject({
+      code: exitCodes.usage.code,
+      err: expect.stringContaining(`Leave ${flag} out`),
+    })
+  }
+})
+
 test('the environment overrides the file, and print says so', async () => {
   const args = ['config', 'print', '--config', three, '--json', '--log-level', 'warn']
   const { out } = await flotilla(args, { FLOTILLA_TICK_MS: '40' })

@@ -165,7 +165,9 @@ async function configOf(argv: ServeArguments): Promise<NodeConfig> {
   const role = argv.role === 'edge' ? 'edge' : undefined
   if (members === undefined) {
     if (data !== undefined) {
-      return memberConfig(data, { ...addresses, ...ownApi }, overrides, listen)
+      const config = memberConfig(data, { ...addresses, ...ownApi }, overrides, listen)
+      refuseOtherNode(argv, config)
+      return config
     }
     const ways = '--config FILE --node NAME, --join HOST:PORT --token T, or --data DIR'
     throw new CommandFailed('usage', `say what to serve: ${ways}`)
@@ -174,6 +176,18 @@ async function configOf(argv: ServeArguments): Promise<NodeConfig> {
   const { joinHere } = await import('../cluster/join-here.ts')
   const folder = await joinHere({ members, token, name, data, zone, addresses, role })
   return memberConfig(folder, { ...addresses, ...ownApi }, overrides, listen)
+}
+
+/** Name and zone are given when a node joins. To say them again is allowed. */
+function refuseOtherNode(argv: ServeArguments, { self }: NodeConfig): void {
+  for (const flag of ['name', 'zone'] as const) {
+    if (argv[flag] === undefined || argv[flag] === (self[flag] ?? '')) continue
+    const has = self[flag] === undefined ? `no ${flag}` : `the ${flag} ${self[flag]}`
+    throw new CommandFailed(
+      'usage',
+      `the node in ${self.data} has joined with ${has}. Leave --${flag} out, or join as a new node with an empty folder`,
+    )
+  }
 }
 
 const startNode: StartNode = async (config, deps) => {
