@@ -312,6 +312,16 @@ test('config check looks for the share with the backups', async () => {
   expect({ code, out }).toEqual({ code: 0, out: expect.stringContaining('mount the share') })
 })
 
+test('admin token prints only one that the cluster takes', async () => {
+  const ask = ['admin', 'token', '--admin', admin.address]
+  expect(await flotilla([...ask, '--admin-token', 't'])).toMatchObject({ code: 0, out: 't\n' })
+  createSecretFile(join(dir, 'of-another'))
+  expect(await flotilla([...ask, '--secret-file', 'of-another'])).toMatchObject({
+    code: exitCodes.refused.code,
+    out: '',
+  })
+})
+
 test('a secret is never printed', async () => {
   const secret = 'S'.repeat(43)
   const file = join(dir, 'inline.json')

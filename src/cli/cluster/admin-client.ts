@@ -82,9 +82,14 @@ export class AdminClient {
     return new AdminClient(address, this.#timeoutMs, this.#credentials)
   }
 
-  /** The admin token of the cluster with this name, if it can be had. */
-  token(cluster: string): string | undefined {
-    return this.#credentials(cluster)
+  /** The admin token, if it can be had. Rejects if the node does not take it. */
+  async token(): Promise<string | undefined> {
+    this.#adminToken ??= this.#credentials((await this.status()).cluster.name)
+    if (this.#adminToken === undefined) return undefined
+    // This needs the token even on this machine, and no majority.
+    const reply = await this.#call('GET', '/v1/deliveries', undefined, changeTimeoutMs)
+    if (reply.code === 401) throw this.#refusal(reply)
+    return this.#adminToken
   }
 
   async ready(): Promise<Readiness> {

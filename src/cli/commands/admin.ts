@@ -33,9 +33,7 @@ const tokenCommand: CommandModule<object, PeopleArguments> = {
   describe: 'print the admin token, with which the console in the browser may change things',
   builder: (y) => y.options(whereaboutsOptions).option('json', jsonOption) as never,
   handler: async ({ json, ...where }) => {
-    const token = await askAny(findCluster(where), async (admin) =>
-      admin.token((await admin.status()).cluster.name),
-    )
+    const token = await askAny(findCluster(where), (admin) => admin.token())
     if (token === undefined) {
       throw new CommandFailed('refused', 'name the secret of the cluster with --secret-file')
     }
