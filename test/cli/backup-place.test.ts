@@ -1,6 +1,10 @@
-import { afterEach, expect, test, vi } from 'vitest'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeStatus } from '../../src/admin/facts.ts'
 import { tellOrigin } from '../../src/cli/commands/backup-place.ts'
+import { program } from '../../src/cli/program.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -16,4 +20,15 @@ test.for([
   await tellOrigin(origin === undefined ? {} : { cluster: origin }, { status: async () => status })
   if (says === '') expect(said).toBe('')
   else expect(said).toContain(says)
+})
+
+test('a list fails if there are backups and none can be read', async () => {
+  vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  const place = mkdtempSync(join(tmpdir(), 'flotilla-place-'))
+  onTestFinished(() => rmSync(place, { recursive: true }))
+  const list = () => program(['backup', 'list', place]).parseAsync()
+  await list()
+  mkdirSync(join(place, 'backups'))
+  writeFileSync(join(place, 'backups', '2026-01-01T00-00-00.000Z'), 'something else')
+  await expect(list()).rejects.toMatchObject({ exit: 'failed' })
 })

@@ -97,16 +97,18 @@ const listCommand: CommandModule<object, PlaceArguments> = {
         throw new CommandFailed('failed', `there is no ${from.storage.name}. Is it mounted?`)
       }
       const manifests: BackupManifest[] = []
-      for (const id of await from.ids()) {
+      const ids = await from.ids()
+      for (const id of ids) {
         try {
           manifests.push(await from.manifest(id))
         } catch (error) {
           if (!(error instanceof BackupUnusable || error instanceof NewerFormat)) throw error
+          if (manifests.length === 0 && id === ids.at(-1)) throw error // none can be read
           say(error.message) // the others are as good as ever
         }
       }
-      if (manifests.length === 0)
-        say(`no backup can be read in ${from.storage.name}. Is it the right place?`)
+      if (ids.length === 0)
+        say(`there are no backups in ${from.storage.name}. Is it the right place?`)
       return manifests.map(summaryOf)
     })
     if (json) return printJson({ backups })
