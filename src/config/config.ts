@@ -76,6 +76,11 @@ export const noOverrides: Overrides = { environment: {}, flags: {} }
  * ConfigRefused.
  */
 export function loadCluster(path: string, overrides: Overrides): ResolvedCluster {
+  return resolveCluster(readClusterFile(path), path, overrides)
+}
+
+/** Throws ConfigRefused. */
+export function readClusterFile(path: string): ClusterFile {
   let text: string
   try {
     text = readEditedText(path)
@@ -85,7 +90,7 @@ export function loadCluster(path: string, overrides: Overrides): ResolvedCluster
     const cure = 'give the path of a cluster file; cluster-config/ has examples'
     throw new ConfigRefused(path, [{ at: 'the file', says, cure }])
   }
-  return resolveCluster(parseClusterFile(text, path), path, overrides)
+  return parseClusterFile(text, path)
 }
 
 /** Throws ConfigRefused. `path`: the file; paths in it are relative to its folder. */

@@ -81,6 +81,12 @@ test('a cluster that another process runs is not switched to TLS', async () => {
   expect(readFileSync(file, 'utf8')).toBe(before)
 })
 
+test('a start that is refused does not switch to TLS', async () => {
+  await openClusterFolder(wish({ nodes: 1, basePort: 20_000 }))
+  await expect(openClusterFolder(wish({ nodes: 3, tls: true }))).rejects.toThrow('--dir')
+  expect((await openClusterFolder(wish())).isTls).toBe(false)
+})
+
 test('a folder without a cluster', () => {
   expect(() => findCluster({ dir })).toThrow('flotilla up')
   expect(() => findCluster({ admin: 'nowhere' })).toThrow('host:port')

@@ -1,9 +1,8 @@
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { ConfigRefused, parseClusterFile } from '../../config/cluster-file.ts'
+import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { ClusterFile, NodeSeed } from '../../config/cluster-file.ts'
-import { loadCluster } from '../../config/config.ts'
-import { readEditedText } from '../../config/edited-file.ts'
+import { readClusterFile, resolveCluster } from '../../config/config.ts'
 import type { Options } from '../../config/options.ts'
 import { createSecretFile } from '../../config/secrets.ts'
 import { readMembership, writeMembership } from '../../config/membership.ts'
@@ -74,9 +73,10 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
   const dir = resolve(requested.dir)
   const file = join(dir, clusterFileName)
   if (!existsSync(file)) return newFolder(dir, file, requested)
-  if (requested.tls === true) switchToTls(dir, file)
-  if (existsSync(join(dir, tlsFolder))) await makeOwnCertificates(dir, Date.now())
-  const { nodes, options } = loadCluster(file, { environment: process.env, flags: {} })
+  const known = readClusterFile(file)
+  const tls = requested.tls === true ? ownTlsOptions(dir) : {}
+  const content = { ...known, options: { ...known.options, ...tls } }
+  const { nodes, options } = resolveCluster(content, file, { environment: process.env, flags: {} })
   if (requested.nodes !== undefined && requested.nodes !== nodes.length) {
     throw new ConfigRefused(file, [
       {
@@ -87,6 +87,8 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
     ])
   }
   const joined = joinedNodes(dir)
+  if (requested.tls === true) switchToTls(dir, content, joined)
+  if (existsSync(join(dir, tlsFolder))) await makeOwnCertificates(dir, Date.now())
   return {
     dir,
     file,
@@ -104,11 +106,10 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
 }
 
 /** All nodes of the folder start together, so none has to talk to one without TLS. */
-function switchToTls(dir: string, file: string): void {
-  const content = parseClusterFile(readEditedText(file), file)
+function switchToTls(dir: string, content: ClusterFile, joined: readonly NodeSeed[]): void {
   const options = ownTlsOptions(dir)
-  writeClusterFile(file, { ...content, options: { ...content.options, ...options } })
-  for (const { data } of joinedNodes(dir)) {
+  writeClusterFile(join(dir, clusterFileName), content)
+  for (const { data } of joined) {
     const known = readMembership(data) as Membership
     writeMembership(data, { ...known, options: { ...known.options, ...options } })
   }
