@@ -21,6 +21,7 @@ import {
 import type { Membership } from '../config/membership.ts'
 import { optionNames } from '../config/options.ts'
 import { readBundle, secretsFile } from '../config/secret-versions.ts'
+import { readStoredJson } from '../config/stored-json.ts'
 
 export interface JoinOptions {
   /** Admin addresses of members. If one cannot answer, the next is asked. */
@@ -138,10 +139,16 @@ export async function joinCluster(options: JoinOptions, deps: JoinDeps): Promise
 
 /** What an interrupted join from this folder asked for. */
 export function attemptedSelf(data: string): Membership['self'] | undefined {
-  const text = readIfThere(join(data, attemptFile))
-  if (text === undefined) return undefined
-  const { bootId: _boot, incarnation: _disk, ...self } = JSON.parse(text) as Attempt
+  const attempt = storedAttempt(data)
+  if (attempt === undefined) return undefined
+  const { bootId: _boot, incarnation: _disk, ...self } = attempt
   return self
+}
+
+function storedAttempt(data: string): Attempt | undefined {
+  const cure =
+    'join with an empty folder; if the name is taken by then: flotilla nodes remove NAME --dead'
+  return readStoredJson<Attempt>(join(data, attemptFile), cure)
 }
 
 /** Throws unless the folder is empty or holds an unfinished join as the same node. */
@@ -164,8 +171,7 @@ function refuseUsed(data: string): void {
  */
 function takeAttempt(data: string, self: Membership['self'], nowMs: number): Attempt {
   const path = join(data, attemptFile)
-  const text = readIfThere(path)
-  const before = text === undefined ? undefined : (JSON.parse(text) as Attempt)
+  const before = storedAttempt(data)
   const { name, peer, client, admin, zone, role } = self
   const isSame =
     before !== undefined &&

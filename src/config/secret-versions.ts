@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { readIfThere, writeDurably } from './durable-file.ts'
 import { accessKeys } from './secrets.ts'
 import type { AccessKeys } from './secrets.ts'
+import { damagedFile } from './stored-json.ts'
 
 /** The file in a data folder with all secrets, from the first change of the secret on. */
 export const secretsFile = 'secrets.json'
@@ -89,16 +90,36 @@ function firstVersion(secret: Uint8Array): SecretVersion {
   return { version: 1, secret, isEnded: false, loginsUntilMs: null }
 }
 
+/** As readBundle, for the content of the file at `path`. Throws ConfigRefused. */
+function versionsIn(bytes: Uint8Array, path: string): readonly SecretVersion[] {
+  try {
+    const { versions } = readBundle(bytes)
+    if (versions.length > 0) return versions
+  } catch {
+    // The message of the parser quotes the text, which is secret.
+  }
+  throw damagedFile(path, copyCure)
+}
+
+/** Undefined if the secret was never changed, as far as the data folder knows. Throws ConfigRefused. */
+function storedVersions(data: string): readonly SecretVersion[] | undefined {
+  const path = join(data, secretsFile)
+  const text = readIfThere(path)
+  if (text === undefined) return undefined
+  // Anything else would be taken for a first secret, even an empty file.
+  if (!text.startsWith(bundleStart)) throw damagedFile(path, copyCure)
+  return versionsIn(Buffer.from(text), path)
+}
+
+const copyCure = `copy ${secretsFile} from the data folder of another node, as it is`
+
 /**
  * The secret that counts now. `bytes`: the first secret, or a file with all of them. `folders`: data
  * folders that may be on this machine, and may know of a newer one.
  */
 export function newestSecret(bytes: Uint8Array, folders: readonly string[]): Uint8Array {
-  const known = folders.flatMap((folder) => {
-    const text = readIfThere(join(folder, secretsFile))
-    return text === undefined ? [] : readBundle(Buffer.from(text)).versions
-  })
-  return mergeSecrets(readBundle(bytes).versions, known)[0]!.secret
+  const known = folders.flatMap((folder) => storedVersions(folder) ?? [])
+  return mergeSecrets(versionsIn(bytes, 'the file with the secret'), known)[0]!.secret
 }
 
 /**
@@ -117,9 +138,7 @@ export class ClusterSecrets {
     this.#first = first
     this.#path = join(data, secretsFile)
     this.#clusterName = clusterName
-    const text = readIfThere(this.#path)
-    this.#versions =
-      text === undefined ? [firstVersion(first)] : readBundle(Buffer.from(text)).versions
+    this.#versions = storedVersions(data) ?? [firstVersion(first)]
   }
 
   get newest(): SecretVersion {

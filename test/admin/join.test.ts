@@ -257,3 +257,9 @@ test('the membership: addresses may change, what is wrong is told', async () => 
   writeFileSync(join(data, 'membership.json'), '{')
   expect(() => memberConfig(data, {}, noOverrides)).toThrow('the file ends too early')
 })
+
+test('a damaged note of an earlier attempt is named, with the cure', async () => {
+  mkdirSync(join(dir, 'n4'))
+  writeFileSync(join(dir, 'n4', 'joining.json'), '{"name":')
+  await expect(joinCluster(await wish(), around())).rejects.toThrow(/joining.json.*empty folder/s)
+})

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -94,4 +94,12 @@ test('commands find the newest secret in the folders of nodes on this machine', 
   secrets.rotate(1_000, 500)
   expect(newestSecret(first, ['/nowhere', dir])).toEqual(secrets.newest.secret)
   expect(newestSecret(secrets.bundle(), [])).toEqual(secrets.newest.secret)
+})
+
+test.for([0, 10, 60])('a file of which %i bytes are left is refused, and is no secret', (left) => {
+  open().rotate(1_000, 0)
+  const path = join(dir, secretsFile)
+  writeFileSync(path, readFileSync(path).subarray(0, left))
+  expect(open).toThrow(`${path} cannot be used`)
+  expect(() => newestSecret(first, [dir])).toThrow('another node')
 })
