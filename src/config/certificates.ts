@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { createSecureContext } from 'node:tls'
 import type { TlsCredentials } from '../ports.ts'
 import { splitAddress } from './address.ts'
 import { ConfigRefused } from './cluster-file.ts'
@@ -36,6 +37,7 @@ export function readCertificate(options: Options, files: CertificateFiles): TlsC
   const key = read(files.key)
   const ca = files.ca === undefined ? undefined : read(files.ca)
   if (complaints.length === 0) complaints.push(...pairFaults(cert, key, files))
+  if (complaints.length === 0) complaints.push(...chainFaults(cert, key, files.cert))
   if (ca !== undefined && complaints.length === 0) {
     complaints.push(...authorityFaults(cert, ca, files.ca as OptionName))
   }
@@ -178,6 +180,18 @@ function pairFaults(cert: string, key: string, files: CertificateFiles): Complai
   return [
     { at: `options.${files.key}`, says, cure: 'name the key that the certificate was made for' },
   ]
+}
+
+/** The first certificate of the file may be good, and one behind it cut off. */
+function chainFaults(cert: string, key: string, at: OptionName): Complaint[] {
+  try {
+    createSecureContext({ cert, key })
+    return []
+  } catch (error) {
+    const says = `TLS does not take it: ${(error as Error).message}`
+    const cure = 'were all certificates in it copied whole? Otherwise have a new one issued'
+    return [{ at: `options.${at}`, says, cure }]
+  }
 }
 
 /** Intermediate certificates stand behind the node's own, so the last of the file is signed by the authority. */

@@ -28,6 +28,8 @@ beforeAll(async () => {
   writeFileSync(join(dir, 'locked-key'), key.export(locked), { mode: 0o600 })
   writeFileSync(join(dir, 'open-key'), readFileSync(join(dir, 'tls/node-key.pem')))
   chmodSync(join(dir, 'open-key'), 0o644)
+  const chain = ['node', 'ca'].map((name) => readFileSync(join(dir, `tls/${name}.pem`), 'utf8'))
+  writeFileSync(join(dir, 'cut-off'), chain.join('\n').slice(0, -100))
 })
 
 const options = (change: Partial<Options> = {}): Options => ({
@@ -45,6 +47,7 @@ const faults: readonly (readonly [
   [() => ({ 'peer-tls-key': '' }), 'peer-tls-key', 'no file', 'PEM'],
   [() => ({ 'peer-tls-cert': join(dir, 'none') }), 'peer-tls-cert', 'ENOENT', 'path'],
   [() => ({ 'peer-tls-cert': join(dir, 'nonsense') }), 'peer-tls-cert', 'no certificate', 'PEM'],
+  [() => ({ 'peer-tls-cert': join(dir, 'cut-off') }), 'peer-tls-cert', 'does not take', 'whole'],
   [() => ({ 'peer-tls-key': join(dir, 'nonsense') }), 'peer-tls-key', 'no private key', 'PEM'],
   [
     () => ({ 'peer-tls-key': join(dir, 'locked-key') }),
