@@ -175,3 +175,10 @@ test('a cluster that has shrunk below its number of replicas says so', () => {
     { what: 'copies', grade: 'care', says },
   ])
 })
+
+test('what a node passes on from elsewhere has no control characters', () => {
+  const stalled = [{ receiver: 'push', waiting: 1, since: now, why: 'one\ttwo\nthree' }]
+  expect(worse(diagnose([node('n2', { status: status({ stalled }) })], now))).toMatchObject([
+    { says: expect.stringContaining('one·two·three') },
+  ])
+})

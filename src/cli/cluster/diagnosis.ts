@@ -8,6 +8,7 @@ import type {
 import { percentile } from '../../admin/figures.ts'
 import type { Vitals } from '../../admin/vitals.ts'
 import { aheadText } from '../duration.ts'
+import { harmless } from '../harmless.ts'
 
 /** What a node said, and how its client address answered. */
 export interface Examined {
@@ -156,7 +157,7 @@ function finding<T extends { readonly name: string }>(
 ): Finding {
   const complaints = nodes.flatMap((node) => {
     const says = wrong(node)
-    return says === false || says === '' ? [] : [`${node.name}: ${says}`]
+    return says === false || says === '' ? [] : [`${node.name}: ${harmless(says)}`]
   })
   if (complaints.length === 0) return { what, grade: 'good', says: good, cure: '' }
   return { what, grade, says: complaints.join('\n'), cure }
