@@ -209,6 +209,18 @@ test('on a terminal the password is not shown', async () => {
   terminal.close()
 })
 
+test('what arrives after Ctrl-D is shown without a prompt', async () => {
+  const input = Object.assign(new PassThrough(), { isTTY: true })
+  let text = ''
+  const output = new PassThrough().on('data', (chunk: Buffer) => (text += chunk.toString()))
+  const terminal = new StreamTerminal(input, output)
+  const next = terminal.lines().next()
+  input.end()
+  expect((await next).done).toBe(true)
+  terminal.say('late')
+  expect(text).toMatch(/late\n$/)
+})
+
 test('what others write cannot steer the terminal', () => {
   expect(harmless('a\u001b[2Jb\rc\u202ed\u{1f600}é')).toBe('a·[2Jb·c·d😀é')
 })

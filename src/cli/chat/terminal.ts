@@ -81,7 +81,7 @@ export class StreamTerminal implements Terminal {
       input: this.#input,
       ...(this.isTty ? { output: this.#output, prompt: '> ' } : {}),
       crlfDelay: Infinity,
-    })
+    }).once('close', () => (this.#reader = null)) // Ctrl-C and Ctrl-D close it, too
     return this.#reader
   }
 
