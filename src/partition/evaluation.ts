@@ -40,7 +40,7 @@ export interface Evaluation<T extends Outcome | EntityResult> {
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
   readonly tooLarge: T | null
   rule(entity: Entity, env: Env): T
-  /** Called after the rule has run, before its rows join `effects`. */
+  /** Called last. It may evaluate others, and so close the batch: nothing may be added to that afterwards. */
   also?(effects: Effect[]): void
 }
 

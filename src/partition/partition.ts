@@ -219,13 +219,13 @@ export class Partition {
     if (result.outbox.length > 0) {
       made.receipts = this.#outbox?.add(result.outbox, batch.effects) ?? []
     }
+    this.#deliveries?.add(name, result, batch.effects, this.#env.now)
     if (typeof changes === 'number') batch.expect(changes)
     if (batch.bytes - before > limits.maxEntryBytes) {
       batch.releases.pop()
       return this.#refuseTooLarge(it)
     }
     it.also?.(batch.effects)
-    this.#deliveries?.add(name, result, batch.effects, this.#env.now)
     if (batch.bytes > limits.maxBatchBytes && this.#open === batch) this.#close(batch)
   }
 

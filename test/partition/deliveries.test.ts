@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { limits } from '../../src/limits.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../../src/partition/receiver.ts'
 import { publish, topic, uid, withGroup } from './world.ts'
 
@@ -205,4 +209,37 @@ test('what an owner leaves survives the next one, whose own turn has not come be
   slow.at(-1)!.done(true)
   await settle(it)
   expect(seqs(slow)).toEqual([1, 1, 2])
+})
+
+test.each([
+  ['share its entry', 0],
+  ['fill its entry', limits.maxBatchBytes],
+])('the event of a fact that waited for rows comes before those of later facts that %s', async (_, size) => {
+  const { it: one, taken } = receiver({ wants: () => true })
+  const it = await withGroup({ ...kept, receivers: [one] })
+  const users = [1, 2].map((n) => userIdFromHalves(1, n))
+  const sink = { released: () => undefined, refused: () => undefined }
+  it.partition.ask(users[1]!, { kind: 'list' }, sink) // so that only the first must be read
+  await settle(it)
+  for (const confirm of it.reads) confirm(it.log.length)
+  const created = (n: number, fn: string): OutboxItem => {
+    const defacs = { auth: 0, anon: 0 }
+    const account = { uid: users[n]!, level: 'auth', at: 5, defacs, tags: [] } as const
+    return { to: account.uid, fact: { kind: 'account', account: { ...account, public: { fn } } } }
+  }
+  const items = [created(0, 'Ann'), created(1, 'x'.repeat(size))]
+  const messages = items.map((item, at) => ({ counter: at + 1, item }))
+  taken.length = 0
+  it.partition.receiveOutbox(2, messages, () => {}, () => {}) // prettier-ignore
+  await settle(it)
+  expect(taken.map(({ delivery }) => delivery.entity)).toEqual(users)
+})
+
+test('events count towards the size of their entry', async () => {
+  const it = await withGroup({ ...kept, receivers: [receiver().it] })
+  // A publish counts as its content and 256 bytes, so this one would just fit without its event.
+  const content = `"${'x'.repeat(limits.maxEntryBytes - 256 - 2)}"`
+  it.ask('huge', { ...publish(1), content } as Command)
+  await it.run()
+  expect(it.sent).toEqual(['huge 413'])
 })
