@@ -121,7 +121,7 @@ export class Reports {
     })
   }
 
-  /** Asks until the owner has answered, or the proxy is gone, and then calls `ended`. */
+  /** Asks until the owner has answered, or the proxy is gone. Calls `ended` when nobody should wait for that any more. */
   #send(proxy: ProxyTopic, ended: () => void): void {
     const isThere = (): boolean => this.#lanes.get(proxy.partition)?.proxies.has(proxy) === true
     if (!isThere()) return ended()
@@ -140,7 +140,12 @@ export class Reports {
         ended()
         return 'done'
       },
-      () => this.#deps.later(() => this.#send(proxy, ended)),
+      (why) => {
+        // It may fail so for good, and must hold up neither other reports nor the owner's grace.
+        const isBroken = why === 'internal'
+        this.#deps.later(() => this.#send(proxy, isBroken ? () => {} : ended))
+        if (isBroken) ended()
+      },
     )
   }
 

@@ -1,11 +1,14 @@
 import { expect, test } from 'vitest'
 import { rowsPerStep } from '../../src/chat/open.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { selfKeys } from '../../src/chat/topic-rows.ts'
 import { maxReports } from '../../src/edge/reports.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { Grace, maxDueAtOnce } from '../../src/owner/grace.ts'
 import { maxLoads } from '../../src/partition/entity-memory.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -140,6 +143,19 @@ test('a node that dies before it has reported does not keep the grace from endin
   world.kill(2)
   await world.settle(2_000)
   expect(ben.pres('off').map(({ src }) => src)).toEqual([anna.uid])
+})
+
+test('nor does a topic whose rows cannot be parsed', async () => {
+  const { world, anna, ben, topics, change } = await scene()
+  const { store, partition } = world.node(4)
+  const row = rowKey(entityKey(topics[1]!), tables.self, selfKeys.description)
+  const key = Buffer.concat([partition(1).rows.prefix, row])
+  await store.write([{ key, value: Uint8Array.of(1) }])
+  await change()
+  await world.settle(5_000)
+  world.kill(3)
+  await world.settle(2_000)
+  expect(anna.pres('off').map(({ src }) => src)).toEqual([ben.uid])
 })
 
 test('few entities are read at once, and a client does not wait behind the questions about many others', async () => {
