@@ -153,6 +153,8 @@ export class OwnerReads {
     then: (found: T) => void,
   ): void {
     const { from, call, partition } = read
+    // Its answer may have waited behind others, and the rows may be gone since.
+    if (!partition.isOwner) return this.#refuse(from, call, partition.id, 'not-owner')
     this.#open.add(read)
     partition.rows.whenApplied(after, () => {
       if (!this.#open.has(read)) return

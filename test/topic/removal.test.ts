@@ -81,6 +81,28 @@ test('a page that is being read is not answered from rows that may be going', as
   expect(refusals).toEqual([[36, 77, 'not-owner', 0, 1]])
 })
 
+test('nor is one whose answer has waited behind another until the partition was gone', async () => {
+  const { world, line, desk, a } = await scene()
+  a.publish(group, 'one')
+  await world.settle()
+  const pagesFrom: number[] = []
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => {
+    if (m[0] === topicKinds.page) pagesFrom.push(from)
+    return post(from, to, m)
+  }
+  for (const other of world.groups) other.commits = other === line
+  a.send(group, { kind: 'set', tags: ['red', 'green'] }) // waits for the partitions of the tags
+  a.send(group, { kind: 'get', query: { what: ['data'] } })
+  await world.settle(100)
+  desk.remove(line.id)
+  await world.settle(2_000)
+  line.elect(2)
+  await world.settle()
+  expect(pagesFrom).toEqual([2])
+  expect(a.data(group)).toEqual([[1, 'one']])
+})
+
 test('topics of other partitions are not touched', async () => {
   const { world, line, desk, a, b } = await scene()
   const other = line.id === 1 ? 2 : 1
