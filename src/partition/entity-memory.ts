@@ -10,6 +10,8 @@ export interface PartitionMemory {
   readonly uncommitted: MemoryShare
   /** Entities whose rows are read, by the kind of request that needs them. */
   readonly loads: FairQueue<string>
+  /** So many more facts wait in the outboxes; below 0: fewer. */
+  readonly countFacts: (more: number) => void
 }
 
 /**
@@ -32,7 +34,13 @@ export function partitionMemory(bounds: PartitionMemoryBounds, metrics: Metrics)
     'partition_loads_waiting',
     'Requests that wait until the rows of their entity may be read',
   )
+  const outboxes = metrics.gauge(
+    'partition_outbox_messages',
+    'Facts on their way to other partitions',
+  )
+  let facts = 0
   return {
+    countFacts: (more) => outboxes.set((facts += more)),
     loads: new FairQueue(maxLoads, waiting),
     entities: new EntityMemory(bounds.entityBytes, metrics),
     uncommitted: new MemoryShare(bounds.uncommittedBytes, gauge),

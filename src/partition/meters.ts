@@ -1,4 +1,4 @@
-import type { Counter, Gauge, Histogram, Metrics } from '../ports.ts'
+import type { Counter, Histogram, Metrics } from '../ports.ts'
 
 /** All partitions of a node share these. */
 export interface PartitionMeters {
@@ -9,7 +9,6 @@ export interface PartitionMeters {
   readonly unreadable: Counter
   readonly full: Counter
   readonly broken: Counter
-  readonly messages: Gauge
   readonly swept: Counter
   readonly lost: Counter
 }
@@ -51,6 +50,5 @@ export function partitionMeters(metrics: Metrics): PartitionMeters {
       'deliveries_lost_total',
       'Events that a hook or push receiver never took, because they were too many, too old or always refused',
     ),
-    messages: metrics.gauge('partition_outbox_messages', 'Facts on their way to other partitions'),
   }
 }

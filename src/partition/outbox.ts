@@ -4,7 +4,7 @@ import type { OutboxMessage, OutboxItem } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
 import { partitionOf } from '../ids/routing-key.ts'
-import type { Cancel, Gauge, Timers } from '../ports.ts'
+import type { Cancel, Timers } from '../ports.ts'
 import type { Effect } from './effect.ts'
 import type { Receipt } from './evaluation.ts'
 import { counterValue, outboxCounterKey, outboxItemKey } from './rows.ts'
@@ -68,7 +68,7 @@ export class Outbox {
   readonly #timers: Timers
   readonly #carry: SendOutbox
   readonly #partitions: number
-  readonly #waitingMessages: Gauge
+  readonly #countWaiting: (more: number) => void
   /** Removals of rows whose messages have arrived. The next batch takes them. */
   #arrived: Effect[] = []
   #messages = 0
@@ -80,7 +80,8 @@ export class Outbox {
     timers: Timers
     carry: SendOutbox
     partitions: number
-    waiting: Gauge
+    /** Hears how many more messages wait here; below 0: fewer. */
+    waiting: (more: number) => void
     /**
      * Makes a batch, if none is open, so that the rows of messages that have arrived are removed.
      */
@@ -89,7 +90,7 @@ export class Outbox {
     this.#timers = deps.timers
     this.#carry = deps.carry
     this.#partitions = deps.partitions
-    this.#waitingMessages = deps.waiting
+    this.#countWaiting = deps.waiting
     this.#batchDue = deps.batchDue
   }
 
@@ -106,7 +107,7 @@ export class Outbox {
     assert(before < counter, 'PARTITION-3', { target, counter })
     const message = { counter, item: decodeOutboxItem(value) }
     lane.queue.push({ message, bytes: value.length })
-    this.#messages++
+    this.#count(1)
   }
 
   /**
@@ -122,7 +123,7 @@ export class Outbox {
       const counter = ++lane.last
       const value = encodeOutboxItem(item)
       lane.queue.push({ message: { counter, item }, bytes: value.length })
-      this.#messages++
+      this.#count(1)
       effects.push({ key: outboxItemKey(target, counter), value })
       receipts.push({ target, counter })
       targets.add(target)
@@ -173,8 +174,16 @@ export class Outbox {
    * This node is not the owner any more: send nothing. Waiting callers have deadlines of their own.
    */
   close(): void {
+    this.#count(-this.#messages)
     this.#closed = true
     this.#retry?.()
+  }
+
+  /** Rows may still be read into an outbox that is closed. */
+  #count(more: number): void {
+    if (this.#closed) return
+    this.#messages += more
+    this.#countWaiting(more)
   }
 
   #sendLane(target: GroupId): void {
@@ -207,8 +216,7 @@ export class Outbox {
       n++
     }
     lane.queue.splice(0, n)
-    this.#messages -= n
-    this.#waitingMessages.set(this.#messages)
+    this.#count(-n)
     for (let i = lane.waiting.length - 1; i >= 0; i--) {
       const waiter = lane.waiting[i]
       if (waiter !== undefined && waiter.counter <= upTo) {

@@ -335,7 +335,7 @@ export class Partition {
       timers: this.#timers,
       carry: this.#carry,
       partitions: this.#partitions,
-      waiting: this.#meters.messages,
+      waiting: this.#memory.countFacts,
       batchDue: () => this.#batch(),
     })
     this.#outbox = outbox

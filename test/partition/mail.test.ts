@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Effect } from '../../src/partition/effect.ts'
+import { partitionMemory } from '../../src/partition/entity-memory.ts'
+import { noMetrics } from '../../src/ports.ts'
 import { Inbox } from '../../src/partition/inbox.ts'
 import { Outbox } from '../../src/partition/outbox.ts'
 import type { OutboxMessage } from '../../src/chat/outcome.ts'
@@ -22,7 +24,7 @@ function item(i: number): OutboxItem {
 }
 
 /** Deliveries that the test answers by hand. */
-function outbox() {
+function outbox(waiting: (more: number) => void = () => {}) {
   const carried: { messages: readonly OutboxMessage[]; done: (upTo: number | null) => void }[] = []
   const tasks: (() => void)[] = []
   const made = new Outbox({
@@ -36,7 +38,7 @@ function outbox() {
     },
     carry: (_target, messages, done) => void carried.push({ messages, done }),
     partitions,
-    waiting: { set() {} },
+    waiting,
     batchDue: () => {},
   })
   return { made, carried, tasks }
@@ -108,6 +110,21 @@ test('a new owner reads rows back and goes on where the old one was', () => {
   made.sendAll()
   expect(carried[0]!.messages.map((l) => l.counter)).toEqual([1, 2])
   expect(made.add([item(2)], [])).toEqual([{ target, counter: 3 }])
+})
+
+test('the gauge shows what waits in all outboxes of the node, also while nothing arrives', () => {
+  const shown = new Map<string, number>()
+  const gauge = (name: string) => ({ set: (value: number) => void shown.set(name, value) })
+  const bounds = { entityBytes: 1, uncommittedBytes: 1 }
+  const { countFacts } = partitionMemory(bounds, { ...noMetrics, gauge })
+  const [stuck, other] = [outbox(countFacts), outbox(countFacts)]
+  stuck.made.committed(stuck.made.add([item(0), item(1)], []))
+  other.made.committed(other.made.add([item(2)], []))
+  expect(shown.get('partition_outbox_messages')).toBe(3)
+  other.carried[0]!.done(1)
+  expect(shown.get('partition_outbox_messages')).toBe(2)
+  stuck.made.close()
+  expect(shown.get('partition_outbox_messages')).toBe(0)
 })
 
 test('PARTITION-3: rows with falling counters stop the owner', () => {
