@@ -134,7 +134,7 @@ export class Conversation implements Entity {
         return this.#tellingFiles({ response: true, events: t.d.events, outbox: t.d.outbox })
       }
       case 'notice-readers':
-        return respond(noticeReaders(this.#state, ask.seq, ask.from))
+        return respond(noticeReaders(this.#state, ask, env.now))
       case 'schedule':
       case 'scheduled':
       case 'unschedule':
