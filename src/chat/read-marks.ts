@@ -5,16 +5,17 @@ import type { TopicState } from './topic-state.ts'
 
 /**
  * The member wrote the last message, and so has read everything before it. Messages of others that
- * were unread until now stay so for receipts: two people may write at the same moment. `isAway`: they wrote it
- * long ago, and have seen nothing since.
+ * were unread until now stay so for receipts: two people may write at the same moment. `isAway`: the server wrote it
+ * in their name, so what was unread stays so.
  */
-export function wroteLast({ head, members }: TopicState, member: Member, isAway = false): void {
+export function wroteLast(s: TopicState, member: Member, isAway = false): void {
+  const { head, members } = s
   const { seq } = head
   if (Math.max(member.read, readByAll(head)) === seq - 1) {
     member.read = seq
     member.recv = seq
     members.rose(member)
-  } else if (isAway) return
+  } else if (isAway && readOf(s, member) < seq - 1) return
   else member.wrote = seq
   members.touch(member)
 }
