@@ -104,7 +104,7 @@ export type EntityRequest =
   /** Conversation: how many sessions are attached to it. → number */
   | { readonly kind: 'sessions' }
   | NoticeRequest
-  /** Conversation: an administrator deletes messages for everybody, or the topic. → boolean */
+  /** Conversation: an administrator deletes messages for everybody, or the topic. → boolean | 'gone' (the messages were already) */
   | {
       readonly kind: 'erase'
       readonly seq: number

@@ -3,6 +3,9 @@ import type { UserId } from '../ids/user-id.ts'
 import { D, J, P, R } from './access-mode.ts'
 import type { DelCommand } from './command.ts'
 import { maxDeletedSpans, maxDeletions } from './deletion-log.ts'
+import type { Env } from './entity.ts'
+import type { TopicEvent } from './event.ts'
+import type { Member } from './member.ts'
 import type { MessageLookUp } from './message-look-up.ts'
 import { malformedReply, ok, policy, replies } from './replies.ts'
 import {
@@ -63,10 +66,6 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   const spans = toStore(s, { whole, fresh, isOneForAll: hard && asked.length === 1 })
   if (spans === null) return void d.parts.push(policy(tooManySpans))
 
-  // Those who are away see it in their list when they come.
-  const others = hard ? [...s.members.all()].filter(({ uid }) => env.isHere(uid)) : [member]
-  const last = (spans.at(-1)?.[1] ?? 0) - 1
-  const unread = others.filter((other) => !other.reader && readOf(s, other) < last)
   const clear = s.hide(viewer, spans)
   if (!hard) {
     member.clear = clear
@@ -86,11 +85,27 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
       needs: J | R | P,
     }),
   )
-  // Deleted messages are not unread any more.
-  for (const other of unread) {
-    const whose = { onlyUser: other.uid, evenAttached: true, needs: J | R | P }
-    d.events.push(pres('watchers', 'read', { ...whose, seq: ownReadOf(s, other) }))
-  }
+  for (const event of lessUnread(s, spans, env, hard ? undefined : member)) d.events.push(event)
+}
+
+/**
+ * The messages of `spans` were deleted, for everybody or `only` for one, and are not unread any more. Those who are away see
+ * it in their list when they come.
+ */
+export function lessUnread(
+  s: TopicState,
+  spans: readonly Span[],
+  env: Env,
+  only?: Member,
+): TopicEvent[] {
+  const told = only ? [only] : [...s.members.all()].filter(({ uid }) => env.isHere(uid))
+  const last = (spans.at(-1)?.[1] ?? 0) - 1
+  return told
+    .filter((member) => !member.reader && readOf(s, member) < last)
+    .map((member) => {
+      const whose = { onlyUser: member.uid, evenAttached: true, needs: J | R | P }
+      return pres('watchers', 'read', { ...whose, seq: ownReadOf(s, member) })
+    })
 }
 
 /**
@@ -107,7 +122,7 @@ function toStore(
 }
 
 /** Those of `spans` that are not hidden from the user; '': from everybody. */
-function shownTo(s: TopicState, uid: UserId | '', spans: readonly Span[]): Span[] {
+export function shownTo(s: TopicState, uid: UserId | '', spans: readonly Span[]): Span[] {
   if (spans.length === 0) return []
   return withoutSpans(spans, s.hiddenFrom(uid, spans[0]![0], spans.at(-1)![1]))
 }

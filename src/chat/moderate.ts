@@ -3,6 +3,7 @@ import type { EntityRequest, TopicFacts } from './ask.ts'
 import { audited } from './audit.ts'
 import { J, P, R } from './access-mode.ts'
 import type { Actor } from './command.ts'
+import { lessUnread, shownTo } from './delete-messages.ts'
 import type { EntityResult, Env } from './entity.ts'
 import { appoint } from './ownership.ts'
 import { draft, respond } from './replies.ts'
@@ -36,6 +37,8 @@ export function moderate(s: TopicState, order: TopicOrder, env: Env): EntityResu
   if (!seqs.every(isThere)) return respond(false)
   const asked = joinSpans(seqs.map((it) => [it, it + 1]))
   const spans = s.rare.edits.withEdits(asked, s.head.seq + 1)
+  // The topic remembers each deletion, and the key of any bot may ask for this one.
+  if (shownTo(s, '', spans).length === 0) return respond('gone')
   const clear = s.hide('', spans)
   const common = { clear, delseq: wireRanges(spans) }
   return {
@@ -43,6 +46,7 @@ export function moderate(s: TopicState, order: TopicOrder, env: Env): EntityResu
     events: [
       pres('attached', 'del', { ...common, needs: R }),
       pres('watchers', 'del', { ...common, needs: J | R | P }),
+      ...lessUnread(s, spans, env),
     ],
     outbox: [audited(env, admin, 'delete message', s.name, seqs.join())],
   }

@@ -339,6 +339,7 @@ test('a message is taken back under the address where it was sent', async () => 
   expect(await api.call('DELETE', `${path}/${seq}`)).toMatchObject({ status: 400 })
   const answer = await api.call('DELETE', `${path}/${seq}?as=shop:7`)
   expect(answer.body).toEqual({ deleted: true })
+  expect((await api.call('DELETE', `${path}/${seq}?as=shop:7`)).body).toEqual({ deleted: false })
 })
 
 test('contents are nested no deeper than those of clients, whose protocols could not carry them', async () => {

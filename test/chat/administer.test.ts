@@ -70,6 +70,22 @@ test('with a message its edits are removed', () => {
   expect(parts).toMatchObject([{ value: { delseq: [{ low: 2 }, { low: 4 }] } }])
 })
 
+test('a message that is gone already is not removed again', () => {
+  const w = talking()
+  w.ask(chat, { kind: 'erase', seq: 2, admin })
+  w.written = []
+  expect(w.ask(chat, { kind: 'erase', seq: 2, admin })).toBe('gone')
+  expect(w.written).toEqual([])
+})
+
+test('who had not read a removed message hears that less is unread', () => {
+  const w = talking()
+  w.told.clear()
+  w.ask(chat, { kind: 'erase', seq: 2, admin })
+  const marks = w.told.get(chat)?.filter((it) => it.kind === 'pres' && it.what === 'read')
+  expect(marks).toMatchObject([{ onlyUser: ben, seq: 1 }])
+})
+
 test('a message is removed for everybody, and a topic as a whole', () => {
   const w = talking()
   expect(w.ask(chat, { kind: 'erase', seq: 2, admin })).toBe(true)
