@@ -198,14 +198,7 @@ export class Conversation implements Entity {
       s.members.keepOnly(() => false)
     }
     if (fact.state === 'del' && s.live) return this.#userGone(fact, env)
-    if (member === undefined || !s.live) return respond(null)
-    const { description } = s
-    const others = description.suspended.filter((uid) => uid !== fact.uid)
-    const suspended = fact.state === 'susp' ? [...others, fact.uid] : others
-    if (suspended.length !== description.suspended.length) {
-      description.suspended = suspended
-      s.touchDescription()
-    }
+    if (member !== undefined && s.live) noteSuspended(s, fact.uid, fact.state === 'susp')
     return respond(null)
   }
 
@@ -324,6 +317,7 @@ export class Conversation implements Entity {
     // The member goes last: only then would an owner of 0.2.0 do the rest.
     const below = s.rareIfAny?.reactions.forgetUser(uid, fact.below) ?? null
     if (below !== null) return respond(null, [{ to: this.name, fact: { ...fact, below } }])
+    noteSuspended(s, uid, false) // the account may come back out of a backup
     const member = s.members.get(uid)
     if (member === undefined) return respond(null)
     const actor: Actor = { uid, level: 'auth', sid: '', node: 0, asChan: false, attached: false }
@@ -338,6 +332,13 @@ export class Conversation implements Entity {
     }
     return { response: null, events: t.d.events, outbox: t.d.outbox }
   }
+}
+
+function noteSuspended(s: TopicState, uid: UserId, isSuspended: boolean): void {
+  const { suspended } = s.description
+  if (suspended.includes(uid) === isSuspended) return
+  s.description.suspended = isSuspended ? [...suspended, uid] : suspended.filter((it) => it !== uid)
+  s.touchDescription()
 }
 
 /** The other side of a p2p hears that `uid` shows himself otherwise now. */

@@ -103,6 +103,15 @@ const sweepAll = (): void => {
   for (let n = 0; n < 5; n++) w.ask(team, { kind: 'sweep' })
 }
 
+test('a user who was suspended and then deleted is not suspended when they are back', () => {
+  w.ask(ben, { kind: 'set-state', state: 'susp', admin })
+  w.ask(ben, { kind: 'close', admin })
+  w.ask(ben, { kind: 'restore-account', rows: backup.get(ben)!, claimed: [], admin })
+  const rows = backup.get(team)!.filter((row) => row.table === tables.member)
+  w.ask(team, { kind: 'restore-member', uid: ben, rows })
+  expect(w.ask(team, { kind: 'give-topic', to: ben, admin })).toBe(true)
+})
+
 test('a sweep that is still removing trimmed messages of the deleted topic takes none that come back', () => {
   longHistory(4 * maxSwept)
   backUp()
