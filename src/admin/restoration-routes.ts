@@ -55,6 +55,11 @@ const routes: readonly (readonly ['GET' | 'POST', url: string, run: Run])[] = [
     (to, it) => withUser(it, (user) => to.account(user, it.rows, it.login, it.by)),
   ],
   [
+    'POST',
+    `${prefix}/users/:user/resume`,
+    (to, it) => withUser(it, (user) => to.resumeAccount(user, it.rows, it.login)),
+  ],
+  [
     'GET',
     `${prefix}/files/:file`,
     (to, it) => withFile(it, (file) => to.hasFile(file, uploaderIn(it))),

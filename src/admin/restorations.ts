@@ -1,4 +1,4 @@
-import type { EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
+import type { AccountFacts, EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
 import type { Row } from '../chat/entity.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
 import { isUnique } from '../chat/tag-list.ts'
@@ -105,6 +105,10 @@ export class Restorations {
     login: Uint8Array | undefined,
     by: string,
   ): Promise<AdminAnswer<unknown>> {
+    // First of all, because a claim for an account that is there would keep its tags for ever.
+    const there = await this.#living(uid)
+    if (!there.ok) return there
+    if (there.value !== null) return refusalOf('is-there', uid)
     const { account } = new UserRecord(rows)
     const names = namesOf(account, loginOf(login))
     for (const { name, entity, used } of names) {
@@ -115,13 +119,25 @@ export class Restorations {
     const claimed = await this.#claim(uid, account?.tags ?? [], account?.epoch)
     if (!claimed.ok) return claimed
     const order = { kind: 'restore-account', rows, claimed: claimed.value, admin: by } as const
-    let made = this.#done(await orderFrom(this.#topics, uid, order), 'is-there', uid)
-    for (const { name, entity, used, secret, level } of names) {
-      if (!made.ok) break
-      const move = { kind: 'login-move', uid, level, secret, by: '' } as const
-      made = this.#done(await orderFrom(this.#topics, entity, move), used, name)
-    }
-    return made
+    const made = this.#done(await orderFrom(this.#topics, uid, order), 'is-there', uid)
+    return made.ok ? this.#give(uid, names) : made
+  }
+
+  /** An account that is back gets the names that it still lacks. One that the user has chosen since stays. */
+  async resumeAccount(
+    uid: UserId,
+    rows: readonly Row[],
+    login: Uint8Array | undefined,
+  ): Promise<AdminAnswer<Pick<AccountFacts, 'topics' | 'leftTopics'>>> {
+    const there = await this.#living(uid)
+    if (!there.ok) return there
+    if (there.value === null) return refusalOf('no-such-user', uid)
+    const { topics, leftTopics, externalId, login: name } = there.value
+    const lacking = namesOf(new UserRecord(rows).account, loginOf(login)).filter(({ used }) =>
+      used === 'login-used' ? name === '' : externalId === undefined,
+    )
+    const given = await this.#give(uid, lacking)
+    return given.ok ? { ok: true, value: { topics, leftTopics } } : given
   }
 
   /**
@@ -141,6 +157,23 @@ export class Restorations {
   async file(file: FileId, facts: FileFacts, uid: UserId | ''): Promise<AdminAnswer<unknown>> {
     const begun = await orderFrom(this.#topics, file, { kind: 'file-begin', uid })
     return begun.ok ? orderFrom(this.#topics, file, { kind: 'file-commit', file: facts }) : begun
+  }
+
+  /** Null: there is no such account, or it was deleted. */
+  async #living(uid: UserId): Promise<AdminAnswer<AccountFacts | null>> {
+    const found = await orderFrom(this.#topics, uid, { kind: 'account' })
+    if (!found.ok) return found
+    const account = found.value as AccountFacts | null
+    return { ok: true, value: account?.state === 'del' ? null : account }
+  }
+
+  async #give(uid: UserId, names: readonly SavedName[]): Promise<AdminAnswer<unknown>> {
+    for (const { name, entity, used, secret, level } of names) {
+      const move = { kind: 'login-move', uid, level, secret, by: '' } as const
+      const moved = this.#done(await orderFrom(this.#topics, entity, move), used, name)
+      if (!moved.ok) return moved
+    }
+    return { ok: true, value: 'ok' }
   }
 
   /** The unique tags among `tags` that are still free, or theirs. */

@@ -1,3 +1,4 @@
+import type { AccountFacts } from '../chat/ask.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
 import { shownFiles } from '../chat/shown-files.ts'
 import { tables } from '../chat/tables.ts'
@@ -18,9 +19,13 @@ import type { Repository } from './repository.ts'
 import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
 
+/** An account comes back with an empty list. So these are the topics that the user has been in since. */
+export type TopicsSince = Pick<AccountFacts, 'topics' | 'leftTopics'>
+
 /** A running cluster that takes single topics and users back. `rows`: as in a Raft entry. */
 export interface RunningCluster {
-  hasTopic(topic: TopicName): Promise<boolean>
+  /** Null: it is not there. */
+  madeAt(topic: TopicName): Promise<number | null>
   /** `life`: 0 at first, and then what the last call returned. */
   messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number>
   /** Rejects if the topic is there, or has been since its first messages came. */
@@ -29,6 +34,8 @@ export interface RunningCluster {
   member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<boolean>
   /** Rejects if the account is there, or its login name belongs to somebody else. */
   account(user: UserId, rows: Uint8Array): Promise<void>
+  /** Gives an account the names that it still lacks. Rejects if it is not there. */
+  resumeAccount(user: UserId, rows: Uint8Array): Promise<TopicsSince>
   /** If not, it learns that the file is coming, and whose it is. */
   hasFile(file: StoredFile): Promise<boolean>
   file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void>
@@ -40,6 +47,10 @@ export interface SingleRestored {
   readonly joined: readonly TopicName[]
   /** Groups that were deleted by others since. */
   readonly missing: readonly TopicName[]
+  /** Chats that somebody has begun again since the backup. Their old messages are not back. */
+  readonly anew: readonly TopicName[]
+  /** Topics that the user has left or lost since the account came back. That stays so. */
+  readonly left: readonly TopicName[]
   readonly messages: number
   readonly files: number
 }
@@ -72,12 +83,18 @@ export class SingleRestore {
 
   /** Null: the backup has no such topic, or it was deleted already. */
   async topic(topic: TopicName): Promise<SingleRestored | null> {
-    const found = await this.#topics([topic])
+    const found = await this.#topics([topic], {
+      isWanted: () => true,
+      failed: (_, error) => Promise.reject(error),
+    })
     return found.length === 0 ? null : this.#result({ topics: found })
   }
 
-  /** `who`: an id, a login name or an external id. Null: the backup has no such user. */
-  async user(who: string): Promise<SingleRestored | null> {
+  /**
+   * `who`: an id, a login name or an external id. `isResumed`: an earlier run has brought the account back. Null: the backup has no
+   * such user.
+   */
+  async user(who: string, isResumed = false): Promise<SingleRestored | null> {
     const login = parseUserId(who) === null ? await this.#login(who) : undefined
     const user = parseUserId(who) ?? loginOf(login?.value)?.uid
     if (user === undefined) return null
@@ -87,25 +104,46 @@ export class SingleRestore {
     const { account } = record
     if (account === null || account.state === 'del') return null
     const name = account.login === undefined ? undefined : await this.#login(account.login)
+    const saved = encodeEffects(name === undefined ? rows : [...rows, name])
+    const listed = [...record.list].filter(([, { left }]) => left === 0).map(([topic]) => topic)
+    if (isResumed) return this.#topicsOf(user, listed, await this.#to.resumeAccount(user, saved))
     await this.#fetchFiles([...(account.files ?? []), ...shownFiles(account.public)])
-    await this.#to.account(user, encodeEffects(name === undefined ? rows : [...rows, name]))
+    await this.#to.account(user, saved)
+    return this.#topicsOf(user, listed, { topics: [], leftTopics: [] })
+  }
+
+  /** Brings back those of `listed` that the user has not been in since. */
+  async #topicsOf(
+    user: UserId,
+    listed: readonly TopicName[],
+    since: TopicsSince,
+  ): Promise<SingleRestored> {
+    const [isIn, hasLeft] = [new Set(since.topics), new Set(since.leftTopics)]
     const kept: TopicName[] = []
     const gone: TopicName[] = []
-    for (const [topic, { left }] of record.list) {
-      if (left === 0) ((await this.#to.hasTopic(topic)) ? kept : gone).push(topic)
+    const anew: TopicName[] = []
+    for (const topic of listed.filter((it) => !hasLeft.has(it))) {
+      const madeAt = await this.#to.madeAt(topic)
+      if (madeAt !== null && madeAt > this.#manifest.at) anew.push(topic)
+      else if (!isIn.has(topic)) (madeAt === null ? gone : kept).push(topic)
     }
-    const isTheirs = (state: TopicState): boolean =>
-      kindOf(state.name) !== 'grp' || state.description.owner === user
-    const topics = await this.#topics(gone, isTheirs)
+    const topics = await this.#topics(gone, {
+      isWanted: (state) => kindOf(state.name) !== 'grp' || state.description.owner === user,
+      failed: async (topic, error) => {
+        // Whoever opens a chat makes it. That must not keep the other topics away.
+        if (((await this.#to.madeAt(topic)) ?? 0) <= this.#manifest.at) throw error
+        anew.push(topic)
+      },
+    })
     const joined = await this.#join(user, kept)
-    return this.#result({ topics, joined, missing: gone.filter((it) => !topics.includes(it)) })
+    const there = new Set([...topics, ...anew])
+    const missing = gone.filter((it) => !there.has(it))
+    const left = listed.filter((it) => hasLeft.has(it))
+    return this.#result({ topics, joined, missing, anew, left })
   }
 
   /** Returns those that the backup has, and that are wanted. */
-  async #topics(
-    names: readonly TopicName[],
-    isWanted: (state: TopicState) => boolean = () => true,
-  ): Promise<TopicName[]> {
+  async #topics(names: readonly TopicName[], choice: Choice): Promise<TopicName[]> {
     const done: TopicName[] = []
     let open: OpenTopic | null = null
     const close = async (): Promise<void> => {
@@ -117,7 +155,7 @@ export class SingleRestore {
       if (open !== null && (open as OpenTopic).name !== name) await close()
       open ??= new OpenTopic(name, {
         to: this.#to,
-        isWanted,
+        ...choice,
         files: (files) => this.#fetchFiles(files),
         sent: (messages) => {
           this.#counts.messages += messages
@@ -185,13 +223,19 @@ export class SingleRestore {
 
   #result(of: Partial<SingleRestored>): SingleRestored {
     const { messages } = this.#counts
-    return { topics: [], joined: [], missing: [], messages, files: this.#files, ...of }
+    const none = { topics: [], joined: [], missing: [], anew: [], left: [] }
+    return { ...none, messages, files: this.#files, ...of }
   }
 }
 
-interface OpenTopicDeps {
-  readonly to: RunningCluster
+interface Choice {
   isWanted(state: TopicState): boolean
+  /** Rejects, unless the others shall go on without this topic. */
+  failed(topic: TopicName, error: unknown): Promise<void>
+}
+
+interface OpenTopicDeps extends Choice {
+  readonly to: RunningCluster
   files(files: Iterable<FileId>): Promise<void>
   sent(messages: number): void
 }
@@ -218,13 +262,26 @@ class OpenTopic {
     if (!this.#isWanted) return
     this.#messages.push(row)
     this.#bytes += effectBytes(row)
-    if (this.#bytes >= partBytes) await this.#send()
+    if (this.#bytes >= partBytes) await this.#attempt(() => this.#send())
   }
 
   /** False: it stays away. */
   async end(): Promise<boolean> {
     const state = this.#state ?? this.#open()
-    if (!this.#isWanted) return false
+    if (this.#isWanted) await this.#attempt(() => this.#finish(state))
+    return this.#isWanted
+  }
+
+  async #attempt(step: () => Promise<void>): Promise<void> {
+    try {
+      await step()
+    } catch (error) {
+      this.#isWanted = false
+      await this.#deps.failed(this.name, error)
+    }
+  }
+
+  async #finish(state: TopicState): Promise<void> {
     await this.#send()
     const { files = [], public: card } = state.description
     const { attachments, scheduled } = state.rare
@@ -235,7 +292,6 @@ class OpenTopic {
       ...scheduled.files(),
     ])
     await this.#deps.to.topic(this.name, encodeEffects(this.#small), this.#life)
-    return true
   }
 
   #open(): TopicState {

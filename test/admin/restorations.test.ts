@@ -35,3 +35,13 @@ test('nobody comes back while they have a new account', async () => {
   expect(w.ask(carl, { kind: 'card' })).toMatchObject({ state: 'del' })
   expect(await holderOf(topics, 'shop:42')).toMatchObject({ uid: dora })
 })
+
+test('a restore that is refused because the account is there claims none of its old tags', async () => {
+  const [w, old] = [new World(), new World()]
+  old.account(carl, { tags: ['alias:carl'] })
+  w.account(carl)
+  const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const rows = [...old.rows.get(carl)!.values()]
+  expect(await node.account(carl, rows, undefined, admin)).toMatchObject({ error: 'is-there' })
+  expect(w.ask('nam:alias:carl', { kind: 'name-find' })).toBeNull()
+})

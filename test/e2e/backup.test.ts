@@ -197,6 +197,12 @@ test('a deleted group and a deleted user come back into the cluster that people 
   expect(back.topics).toEqual([group])
   const again = await first.flotilla('backup', 'restore', place, '--topic', group)
   expect(again).toMatchObject({ code: 9, error: expect.stringContaining('is there') })
+  const twice = await first.flotilla('backup', 'restore', place, '--user', 'ben')
+  expect(twice).toMatchObject({ code: 9, error: expect.stringContaining('--resume') })
+  const resume = ['--user', 'ben', '--resume']
+  expect((await first.flotilla('backup', 'restore', place, ...resume)).code).toBe(2)
+  const resumed = await json(first, 'backup', 'restore', place, back.id, ...resume)
+  expect(resumed).toMatchObject({ topics: [], joined: [], missing: [], anew: [], left: [] })
   const other = await connectStock('ben', first.nodes[0]!.client)
   await other.tinode.loginBasic('ben', 'ben-secret')
   expect(other.tinode.getCurrentUserID()).toBe(uid)

@@ -1,5 +1,6 @@
-import type { RunningCluster } from '../../backup/single.ts'
+import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
+import type { TopicFacts } from '../../chat/ask.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { AdminRefused } from './admin-client.ts'
@@ -16,12 +17,12 @@ export class ClusterInUse implements RunningCluster {
     this.#manifest = manifest
   }
 
-  async hasTopic(topic: TopicName): Promise<boolean> {
+  async madeAt(topic: TopicName): Promise<number | null> {
     try {
-      await this.#parts.call('GET', `/v1/topics/${topic}`)
-      return true
+      const { body } = await this.#parts.call('GET', `/v1/topics/${topic}`)
+      return (body as TopicFacts).created
     } catch (error) {
-      if (error instanceof AdminRefused && error.code === 'no-such-topic') return false
+      if (error instanceof AdminRefused && error.code === 'no-such-topic') return null
       throw error
     }
   }
@@ -36,11 +37,16 @@ export class ClusterInUse implements RunningCluster {
   }
 
   async member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<boolean> {
-    return (await this.#send(`topics/${topic}/members/${user}`, rows)) === true
+    const answer = await this.#send(`topics/${topic}/members/${user}`, rows)
+    return (answer as { changed: boolean }).changed
   }
 
   async account(user: UserId, rows: Uint8Array): Promise<void> {
     await this.#send(`users/${user}`, rows)
+  }
+
+  async resumeAccount(user: UserId, rows: Uint8Array): Promise<TopicsSince> {
+    return (await this.#send(`users/${user}/resume`, rows)) as TopicsSince
   }
 
   async hasFile({ id, uid = '' }: StoredFile): Promise<boolean> {

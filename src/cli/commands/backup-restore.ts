@@ -8,6 +8,7 @@ import { isPartitionCount } from '../../ids/group-id.ts'
 import { parseTopicName } from '../../ids/topic-name.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import { parseUserId } from '../../ids/user-id.ts'
+import { AdminRefused } from '../cluster/admin-client.ts'
 import { EmptyCluster } from '../cluster/backup-client.ts'
 import { ClusterInUse } from '../cluster/running-cluster.ts'
 import { drill } from '../cluster/backup-drill.ts'
@@ -27,7 +28,8 @@ import {
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
-type RestoreArguments = OneBackup & Whereabouts & { leap?: number; topic?: string; user?: string }
+type RestoreArguments = OneBackup &
+  Whereabouts & { leap?: number; topic?: string; user?: string; resume?: boolean }
 
 export const restoreCommand: CommandModule<object, RestoreArguments> = {
   command: 'restore <place> [id]',
@@ -48,6 +50,11 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
         conflicts: 'leap',
         describe: 'only this user (id or login name), who was deleted since, with their topics',
       })
+      .option('resume', {
+        type: 'boolean',
+        implies: 'user',
+        describe: 'finish a restore of this user that was broken off; name the same backup',
+      })
       .option(
         'leap',
         wholeNumber(
@@ -56,9 +63,9 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
           [1, anyNumber],
         ),
       ) as never,
-  handler: async ({ topic, user, ...options }) => {
+  handler: async ({ topic, user, resume = false, ...options }) => {
     if (topic !== undefined) return restoreOne(options, topic, (to) => to.topic(topicNamed(topic)))
-    if (user !== undefined) return restoreOne(options, user, (to) => to.user(user))
+    if (user !== undefined) return restoreUser(options, user, resume)
     const { place, id, json, leap, 'key-file': keyFile, ...where } = options
     const line = new ProgressLine()
     const began = Date.now()
@@ -125,6 +132,29 @@ export const drillCommand: CommandModule<
   },
 }
 
+function restoreUser(
+  options: OneBackup & Whereabouts,
+  user: string,
+  isResumed: boolean,
+): Promise<void> {
+  if (isResumed && options.id === 'latest') {
+    // A backup that was taken since has the user as far as the restore had come.
+    throw new CommandFailed(
+      'usage',
+      '--resume needs the id of the backup that the restore began with',
+    )
+  }
+  return restoreOne(options, user, (to) =>
+    to.user(user, isResumed).catch((error: unknown) => {
+      const code = error instanceof AdminRefused ? error.code : null
+      if (code === 'is-there')
+        say('to finish a restore of this user that was broken off, add --resume')
+      if (code === 'no-such-user') say('the account is not back, so leave out --resume')
+      throw error
+    }),
+  )
+}
+
 /** Brings one topic or user back into the running cluster, and says what that was. */
 async function restoreOne(
   { place, id, json, 'key-file': keyFile, ...where }: OneBackup & Whereabouts,
@@ -153,7 +183,7 @@ async function restoreOne(
     )
   }
   if (json) return printJson({ id: found.id, ...restored })
-  const { topics, joined, missing, messages } = restored
+  const { topics, joined, missing, anew, left, messages } = restored
   say(
     `${what} is back as of ${found.id}: ${counted(topics.length, 'topic')}, ${counted(messages, 'message')}`,
   )
@@ -161,6 +191,12 @@ async function restoreOne(
   if (missing.length > 0) {
     say(`deleted by others since, and still away (--topic brings one back): ${missing.join(', ')}`)
   }
+  if (anew.length > 0) {
+    say(
+      `begun again since, so without the old messages (delete one, and --topic brings it back): ${anew.join(', ')}`,
+    )
+  }
+  if (left.length > 0) say(`left since the account is back, which stays so: ${left.join(', ')}`)
 }
 
 function topicNamed(text: string): TopicName {

@@ -1,0 +1,165 @@
+import fastify from 'fastify'
+import { expect, onTestFinished, test } from 'vitest'
+import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
+import { Restorations } from '../../src/admin/restorations.ts'
+import { SingleRestore } from '../../src/backup/single.ts'
+import { loginNameOf } from '../../src/chat/name.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
+import { ClusterInUse } from '../../src/cli/cluster/running-cluster.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import { encodeEffects } from '../../src/partition/effect.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { anna, ben, carl, chat, people, pub, team } from '../chat/world.ts'
+import type { World } from '../chat/world.ts'
+
+// From the client of the command line through the routes of a node to the rules.
+
+const admin = 'operator root'
+const login = loginNameOf('ben')
+const otherChat = p2pName(ben, carl)
+const file = fileIdFromBytes(new Uint8Array(16).fill(1))
+const facts = { size: 1, type: 'a/b', hash: 'ff', at: 1 }
+
+/** Is called before each request, and may throw. */
+type Before = (path: string) => void
+
+function routesOf(w: World) {
+  const app = fastify()
+  onTestFinished(() => app.close())
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+  const restorations = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  restorationRoutes(app, { people: () => ({ restorations }) as never, refuse: () => null })
+  app.post('/v1/restores/*', async () => ({}))
+  app.get<{ Params: { topic: string } }>('/v1/topics/:topic', async ({ params }, reply) => {
+    const value = w.ask(params.topic, { kind: 'topic' })
+    return value ?? reply.code(404).send({ error: 'no-such-topic' })
+  })
+  return app
+}
+
+/** Takes a backup now. */
+function backUp(w: World): (before?: Before) => SingleRestore {
+  const rows = [ben, team, chat, otherChat].flatMap((name) =>
+    [...w.rows.get(name)!.values()]
+      .sort((a, b) => a.table - b.table || Buffer.compare(a.key, b.key))
+      .map(({ table, key, value }) => ({ key: rowKey(entityKey(name), table, key), value })),
+  )
+  for (const { table, key, value } of w.rows.get(login)!.values())
+    rows.push({ key: rowKey(entityKey(login), table, key), value })
+  const from = { get: async () => encodeEffects(rows) } as never
+  const files = [{ id: file, ...facts, chunks: [], uid: anna }]
+  const manifest = { id: 'one', at: w.now, partitions: [['chunk']], files } as never
+  w.now += 1_000
+  const app = routesOf(w)
+  return (before) => {
+    async function part(method: 'GET' | 'POST', url: string, { body }: { body?: Uint8Array }) {
+      before?.(url)
+      const headers = { 'content-type': 'application/octet-stream' }
+      const more = body === undefined ? {} : { headers, payload: Buffer.from(body) }
+      const reply = await app.inject({ method, url, ...more })
+      if (reply.statusCode === 200) return { body: reply.json() }
+      throw new AdminRefused(reply.json().error, reply.json().error)
+    }
+    const to = new ClusterInUse({ part } as never, manifest)
+    return new SingleRestore(manifest, from, to, { progress() {} } as never)
+  }
+}
+
+const rename = (w: World, name: string): unknown =>
+  w.ask(loginNameOf(name), { kind: 'login-move', uid: ben, level: 'auth', secret: name, by: '' })
+const messagesIn = (w: World, topic: TopicName): number =>
+  [...w.rows.get(topic)!.values()].filter(({ table }) => table === tables.messages).length
+const listOfBen = (w: World): Set<unknown> => new Set(w.ask(ben, { kind: 'list' }) as TopicName[])
+
+/** Ben is in Anna's team, and has two chats. */
+function scene() {
+  const w = people()
+  w.shadowed = false
+  rename(w, 'ben')
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.ask(file, { kind: 'file-begin', uid: anna })
+  w.ask(file, { kind: 'file-commit', file: facts })
+  w.run(anna, team, pub('x', { files: [file] }))
+  for (const topic of [team, chat, otherChat]) w.run(ben, topic, { kind: 'sub' })
+  for (const topic of [chat, otherChat]) w.run(ben, topic, pub('x'))
+  return { w, restore: backUp(w) }
+}
+
+function withoutBen() {
+  const made = scene()
+  made.w.ask(ben, { kind: 'close', admin })
+  return made
+}
+
+/** Lets so many requests through. */
+function breakAfter(requests: number): Before {
+  let count = 0
+  return () => {
+    if (count++ >= requests) throw new Error('broken off')
+  }
+}
+
+test('the life of a topic reaches its owner', async () => {
+  const { w, restore } = scene()
+  const remove = () => w.ask(chat, { kind: 'close-topic', admin })
+  remove()
+  const single = restore((path) => {
+    if (!path.includes(`${chat}?`)) return
+    w.run(anna, chat, { kind: 'sub' })
+    remove()
+  })
+  await expect(single.topic(chat)).rejects.toThrow('made-anew')
+})
+
+test('a restore of a user says which groups they are in again', async () => {
+  expect(await withoutBen().restore().user('ben')).toMatchObject({ joined: [team] })
+})
+
+test.for([1, 2, 3, 4, 5, 6, 7, 8])(
+  'a restore of a user that is broken off after %i requests can be finished',
+  async (requests) => {
+    const { w, restore } = withoutBen()
+    await expect(restore(breakAfter(requests)).user('ben')).rejects.toThrow('broken off')
+    await expect(restore().user('ben')).rejects.toThrow('is-there')
+    expect(await restore().user('ben', true)).toMatchObject({ missing: [], anew: [], left: [] })
+    expect(listOfBen(w)).toEqual(new Set([team, chat, otherChat]))
+    expect([messagesIn(w, chat), messagesIn(w, otherChat)]).toEqual([1, 1])
+  },
+)
+
+test('an account that came back without its login name gets it', async () => {
+  const { w, restore } = scene()
+  const rows = [...w.rows.get(ben)!.values()]
+  w.ask(ben, { kind: 'close', admin })
+  w.ask(ben, { kind: 'restore-account', rows, claimed: [], admin })
+  await restore().user('ben', true)
+  expect(w.ask(login, { kind: 'login-find' })).toMatchObject({ uid: ben, secret: 'ben' })
+})
+
+test('to finish a restore undoes nothing that the user has done since', async () => {
+  const { w, restore } = withoutBen()
+  await restore().user('ben')
+  rename(w, 'benjamin')
+  w.run(ben, team, { kind: 'leave', unsub: true })
+  w.ask(chat, { kind: 'close-topic', admin })
+  expect(new Set((await restore().user('ben', true))?.left)).toEqual(new Set([team, chat]))
+  expect(listOfBen(w)).toEqual(new Set([otherChat]))
+  expect(w.ask(ben, { kind: 'account' })).toMatchObject({ login: 'benjamin' })
+  w.ask(ben, { kind: 'close', admin })
+  await expect(restore().user('ben', true)).rejects.toThrow('no-such-user')
+})
+
+test.for([`/v1/topics/${chat}`, `${chat}/messages`, `${chat}?`])(
+  'a chat that the peer opens before %s is named, and the rest comes back',
+  async (step) => {
+    const { w, restore } = withoutBen()
+    const single = restore((path) => {
+      if (path.includes(step)) w.run(anna, chat, { kind: 'sub' })
+    })
+    const result = { topics: [otherChat], joined: [team], anew: [chat], missing: [] }
+    expect(await single.user('ben')).toMatchObject(result)
+  },
+)
