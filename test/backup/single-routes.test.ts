@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
 import { Restorations } from '../../src/admin/restorations.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
+import { decodeManifest } from '../../src/chat/file-manifest.ts'
 import { loginNameOf } from '../../src/chat/name.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
@@ -101,6 +102,16 @@ function breakAfter(requests: number): Before {
     if (count++ >= requests) throw new Error('broken off')
   }
 }
+
+test('the uploader of a file reaches its owner', async () => {
+  const { w, restore } = scene()
+  w.ask(team, { kind: 'close-topic', admin })
+  w.now += 10_000
+  expect(w.ask(file, { kind: 'file-sweep', graceMs: 1 })).toBe(true)
+  expect(await restore().topic(team)).toMatchObject({ files: 1 })
+  const [row] = w.rows.get(file)!.values()
+  expect(decodeManifest(row!.value)).toMatchObject({ uid: anna, file: { size: 1 } })
+})
 
 test('the life of a topic reaches its owner', async () => {
   const { w, restore } = scene()

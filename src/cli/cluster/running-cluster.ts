@@ -3,6 +3,7 @@ import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
 import type { TopicFacts } from '../../chat/ask.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
+import { encodeEffects } from '../../partition/effect.ts'
 import { AdminRefused } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { fileText, partsOf, sendFile } from './backup-client.ts'
@@ -60,7 +61,7 @@ export class ClusterInUse implements RunningCluster {
     await sendFile(this.#parts, `/v1/restores/${encodeURIComponent(id)}`, file, parts)
     const { size, type, hash, uid = '' } = file
     const facts = new URLSearchParams({ size: String(size), type, hash, at: String(at), uid })
-    await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, new Uint8Array(0))
+    await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, encodeEffects([]))
   }
 
   close(): void {
