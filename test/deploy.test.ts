@@ -54,6 +54,11 @@ test('systemd does not start again what would only end again', () => {
   expect(codes?.split(' ')).toEqual(lasting)
 })
 
+test('the filter of system calls lets Node run', () => {
+  expect(read('flotilla.service')).toMatch(/^SystemCallFilter=.*@pkey/m)
+  expect(read('flotilla.service')).toMatch(/^SystemCallErrorNumber=EPERM$/m)
+})
+
 const analyze = '/usr/bin/systemd-analyze'
 test.runIf(existsSync(analyze))('systemd takes the unit', () => {
   const { stderr } = spawnSync(analyze, ['verify', join(root, 'deploy/flotilla.service')], {
