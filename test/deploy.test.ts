@@ -59,6 +59,13 @@ test('the filter of system calls lets Node run', () => {
   expect(read('flotilla.service')).toMatch(/^SystemCallErrorNumber=EPERM$/m)
 })
 
+test('the image has the sources that the package has', () => {
+  const { files } = JSON.parse(read('../package.json')) as { files: string[] }
+  const sources = files.filter((path) => path.startsWith('src/'))
+  expect(sources).not.toEqual([])
+  for (const path of sources) expect(read('docker/Dockerfile')).toContain(`/build/${path} `)
+})
+
 const analyze = '/usr/bin/systemd-analyze'
 test.runIf(existsSync(analyze))('systemd takes the unit', () => {
   const { stderr } = spawnSync(analyze, ['verify', join(root, 'deploy/flotilla.service')], {
