@@ -66,6 +66,11 @@ test('the image has the sources that the package has', () => {
   for (const path of sources) expect(read('docker/Dockerfile')).toContain(`/build/${path} `)
 })
 
+test('a new pod leaves the modes of the files in its volume as they are', () => {
+  const { securityContext } = ofKind('StatefulSet').spec.template.spec
+  expect(securityContext.fsGroupChangePolicy).toBe('OnRootMismatch')
+})
+
 const analyze = '/usr/bin/systemd-analyze'
 test.runIf(existsSync(analyze))('systemd takes the unit', () => {
   const { stderr } = spawnSync(analyze, ['verify', join(root, 'deploy/flotilla.service')], {
