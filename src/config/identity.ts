@@ -5,6 +5,10 @@ import { makeFolder } from '../store/make-folder.ts'
 import { ConfigRefused } from './cluster-file.ts'
 import type { NodeConfig } from './config.ts'
 import { overwriteDurably, readIfThere, writeDurably } from './durable-file.ts'
+import { readStoredJson } from './stored-json.ts'
+
+const lostCure =
+  'the folder is damaged: remove the member (flotilla nodes remove NAME --dead) and join with an empty folder'
 
 /** What a data folder says about its node. */
 export interface Identity {
@@ -99,8 +103,7 @@ export function takeStartBack(data: string, identity: Identity): void {
 
 /** Undefined if the folder belongs to nobody yet. */
 export function storedIdentity(data: string): StoredIdentity | undefined {
-  const text = readIfThere(identityPath(data))
-  return text === undefined ? undefined : (JSON.parse(text) as StoredIdentity)
+  return readStoredJson<StoredIdentity>(identityPath(data), lostCure)
 }
 
 export function storeIdentity(data: string, identity: StoredIdentity): void {
@@ -121,9 +124,7 @@ function identityPath(data: string): string {
 function missing({ joined }: NodeConfig): { at: string; says: string; cure: string } | null {
   if (joined === null) return null
   const says = 'it is missing, while the folder says that the node has joined a cluster'
-  const cure =
-    'the folder is damaged: remove the member (flotilla nodes remove NAME --dead) and join with an empty folder'
-  return { at: 'identity', says, cure }
+  return { at: 'identity', says, cure: lostCure }
 }
 
 function foreign(

@@ -297,7 +297,8 @@ export class Logins {
 
   /** The owner cannot read the account, so no answer will come, and the lease would end for all. Tokens stay valid. */
   #giveUp({ uid, serial, sessions }: Account): void {
-    for (const session of [...sessions]) session.revoked({ uid, serial, by: '', closed: false })
+    const revocation = { uid, serial, by: '', closed: false }
+    for (const session of sessions.slice()) session.revoked(revocation)
   }
 
   #heard({ uid, serial: known, isClosed }: Account, serial: number): void {

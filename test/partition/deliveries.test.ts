@@ -214,26 +214,29 @@ test('what an owner leaves survives the next one, whose own turn has not come be
 test.each([
   ['share its entry', 0],
   ['fill its entry', limits.maxBatchBytes],
-])('the event of a fact that waited for rows comes before those of later facts that %s', async (_, size) => {
-  const { it: one, taken } = receiver({ wants: () => true })
-  const it = await withGroup({ ...kept, receivers: [one] })
-  const users = [1, 2].map((n) => userIdFromHalves(1, n))
-  const sink = { released: () => undefined, refused: () => undefined }
-  it.partition.ask(users[1]!, { kind: 'list' }, sink) // so that only the first must be read
-  await settle(it)
-  for (const confirm of it.reads) confirm(it.log.length)
-  const created = (n: number, fn: string): OutboxItem => {
-    const defacs = { auth: 0, anon: 0 }
-    const account = { uid: users[n]!, level: 'auth', at: 5, defacs, tags: [] } as const
-    return { to: account.uid, fact: { kind: 'account', account: { ...account, public: { fn } } } }
-  }
-  const items = [created(0, 'Ann'), created(1, 'x'.repeat(size))]
-  const messages = items.map((item, at) => ({ counter: at + 1, item }))
-  taken.length = 0
-  it.partition.receiveOutbox(2, messages, () => {}, () => {}) // prettier-ignore
-  await settle(it)
-  expect(taken.map(({ delivery }) => delivery.entity)).toEqual(users)
-})
+])(
+  'the event of a fact that waited for rows comes before those of later facts that %s',
+  async (_, size) => {
+    const { it: one, taken } = receiver({ wants: () => true })
+    const it = await withGroup({ ...kept, receivers: [one] })
+    const users = [1, 2].map((n) => userIdFromHalves(1, n))
+    const sink = { released: () => undefined, refused: () => undefined }
+    it.partition.ask(users[1]!, { kind: 'list' }, sink) // so that only the first must be read
+    await settle(it)
+    for (const confirm of it.reads) confirm(it.log.length)
+    const created = (n: number, fn: string): OutboxItem => {
+      const defacs = { auth: 0, anon: 0 }
+      const account = { uid: users[n]!, level: 'auth', at: 5, defacs, tags: [] } as const
+      return { to: account.uid, fact: { kind: 'account', account: { ...account, public: { fn } } } }
+    }
+    const items = [created(0, 'Ann'), created(1, 'x'.repeat(size))]
+    const messages = items.map((item, at) => ({ counter: at + 1, item }))
+    taken.length = 0
+    it.partition.receiveOutbox(2, messages, () => {}, () => {}) // prettier-ignore
+    await settle(it)
+    expect(taken.map(({ delivery }) => delivery.entity)).toEqual(users)
+  },
+)
 
 test('events count towards the size of their entry', async () => {
   const it = await withGroup({ ...kept, receivers: [receiver().it] })
