@@ -2,7 +2,7 @@ import { sometimes } from '../assert.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { D, J, P, R } from './access-mode.ts'
 import type { DelCommand } from './command.ts'
-import { maxDeletedSpans, maxDeletions } from './deletion-log.ts'
+import { maxDeletedSpans, maxSpansOfMembers } from './deletion-log.ts'
 import type { Env } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import type { Member } from './member.ts'
@@ -26,6 +26,8 @@ const badSpans = `delseq lists numbers of messages that are there, as {"low": 5}
 
 const tooManySpans = `a topic remembers at most ${maxDeletedSpans} deleted ranges; delete one range at a time`
 
+const onlyModerators = `this topic remembers ${maxSpansOfMembers} deleted ranges; only who has the right D deletes more, for everybody`
+
 /**
  * `{del msg}` (protocol.md 5.8): deletes for everybody if the user has D or has written all of it, otherwise only for
  * the user, always with the edits of a message. The log and the news list exactly what was deleted now. Except for the owner, only messages
@@ -40,11 +42,11 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   if (member === undefined || (member.mode & R) === 0) return void d.parts.push(replies.denied)
   const asked = deleteSpans(command.delseq, s.head.seq)
   if (asked === null) return void d.parts.push(malformedReply(badSpans))
-  if (s.deletions.size >= maxDeletions) {
-    return void d.parts.push(policy(`a topic remembers at most ${maxDeletions} deletions`))
+  const hasRight = command.hard && (member.mode & D) !== 0
+  if (!hasRight && s.deletions.spans >= maxSpansOfMembers) {
+    return void d.parts.push(policy(onlyModerators))
   }
 
-  const hasRight = command.hard && (member.mode & D) !== 0
   const authorOf = command.hard && !hasRight ? ofUnknownAuthor(s, asked) : []
   const ageOf = hasRight || authorOf.length > 0 ? ageLimit(t, asked) : null
   const isUnsure = authorOf.length > 0 || ageOf !== null

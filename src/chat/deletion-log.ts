@@ -15,10 +15,15 @@ import { tables } from './tables.ts'
 
 /** Spans that one answer lists, and a few more. Above: older transactions are left out, as above its `limit`. */
 const maxListed = 8_192
-/** Delete transactions that a topic keeps. Above: refused as `policy`. */
+/** Delete transactions that a topic keeps. Above: old ones are folded into each other. */
 export const maxDeletions = 100_000
 /** Spans of all of them. Above: only deletions of a single span are taken. */
 export const maxDeletedSpans = 200_000
+/** Above: only moderators and administrators delete, for everybody. */
+export const maxSpansOfMembers = 300_000
+
+/** Transactions that one fold saves, and spans of a transaction that it makes. */
+const maxFolded = 1_024
 
 /** Transactions that are forgotten each time the topic is trimmed. */
 const maxDropped = 64
@@ -101,6 +106,42 @@ export class DeletionLog {
     const at = this.#entries.findLastIndex((entry) => entry.id === id)
     for (const entry of at < 0 ? [] : this.#entries.splice(at, 1)) this.#drop(entry)
     this.add(deletion)
+  }
+
+  /**
+   * Makes room: the oldest transactions become part of later ones of the same user, or for everybody. So whoever asks for what
+   * came since a number misses nothing, and at most hears again what they knew. The transaction `apart` stays as it is.
+   */
+  fold(apart: number): void {
+    const runs: Deletion[][] = []
+    const open = new Map<UserId | '', { readonly run: Deletion[]; spans: number }>()
+    let saved = 0
+    for (const entry of this.#entries) {
+      if (saved === maxFolded) break
+      if (entry.id === apart) continue
+      const { uid, spans } = entry
+      const last = open.get(uid)
+      if (last === undefined || last.spans + spans.length > maxFolded) {
+        open.set(uid, { run: [entry], spans: spans.length })
+        continue
+      }
+      if (last.run.push(entry) === 2) runs.push(last.run)
+      last.spans += spans.length
+      saved++
+    }
+    const joined = new Map(runs.map((run) => [run.at(-1)!, this.#join(run)]))
+    const folded = new Set(runs.flatMap((run) => run.slice(0, -1)))
+    this.#entries = this.#entries.filter((it) => !folded.has(it)).map((it) => joined.get(it) ?? it)
+  }
+
+  /** One transaction that says what all of `run` did, with the number of the last. */
+  #join(run: readonly Deletion[]): Deletion {
+    const joined = { ...run.at(-1)!, spans: joinSpans(run.flatMap(({ spans }) => spans)) }
+    for (const entry of run) this.#drop(entry)
+    this.#gone.pop() // the row of the last is written again
+    this.#fresh.push(joined)
+    this.#spans += joined.spans.length
+    return joined
   }
 
   /** Forgets what a user has deleted for themselves. */
@@ -223,7 +264,7 @@ export class DeletionLog {
     this.#spans -= entry.spans.length
     const fresh = this.#fresh.indexOf(entry)
     if (fresh >= 0) this.#fresh.splice(fresh, 1)
-    else this.#gone.push(entry.id)
+    this.#gone.push(entry.id) // a fresh one has a row, too, if others were folded into it
   }
 
   #union(uid: UserId | ''): Span[] {

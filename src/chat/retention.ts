@@ -78,6 +78,11 @@ export class TimeMarks {
     return this.#choice !== null
   }
 
+  /** The delete transaction of what has expired, which the next such one replaces. 0: there is none. */
+  get expiredBy(): number {
+    return this.#choice?.by ?? 0
+  }
+
   /** Which messages go, for apps: those from `from` on, and what was written before `since`, ms, as if it were written then. */
   get concerned(): { readonly from: number; readonly since: number } | null {
     return this.#choice === null ? null : { from: this.#choice.from, since: this.#choice.since }

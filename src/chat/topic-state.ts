@@ -3,7 +3,7 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicKind, TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { O } from './access-mode.ts'
-import { DeletionLog } from './deletion-log.ts'
+import { DeletionLog, maxDeletions } from './deletion-log.ts'
 import { isEditing } from './edits.ts'
 import type { ChatLimits, Row } from './entity.ts'
 import { Erasing, removeMessages } from './erasing.ts'
@@ -275,6 +275,7 @@ export class TopicState {
   hide(uid: UserId | '', spans: readonly Span[]): number {
     const id = ++this.head.deletions
     this.#headDirty = true
+    if (this.deletions.size >= maxDeletions) this.deletions.fold(this.times.expiredBy)
     this.deletions.add({ id, uid, spans })
     if (uid === '') {
       this.head.clear = id

@@ -1,14 +1,20 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { SeqRange } from '../../src/chat/command.ts'
-import { DeletionLog, maxDeletedSpans } from '../../src/chat/deletion-log.ts'
+import {
+  DeletionLog,
+  maxDeletedSpans,
+  maxDeletions,
+  maxSpansOfMembers,
+} from '../../src/chat/deletion-log.ts'
 import type { Row } from '../../src/chat/entity.ts'
-import { jsonRow, numberKey } from '../../src/chat/row-bytes.ts'
-import { countIds, joinSpans, withSpans } from '../../src/chat/seq-ranges.ts'
+import type { Write } from '../../src/chat/outcome.ts'
+import { jsonRow, numberFromKey, numberKey } from '../../src/chat/row-bytes.ts'
+import { countIds, joinSpans, withSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
-import { anna, ben, codes, people, pub, team } from './world.ts'
+import { anna, ben, codes, limits, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const deletion = fc.record({
@@ -97,3 +103,82 @@ test('when a topic remembers very many ranges, it takes only one at a time', () 
   })
   expect(events[0]).toMatchObject({ delseq: [{ low: 50 }, { low: 1e6 + 1 }] })
 })
+
+test('after a fold the same is hidden, also by the rows, and nobody misses a deletion', () => {
+  const step = fc.tuple(deletion, fc.constantFrom('add', 'add', 'fold', 'write', 'forget'))
+  fc.assert(
+    fc.property(fc.array(step, { size: 'medium' }), (steps) => {
+      const [plain, log] = [new DeletionLog(), new DeletionLog()]
+      const rows = new Map<number, Row>()
+      const write = (): void => {
+        const writes: Write[] = []
+        log.takeWrites(writes)
+        expect(new Set(writes.map(({ key }) => numberFromKey(key))).size).toBe(writes.length)
+        for (const { table, key, value } of writes) {
+          if (value === null) rows.delete(numberFromKey(key))
+          else rows.set(numberFromKey(key), { table, key, value })
+        }
+      }
+      for (const [i, [{ uid, low, length }, then]] of steps.entries()) {
+        for (const it of [plain, log]) it.add({ id: i + 1, uid, spans: [[low, low + length]] })
+        if (then === 'fold') log.fold(0)
+        if (then === 'write') write()
+        if (then === 'forget') for (const it of [plain, log]) it.forget(anna)
+      }
+      write()
+      const opened = DeletionLog.open([...rows.values()])
+      expect([opened.size, opened.spans]).toEqual([log.size, log.spans])
+      for (const uid of [anna, ben]) {
+        expect(opened.hiddenFrom(uid, 1, 99)).toEqual(plain.hiddenFrom(uid, 1, 99))
+        for (let since = 1; since <= steps.length; since++) {
+          const [all, told] = [plain, opened].map((it) => it.since(uid, since, Infinity, 999))
+          expect([told!.clear, withoutSpans(all!.spans, told!.spans)]).toEqual([all!.clear, []])
+        }
+      }
+    }),
+  )
+})
+
+test('a full log makes room, and loses nothing when what has expired is replaced', () => {
+  const s = new TopicState(team, [])
+  const now = 1_800_000_000_000
+  const expireOne = (at: number): void => {
+    s.append({ from: anna, ts: at, head: null, content: '1' })
+    s.trim(at + 60_000, limits)
+  }
+  s.head.seq = maxDeletions
+  s.times.keepFor(60, s.head.seq + 1, now)
+  for (let n = 1; n <= maxDeletions; n++) {
+    s.deletions.add({ id: ++s.head.deletions, uid: '', spans: [[n, n + 1]] })
+    if (n === 1_023) expireOne(now)
+  }
+  s.hide(ben, [[1, 2]])
+  expect(s.deletions.size).toBeLessThan(maxDeletions)
+  expireOne(now + 60_000)
+  expect(s.deletedSince(anna, 0, 2_000, 2_000).spans[0]![0]).toBe(1)
+})
+
+test('however much a member has deleted, a moderator still can', () => {
+  const w = longGroup(1e6, odd(101, maxSpansOfMembers))
+  const command = { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true } as const
+  w.run(ben, team, { kind: 'sub' })
+  expect(codes(w.run(ben, team, command))).toEqual([422])
+  expect(codes(w.run(anna, team, command))).toEqual([200])
+})
+
+test('a topic with very many transactions takes another', () => {
+  const w = longGroup(1e6, [[1, 2]])
+  const rows = w.rows.get(team)!
+  const state = new TopicState(team, [...rows.values()])
+  for (let n = 2; n <= maxDeletions; n++) {
+    state.deletions.add({ id: ++state.head.deletions, uid: '', spans: [[n, n + 1]] })
+  }
+  state.touchHead()
+  for (const row of state.takeWrites() as Row[]) {
+    rows.set(`${row.table}:${Buffer.from(row.key).toString('hex')}`, row)
+  }
+  w.open(team)
+  const command = { kind: 'del', what: 'msg', delseq: [{ low: 1e6 }], hard: true } as const
+  expect(codes(w.run(anna, team, command))).toEqual([200])
+  expect(rows.size).toBeLessThan(maxDeletions)
+}, 30_000)
