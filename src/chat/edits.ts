@@ -10,6 +10,13 @@ export function isEditing(head: string): boolean {
   return head.includes('"replace"')
 }
 
+/** The message that one with this head replaces. 0: none. */
+export function editedBy(head: string | null): number {
+  if (head === null || !isEditing(head)) return 0
+  const { replace } = JSON.parse(head) as { replace?: unknown }
+  return typeof replace === 'string' ? Number(/^:(\d{1,15})$/.exec(replace)?.[1] ?? 0) : 0
+}
+
 /**
  * Records which messages edit which (protocol.md 9.3), so that all versions of a message are deleted
  * together. An edit that belongs to somebody else is shown by no client, and goes as well.
@@ -32,8 +39,7 @@ export class Edits {
 
   /** The newest message, `seq`, has this head, as JSON text. */
   add(seq: number, head: string): void {
-    const { replace } = JSON.parse(head) as { replace?: unknown }
-    const edited = typeof replace === 'string' ? Number(/^:(\d{1,15})$/.exec(replace)?.[1]) : 0
+    const edited = editedBy(head)
     if (edited >= 1 && edited < seq) this.#pages.add(seq, edited)
   }
 

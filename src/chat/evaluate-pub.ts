@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { J, P, R, W } from './access-mode.ts'
 import type { Actor, PubCommand } from './command.ts'
+import { editedBy } from './edits.ts'
 import type { Env } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import { beginCall, invitesToCall, refuseCall } from './media-call.ts'
@@ -10,7 +11,8 @@ import { introduce } from './large-group.ts'
 import type { Outcome } from './outcome.ts'
 import type { Verdict } from './producer-window.ts'
 import { maxProducerLength } from './producers.ts'
-import { draft, malformedReply, replies } from './replies.ts'
+import { draft, malformedReply, policy, replies } from './replies.ts'
+import type { CtrlPart } from './replies.ts'
 import type { TopicState } from './topic-state.ts'
 import { wroteLast } from './read-marks.ts'
 import { isClosedTo } from './writers.ts'
@@ -63,7 +65,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   if (verdict.kind === 'gap') return draft(replies.outOfOrder)
   const { writtenAt } = command
   const isCall = writtenAt === undefined && invitesToCall(command.head)
-  const refusal = isCall ? refuseCall(s, env) : refuseImport(s, command, env.now)
+  const refusal = refuseMessage(s, command, isCall, env)
   if (refusal !== null) return draft(refusal)
   // The topic `sys` begins to exist with its first message.
   if (system && !s.live) s.open(env.now)
@@ -92,6 +94,20 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   if (sender?.isUnknown === true) events.push(introduce(s, sender, env.now))
   if (isCall) events.push(...beginCall(s, seq, actor, command, env))
   return accepted(seq, events)
+}
+
+/** Why this message is not taken, even from somebody who may write. Null: it is. */
+function refuseMessage(
+  s: TopicState,
+  command: PubCommand,
+  isCall: boolean,
+  env: Env,
+): CtrlPart | null {
+  const edited = editedBy(command.head)
+  if (edited > 0 && s.goneFor('', edited, edited + 1, env.now).length > 0) {
+    return policy(`message ${edited} is gone, and cannot be edited; leave head.replace out`)
+  }
+  return isCall ? refuseCall(s, env) : refuseImport(s, command, env.now)
 }
 
 /** `repeated`: an earlier call of the API has stored the message. */

@@ -299,6 +299,21 @@ describe('deleting messages', () => {
     expect(seqs(w)).toEqual([1, 3, 5, 7, 8, 9])
   })
 
+  test('what is gone for everybody cannot be edited, and the refusal uses up no number', () => {
+    const w = group(2)
+    const send = (n: number, head: string | null, alone = false): unknown =>
+      codes(w.run(ben, team, pub('again', { producer: 'zz', n, head, alone })))[0]
+    w.run(ben, team, del({ delseq: [{ low: 1 }] }))
+    expect(send(1, '{"replace":":1"}')).toBe(202)
+    w.run(anna, team, del({ delseq: [{ low: 1 }], hard: true }))
+    // The first is a repetition of what was stored.
+    expect([1, 2].map((n) => send(n, '{"replace":":1"}'))).toEqual([202, 422])
+    expect(seqs(w)).toEqual([2])
+    expect(send(2, null)).toBe(202)
+    // A node that numbers for its session goes on with the next.
+    expect([send(3, '{"replace":":3"}'), send(4, null, true)]).toEqual([422, 202])
+  })
+
   test('a long history goes in pieces, and is hidden at once', () => {
     const w = group()
     const total = maxErased + 50
