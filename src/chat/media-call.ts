@@ -143,7 +143,10 @@ function end(t: Turn, call: MediaCall, how: Ending, by: UserId | ''): void {
 /** Stores how the call stands now, as an edit of the message that began it. */
 function say({ s, env, d }: Turn, call: MediaCall, webrtc: string, durationMs?: number): void {
   const from = call.parties[0]?.uid ?? ''
-  const { seq: edited, content, mime } = call
+  const edited = call.seq
+  // Devices stop ringing by this message, so it is stored even if the first one is gone.
+  const isGone = s.goneFor('', edited, edited + 1, env.now).length > 0
+  const { content, mime } = isGone ? { content: '""', mime: undefined } : call
   const head = JSON.stringify({
     ...(mime === undefined ? {} : { mime }),
     replace: `:${edited}`,

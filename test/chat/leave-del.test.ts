@@ -314,6 +314,17 @@ describe('deleting messages', () => {
     expect([send(3, '{"replace":":3"}'), send(4, null, true)]).toEqual([422, 202])
   })
 
+  test('the end of a call does not bring back its deleted invitation', () => {
+    const w = people()
+    w.run(anna, chat, { kind: 'sub' })
+    w.run(anna, chat, pub('secret', { head: '{"webrtc":"started","mime":"secret"}' }))
+    w.run(anna, chat, del({ delseq: [{ low: 1 }], hard: true }))
+    w.told.clear()
+    w.ask(chat, { kind: 'call-end', seq: 1, isLate: true })
+    const head = '{"replace":":1","webrtc":"missed"}'
+    expect(w.told.get(chat)![0]).toMatchObject({ kind: 'data', head, content: '""' })
+  })
+
   test('a long history goes in pieces, and is hidden at once', () => {
     const w = group()
     const total = maxErased + 50
