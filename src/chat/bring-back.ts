@@ -100,6 +100,10 @@ export function bringBackTopic(
   const { description } = state
   description.tags = description.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
   description.epoch = (description.epoch ?? 0) + 1
+  // Members say whether this still holds when the topic enters their list; the others do when they come back.
+  description.suspended = description.suspended.filter(
+    (uid) => state.members.subscribed(uid) !== undefined,
+  )
   state.touchDescription()
   const t: Turn = { s: state, actor: nobody, env, d: draft() }
   for (const member of state.members.all()) if (member.subscribed) listed(t, member)

@@ -27,6 +27,8 @@ export type Fact =
       readonly notice?: ListNotice
       /** The user is a reader of that channel. */
       readonly chan?: boolean
+      /** The topic takes the user for suspended. If it is wrong either way, it hears `user-state`. */
+      readonly suspended?: boolean
     }
   /**
    * To a user: the account begins. Sent by the entity of the login name, which so decides alone.

@@ -116,6 +116,7 @@ export function unlisted(t: Turn, target: Member): void {
 }
 
 function toList(t: Turn, { uid, reader }: Member, gone: boolean, notice: ListNotice): void {
-  const fact: Fact = { kind: 'list', topic: t.s.name, gone, at: t.env.now, notice }
+  const state = t.s.description.suspended.includes(uid) ? { suspended: true } : {}
+  const fact: Fact = { kind: 'list', topic: t.s.name, gone, at: t.env.now, notice, ...state }
   t.d.outbox.push({ to: uid, fact: reader ? { ...fact, chan: true } : fact })
 }

@@ -140,11 +140,12 @@ export class User implements Entity {
     if (fact.kind === 'account') return this.#begin(fact.account, env)
     const { account } = this.#record
     if (fact.kind === 'list') {
-      const isGhost = account?.state === 'del' && !fact.gone
-      if (!isGhost) return { response: null, events: this.#listed(fact), outbox: [] }
-      // The topic came back out of a backup, and does not know that this user is gone.
-      const news: Fact = { kind: 'user-state', uid: this.name, state: 'del' }
-      return respond(null, [{ to: fact.topic, fact: news }])
+      // A topic that came back out of a backup does not know what has become of this user since.
+      const assumed = fact.suspended === true ? 'susp' : 'ok'
+      const state = fact.gone ? assumed : (account?.state ?? assumed)
+      const news: Fact = { kind: 'user-state', uid: this.name, state }
+      const outbox = state === assumed ? [] : [{ to: fact.topic, fact: news }]
+      return { response: null, events: this.#listed(fact), outbox }
     }
     if (fact.kind === 'secret-changed' && account !== null) {
       const { by, login, externalId, admin } = fact

@@ -5,7 +5,7 @@ import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxSwept } from '../../src/chat/topic-state.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
-import { anna, ben, carl, chat, limits, people, pub, team } from './world.ts'
+import { anna, ben, carl, chat, codes, limits, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const admin = 'operator root'
@@ -177,4 +177,29 @@ test('nobody sees the messages of a restore that was broken off, also in a chat 
     const { parts } = world.run(anna, chat, { kind: 'get', query: { what: ['data'] } } as never)
     expect(parts.flatMap((part) => (part.kind === 'history' ? part.ranges : []))).toEqual([])
   }
+})
+
+test.each([
+  ['susp', 'ok', 202],
+  ['ok', 'susp', 403],
+  ['susp', 'susp', 403],
+] as const)('a group whose owner was %s in the backup, and is %s now', (then, now, code) => {
+  w.ask(anna, { kind: 'set-state', state: then, admin })
+  backUp()
+  w.ask(team, { kind: 'close-topic', admin })
+  w.ask(anna, { kind: 'set-state', state: now, admin })
+  expect(restore(team)).toBe('ok')
+  w.run(ben, team, { kind: 'sub' })
+  expect(codes(w.run(ben, team, pub('four')))).toEqual([code])
+})
+
+test('a chat is not read-only for somebody who had left it, and is no longer suspended', () => {
+  w.run(ben, chat, { kind: 'sub' })
+  w.ask(ben, { kind: 'set-state', state: 'susp', admin })
+  w.run(ben, chat, { kind: 'leave', unsub: true })
+  backup.set(chat, [...w.rows.get(chat)!.values()])
+  w.ask(chat, { kind: 'close-topic', admin })
+  w.ask(ben, { kind: 'set-state', state: 'ok', admin })
+  expect(restore(chat)).toBe('ok')
+  expect(codes(w.run(anna, chat, pub('four'), { attached: true }))).toEqual([202])
 })
