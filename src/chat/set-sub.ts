@@ -56,7 +56,8 @@ function setOther(
   if (!isOwner && isBeyond(caller, asked, target?.given ?? 0)) return replies.denied
   if (target === undefined) {
     const answer = invite(t, caller, user, asked, command)
-    return s.members.subscribed(user) === undefined ? (banAbsent(t, user, asked) ?? answer) : answer
+    if (s.members.subscribed(user) !== undefined) return answer
+    return setAbsent(t, user, asked, answer === replies.rejected) ?? answer
   }
   if (target.reader) return setReader(t, target, asked)
   if (asked === undefined || asked === target.given) return replies.notModified
@@ -111,12 +112,20 @@ function setReader(t: Turn, reader: Member, asked: AccessMode | undefined): Ctrl
 
 /**
  * Bans a former member whom nobody can invite, or lifts the ban. Otherwise they could block the group whenever they leave, and
- * never be banned. They hear nothing of it. Null: that is not what is asked for.
+ * never be banned. One who `rejects` invitations also gets back what an admin took. They hear nothing of it. Null: that is not what is asked for.
  */
-function banAbsent({ s }: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart | null {
+function setAbsent(
+  { s }: Turn,
+  user: UserId,
+  asked: AccessMode | undefined,
+  rejects: boolean,
+): CtrlPart | null {
   const former = s.members.get(user)
   if (former === undefined || asked === undefined) return null
-  if (((asked & J) === 0) === former.banned) return former.banned ? replies.notModified : null
+  const bans = (asked & J) === 0
+  if (bans && former.banned) return replies.notModified
+  const givesBack = rejects && (asked & former.taken) !== 0
+  if (bans === former.banned && !givesBack) return null
   s.members.giveFormer(former, asked & ~O)
   return ok({ acs: acs(0, former.given), user })
 }

@@ -43,3 +43,18 @@ test.each([
   w.run(ben, team, join)
   expect(codes(w.run(ben, team, pub('again')))).toEqual(written)
 })
+
+test('who blocks a group and leaves can get a right back', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, join)
+  w.run(anna, team, give(ben, 'JRP'))
+  w.run(ben, team, { kind: 'set', sub: { mode: 'N' } })
+  w.run(ben, team, leave)
+  const given = w.run(anna, team, give(ben, 'JRWP'))
+  expect([codes(given), given.events]).toEqual([[200], []])
+  // With nothing to give back it is an invitation.
+  expect(codes(w.run(anna, team, give(ben, 'JRWP')))).toEqual([403])
+  w.run(ben, team, join)
+  expect(codes(w.run(ben, team, pub('again')))).toEqual([202])
+})
