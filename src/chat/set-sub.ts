@@ -162,6 +162,9 @@ function invite(
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
   const member = s.enter(user, env.now, false)
   if (asked !== undefined && wasMember) member.give(given)
+  // In a channel `given` is lost by a time as a reader, so what the admin holds back counts as taken.
+  if (asked !== undefined && s.description.channel)
+    member.taken |= s.description.defaults.auth & ~(asked | J)
   setRights(t, member, { want, given })
   tellModes(t, member, undefined)
   listed(t, member)

@@ -31,10 +31,7 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
       return policy(`a channel has at most ${most} readers (max-channel-readers)`)
     }
   } else if (members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
-  const lacked = lackedRights(t)
   const member = s.enter(actor.uid, env.now, actor.asChan)
-  // The `given` of a reader does not say what they lacked as a member.
-  if (member.reader) member.taken = lacked
   member.want = rights.want
   member.given = rights.given
   tellModes(t, member, undefined)
@@ -59,15 +56,10 @@ function usualRights({ s, actor }: Turn): AccessMode {
   return newcomerMode(actor.level, defaults, channel) & ~O
 }
 
-/** What somebody who has left would not get, although newcomers do, or an admin has taken it. */
-function lackedRights(t: Turn): AccessMode {
-  const before = t.s.members.get(t.actor.uid)
-  return before === undefined ? 0 : before.taken | (usualRights(t) & ~before.ceiling)
-}
-
 function readerRights(t: Turn, asked: AccessMode | undefined): Rights | null {
-  const given = channelReaderMode & ~lackedRights(t)
-  if (t.s.members.get(t.actor.uid)?.banned === true || (given & R) === 0) return null
+  const before = t.s.members.get(t.actor.uid)
+  const given = channelReaderMode & ~(before?.taken ?? 0)
+  if (before?.banned === true || (given & R) === 0) return null
   const want = ((asked ?? channelReaderMode) & channelReaderMode) | J | R
   return { want, given }
 }

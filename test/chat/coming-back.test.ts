@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { Command, SubCommand } from '../../src/chat/command.ts'
 import { maxGone } from '../../src/chat/members.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { TopicState } from '../../src/chat/topic-state.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { openGroupTopic } from '../../src/session/open-groups.ts'
@@ -166,6 +167,25 @@ test('who may not write is not forgotten, however many leave after him', () => {
     const actor = w.actor(userIdFromHalves(1, i), team)
     for (const command of [sub(), leave]) entity.evaluate(actor, command, w.env(team))
   }
+  expect(enter(w, ben, team)).toBe(200)
+  expect(codes(w.run(ben, team, pub('again')))).toEqual([403])
+})
+
+test('who had less only because the defaults were lower reads a channel as a stranger does', () => {
+  const w = group({ create: 'chn', desc: { defacs: { auth: 'JWP' } } })
+  enter(w, ben, team)
+  w.run(ben, team, leave)
+  w.run(anna, team, { kind: 'set', desc: { defacs: { auth: 'JRWP' } } })
+  expect(codes(w.run(ben, team, sub(), asChan))).toEqual([200])
+  const { members } = new TopicState(team, [...w.rows.get(team)!.values()])
+  expect(members.get(ben)!.isRestricted).toBe(false)
+})
+
+test('who was invited without the right to write does not get it by reading the channel', () => {
+  const w = group({ create: 'chn', desc: { defacs: { auth: 'JRWP' } } })
+  w.run(anna, team, give('JRP'))
+  w.run(ben, team, leave)
+  for (const command of [sub(), leave]) w.run(ben, team, command, asChan)
   expect(enter(w, ben, team)).toBe(200)
   expect(codes(w.run(ben, team, pub('again')))).toEqual([403])
 })
