@@ -27,14 +27,14 @@
 
   /**
    * All rows with those of another page, newest first. An edit is a message of its own, and stands for the one that it
-   * replaced; of several the last one counts.
+   * replaced if both have the same author; of several the last one counts.
    * @param {Row[]} rows @param {Message[]} messages @returns {Row[]}
    */
   const merged = (rows, messages) => {
-    const byPlace = new Map(rows.map((row) => [`${row.topic} ${row.seq}`, row]))
+    const byPlace = new Map(rows.map((row) => [`${row.topic} ${row.seq} ${row.from}`, row]))
     for (const { topic, from, seq: version, ts, head, content } of messages) {
       const seq = (typeof head?.replace === 'string' && Number(head.replace.slice(1))) || version
-      const place = `${topic} ${seq}`
+      const place = `${topic} ${seq} ${from}`
       if ((byPlace.get(place)?.version ?? 0) < version)
         byPlace.set(place, { topic, seq, from, ts, text: readable(content), version })
     }

@@ -53,6 +53,19 @@ test('an edit stands for the message that it replaced, whichever comes first', (
     expect(merged([], messages)).toMatchObject([{ seq: 3, text: 'lunch on Friday at 1' }])
 })
 
+test('an edit by somebody else does not take the place of a message', () => {
+  const old = { ...said('grpA', 3, 10, 'lunch on Friday'), from: 'usrA' }
+  const forged = { ...said('grpA', 8, 20, 'no lunch'), from: 'usrB', head: { replace: ':3' } }
+  for (const [first, second] of [
+    [old, forged],
+    [forged, old],
+  ] as const)
+    expect(merged(merged([], [first]), [second])).toMatchObject([
+      { from: 'usrB', text: 'no lunch' },
+      { from: 'usrA', text: 'lunch on Friday' },
+    ])
+})
+
 test('names of files count as text', () => {
   const content = { txt: 'the menu', ent: [{ tp: 'EX', data: { name: 'lunch.pdf' } }, {}] }
   expect(merged([], [said('grpA', 1, 10, content)])).toMatchObject([
