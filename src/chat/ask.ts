@@ -9,16 +9,18 @@ import type { AuditEntry } from './audit.ts'
 import type { RestoreRequest } from './bring-back.ts'
 import type { NoticeRequest, NoticeResponse } from './devices.ts'
 import type { NewAccount } from './fact.ts'
-import type { FileRequest } from './file-request.ts'
+import type { FileRequest, FileUsage } from './file-request.ts'
 import type { IdempotencyRequest, KeyedRequest } from './idempotency-keys.ts'
 import type { ReactionsRequest } from './imported-reactions.ts'
 import type { Invitation, InvitationRequest } from './invitations.ts'
+import type { Shown, ShownRequest } from './oldest-shown.ts'
 import type { TopicPart } from './moderate.ts'
 import type { ScheduleRequest, ScheduleResponse } from './scheduled.ts'
 
 /** Requests of the cluster itself to an entity: edges and account handling send them, not clients. */
 export type EntityRequest =
   | RestoreRequest
+  | ShownRequest
   /** User: the user's public card. → UserCard | null (no such user) */
   | { readonly kind: 'card' }
   /**
@@ -203,6 +205,7 @@ export const entityRequests = {
   'device-remove': { of: ['user'], repeat: 'again' },
   notice: { of: ['user'], repeat: 'again' },
   'notice-readers': { of: ['conversation'], repeat: 'again' },
+  shown: { of: ['conversation'], repeat: 'again' },
   erase: { of: ['conversation'], repeat: 'once' },
   'close-topic': { of: ['conversation'], repeat: 'once' },
   'give-topic': { of: ['conversation'], repeat: 'again' },
@@ -369,16 +372,12 @@ export interface FoundFile {
   readonly shown: boolean
 }
 
-export interface FileUsage {
-  readonly files: number
-  readonly bytes: number
-}
-
 export type EntityResponse =
   | NoticeResponse
   | RightCode
   | FoundFile
   | FileUsage
+  | Shown
   | UserCard
   | MeRow
   | RowTimes

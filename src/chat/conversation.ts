@@ -29,6 +29,7 @@ import { memberOrVisitor } from './open-group.ts'
 import type { Outcome, Write } from './outcome.ts'
 import { draft, malformedReply, refuse, replies, respond } from './replies.ts'
 import { noticeReaders } from './notice-readers.ts'
+import { oldestShown } from './oldest-shown.ts'
 import { newcomerMode } from './rights.ts'
 import { dismiss, moderate, topicFacts } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
@@ -133,6 +134,8 @@ export class Conversation implements Entity {
         endCall(t, ask.seq, ask.isLate)
         return this.#tellingFiles({ response: true, events: t.d.events, outbox: t.d.outbox })
       }
+      case 'shown':
+        return respond(oldestShown(this.#state, ask, env.now))
       case 'notice-readers':
         return respond(noticeReaders(this.#state, ask, env.now))
       case 'schedule':

@@ -19,3 +19,8 @@ export type FileRequest =
   | { readonly kind: 'file-find' }
   /** File: removes it if nothing has named it for so long. → true if it was removed */
   | { readonly kind: 'file-sweep'; readonly graceMs: number }
+
+export interface FileUsage {
+  readonly files: number
+  readonly bytes: number
+}

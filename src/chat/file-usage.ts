@@ -1,5 +1,6 @@
 import { isRequestOf } from './ask.ts'
-import type { EntityRequest, FileUsage } from './ask.ts'
+import type { EntityRequest } from './ask.ts'
+import type { FileUsage } from './file-request.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'
 import type { Fact } from './fact.ts'
 import type { Outcome, Write } from './outcome.ts'

@@ -39,7 +39,7 @@ export class Inspection {
     this.#calls = calls
   }
 
-  /** Messages of [low, high) in rising order, as many as one page holds. Undefined: no answer in time. */
+  /** Messages of [low, high) that are not gone for everybody, in rising order, as many as one page holds. Undefined: no answer in time. */
   async messages(
     topic: TopicName,
     low: number,

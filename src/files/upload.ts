@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import type { EntityRequest, EntityResponse, FileFacts, FileUsage } from '../chat/ask.ts'
+import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
+import type { FileUsage } from '../chat/file-request.ts'
 import { usageOf, usageOfAll } from '../chat/file-manifest.ts'
 import { Unanswered } from '../edge/topics.ts'
 import { timeText } from '../edge/times.ts'

@@ -1,4 +1,6 @@
 import type { EntityRequest } from '../chat/ask.ts'
+import type { Shown } from '../chat/oldest-shown.ts'
+import type { Span } from '../chat/seq-ranges.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
 import type { FoundInMessages, MessageLookUp } from '../chat/message-look-up.ts'
 import { lookUpMessages } from '../partition/look-up.ts'
@@ -92,12 +94,14 @@ export class OwnerReads {
     const [, call, topic, low, high, pageBytes] = m
     // The edge may have heard of these messages from a later owner. Only a confirmed owner has all
     // of them.
-    partition.ask(topic, confirmation, {
-      released: (_result, _receipts, after) => {
+    const ask = { kind: 'shown', low, high } as const
+    partition.ask(topic, ask, {
+      released: ({ response }, _receipts, after) => {
         const read: OpenRead = { from, call, partition }
-        const most = { limit: limits.maxHistoryPage, maxBytes: pageBytes }
+        // Rows of messages that are gone stay until a sweep comes by.
+        const spans = (response as Shown | null)?.spans ?? []
         const find = (rows: PartitionRows): Promise<PastPage> =>
-          rows.ascending(entityKey(topic), low, high, most)
+          pageOf(rows, entityKey(topic), spans, high, pageBytes)
         this.#page(read, after, pageBytes, find)
       },
       refused: (why) => this.#refuse(from, call, partition.id, why),
@@ -170,6 +174,27 @@ export class OwnerReads {
       )
     })
   }
+}
+
+/** The messages of `spans`, up to the one that brings them to `maxBytes`. More may follow below `high`. */
+async function pageOf(
+  rows: PartitionRows,
+  entity: Uint8Array,
+  spans: readonly Span[],
+  high: number,
+  maxBytes = Infinity,
+): Promise<PastPage> {
+  const messages: PastMessage[] = []
+  let bytes = 0
+  for (const [from, to] of spans) {
+    if (bytes >= maxBytes) break
+    const most = { limit: to - from, maxBytes: maxBytes - bytes }
+    const page = await rows.ascending(entity, from, to, most)
+    messages.push(...page.messages)
+    bytes += page.bytes
+  }
+  const last = messages.at(-1)?.seq ?? high
+  return { messages, cutAt: last + 1 < high ? last : null, bytes }
 }
 
 function pageMessage({ seq, message }: PastMessage): PageMessage {

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import { p2pName } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { account, Client, World } from './world.ts'
+
+test('administrators are not shown what has expired, even if its rows are still there', async () => {
+  const world = await new World(3, 10_000_000, 1).start(1)
+  const anna = new Client(world, 2, userIdFromHalves(1, 1), 's1')
+  const ben = userIdFromHalves(1, 2)
+  await account(world, 2, anna.uid, 'anna')
+  await account(world, 2, ben, 'ben')
+  const chat = p2pName(anna.uid, ben)
+  await anna.sub(chat)
+  const write = async (count: number): Promise<void> => {
+    for (let n = 0; n < count; n++) {
+      anna.publish(chat, `${n}`)
+      await world.settle(0)
+    }
+  }
+  const keep = (seconds: number) => anna.ask(chat, { kind: 'set', aux: { keep: seconds } })
+  const read = async (low: number): Promise<number[]> => {
+    const page = world.node(3).hub.inspection.messages(chat, low, Number.MAX_SAFE_INTEGER)
+    await world.settle()
+    return (await page)!.map(([seq]) => seq)
+  }
+  await write(1)
+  await keep(60)
+  await write(150)
+  expect(await read(1)).toHaveLength(100)
+  world.time.advance(61_000)
+  expect(await read(1)).toEqual([1])
+  // More than a page is hidden, and what follows is found all the same.
+  await write(1)
+  expect([await read(1), await read(2), await read(153)]).toEqual([[1, 152], [152], []])
+})
