@@ -70,8 +70,8 @@ function newEdges({ state, reports }: Scene): MetaCommand[] {
 /**
  * Computes which nodes should hold each partition. Active members hold partitions, draining ones
  * give theirs away, joining and removed ones and edges do not count. Returns the table in force itself if it
- * already says so. For the largest clusters this takes up to half a second, so keep the result:
- * {@link PreferredTable}.
+ * already says so. With 4,096 partitions this takes some tenths of a second (docs/internals/ring.md), so keep the
+ * result: {@link PreferredTable}.
  */
 export function preferredTable(state: MetaState): Table {
   const { partitions, replicationFactor, vnodes, table: previous } = state

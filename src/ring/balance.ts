@@ -1,4 +1,5 @@
 import { assert, sometimes } from '../assert.ts'
+import { MinHeap } from './min-heap.ts'
 
 /**
  * What there is to balance. Places stand for nodes; places and partitions are numbered from 0.
@@ -13,10 +14,10 @@ export interface Balance {
   readonly held: number[][]
   /**
    * True if the partition may take a place that it does not hold yet, once `leaving` is gone (-1:
-   * nobody leaves).
+   * nobody leaves). The answer may change only when the places of this partition do.
    */
   allows(partition: number, place: number, leaving: number): boolean
-  /** How early the partition's walk meets the place. Lower is better. */
+  /** How early the partition's walk meets the place: a whole number from 0. Lower is better. */
   rank(partition: number, place: number): number
 }
 
@@ -78,11 +79,17 @@ class Loads {
   readonly #on: Set<number>[]
   /** The places that each partition had at the start. */
   readonly #before: readonly (readonly number[])[]
+  /**
+   * At [from][to]: the turns of the partitions that may be able to move that way. Without these each
+   * move would look at all partitions of its place. A queue is made when it is first needed.
+   */
+  readonly #queues: Map<number, MinHeap>[]
 
   constructor(input: Balance) {
     this.input = input
     this.#before = input.held.map((places) => [...places])
     this.#on = Array.from({ length: input.places }, () => new Set<number>())
+    this.#queues = this.#on.map(() => new Map())
     input.held.forEach((places, partition) => {
       for (const place of places) this.#on[place]!.add(partition)
     })
@@ -104,11 +111,8 @@ class Loads {
   }
 
   canShift(from: number, to: number, freshOnly: boolean): boolean {
-    for (const partition of this.#on[from]!) {
-      if (freshOnly && !this.#isFresh(partition, from)) continue
-      if (this.#mayTake(partition, to, from)) return true
-    }
-    return false
+    const partition = this.#next(from, to)
+    return partition >= 0 && (!freshOnly || this.#isFresh(partition, from))
   }
 
   /**
@@ -154,28 +158,53 @@ class Loads {
   add(partition: number, place: number): void {
     this.input.held[partition]!.push(place)
     this.#on[place]!.add(partition)
+    this.#requeue(partition)
   }
 
-  /**
-   * Which partition moves from `from` to `to`: one that was placed in this run, else the one whose
-   * walk meets `to` first, else the lowest.
-   */
   #hop(from: number, to: number): void {
-    let best = -1
-    let bestRank = Number.POSITIVE_INFINITY
-    for (const partition of this.#on[from]!) {
-      const rank = this.input.rank(partition, to) + (this.#isFresh(partition, from) ? 0 : settled)
-      const isBetter = rank < bestRank || (rank === bestRank && partition < best)
-      if (isBetter && this.#mayTake(partition, to, from)) {
-        best = partition
-        bestRank = rank
-      }
-    }
+    const best = this.#next(from, to)
     assert(best >= 0, 'RING-5', { from, to })
     const held = this.input.held[best]!
     held[held.indexOf(from)] = to
     this.#on[from]!.delete(best)
     this.#on[to]!.add(best)
+    this.#requeue(best)
+  }
+
+  /** The partition whose turn it is to move from `from` to `to`; -1 if none can. */
+  #next(from: number, to: number): number {
+    const queue = this.#queue(from, to)
+    for (let turn = queue.least; turn !== undefined; turn = queue.least) {
+      const partition = turn % this.input.held.length
+      if (this.#on[from]!.has(partition) && this.#mayTake(partition, to, from)) return partition
+      queue.removeLeast()
+    }
+    return -1
+  }
+
+  #queue(from: number, to: number): MinHeap {
+    let queue = this.#queues[from]!.get(to)
+    if (queue !== undefined) return queue
+    this.#queues[from]!.set(to, (queue = new MinHeap()))
+    for (const partition of this.#on[from]!) queue.add(this.#turn(partition, from, to))
+    return queue
+  }
+
+  /** The places of the partition have changed, so it may be able to go where it could not before. */
+  #requeue(partition: number): void {
+    for (const from of this.input.held[partition]!) {
+      for (const [to, queue] of this.#queues[from]!) queue.add(this.#turn(partition, from, to))
+    }
+  }
+
+  /**
+   * The order in which partitions move from `from` to `to`, as one number: first those that were
+   * placed in this run, then those whose walk meets `to` first, then the lowest. Nodes of all
+   * versions must agree on it.
+   */
+  #turn(partition: number, from: number, to: number): number {
+    const rank = this.input.rank(partition, to) + (this.#isFresh(partition, from) ? 0 : settled)
+    return rank * this.input.held.length + partition
   }
 
   /** True if the partition was placed at `from` in this run. */

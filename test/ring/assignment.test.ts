@@ -239,6 +239,18 @@ describe('zones and weights', () => {
   })
 })
 
+test.each([
+  [3, 4, 0, 'eb533dd79c083c52'],
+  [3, 9, 0, 'e33d2d2ca094af3b'],
+  [3, 6, 3, 'c5f273555210fc93'],
+  [9, 3, 0, 'b4ffd75713c8b809'],
+])('from %i to %i nodes in %i zones the table is that of 0.2.0', (from, to, zones, hash) => {
+  const members = (count: number): RingMember[] =>
+    nodes(count).map((it, at) => (zones === 0 ? it : { ...it, zone: `z${at % zones}` }))
+  const previous = place(members(from), { partitions: 4_096 })
+  expect(tableHash(place(members(to), { partitions: 4_096, previous }))).toBe(hash)
+})
+
 describe('what cannot be', () => {
   const table = place(nodes(3))
   test.each([

@@ -45,6 +45,23 @@ describe('balance', () => {
     expect(held).toEqual([[0], [2], [3], [1]])
   })
 
+  test('a move does not look at all partitions of its place', () => {
+    const held = Array.from({ length: 1_024 }, () => [0])
+    const shares = [256, 256, 256, 256]
+    let asked = 0
+    balance({
+      places: 4,
+      slots: 1,
+      floor: shares,
+      cap: shares,
+      held,
+      allows: () => ++asked > 0,
+      rank: (partition, place) => (asked++, free.rank(partition, place)),
+    })
+    expect(held.filter(([place]) => place === 0)).toHaveLength(256)
+    expect(asked).toBeLessThan(10 * held.length)
+  })
+
   test('RING-4: bounds that cannot be met are noticed', () => {
     const held = [[], [], []]
     const input = { places: 2, slots: 1, floor: [0, 0], cap: [1, 1], held, ...free }
