@@ -240,6 +240,8 @@ export class OwnerTopic {
     }
     for (const [, uid] of sids) this.#notices.wasHere(uid)
     this.#notices.repeat()
+    // All may have left while the report waited for an owner.
+    if (sids.length === 0 && watchers.length === 0) this.trim(node)
   }
 
   /** The rules have told the rights of a user who listens on some node. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
-import { p2pName } from '../../src/ids/topic-name.ts'
+import { fndTopic, grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { J } from '../../src/chat/access-mode.ts'
@@ -60,6 +60,18 @@ test('topics that nobody could enter are not kept at their owner', async () => {
   for (let i = 0; i < 20; i++) {
     const name = `grpAbcDefGhi${String.fromCharCode(65 + i)}k` as never
     expect(await scene.client(1).sub(name)).toMatchObject({ code: 404 })
+  }
+  await world.settle(1_500)
+  expect(world.node(1).owner.topicCount).toBe(before)
+})
+
+test('reports that name nobody leave nothing at the owner', async () => {
+  const scene = await Scene.make(apart, 2)
+  const { world } = scene
+  const [a, b] = [scene.client(0), scene.client(1)]
+  const before = world.node(1).owner.topicCount
+  for (const name of [grpTopic(7, 8), p2pName(a.uid, b.uid), fndTopic(a.uid)]) {
+    world.post(3, 1, [topicKinds.interest, 999, name, [], []])
   }
   await world.settle(1_500)
   expect(world.node(1).owner.topicCount).toBe(before)
