@@ -26,8 +26,8 @@ export interface Watching {
 export class Presence {
   readonly #edges = new Map<NodeIndex, Edge>()
   #ghosts: ReadonlyMap<NodeIndex, Edge> = noGhosts
-  /** The number of attached sessions of each user, over all nodes. Every arrival needs it. */
-  readonly #sessions = new Map<UserId, number>()
+  /** The attached sessions of each user, over all nodes. Most have one, and a set would cost memory. */
+  readonly #sessions = new Map<UserId, SessionId | Set<SessionId>>()
   /** Those of them who read a channel. Nobody is told when they come and go. */
   #readers: Set<UserId> | null = null
 
@@ -83,18 +83,15 @@ export class Presence {
 
   /** Returns true if it was the user's last session. */
   detach(node: NodeIndex, sid: SessionId, uid: UserId): boolean {
-    const had = this.#edges.get(node)?.sids.delete(sid) === true
-    const wasGhost = this.#ghosts.get(node)?.sids.delete(sid) === true
-    if (had || wasGhost) this.#count(uid, -1)
-    return (had || wasGhost) && !this.attached(uid)
+    return this.#remove(node, sid) && !this.attached(uid)
   }
 
   /** Detaches all sessions of a user who was evicted or has left for good. */
   evict(uid: UserId): void {
-    for (const edges of [this.#edges, this.#ghosts]) {
-      for (const { sids } of edges.values()) {
-        for (const [sid, user] of sids) if (user === uid) sids.delete(sid)
-      }
+    const own = this.#sessions.get(uid)
+    if (own === undefined) return
+    for (const { sids } of [...this.#edges.values(), ...this.#ghosts.values()]) {
+      for (const sid of own instanceof Set ? own : [own]) sids.delete(sid)
     }
     this.#sessions.delete(uid)
     this.#readers?.delete(uid)
@@ -208,7 +205,7 @@ export class Presence {
     const ghost = this.#ghosts.get(node)
     this.#dropGhosts(node)
     const users = new Set(ghost?.sids.values() ?? [])
-    for (const uid of ghost?.sids.values() ?? []) this.#count(uid, -1)
+    for (const [sid, uid] of ghost?.sids ?? []) this.#forget(uid, sid)
     for (const uid of ghost?.watchers.keys() ?? []) users.add(uid)
     return users
   }
@@ -247,14 +244,31 @@ export class Presence {
   }
 
   #enter(edge: Edge, node: NodeIndex, sid: SessionId, uid: UserId): void {
-    const known = edge.sids.has(sid) || this.#ghosts.get(node)?.sids.delete(sid) === true
-    if (!known) this.#count(uid, 1)
+    const ghost = this.#ghosts.get(node)
+    const before = edge.sids.get(sid) ?? ghost?.sids.get(sid)
+    if (before !== undefined && before !== uid) this.#forget(before, sid)
+    ghost?.sids.delete(sid)
     edge.sids.set(sid, uid)
+    const own = this.#sessions.get(uid) ?? sid
+    if (own instanceof Set) own.add(sid)
+    else this.#sessions.set(uid, own === sid ? sid : new Set([own, sid]))
   }
 
-  #count(uid: UserId, by: 1 | -1): void {
-    const count = (this.#sessions.get(uid) ?? 0) + by
-    if (count > 0) return void this.#sessions.set(uid, count)
+  /** Returns false if the node has no such session. */
+  #remove(node: NodeIndex, sid: SessionId): boolean {
+    const [edge, ghost] = [this.#edges.get(node), this.#ghosts.get(node)]
+    const uid = edge?.sids.get(sid) ?? ghost?.sids.get(sid)
+    if (uid === undefined) return false
+    edge?.sids.delete(sid)
+    ghost?.sids.delete(sid)
+    this.#forget(uid, sid)
+    return true
+  }
+
+  #forget(uid: UserId, sid: SessionId): void {
+    const own = this.#sessions.get(uid)
+    if (own instanceof Set) own.delete(sid)
+    if (own instanceof Set && own.size > 0) return
     this.#sessions.delete(uid)
     this.#readers?.delete(uid)
   }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { Presence } from '../../src/owner/presence.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
@@ -190,6 +190,29 @@ test('presence counts a session once, whoever tells of it and how often', () => 
   expect([presence.attached(u), presence.agentOf(v)]).toEqual([false, undefined])
   expect(presence.detach(1, 's2', v)).toBe(true)
   expect(presence.active).toBe(false)
+})
+
+test('evicting a user takes their sessions everywhere, and looks at no others', () => {
+  const presence = new Presence()
+  for (let i = 0; i < 100; i++) presence.attach(1, `v${i}`, v)
+  for (const node of [1, 2, 3]) presence.attach(node, `u${node}`, u)
+  presence.orphan(3)
+  const walks = vi.spyOn(Map.prototype, Symbol.iterator)
+  presence.evict(u)
+  presence.evict(w)
+  const walked = [...walks.mock.contexts] as Map<unknown, unknown>[]
+  walks.mockRestore()
+  expect(walked.filter((map) => map.has('v0'))).toHaveLength(0)
+  expect([presence.sessions, [...presence.users]]).toEqual([100, [v]])
+})
+
+test('a session that is reported for another user no longer counts for the first', () => {
+  const presence = new Presence()
+  presence.attach(1, 's1', u)
+  presence.retell(1, [['s1', v, '']], [])
+  expect([...presence.users]).toEqual([v])
+  presence.evict(v)
+  expect(presence.sessions).toBe(0)
 })
 
 test('readers of a channel do not make it active', () => {
