@@ -1,14 +1,16 @@
 import type { Entity, Row } from '../chat/entity.ts'
 import { openEntity, openInSteps, rowsPerStep } from '../chat/open.ts'
+import { respond } from '../chat/replies.ts'
 import { NewerFormat } from '../errors.ts'
-import type { Timers } from '../ports.ts'
+import type { GroupId } from '../ids/group-id.ts'
+import type { Logger, Timers } from '../ports.ts'
 import { StoreBroken } from '../store/store.ts'
 import type { Slot } from './entity-cache.ts'
 import type { PartitionMeters } from './meters.ts'
 import type { PartitionDeps } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
 
-/** Thrown instead of any rule of an entity whose rows cannot be parsed. Nothing has changed. */
+/** Thrown for each request to an entity whose rows cannot be parsed. Nothing has changed. */
 export class Unreadable extends Error {
   override readonly name = 'Unreadable'
 }
@@ -49,17 +51,32 @@ export class EntityOpener {
         { partition: id, entity: slot.name, error: String(error), cure },
         'a row cannot be parsed: all requests to this entity are refused',
       )
-      return unreadable(slot.name)
+      return unreadable(slot.name, id, logger)
     }
   }
 }
 
-/** Stands in memory in the place of the entity, so that its rows are not read again for each request. */
-function unreadable(name: string): Entity {
+/**
+ * Stands in memory in the place of the entity, so that its rows are not read again for each request. It drops the messages of
+ * other partitions: a refused one would come again, and hold up all behind it. The log tells of the 1st, 10th, 100th and so on.
+ */
+function unreadable(name: string, partition: GroupId, logger: Logger): Entity {
   const refuse = (): never => {
     throw new Unreadable(name)
   }
-  const rules = { evaluate: refuse, ask: refuse, fact: refuse }
+  let lost = 0
+  let nextTold = 1
+  const drop: Entity['fact'] = ({ kind }) => {
+    if (++lost === nextTold) {
+      nextTold *= 10
+      logger.error(
+        { partition, entity: name, fact: kind, lost },
+        'a row cannot be parsed: messages from other partitions to this entity are lost',
+      )
+    }
+    return respond(null)
+  }
+  const rules = { evaluate: refuse, ask: refuse, fact: drop }
   return { name, ...rules, takeWrites: () => [], weight: () => 512 }
 }
 

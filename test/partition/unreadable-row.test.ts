@@ -45,22 +45,25 @@ test.each(['head', 'description'] as const)(
   },
 )
 
-test('a message from another partition to such a topic does not hold up later ones', async () => {
+test('messages from another partition to such a topic are dropped at once, and few are logged', async () => {
   const it = await withBadRow(selfKeys.description)
   const fact = { kind: 'tag', target: uid, gone: false } as never
-  const messages = [topic, 'tag:a'].map((to, at) => ({ counter: at + 1, item: { to, fact } }))
+  const targets = [...Array.from({ length: 120 }, () => topic), 'tag:a']
+  const messages = targets.map((to, at) => ({ counter: at + 1, item: { to, fact } }))
   const answers: (number | null)[] = []
-  for (let i = 0; i < 2; i++) {
-    it.partition.receiveOutbox(
-      2,
-      messages,
-      (upTo) => answers.push(upTo),
-      () => {},
-    )
-    await it.run()
-    await it.commit()
-  }
-  expect(answers).toEqual([null, 2])
+  const taken: string[] = []
+  it.partition.receiveOutbox(
+    2,
+    messages,
+    (upTo) => answers.push(upTo),
+    (entity) => taken.push(entity),
+  )
+  await it.run()
+  await it.commit()
+  expect(answers).toEqual([121])
+  expect(taken).toEqual(targets)
+  expect(it.told).not.toContain('lost')
+  expect(it.errors.slice(1)).toMatchObject([1, 10, 100].map((lost) => ({ entity: topic, lost })))
   expect(await it.store.get(it.key)).toEqual(Uint8Array.of(1))
 })
 
