@@ -2,7 +2,7 @@ import { accountFacts } from '../chat/administer.ts'
 import type { AccountFacts, TopicFacts } from '../chat/ask.ts'
 import { decodeMessage } from '../chat/message-row.ts'
 import { topicFacts } from '../chat/moderate.ts'
-import { numberFromKey } from '../chat/row-bytes.ts'
+import { ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
 import { isIn } from '../chat/seq-ranges.ts'
@@ -28,7 +28,7 @@ export async function* showFromBackup(
   manifest: BackupManifest,
   from: Repository,
   name: TopicName,
-): AsyncGenerator<object> {
+): AsyncGenerator<BackupLine> {
   const uid = parseUserId(name)
   for await (const line of linesOf(partsOf(manifest, from, new Set([name])))) {
     yield line
@@ -36,7 +36,8 @@ export async function* showFromBackup(
     const topics = new Set([...line.topics, ...line.leftTopics])
     for await (const other of linesOf(partsOf(manifest, from, topics))) {
       const isWritten = other.kind === 'message' || other.kind === 'scheduled'
-      if (isWritten && other.from === uid) yield other
+      // What cannot be read may be theirs.
+      if (other.kind === 'unreadable' || (isWritten && other.from === uid)) yield other
     }
   }
 }
@@ -49,7 +50,7 @@ export function exportBackup(
   return linesOf(partsOf(manifest, from, null))
 }
 
-type BackupLine =
+export type BackupLine =
   | ({ readonly kind: 'account' } & AccountFacts)
   | ({ readonly kind: 'topic' } & TopicFacts)
   | {
@@ -62,32 +63,61 @@ type BackupLine =
       readonly content: unknown
     }
   | SeenScheduled
+  /** Stands for what is left out, because a row cannot be parsed. `seq`: of a message. */
+  | {
+      readonly kind: 'unreadable'
+      readonly what: 'account' | 'topic' | 'message' | 'scheduled'
+      readonly name: TopicName
+      readonly seq?: number
+    }
 
 async function* linesOf(parts: AsyncIterable<Part>): AsyncGenerator<BackupLine> {
-  let hidden: readonly Span[] = []
+  /** Undefined: nobody knows which messages of the topic were deleted, so none is shown. */
+  let hidden: readonly Span[] | undefined = []
   for await (const { name, rows, areMessages } of parts) {
     if (areMessages) {
-      for (const row of rows) {
-        const seq = numberFromKey(row.key)
-        if (isIn(hidden, seq)) continue
-        const { from, ts, head, content } = decodeMessage(row.value)
-        const texts = { head: read(head), content: read(content) }
-        yield { kind: 'message', topic: name, seq, from, ts, ...texts }
-      }
+      if (hidden !== undefined) yield* messageLines(name, rows, hidden)
       continue
     }
     const uid = parseUserId(name)
     if (uid !== null) {
-      const account = accountFacts(uid, new UserRecord(rows))
-      if (account !== null) yield { kind: 'account', ...account }
+      const account = ifReadable(() => accountFacts(uid, new UserRecord(rows)))
+      if (account === undefined) yield { kind: 'unreadable', what: 'account', name }
+      else if (account !== null) yield { kind: 'account', ...account }
       continue
     }
     if (kindOf(name) === 'fnd') continue
-    const state = new TopicState(name, rows)
-    hidden = state.hiddenFrom('', 1, state.head.seq + 1)
-    const topic = topicFacts(state)
-    if (topic !== null) yield { kind: 'topic', ...topic }
-    for (const it of state.rare.scheduled.everyone()) yield seenScheduled(name, it)
+    const state = ifReadable(() => new TopicState(name, rows))
+    hidden = state?.hiddenFrom('', 1, state.head.seq + 1)
+    if (state === undefined) yield { kind: 'unreadable', what: 'topic', name }
+    else yield* topicLines(name, state)
+  }
+}
+
+function* topicLines(name: TopicName, state: TopicState): Generator<BackupLine> {
+  const topic = topicFacts(state)
+  if (topic !== null) yield { kind: 'topic', ...topic }
+  for (const it of state.rare.scheduled.everyone()) {
+    yield (
+      ifReadable(() => seenScheduled(name, it)) ?? { kind: 'unreadable', what: 'scheduled', name }
+    )
+  }
+}
+
+function* messageLines(
+  name: TopicName,
+  rows: readonly TopicRow[],
+  hidden: readonly Span[],
+): Generator<BackupLine> {
+  for (const row of rows) {
+    const seq = numberFromKey(row.key)
+    if (isIn(hidden, seq)) continue
+    const line = ifReadable((): BackupLine => {
+      const { from, ts, head, content } = decodeMessage(row.value)
+      const texts = { head: read(head), content: read(content) }
+      return { kind: 'message', topic: name, seq, from, ts, ...texts }
+    })
+    yield line ?? { kind: 'unreadable', what: 'message', name, seq }
   }
 }
 

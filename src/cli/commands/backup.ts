@@ -5,6 +5,7 @@ import { eraseFromOlder } from '../../backup/erase.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { BackupUnusable } from '../../backup/seal.ts'
 import { exportBackup, showFromBackup } from '../../backup/show.ts'
+import type { BackupLine } from '../../backup/show.ts'
 import { verifyBackup } from '../../backup/verify.ts'
 import { NewerFormat } from '../../errors.ts'
 import { parseTopicName } from '../../ids/topic-name.ts'
@@ -16,7 +17,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { takeLowPriority } from '../low-priority.ts'
-import { print, printJson, printOneOfMany, printTable, ProgressLine, say } from '../output.ts'
+import { printJson, printOneOfMany, printTable, ProgressLine, say } from '../output.ts'
 import { explained, nodeOf, oneOf, openRepository, withPlace } from './backup-place.ts'
 import type { OneBackup, PlaceArguments } from './backup-place.ts'
 import { rescueCommand } from './backup-rescue.ts'
@@ -148,6 +149,20 @@ const verifyCommand: CommandModule<object, OneBackup> = {
   },
 }
 
+/** Returns how many there were. People hear of gaps also if the lines go into a file. */
+async function printLines(lines: AsyncIterable<BackupLine>): Promise<number> {
+  let count = 0
+  let gaps = 0
+  for await (const line of lines) {
+    await printOneOfMany(harmlessJson(line))
+    count++
+    if (line.kind === 'unreadable') gaps++
+  }
+  if (gaps > 0)
+    say(`left out, because a row cannot be parsed: ${gaps}. See the lines of kind "unreadable"`)
+  return count
+}
+
 const showCommand: CommandModule<object, OneBackup & { name: string }> = {
   command: 'show <place> <name> [id]',
   describe: 'print what a backup has of one topic or user, a line of JSON for each message',
@@ -164,13 +179,9 @@ const showCommand: CommandModule<object, OneBackup & { name: string }> = {
         'usage',
         `${name} is no id of a topic or user. flotilla topic find and users find tell them`,
       )
-    let lines = 0
-    await explained(async () => {
+    const lines = await explained(async () => {
       const from = openRepository(place, keyFile)
-      for await (const line of showFromBackup(await from.manifest(id), from, topic)) {
-        print(harmlessJson(line))
-        lines++
-      }
+      return printLines(showFromBackup(await from.manifest(id), from, topic))
     })
     if (lines === 0) throw new CommandFailed('refused', `the backup has no ${name}`)
   },
@@ -183,10 +194,7 @@ const exportCommand: CommandModule<object, OneBackup> = {
   handler: ({ place, id, 'key-file': keyFile }) =>
     explained(async () => {
       const from = openRepository(place, keyFile)
-      const manifest = await from.manifest(id)
-      for await (const line of exportBackup(manifest, from)) {
-        await printOneOfMany(harmlessJson(line))
-      }
+      await printLines(exportBackup(await from.manifest(id), from))
     }),
 }
 
