@@ -7,6 +7,7 @@ import {
   readCertificate,
 } from '../config/certificates.ts'
 import type { CertificateFiles } from '../config/certificates.ts'
+import { ConfigRefused } from '../config/cluster-file.ts'
 import type { OptionName, Options } from '../config/options.ts'
 import type { PeerTls } from '../peer/transport.ts'
 import type { Cancel, CertificateSource, Clock, Logger, Timers, TlsCredentials } from '../ports.ts'
@@ -46,7 +47,8 @@ export interface CertificateWatchDeps {
 
 /**
  * The certificate of one address of this node, read again when its files change. A new one that cannot be
- * used is refused with a line in the log, and the old one stays. Throws ConfigRefused at the start.
+ * used, or is not valid now, is refused with a line in the log, and the old one stays. It is tried again at
+ * each look, because its time may come. Throws ConfigRefused at the start.
  */
 export class CertificateWatch implements CertificateSource {
   readonly #options: Options
@@ -55,9 +57,11 @@ export class CertificateWatch implements CertificateSource {
   readonly #listeners: ((fresh: TlsCredentials) => void)[] = []
   readonly #cancel: Cancel
   #current: TlsCredentials
-  /** What the files looked like when they were read, and when they were looked at last. */
+  /** What the files looked like when they were taken, and when they were looked at last. */
   #read = ''
   #seen = ''
+  /** The files and the reason of the last refusal, so that it is logged once. */
+  #refusal = ''
   #isLooking = false
 
   constructor(options: Options, files: CertificateFiles, deps: CertificateWatchDeps) {
@@ -92,25 +96,34 @@ export class CertificateWatch implements CertificateSource {
     this.#isLooking = false
     const isStill = state === this.#seen
     this.#seen = state
-    if (isStill && state !== this.#read) {
-      this.#read = state
+    if (!isStill || state === this.#read) return
+    try {
       this.#replace()
+      this.#read = state
+    } catch (error) {
+      const says = error instanceof Error ? error.message : String(error)
+      const refusal = `${state} ${says}`
+      if (refusal === this.#refusal) return
+      this.#refusal = refusal
+      const file = this.#options[this.#files.cert]
+      this.#deps.logger.error(
+        { file, error: says },
+        'the new certificate cannot be used; the old one stays',
+      )
     }
   }
 
+  /** Throws ConfigRefused. */
   #replace(): void {
-    const { logger } = this.#deps
-    try {
-      const fresh = readCertificate(this.#options, this.#files)
-      const { cert, key, ca } = this.#current
-      if (fresh.cert === cert && fresh.key === key && fresh.ca === ca) return
-      this.#current = fresh
-      for (const listener of this.#listeners) listener(fresh)
-      this.#tell('new certificate in use')
-    } catch (error) {
-      const says = error instanceof Error ? error.message : String(error)
-      logger.error({ error: says }, 'the new certificate cannot be used; the old one stays')
-    }
+    const fresh = readCertificate(this.#options, this.#files)
+    const { cert, key, ca } = this.#current
+    if (fresh.cert === cert && fresh.key === key && fresh.ca === ca) return
+    const remarks = certificateRemarks(fresh, this.#files.cert, [], this.#deps.clock.now())
+    const refused = remarks.filter(({ isRefused }) => isRefused)
+    if (refused.length > 0) throw new ConfigRefused('the certificate', refused)
+    this.#current = fresh
+    for (const listener of this.#listeners) listener(fresh)
+    this.#tell('new certificate in use')
   }
 
   #tell(what: string): void {

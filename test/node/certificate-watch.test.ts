@@ -74,3 +74,30 @@ test('files that are replaced before the first look are taken', async () => {
   await watch.look()
   expect(watch.current()).not.toEqual(before)
 })
+
+test.for([
+  ['has ended is never taken', -400, 'ended on', false],
+  ['has not begun is taken when it does', 3, 'begins on', true],
+] as const)('a certificate that %s', async ([, days, says, isTakenLater]) => {
+  const dayMs = 24 * 3_600_000
+  const own = join(dir, `made-on-day-${days}`)
+  let now = Date.now()
+  await makeOwnCertificates(own, now)
+  const seen = new Seen()
+  const options = { ...defaultOptions(), ...ownTlsOptions(own) }
+  const watch = new CertificateWatch(options, clientCertificate, {
+    clock: { now: () => now, monotonic: () => 0 },
+    timers: { after: () => () => {}, every: () => () => {}, soon: () => {} },
+    logger: seen.logger,
+  })
+  const before = watch.current()
+  rmSync(own, { recursive: true })
+  await makeOwnCertificates(own, now + days * dayMs)
+  for (let look = 0; look < 4; look++) await watch.look()
+  expect(watch.current()).toBe(before)
+  now += 3 * dayMs
+  await watch.look()
+  expect(watch.current() !== before).toBe(isTakenLater)
+  const errors = seen.lines.filter((line) => line.startsWith('error'))
+  expect(errors).toEqual([expect.stringContaining(says)])
+})
