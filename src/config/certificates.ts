@@ -39,7 +39,7 @@ export function readCertificate(options: Options, files: CertificateFiles): TlsC
   if (complaints.length === 0) complaints.push(...pairFaults(cert, key, files))
   if (complaints.length === 0) complaints.push(...chainFaults(cert, key, files.cert))
   if (ca !== undefined && complaints.length === 0) {
-    complaints.push(...authorityFaults(cert, ca, files.ca as OptionName))
+    complaints.push(...authorityFaults(cert, ca, files.ca as OptionName, options))
   }
   if (complaints.length > 0) throw new ConfigRefused('the certificate', complaints)
   return ca === undefined ? { cert, key } : { cert, key, ca }
@@ -195,8 +195,18 @@ function chainFaults(cert: string, key: string, at: OptionName): Complaint[] {
 }
 
 /** Intermediate certificates stand behind the node's own, so the last of the file is signed by the authority. */
-function authorityFaults(cert: string, ca: string, at: OptionName): Complaint[] {
-  const authorities = pemBlocks(ca).map((text) => new X509Certificate(text))
+function authorityFaults(cert: string, ca: string, at: OptionName, options: Options): Complaint[] {
+  const authorities: X509Certificate[] = []
+  for (const text of pemBlocks(ca)) {
+    try {
+      authorities.push(new X509Certificate(text))
+    } catch {
+      const says = `certificate ${authorities.length + 1} in ${String(options[at])} cannot be read`
+      return [
+        { at: `options.${at}`, says, cure: 'copy it whole again, or take it out of the file' },
+      ]
+    }
+  }
   const chain = pemBlocks(cert).map((text) => new X509Certificate(text))
   const isSigned = chain.some((one) => authorities.some((by) => one.verify(by.publicKey)))
   if (isSigned) return []
@@ -210,6 +220,7 @@ function authorityFaults(cert: string, ca: string, at: OptionName): Complaint[] 
   ]
 }
 
+/** Also those that have lost their end. */
 function pemBlocks(text: string): string[] {
-  return text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+  return text.match(/-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g) ?? []
 }

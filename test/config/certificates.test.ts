@@ -30,6 +30,9 @@ beforeAll(async () => {
   chmodSync(join(dir, 'open-key'), 0o644)
   const chain = ['node', 'ca'].map((name) => readFileSync(join(dir, `tls/${name}.pem`), 'utf8'))
   writeFileSync(join(dir, 'cut-off'), chain.join('\n').slice(0, -100))
+  const lineLost = chain[1]!.split('\n').filter((_, at) => at !== 3)
+  writeFileSync(join(dir, 'line-lost'), [...lineLost, chain[1]].join('\n'))
+  writeFileSync(join(dir, 'end-lost'), [chain[1], chain[1]].join('\n').slice(0, -100))
 })
 
 const options = (change: Partial<Options> = {}): Options => ({
@@ -70,6 +73,18 @@ const faults: readonly (readonly [
     'all nodes',
   ],
   [() => ({ 'peer-tls-ca': join(dir, 'nonsense') }), 'peer-tls-ca', 'has not signed', 'all nodes'],
+  [
+    () => ({ 'peer-tls-ca': join(dir, 'line-lost') }),
+    'peer-tls-ca',
+    `1 in ${join(dir, 'line-lost')}`,
+    'whole',
+  ],
+  [
+    () => ({ 'peer-tls-ca': join(dir, 'end-lost') }),
+    'peer-tls-ca',
+    `2 in ${join(dir, 'end-lost')}`,
+    'whole',
+  ],
 ]
 
 test('own certificates are good, and made once', async () => {
