@@ -1,13 +1,23 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer } from 'node:net'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { busyPorts, openClusterFolder } from '../../src/cli/cluster/cluster-folder.ts'
 import type { FolderOptions } from '../../src/cli/cluster/cluster-folder.ts'
 import { LocalCluster } from '../../src/cli/cluster/local-cluster.ts'
 import { peerCertificate, readCertificate } from '../../src/config/certificates.ts'
 import { loadCluster, noOverrides } from '../../src/config/config.ts'
+import { writeMembership } from '../../src/config/membership.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
 
 let dir: string
@@ -85,6 +95,54 @@ test('a start that is refused does not switch to TLS', async () => {
   await openClusterFolder(wish({ nodes: 1, basePort: 20_000 }))
   await expect(openClusterFolder(wish({ nodes: 3, tls: true }))).rejects.toThrow('--dir')
   expect((await openClusterFolder(wish())).isTls).toBe(false)
+})
+
+async function takenPort(): Promise<number> {
+  const server = createServer()
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  return (server.address() as AddressInfo).port
+}
+
+function addJoined(port: number): void {
+  const [client, admin, peer] = [`127.0.0.1:${port}`, '127.0.0.1:20011', '127.0.0.1:20012']
+  mkdirSync(join(dir, 'n2'))
+  writeMembership(join(dir, 'n2'), {
+    format: 1,
+    clusterId: 'ab'.repeat(16),
+    index: 2,
+    cluster: {
+      name: 'local',
+      profile: 'development',
+      partitions: 64,
+      replicationFactor: 1,
+      virtualNodes: 128,
+    },
+    self: { name: 'n2', client, admin, peer, zone: '' },
+    members: [],
+    options: {},
+  })
+}
+
+test.for(['a founder', 'a node that joined', 'gRPC'])(
+  'nothing is switched to TLS while the port of %s is in use',
+  async (whose) => {
+    const port = await takenPort()
+    const basePort = whose === 'a founder' ? port : 20_000
+    const options = whose === 'gRPC' ? { 'grpc-listen': [`127.0.0.1:${port}`] } : {}
+    const { file } = await openClusterFolder(wish({ nodes: 1, basePort, options }))
+    if (whose === 'a node that joined') addJoined(port)
+    const before = readFileSync(file, 'utf8')
+    await expect(openClusterFolder(wish({ tls: true }))).rejects.toThrow(String(port))
+    expect(readFileSync(file, 'utf8')).toBe(before)
+    expect(existsSync(join(dir, 'tls'))).toBe(false)
+  },
+)
+
+test('a node that joined may run by hand beside a cluster that has TLS already', async () => {
+  await openClusterFolder(wish({ nodes: 1, basePort: 20_000, tls: true }))
+  addJoined(await takenPort())
+  expect((await openClusterFolder(wish({ tls: true }))).joined).toHaveLength(1)
 })
 
 test('a folder without a cluster', () => {

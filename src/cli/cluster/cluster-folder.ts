@@ -1,5 +1,6 @@
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { splitAddress } from '../../config/address.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { ClusterFile, NodeSeed } from '../../config/cluster-file.ts'
 import { readClusterFile, resolveCluster } from '../../config/config.ts'
@@ -8,10 +9,12 @@ import { createSecretFile } from '../../config/secrets.ts'
 import { readMembership, writeMembership } from '../../config/membership.ts'
 import type { Membership } from '../../config/membership.ts'
 import { isFreePort } from '../../node/free-ports.ts'
+import { readListener } from '../../session/listener-text.ts'
 import { makeFolder } from '../../store/make-folder.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { clusterFileName } from './find-cluster.ts'
 import { joinedNodes } from './joined-nodes.ts'
+import { listenersAt } from './other-ports.ts'
 import type { OtherListeners } from './other-ports.ts'
 import { makeOwnCertificates, ownTlsOptions, tlsFolder } from './own-certificates.ts'
 
@@ -87,9 +90,7 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
     ])
   }
   const joined = joinedNodes(dir)
-  if (requested.tls === true) switchToTls(dir, content, joined)
-  if (existsSync(join(dir, tlsFolder))) await makeOwnCertificates(dir, Date.now())
-  return {
+  const folder = {
     dir,
     file,
     nodes,
@@ -103,6 +104,11 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
     },
     fresh: false,
   }
+  const isSwitch = JSON.stringify(content.options) !== JSON.stringify(known.options ?? {})
+  if (isSwitch) await refuseBusy(folder)
+  if (requested.tls === true) switchToTls(dir, content, joined)
+  if (existsSync(join(dir, tlsFolder))) await makeOwnCertificates(dir, Date.now())
+  return folder
 }
 
 /** All nodes of the folder start together, so none has to talk to one without TLS. */
@@ -145,7 +151,7 @@ async function newFolder(
       ...(requested.partitions === undefined ? {} : { partitions: requested.partitions }),
     },
     nodes,
-    options: requested.options,
+    options: { ...requested.options, ...(requested.tls === true ? ownTlsOptions(dir) : {}) },
   }
   makeFolder(dir)
   createSecretFile(join(dir, 'secret'))
@@ -166,6 +172,25 @@ export async function freeBlock(length: number, start: number, on = host): Promi
     'failed',
     `no ${length} successive free ports were found; choose with --base-port`,
   )
+}
+
+/** Throws CommandFailed unless every node of the folder can listen where it is to. */
+export async function refuseBusy({ nodes, joined, listeners }: ClusterFolder): Promise<void> {
+  const ports = [...nodes, ...joined].flatMap((seed, place) => {
+    const others = Object.values(listenersAt(place, listeners)).flat()
+    return [...portsOf(seed), ...others.map((text) => readListener(text).port)]
+  })
+  const busy = await busyPorts(ports)
+  if (busy.length === 0) return
+  throw new CommandFailed(
+    'failed',
+    `another program listens at port ${busy.join(', ')}, perhaps a node that was started by hand. Stop that, or start a new cluster with another --dir and without --base-port: it takes free ports`,
+  )
+}
+
+export function portsOf({ client, admin, peer, api }: NodeSeed): number[] {
+  const addresses = [client, admin, peer, ...(api === undefined ? [] : [api])]
+  return addresses.map((address) => splitAddress(address).port)
 }
 
 /** Those of `ports` on which nobody can listen now. */

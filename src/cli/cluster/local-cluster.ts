@@ -1,10 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { splitAddress } from '../../config/address.ts'
-import { readListener } from '../../session/listener-text.ts'
-import type { NodeSeed } from '../../config/cluster-file.ts'
 import { CommandFailed, exitCodes } from '../exit-codes.ts'
-import { busyPorts, openClusterFolder } from './cluster-folder.ts'
+import { busyPorts, openClusterFolder, portsOf, refuseBusy } from './cluster-folder.ts'
 import type { ClusterFolder, FolderOptions } from './cluster-folder.ts'
 import { NodeProcess } from './node-process.ts'
 import { livingProcess } from './pid-file.ts'
@@ -56,17 +53,7 @@ export class LocalCluster {
 
   /** Starts every node. Resolves when all are ready, and rejects if one fails. */
   async start(): Promise<void> {
-    const ports = this.nodes.flatMap(({ seed, listeners }) => [
-      ...portsOf(seed),
-      ...Object.values(listeners).flatMap((list) => list.map((text) => readListener(text).port)),
-    ])
-    const busy = await busyPorts(ports)
-    if (busy.length > 0) {
-      throw new CommandFailed(
-        'failed',
-        `another program listens at port ${busy.join(', ')}. Stop that, or start a new cluster with another --dir and without --base-port: it takes free ports`,
-      )
-    }
+    await refuseBusy(this.folder)
     const began = performance.now()
     for (const node of this.nodes) this.startNode(node)
     await Promise.all(
@@ -154,11 +141,6 @@ async function withoutRunning(folder: ClusterFolder): Promise<ClusterFolder> {
   const busy = new Set(await busyPorts(folder.joined.flatMap(portsOf)))
   const joined = folder.joined.filter((seed) => !portsOf(seed).some((port) => busy.has(port)))
   return { ...folder, joined }
-}
-
-function portsOf({ client, admin, peer, api }: NodeSeed): number[] {
-  const addresses = [client, admin, peer, ...(api === undefined ? [] : [api])]
-  return addresses.map((address) => splitAddress(address).port)
 }
 
 const lockName = 'up.pid'
