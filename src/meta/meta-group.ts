@@ -358,7 +358,9 @@ function failure(failed: MetaFailure): Promise<MetaOutcome> {
 
 function mismatchOf(seed: MetaState, committed: MetaState): SeedMismatch {
   const text = `cluster ${committed.clusterId} was started from another member list or other settings`
-  return new SeedMismatch(`${text} than this node's configuration of ${seed.clusterId}`)
+  const cure =
+    'Give this node the cluster file that the cluster was founded with: the same nodes in the same order, with the same zones. If the first start of this node was with another file, its groups have the wrong voters: replace it instead (docs/operating/dead-machine.md)'
+  return new SeedMismatch(`${text} than this node's configuration of ${seed.clusterId}. ${cure}`)
 }
 
 /** A later state still has all that the first voters follow from. Null: it fits the seed. */

@@ -142,6 +142,7 @@ describe('start', () => {
     raft.append(encodeCommand({ kind: 'bootstrap', state: frozenState(3) }))
     commit()
     expect(fatal[0]).toBeInstanceOf(SeedMismatch)
+    expect(String(fatal[0])).toMatch(/the cluster file that .* was founded with.*replace it/)
   })
 
   test.for([
