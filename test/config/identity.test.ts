@@ -95,3 +95,16 @@ test('a node that joined has its index from the cluster, and no identity is dama
   writeFileSync(join(self.data, 'identity.json'), JSON.stringify(stored))
   expect(takeIdentity(member, key, 1_000)).toMatchObject({ index: 9, clusterId: 'c9' })
 })
+
+test.for(['', '{"clusterId":"c', 'null'])(
+  'an identity that reads %j is refused with its file and the cure, and stays as it is',
+  (text) => {
+    takeIdentity(config(), key, 1_000)
+    const path = join(config().self.data, 'identity.json')
+    writeFileSync(path, text)
+    const start = () => takeIdentity(config(), key, 2_000)
+    expect(start).toThrow(`${path} cannot be used`)
+    expect(start).toThrow('flotilla nodes remove NAME --dead')
+    expect(readFileSync(path, 'utf8')).toBe(text)
+  },
+)
