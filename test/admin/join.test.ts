@@ -236,6 +236,11 @@ describe('refused for good', () => {
   })
 })
 
+test('the root of a new volume counts as empty', async () => {
+  mkdirSync(join(dir, 'n4/lost+found'), { recursive: true })
+  expect((await joinCluster(await wish(), around())).index).toBe(4)
+})
+
 test('the membership: addresses may change, what is wrong is told', async () => {
   await joinCluster(await wish(), around())
   const data = join(dir, 'n4')
