@@ -101,6 +101,13 @@ test('the service may write to the place of backups that the first page names', 
   expect(place).toContain(`${writable}/`)
 })
 
+test.for(['docker/compose.yaml', 'kubernetes/flotilla.yaml'])(
+  '%s says at its top that it takes no backups',
+  (file) => {
+    expect(/^(#.*\n)+/.exec(read(file))?.[0]).toContain('takes no backups')
+  },
+)
+
 test.for(['prometheus/alerts.yml', 'grafana/flotilla.json'])(
   '%s uses metrics that exist',
   (file) => {
