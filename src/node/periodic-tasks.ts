@@ -72,7 +72,7 @@ export class PeriodicTasks {
   #wakeAt(at: number): void {
     clearTimeout(this.#waking)
     this.#wakesAt = at
-    if (at < Infinity) this.#waking = setTimeout(this.#wake, at - performance.now())
+    if (at < Infinity) this.#waking = setTimeout(this.#wake, Math.max(0, at - performance.now()))
   }
 
   #look(now: number): void {

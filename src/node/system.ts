@@ -64,10 +64,11 @@ class RealTimers implements Timers {
   }
 
   after(ms: number, task: () => void): Cancel {
+    const waitMs = Math.max(0, ms) // newer versions of Node warn of less, in the midst of the log
     const timer = setTimeout(() => {
       this.#waiting.delete(timer)
       this.#run(task)
-    }, ms)
+    }, waitMs)
     this.#waiting.add(timer)
     return () => {
       this.#waiting.delete(timer)

@@ -132,3 +132,15 @@ test('below stays below', () => {
   const seen = new Set(Array.from({ length: 200 }, () => realRandom.below(3)))
   expect(seen).toEqual(new Set([0, 1, 2]))
 })
+
+test('Node is never given a time below 0, of which it would warn in the log', () => {
+  const asked = vi.spyOn(globalThis, 'setTimeout')
+  timers.after(-1, () => {})
+  timers.every(10, () => {})
+  timers.every(5, () => void vi.advanceTimersByTime(20))
+  vi.advanceTimersToNextTimer()
+  vi.advanceTimersToNextTimer()
+  const times = asked.mock.calls.map(([, ms]) => ms!)
+  asked.mockRestore()
+  expect(times.filter((ms) => ms < 0)).toEqual([])
+})
