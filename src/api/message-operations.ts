@@ -299,19 +299,21 @@ const erase = operation({
     const seq = Number(params['seq'])
     const said = app.as ?? (query['as'] === undefined ? undefined : String(query['as']))
     const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
-    if (app.as !== undefined) await mustBeFrom(api, topic, seq, app.as)
-    else if (reader === undefined) throw new Problem('topic-not-found')
+    if (app.as === undefined && reader === undefined) throw new Problem('topic-not-found')
+    if (app.as !== undefined && !(await isOwn(api, topic, seq, app.as))) return { deleted: false }
     const erased = await api.accounts.order(topic, { kind: 'erase', seq, admin: by })
     return { deleted: erased === true }
   },
 })
 
-/** A bot takes back only what it has written itself. */
-async function mustBeFrom(api: Api, topic: TopicName, seq: number, uid: UserId): Promise<void> {
+/** A bot takes back only what it has written itself. False: the message is gone, so nobody knows whose its edits are. */
+async function isOwn(api: Api, topic: TopicName, seq: number, uid: UserId): Promise<boolean> {
   const page = await api.hub.inspection.messages(topic, seq, seq + 1)
   if (page === undefined) throw new Problem('no-owner')
-  if (page[0] !== undefined && page[0][1] !== uid)
+  if (page[0] === undefined) return false
+  if (page[0][1] !== uid)
     throw new Problem('denied', 'this key takes back messages of its bot only')
+  return true
 }
 
 export const messageOperations: readonly Operation[] = [send, list, find, findAll, erase]

@@ -57,6 +57,8 @@ export interface SingleRestored {
 
 /** Rows that travel together, bytes. */
 const partBytes = 512 * 1024
+/** The body of a request that brings no rows. An empty one cannot be decoded. */
+export const noRows = encodeEffects([])
 
 /** Brings single topics and users of a backup back into the cluster that people use. */
 export class SingleRestore {

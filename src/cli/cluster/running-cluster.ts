@@ -1,9 +1,9 @@
+import { noRows } from '../../backup/single.ts'
 import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
 import type { TopicFacts } from '../../chat/ask.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
-import { encodeEffects } from '../../partition/effect.ts'
 import { AdminRefused } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { fileText, partsOf, sendFile } from './backup-client.ts'
@@ -61,7 +61,7 @@ export class ClusterInUse implements RunningCluster {
     await sendFile(this.#parts, `/v1/restores/${encodeURIComponent(id)}`, file, parts)
     const { size, type, hash, uid = '' } = file
     const facts = new URLSearchParams({ size: String(size), type, hash, at: String(at), uid })
-    await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, encodeEffects([]))
+    await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, noRows)
   }
 
   close(): void {
