@@ -311,9 +311,8 @@ async function isOwn(api: Api, topic: TopicName, seq: number, uid: UserId): Prom
   const page = await api.hub.inspection.messages(topic, seq, seq + 1)
   if (page === undefined) throw new Problem('no-owner')
   if (page[0] === undefined) return false
-  if (page[0][1] !== uid)
-    throw new Problem('denied', 'this key takes back messages of its bot only')
-  return true
+  if (page[0][1] === uid) return true
+  throw new Problem('denied', 'this key takes back messages of its bot only')
 }
 
 export const messageOperations: readonly Operation[] = [send, list, find, findAll, erase]

@@ -100,9 +100,9 @@ export function lessUnread(
   env: Env,
   only?: Member,
 ): TopicEvent[] {
-  const told = only ? [only] : [...s.members.all()].filter(({ uid }) => env.isHere(uid))
+  const hearers = only ? [only] : [...s.members.all()].filter(({ uid }) => env.isHere(uid))
   const last = (spans.at(-1)?.[1] ?? 0) - 1
-  return told
+  return hearers
     .filter((member) => !member.reader && readOf(s, member) < last)
     .map((member) => {
       const whose = { onlyUser: member.uid, evenAttached: true, needs: J | R | P }

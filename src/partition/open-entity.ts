@@ -65,10 +65,10 @@ function unreadable(name: string, partition: GroupId, logger: Logger): Entity {
     throw new Unreadable(name)
   }
   let lost = 0
-  let nextTold = 1
+  let nextLogged = 1
   const drop: Entity['fact'] = ({ kind }) => {
-    if (++lost === nextTold) {
-      nextTold *= 10
+    if (++lost === nextLogged) {
+      nextLogged *= 10
       logger.error(
         { partition, entity: name, fact: kind, lost },
         'a row cannot be parsed: messages from other partitions to this entity are lost',
