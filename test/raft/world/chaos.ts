@@ -172,7 +172,7 @@ function takeMessage(group: Group, random: Random): Group['network'][number] | u
   return group.network.splice(random.below(reach), 1)[0]
 }
 
-function randomChange(group: Group, random: Random): ConfChange {
+export function randomChange(group: Group, random: Random): ConfChange {
   const steps: ConfChangeStep[] = []
   for (let i = random.below(4); i > 0; i--) {
     const kind = stepKinds[random.below(3)] as ConfChangeStep['kind']

@@ -17,7 +17,10 @@ export function text(words: string): Uint8Array {
 
 /** Members and the messages between them. Nothing moves by itself; every step is checked. */
 export class Group {
+  /** Those that live. */
   readonly members: Member[] = []
+  /** The dead, too: their disks still count for what was committed. */
+  readonly #all: Member[] = []
   network: Message[] = []
   readonly checker = new Checker()
   /** `from→to` pairs that lose everything. */
@@ -40,6 +43,7 @@ export class Group {
     const whole = { ...usualConfig, ...config }
     const member = new Member(id, conf, whole, random ?? this.#random)
     this.members.push(member)
+    this.#all.push(member)
     return member
   }
 
@@ -132,6 +136,11 @@ export class Group {
     this.cut.clear()
   }
 
+  /** `id` never does anything again. What it has sent may still arrive. */
+  kill(id: RaftId): void {
+    this.members.splice(this.members.indexOf(this.member(id)), 1)
+  }
+
   restart(member: Member, kept = 0): void {
     member.restart(kept)
     this.checker.restarted(member)
@@ -139,7 +148,7 @@ export class Group {
   }
 
   observe(member: Member): void {
-    this.checker.observe(member, this.members)
+    this.checker.observe(member, this.#all)
   }
 }
 
