@@ -1,6 +1,7 @@
 import type { NodeIndex } from '../ids/node-index.ts'
 import { isBusy, isCaughtUp, isHealthy, isInJointPhase, isMoving, steps } from './group-scene.ts'
 import type { Led, Scene } from './group-scene.ts'
+import type { MoveBudget } from './move-budget.ts'
 import type { ConfStep } from './node-report.ts'
 import type { FirstConf } from './seed.ts'
 
@@ -18,9 +19,15 @@ export interface Intent {
  * Returns the next step, or null if there is nothing to do, or nothing that can be done now. In
  * this order: end a joint phase that does not end by itself; remove learners that the table no
  * longer names; add nodes that are missing; and when all live nodes of the table have caught up,
- * change the voters at once.
+ * change the voters at once. A node that is dead, or has no room for another copy, is not waited
+ * for: the copies that fill its room may be waiting for this partition's learners in turn.
  */
-export function intentOf(scene: Scene, led: Led, assigned: readonly NodeIndex[]): Intent | null {
+export function intentOf(
+  scene: Scene,
+  led: Led,
+  assigned: readonly NodeIndex[],
+  budget: Pick<MoveBudget, 'hasRoom'>,
+): Intent | null {
   if (isBusy(scene, led)) return null
   const { conf } = led.group
   if (isSettled(conf, assigned) || !isHealthy(scene, led, conf.voters)) return null
@@ -31,12 +38,15 @@ export function intentOf(scene: Scene, led: Led, assigned: readonly NodeIndex[])
   }
   const stray = conf.learners.filter((node) => !assigned.includes(node))
   if (stray.length > 0) return { kind: 'go on', steps: steps('remove', stray) }
-  const missing = assigned.filter(
+  const coming = assigned.filter(
     (node) =>
-      !conf.voters.includes(node) && !conf.learners.includes(node) && mayAdd(scene, led, node),
+      !conf.voters.includes(node) &&
+      scene.reports.has(node) &&
+      (conf.learners.includes(node) || budget.hasRoom(node)),
   )
+  const missing = coming.filter((node) => !conf.learners.includes(node) && mayAdd(scene, led, node))
   if (missing.length > 0) return { kind: 'add', steps: steps('add-learner', missing) }
-  return voterChange(scene, led, assigned)
+  return voterChange(scene, led, assigned, coming)
 }
 
 /** True for nearly all partitions nearly all the time. */
@@ -60,9 +70,14 @@ function mayAdd({ state, reports }: Scene, { group }: Led, node: NodeIndex): boo
   return report.holds.includes(group.group)
 }
 
-function voterChange(scene: Scene, led: Led, assigned: readonly NodeIndex[]): Intent | null {
+function voterChange(
+  scene: Scene,
+  led: Led,
+  assigned: readonly NodeIndex[],
+  coming: readonly NodeIndex[],
+): Intent | null {
   const { conf } = led.group
-  const target = nextVoters(scene, led, assigned)
+  const target = nextVoters(scene, led, assigned, coming)
   const added = target.filter((node) => !conf.voters.includes(node))
   const removed = conf.voters.filter((node) => !target.includes(node))
   const all = [...steps('add-voter', added), ...steps('remove', removed)]
@@ -75,15 +90,19 @@ function voterChange(scene: Scene, led: Led, assigned: readonly NodeIndex[]): In
 /**
  * The voters to have next: nodes of the table that vote or could vote, and as many others as are
  * needed for the full number. So a lost voter is replaced and not just removed: two voters alone
- * survive no more than three of which one is dead. While a live new node is behind, nobody is
- * promoted, so that all change at once. A dead one delays only itself.
+ * survive no more than three of which one is dead. While one of `coming` is behind, nobody is
+ * promoted, so that all change at once. Other new nodes delay only themselves.
  */
-function nextVoters(scene: Scene, led: Led, assigned: readonly NodeIndex[]): NodeIndex[] {
+function nextVoters(
+  scene: Scene,
+  led: Led,
+  assigned: readonly NodeIndex[],
+  coming: readonly NodeIndex[],
+): NodeIndex[] {
   const { conf } = led.group
   const kept = assigned.filter((node) => conf.voters.includes(node))
-  const living = assigned.filter((node) => !conf.voters.includes(node) && scene.reports.has(node))
-  const ready = living.filter((node) => isReady(scene, led, node))
-  const target = [...kept, ...(ready.length === living.length ? ready : [])]
+  const ready = coming.filter((node) => isReady(scene, led, node))
+  const target = [...kept, ...(ready.length === coming.length ? ready : [])]
   const rest = conf.voters.filter((node) => !assigned.includes(node))
   rest.sort((a, b) => worth(scene, led, b) - worth(scene, led, a) || a - b)
   target.push(...rest.slice(0, Math.max(assigned.length - target.length, 0)))

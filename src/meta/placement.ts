@@ -132,10 +132,10 @@ function metaChanges(scene: Scene): Order[] {
 function moves(scene: Scene): Order[] {
   const intents: Wanted[] = []
   const budget = new MoveBudget(scene.limits)
-  for (const led of ofPartitions(scene)) {
-    const { group, conf } = led.group
-    if (isMoving(conf)) budget.moves(conf.learners)
-    const intent = intentOf(scene, led, placed(scene.state.table, group).replicas)
+  const leds = ofPartitions(scene)
+  for (const { group } of leds) if (isMoving(group.conf)) budget.moves(group.conf.learners)
+  for (const led of leds) {
+    const intent = intentOf(scene, led, placed(scene.state.table, led.group.group).replicas, budget)
     if (intent !== null) intents.push({ led, intent })
   }
   intents.sort(
