@@ -68,7 +68,9 @@ export class OwnerReads {
     pageBytes: number | undefined,
   ): void {
     const read: OpenRead = { from, call, partition }
-    this.#page(read, after, pageBytes, (rows) => rows.history(entityKey(topic), part, pageBytes))
+    const find = (rows: PartitionRows): Promise<PastPage> =>
+      rows.history(entityKey(topic), part, pageBytes)
+    this.#read(read, after, find, (page) => this.#send(read, page, pageBytes))
   }
 
   /** Finds what a deletion must know of its messages, and calls `again` with the request that says so. */
@@ -91,7 +93,8 @@ export class OwnerReads {
 
   catchUp(from: NodeIndex, m: CatchUp, partition: Partition | null): void {
     if (partition === null) return
-    const [, call, topic, low, high, pageBytes] = m
+    const [kind, call, topic, low, high, ...rest] = m
+    const [pageBytes] = rest
     // The edge may have heard of these messages from a later owner. Only a confirmed owner has all
     // of them.
     const ask = { kind: 'shown', low, high } as const
@@ -102,7 +105,12 @@ export class OwnerReads {
         const spans = (response as Shown | null)?.spans ?? []
         const find = (rows: PartitionRows): Promise<PastPage> =>
           pageOf(rows, entityKey(topic), spans, high, pageBytes)
-        this.#page(read, after, pageBytes, find)
+        this.#read(read, after, find, (page) => {
+          const end = spans.at(-1)?.[1] ?? high
+          if (page.messages.length > 0 || end >= high) return this.#send(read, page, pageBytes)
+          // They were removed before they were read. An empty page would say that none follow.
+          this.catchUp(from, [kind, call, topic, end, high, ...rest], partition)
+        })
       },
       refused: (why) => this.#refuse(from, call, partition.id, why),
     })
@@ -133,21 +141,14 @@ export class OwnerReads {
   }
 
   /** `pageBytes`: undefined if the node that asks knows only complete pages. */
-  #page(
-    read: OpenRead,
-    after: number,
-    pageBytes: number | undefined,
-    find: (rows: PartitionRows) => Promise<PastPage>,
-  ): void {
-    const { from, call } = read
-    this.#read(read, after, find, ({ messages, cutAt, bytes }) => {
-      const page = messages.map(pageMessage)
-      const knowsCuts = pageBytes !== undefined
-      this.#post(
-        from,
-        knowsCuts ? [topicKinds.page, call, page, cutAt, bytes] : [topicKinds.page, call, page],
-      )
-    })
+  #send({ from, call }: OpenRead, found: PastPage, pageBytes: number | undefined): void {
+    const { messages, cutAt, bytes } = found
+    const page = messages.map(pageMessage)
+    const knowsCuts = pageBytes !== undefined
+    this.#post(
+      from,
+      knowsCuts ? [topicKinds.page, call, page, cutAt, bytes] : [topicKinds.page, call, page],
+    )
   }
 
   #read<T>(

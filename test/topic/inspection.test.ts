@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { account, Client, World } from './world.ts'
 
 test('administrators are not shown what has expired, even if its rows are still there', async () => {
@@ -32,4 +33,36 @@ test('administrators are not shown what has expired, even if its rows are still 
   // More than a page is hidden, and what follows is found all the same.
   await write(1)
   expect([await read(1), await read(2), await read(153)]).toEqual([[1, 152], [152], []])
+})
+
+test('P4: what follows a page that is deleted while it is fetched is not skipped', async () => {
+  const world = await new World(3, 10_000_000, 1).start(1)
+  const anna = new Client(world, 2, userIdFromHalves(1, 1), 's1')
+  const ben = new Client(world, 3, userIdFromHalves(1, 2), 's2')
+  await account(world, 2, anna.uid, 'anna')
+  await account(world, 2, ben.uid, 'ben')
+  const chat = p2pName(anna.uid, ben.uid)
+  await anna.sub(chat, { mode: 'JRWPAD' })
+  await ben.sub(chat)
+  await ben.ask(chat, { kind: 'set', sub: { user: anna.uid, mode: 'JRWPAD' } })
+  world.cut.add('1 3')
+  for (let n = 1; n <= 103; n++) {
+    anna.publish(chat, `${n}`)
+    await world.settle(0)
+  }
+  world.cut.clear()
+  const post = world.post.bind(world)
+  world.post = (from, to, message) => {
+    const isSent = post(from, to, message)
+    if (message[0] !== topicKinds.catchUp) return isSent
+    world.post = post
+    const delseq = [{ low: 1, hi: 101 }]
+    const found = { own: [], youngFrom: 1 } // so it is carried out in the same batch
+    anna.send(chat, { kind: 'del', what: 'msg', hard: true, delseq, found })
+    return isSent
+  }
+  anna.publish(chat, '104')
+  await world.settle()
+  expect(ben.pres('del')).toHaveLength(1)
+  expect(ben.data(chat).map(([seq]) => seq)).toEqual([101, 102, 103, 104])
 })
