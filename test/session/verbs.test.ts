@@ -204,6 +204,19 @@ describe('get, set, del, leave', () => {
       { del: { delseq: [{ low: 1 }] } },
       { kind: 'del', what: 'msg', hard: false, delseq: [{ low: 1 }] },
     ],
+    // So the apps for iOS and Android clear a chat. The latter leaves out a 0.
+    [
+      { del: { delseq: [{ low: 0, hi: 6 }] } },
+      { kind: 'del', what: 'msg', hard: false, delseq: [{ low: 1, hi: 6 }] },
+    ],
+    [
+      { del: { delseq: [{ hi: 2 }] } },
+      { kind: 'del', what: 'msg', hard: false, delseq: [{ low: 1, hi: 2 }] },
+    ],
+    [
+      { del: { delseq: [{ hi: 1 }, { low: 0 }, { low: 4 }] } },
+      { kind: 'del', what: 'msg', hard: false, delseq: [{ low: 4 }] },
+    ],
     [{ leave: {} }, { kind: 'leave', unsub: false }],
     [{ leave: { unsub: true } }, { kind: 'leave', unsub: true }],
   ] as const)('%j', async ([message, command]) => {

@@ -90,9 +90,14 @@ function wordOf(what: string): DelCommand['what'] | null {
   }
 }
 
-/** Null if there are no ranges, or one is wrong: `low` below 1, or `hi` not above `low`. */
+/**
+ * The ranges without the number 0, which no message has: the apps for phones begin there to clear a chat.
+ * Null if no range is left, or `hi` is not above `low` in one.
+ */
 function seqsOf(body: DelBody): SeqRange[] | null {
   const ranges = rangesOf(body.delseq ?? [])
-  const isGood = ranges.every(({ low, hi }) => low >= 1 && (hi === undefined || hi > low))
+    .filter(({ low, hi = 1 }) => low > 0 || hi > 1)
+    .map((span) => ({ ...span, low: Math.max(span.low, 1) }))
+  const isGood = ranges.every(({ low, hi }) => hi === undefined || hi > low)
   return ranges.length > 0 && isGood ? ranges : null
 }
