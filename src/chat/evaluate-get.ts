@@ -129,13 +129,14 @@ function tellTrimmed(t: Turn, member: Member, query: GetQuery): void {
   if ((member.mode & R) !== 0) getDeletions(t, member, { what: ['del'] })
 }
 
+/** A client's `limit` does not count: apps go on behind `clear`, and would never hear of what was left out. */
 function getDeletions({ s, d }: Turn, member: Member, query: GetQuery): void {
-  const { since, before, limit } = query.del ?? {}
+  const { since, before } = query.del ?? {}
   const found = s.deletedSince(
     member.uid,
     since ?? 0,
     before === undefined || before === 0 ? Infinity : before,
-    atMost(limit, limits.maxListRows),
+    limits.maxListRows,
   )
   if ((member.mode & R) === 0 || found.spans.length === 0) return void d.parts.push(nothing('del'))
   const value = { clear: found.clear, delseq: wireRanges(found.spans) as Json }

@@ -217,6 +217,15 @@ describe('deleting messages', () => {
     ])
   })
 
+  test('a limit leaves out no deletion, because apps go on behind the number that they are told', () => {
+    const w = group(5)
+    for (const low of [1, 2, 4, 5]) w.run(anna, team, del({ delseq: [{ low }], hard: true }))
+    const query = { what: ['del'], del: { since: 2, limit: 2 } } as const
+    expect(w.run(carl, team, { kind: 'get', query }).parts).toMatchObject([
+      { value: { clear: 4, delseq: [{ low: 2 }, { low: 4, hi: 6 }] } },
+    ])
+  })
+
   test('only what is young enough, except for the owner', () => {
     const w = people()
     w.run(anna, chat, { kind: 'sub' })
