@@ -122,7 +122,7 @@ export function fcmMessage(token: string, notice: Notice): object {
     topic,
     ts: new Date(at).toISOString(),
     seq: String(seq),
-    content: text,
+    content: notice.content ?? text,
     ...(from === '' ? {} : { xfrom: from }),
     ...(mime === undefined ? {} : { mime }),
     ...(webrtc === undefined ? {} : { webrtc }),

@@ -23,6 +23,8 @@ export interface Notice {
   readonly title: string
   /** '' if notices hold no content here. */
   readonly text: string
+  /** If `text` begins with who wrote: the rest of it. */
+  readonly content?: string
   /** Messages that the user has not read, in this topic and in all. */
   readonly unread: number
   readonly badge: number
@@ -65,10 +67,11 @@ export function wording(
   content: string,
   group: string | null,
   sender: string,
-): { readonly title: string; readonly text: string } {
+): Pick<Notice, 'title' | 'text' | 'content'> {
   const text = onOneLine(plainText(JSON.parse(content), true) ?? '', maxText)
   if (group === null) return { title: sender, text }
-  return { title: group, text: sender === '' ? text : `${sender}: ${text}` }
+  if (sender === '') return { title: group, text }
+  return { title: group, text: `${sender}: ${text}`, content: text }
 }
 
 /** What a notice says that may not say more, by language. */

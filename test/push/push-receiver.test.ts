@@ -71,6 +71,7 @@ test('the badge counts what is unread in all topics; those that were read are fo
       notice: expect.objectContaining({
         title: 'Lunch',
         text: 'Ann: who is hungry?',
+        content: 'who is hungry?',
         unread: 2,
         badge: 5,
       }),

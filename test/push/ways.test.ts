@@ -97,6 +97,13 @@ test('Firebase gets what stock apps expect, with one access token for all', asyn
   for (const value of Object.values(message.data)) expect(value).toBeTypeOf('string')
 })
 
+test('the app for Android gets the text without the name, which it puts in front by itself', async () => {
+  await fcm.send(user, device, { ...notice, content: 'who is hungry?' })
+  await fcm.send(user, device, { ...notice, text: 'hello' })
+  const contents = messages.slice(-2).map(({ message }) => message.data.content)
+  expect(contents).toEqual(['who is hungry?', 'hello'])
+})
+
 test('a phone that was off does not ring for an old call, and still hears of the message before it', async () => {
   await fcm.send(user, device, notice)
   await fcm.send(user, device, { ...notice, seq: 8, webrtc: 'started' })
