@@ -128,6 +128,8 @@ export function fcmMessage(token: string, notice: Notice): object {
     ...(webrtc === undefined ? {} : { webrtc }),
   }
   const alert = text === '' ? { title } : { title, body: text }
+  // The app for iOS rings when it has fetched the call, and fetches only if it is woken.
+  const wake = webrtc === undefined ? {} : { 'content-available': 1 }
   return {
     token,
     data,
@@ -135,7 +137,7 @@ export function fcmMessage(token: string, notice: Notice): object {
     apns: {
       headers: { 'apns-priority': '10', 'apns-collapse-id': topic },
       payload: {
-        aps: { alert, badge, sound: 'default', 'thread-id': topic, 'mutable-content': 1 },
+        aps: { alert, badge, sound: 'default', 'thread-id': topic, 'mutable-content': 1, ...wake },
       },
     },
   }

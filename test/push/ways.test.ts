@@ -104,6 +104,15 @@ test('the app for Android gets the text without the name, which it puts in front
   expect(contents).toEqual(['who is hungry?', 'hello'])
 })
 
+test('a call wakes the app for iOS, which rings only if it runs', async () => {
+  await fcm.send(user, device, notice)
+  await fcm.send(user, device, { ...notice, webrtc: 'started' })
+  const wakes = messages
+    .slice(-2)
+    .map(({ message }) => message.apns.payload.aps['content-available'])
+  expect(wakes).toEqual([undefined, 1])
+})
+
 test('a phone that was off does not ring for an old call, and still hears of the message before it', async () => {
   await fcm.send(user, device, notice)
   await fcm.send(user, device, { ...notice, seq: 8, webrtc: 'started' })
