@@ -1,16 +1,28 @@
 import { exitCodes } from '../exit-code.ts'
 import type { World } from '../world/world.ts'
 
-const signals = ['SIGINT', 'SIGTERM'] as const
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
-/** No server is left behind when the harness is told to go. Returns what takes the handlers away again. */
+/**
+ * When the harness is told to go, or breaks, no server of ours is left behind and none of others is left
+ * broken. A second signal does not cut that short. Returns what takes the handlers away again.
+ */
 export function stopOnSignal(world: Pick<World, 'stop'>): () => void {
-  const stop = (): void =>
-    void world.stop().finally(() => {
-      process.exit(exitCodes.couldNotRun)
-    })
-  for (const signal of signals) process.once(signal, stop)
+  let stopping: Promise<void> | undefined
+  const stop = (): void => {
+    stopping ??= world
+      .stop()
+      .catch((error: Error) => console.error(`jepsen-lite: ${error.message}`))
+      .finally(() => process.exit(exitCodes.couldNotRun))
+  }
+  const broke = (error: unknown): void => {
+    if (!stopping) console.error('jepsen-lite:', error)
+    stop()
+  }
+  for (const signal of signals) process.on(signal, stop)
+  process.on('uncaughtException', broke)
   return () => {
     for (const signal of signals) process.off(signal, stop)
+    process.off('uncaughtException', broke)
   }
 }

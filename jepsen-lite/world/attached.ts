@@ -14,6 +14,8 @@ import type { ImpostorEnd } from './world.ts'
 
 const commandNames = ['kill', 'terminate', 'restart', 'pause', 'resume'] as const
 type CommandName = (typeof commandNames)[number]
+const remedies = ['resume', 'restart'] as const
+type Remedy = (typeof remedies)[number]
 type Commands = Partial<Record<CommandName, string>>
 
 /** The file of `attach --cluster`; README.md explains it. */
@@ -42,6 +44,10 @@ interface AttachedNode {
   readonly view: AdminView
   readonly proxy: LinkProxy
   readonly commands: Commands
+  /** What undoes the harm done to it. Owed from before the harm begins until it has succeeded. */
+  readonly owed: Set<Remedy>
+  /** Settles when its last command is over. */
+  last: Promise<unknown>
 }
 
 /**
@@ -58,9 +64,7 @@ export class AttachedWorld implements World {
   readonly #replicas: number
   readonly #prng: Prng
   readonly #byName = new Map<string, AttachedNode>()
-  /** What was done to a node and not undone yet. */
-  readonly #down = new Set<string>()
-  readonly #paused = new Set<string>()
+  #stopping: Promise<void> | undefined
 
   constructor(file: AttachFile, prng: Prng) {
     this.#file = file
@@ -102,17 +106,33 @@ export class AttachedWorld implements World {
         }),
       )
       const proxy = await LinkProxy.listen({ targetHost, targetPort, random })
-      this.#byName.set(node.name, { name: node.name, view, proxy, commands })
+      this.#byName.set(node.name, {
+        name: node.name,
+        view,
+        proxy,
+        commands,
+        owed: new Set(),
+        last: Promise.resolve(),
+      })
     }
     const status = await this.#node(this.nodes[0] ?? '').view.status()
     this.versions = { server: status?.node.version ?? 'unknown', node: process.version }
   }
 
-  /** The cluster stays; what we did to it does not. */
-  async stop(): Promise<void> {
-    for (const node of this.#paused) await this.resume(node)
-    for (const node of this.#down) await this.restart(node)
+  /** The cluster stays; what we did to it does not. Rejects with CouldNotRun, naming what could not be undone. */
+  stop(): Promise<void> {
+    return (this.#stopping ??= this.#mendAll())
+  }
+
+  async #mendAll(): Promise<void> {
+    const left: string[] = []
+    for (const remedy of remedies)
+      for (const node of this.#byName.keys())
+        await this.#mend(node, remedy).catch((error: Error) =>
+          left.push(`${remedy} ${node} yourself: ${error.message}`),
+        )
     await Promise.all([...this.#byName.values()].map(({ proxy }) => proxy.close()))
+    if (left.length > 0) throw new CouldNotRun(left.join('\n'))
   }
 
   clientAddress(node: string): ClientAddress {
@@ -127,36 +147,33 @@ export class AttachedWorld implements World {
     return { ...this.clientAddress(node), host, port }
   }
 
-  async kill(node: string): Promise<void> {
-    this.#down.add(node)
-    await this.#run(node, 'kill')
+  kill(node: string): Promise<void> {
+    return this.#harm(node, 'kill', 'restart')
   }
 
   /** Without a command of its own, a polite stop is the other one. */
-  async terminate(node: string): Promise<void> {
-    this.#down.add(node)
-    await this.#run(node, this.#node(node).commands.terminate === undefined ? 'kill' : 'terminate')
+  terminate(node: string): Promise<void> {
+    const how = this.#node(node).commands.terminate === undefined ? 'kill' : 'terminate'
+    return this.#harm(node, how, 'restart')
   }
 
-  async restart(node: string): Promise<void> {
-    if (!this.#down.delete(node)) return
-    await this.#run(node, 'restart')
+  restart(node: string): Promise<void> {
+    return this.#mend(node, 'restart')
   }
 
-  async pause(node: string): Promise<void> {
-    this.#paused.add(node)
-    await this.#run(node, 'pause')
+  pause(node: string): Promise<void> {
+    return this.#harm(node, 'pause', 'resume')
   }
 
-  async resume(node: string): Promise<void> {
-    if (!this.#paused.delete(node)) return
-    await this.#run(node, 'resume')
+  resume(node: string): Promise<void> {
+    return this.#mend(node, 'resume')
   }
 
   /** A pause is the nearest that a command can do. */
   async stall(node: string, ms: number): Promise<void> {
     await this.pause(node)
-    setTimeout(() => void this.resume(node), ms)
+    // If it fails it stays owed, and the next heal tries again and tells.
+    setTimeout(() => void this.resume(node).catch(() => undefined), ms)
   }
 
   endOf(): NodeEnd | undefined {
@@ -221,20 +238,28 @@ export class AttachedWorld implements World {
     return node[name] ?? this.#file.commands?.[name]
   }
 
-  #run(node: string, name: CommandName): Promise<void> {
-    const command = this.#node(node).commands[name]
-    if (command === undefined) return Promise.reject(new Error(`no command to ${name} ${node}`))
-    return new Promise((resolve, reject) => {
-      execFile(
-        '/bin/sh',
-        ['-c', command],
-        { timeout: commandDeadlineMs },
-        (error, _, complaint) => {
-          if (error) reject(new Error(`"${command}" failed: ${complaint.trim() || error.message}`))
-          else resolve()
-        },
-      )
+  #harm(name: string, how: CommandName, remedy: Remedy): Promise<void> {
+    return this.#inTurn(name, async (node) => {
+      if (this.#stopping) throw new CouldNotRun('the run is being stopped')
+      node.owed.add(remedy)
+      await run(node, how)
     })
+  }
+
+  #mend(name: string, remedy: Remedy): Promise<void> {
+    return this.#inTurn(name, async (node) => {
+      if (!node.owed.has(remedy)) return
+      await run(node, remedy)
+      node.owed.delete(remedy)
+    })
+  }
+
+  /** One after the other for a node: a remedy must not overtake the harm that it is to undo. */
+  #inTurn(name: string, act: (node: AttachedNode) => Promise<void>): Promise<void> {
+    const node = this.#node(name)
+    const done = node.last.then(() => act(node))
+    node.last = done.catch(() => undefined)
+    return done
   }
 
   #node(name: string): AttachedNode {
@@ -242,6 +267,19 @@ export class AttachedWorld implements World {
     if (!node) throw new Error(`there is no node ${name}`)
     return node
   }
+}
+
+function run(node: AttachedNode, name: CommandName): Promise<void> {
+  const command = node.commands[name]
+  if (command === undefined) return Promise.reject(new Error(`no command to ${name} ${node.name}`))
+  // Signals of the terminal reach the command as well as us, and must not break it off.
+  const script = `trap '' INT HUP\n${command}`
+  return new Promise((resolve, reject) => {
+    execFile('/bin/sh', ['-c', script], { timeout: commandDeadlineMs }, (error, _, complaint) => {
+      if (error) reject(new Error(`"${command}" failed: ${complaint.trim() || error.message}`))
+      else resolve()
+    })
+  })
 }
 
 /** Throws CouldNotRun, saying what is wrong with the file. */

@@ -87,6 +87,38 @@ test('a command that fails ends the run with what it said', async () => {
   await world.stop()
 })
 
+test('a remedy that fails is tried again at the end, keeps no other from being tried, and is named', async () => {
+  rmSync(done, { force: true })
+  const world = cluster({ pause: 'true', resume: `echo {node} >> ${done}; test {node} != a` })
+  await world.start()
+  await world.pause('a')
+  await world.pause('b')
+  await expect(world.resume('a')).rejects.toThrow('failed')
+  await expect(world.stop()).rejects.toThrow(/^resume a yourself/)
+  expect(told()).toEqual(['a', 'a', 'b'])
+})
+
+test('once the end has begun, no node is harmed any more', async () => {
+  rmSync(done, { force: true })
+  const world = cluster({
+    pause: `echo pause {node} >> ${done}`,
+    resume: `echo resume {node} >> ${done}`,
+  })
+  await world.start()
+  await world.pause('a')
+  const stopped = world.stop()
+  await expect(world.pause('b')).rejects.toThrow('being stopped')
+  await stopped
+  expect(told()).toEqual(['pause a', 'resume a'])
+})
+
+test('a command is not broken off by the signals of the terminal', async () => {
+  const world = cluster({ pause: 'kill -INT $$; kill -HUP $$', resume: 'true' })
+  await world.start()
+  await expect(world.pause('a')).resolves.toBeUndefined()
+  await world.stop()
+})
+
 test.for([
   ['{', /JSON/],
   ['{}', /no `nodes`/],

@@ -111,6 +111,33 @@ test('a process goes with the harness, whatever that was doing', async () => {
 })
 
 test.for([
+  ['a hang-up', `process.kill(process.pid, 'SIGHUP')`],
+  ['Ctrl-C', `process.kill(process.pid, 'SIGINT')`],
+  ['an error that nobody catches', `Promise.reject(new Error('broken'))`],
+] as const)(
+  'after %s the world is stopped, and another Ctrl-C does not cut that short',
+  async ([, end]) => {
+    const module = new URL('../../dist/jepsen-lite/commands/stop-on-signal.js', import.meta.url)
+      .href
+    const script = `
+    import { once } from 'node:events'
+    import { stopOnSignal } from '${module}'
+    stopOnSignal({
+      async stop() {
+        process.kill(process.pid, 'SIGINT')
+        process.kill(process.pid, 'SIGUSR2')
+        await once(process, 'SIGUSR2')
+      },
+    })
+    process.on('SIGUSR2', () => undefined)
+    setInterval(() => undefined, 1000)
+    ;${end}`
+    const harness = spawn(process.execPath, ['--input-type=module', '-e', script])
+    expect(await once(harness, 'exit')).toEqual([3, null])
+  },
+)
+
+test.for([
   ['process.exit(70)', 'exit code 70'],
   ['process.abort()', 'signal SIGABRT'],
 ] as const)('an end that nobody asked for is a surprise: %s', async ([script, how]) => {
