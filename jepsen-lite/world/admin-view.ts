@@ -49,8 +49,11 @@ const digestDeadlineMs = 30_000
 export class AdminView {
   readonly #base: string
   readonly #deadlineMs: number
+  readonly #headers: Record<string, string>
 
-  constructor(address: string, deadlineMs: number) {
+  /** `token`: the admin token, without which a node tells its facts only to its own machine. */
+  constructor(address: string, deadlineMs: number, token?: string) {
+    this.#headers = token ? { authorization: `Bearer ${token}` } : {}
     this.#base = `http://${address}`
     this.#deadlineMs = deadlineMs
   }
@@ -100,9 +103,10 @@ export class AdminView {
   }
 
   #get(path: string, deadlineMs = this.#deadlineMs): Promise<Response | undefined> {
-    return fetch(this.#base + path, { signal: AbortSignal.timeout(deadlineMs) }).catch(
-      () => undefined,
-    )
+    return fetch(this.#base + path, {
+      headers: this.#headers,
+      signal: AbortSignal.timeout(deadlineMs),
+    }).catch(() => undefined)
   }
 }
 

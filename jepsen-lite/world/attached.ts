@@ -94,10 +94,16 @@ export class AttachedWorld implements World {
     for (const node of this.#file.nodes) {
       const [targetHost, targetPort] = splitAddress(node.client)
       const random = this.#prng.split(`client→${node.name}`)
-      const view = new AdminView(node.admin, adminDeadlineMs)
+      const view = new AdminView(node.admin, adminDeadlineMs, process.env['FLOTILLA_ADMIN_TOKEN'])
       if (!(await view.isReady()))
         throw new CouldNotRun(
           `${node.name} does not say that it serves (http://${node.admin}/readyz)`,
+        )
+      // Without it the checkers of leaders, tables and replicas would have nothing to look at, and find nothing wrong.
+      if (!(await view.status()))
+        throw new CouldNotRun(
+          `${node.name} does not tell its status (http://${node.admin}/v1/status). ` +
+            'From another machine, set FLOTILLA_ADMIN_TOKEN to what `flotilla admin token` prints',
         )
       const commands = Object.fromEntries(
         commandNames.flatMap((name) => {

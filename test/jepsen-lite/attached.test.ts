@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { AttachedWorld, readAttachFile } from '../../jepsen-lite/world/attached.ts'
@@ -15,12 +15,16 @@ const folder = mkdtempSync(join(tmpdir(), 'jepsen-lite-'))
 const done = join(folder, 'done')
 let admin: Server
 let address = ''
+/** Missing: the status is told to everybody. */
+let token: string | undefined
 
 beforeAll(async () => {
   admin = createServer((request, response) => {
     const leads = { group: 0, role: 'leader', term: 3, commit: 1, applied: 1 }
     response.setHeader('content-type', 'application/json')
     if (request.url !== '/v1/status') return response.end('{}')
+    if (token !== undefined && request.headers.authorization !== `Bearer ${token}`)
+      return response.writeHead(401).end('{}')
     return response.end(
       JSON.stringify({
         node: { index: 1, name: 'a', bootId: 'b', version: '1.2.3' },
@@ -116,6 +120,20 @@ test('a command is not broken off by the signals of the terminal', async () => {
   const world = cluster({ pause: 'kill -INT $$; kill -HUP $$', resume: 'true' })
   await world.start()
   await expect(world.pause('a')).resolves.toBeUndefined()
+  await world.stop()
+})
+
+test('nodes that keep their status to themselves are asked with the admin token, or there is no run', async () => {
+  token = 'right'
+  onTestFinished(() => {
+    token = undefined
+    vi.unstubAllEnvs()
+  })
+  await expect(cluster(undefined).start()).rejects.toThrow('set FLOTILLA_ADMIN_TOKEN')
+  vi.stubEnv('FLOTILLA_ADMIN_TOKEN', token)
+  const world = cluster(undefined)
+  await world.start()
+  expect(await world.roles()).toMatchObject({ metaTerm: 3 })
   await world.stop()
 })
 
