@@ -6,6 +6,7 @@ import { trust } from '../client/web-socket.ts'
 import type { OpDraft } from '../op.ts'
 import type { Prng } from '../prng.ts'
 import { LinkProxy } from '../proxy/link-proxy.ts'
+import { sleep } from '../sleep.ts'
 import { AdminView, factsOf } from './admin-view.ts'
 import { developmentApiKey } from './cluster-config.ts'
 import { locateBy, rolesOf } from './roles.ts'
@@ -38,6 +39,9 @@ export interface AttachFile {
 
 const commandDeadlineMs = 60_000
 const adminDeadlineMs = 2_000
+/** A command may be done when its signal is sent. So often we look whether the node has gone, so many ms apart. */
+const endLooks = 30
+const endLookMs = 100
 
 interface AttachedNode {
   readonly name: string
@@ -248,7 +252,7 @@ export class AttachedWorld implements World {
     return this.#inTurn(name, async (node) => {
       if (this.#stopping) throw new CouldNotRun('the run is being stopped')
       node.owed.add(remedy)
-      await run(node, how)
+      await (remedy === 'restart' ? end(node, how) : run(node, how))
     })
   }
 
@@ -272,6 +276,19 @@ export class AttachedWorld implements World {
     const node = this.#byName.get(name)
     if (!node) throw new Error(`there is no node ${name}`)
     return node
+  }
+}
+
+/** A command may succeed and hit nothing; a run in which nobody died must not pass for one with deaths. */
+async function end(node: AttachedNode, name: CommandName): Promise<void> {
+  const boot = async (): Promise<string | undefined> => (await node.view.status())?.node.bootId
+  const before = await boot()
+  await run(node, name)
+  // A supervisor may have started it again already.
+  for (let looks = 1; before !== undefined && (await boot()) === before; looks++) {
+    if (looks === endLooks)
+      throw new CouldNotRun(`${node.name} still runs after "${node.commands[name]}"`)
+    await sleep(endLookMs)
   }
 }
 

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { Server } from 'node:http'
 import { once } from 'node:events'
@@ -27,7 +27,7 @@ beforeAll(async () => {
       return response.writeHead(401).end('{}')
     return response.end(
       JSON.stringify({
-        node: { index: 1, name: 'a', bootId: 'b', version: '1.2.3' },
+        node: { index: 1, name: 'a', bootId: bootId(), version: '1.2.3' },
         groups: [leads],
       }),
     )
@@ -40,6 +40,11 @@ afterAll(() => {
   admin.close()
   rmSync(folder, { recursive: true })
 })
+
+/** Each command that is written down has ended a process. */
+function bootId(): string {
+  return existsSync(done) ? readFileSync(done, 'utf8') : ''
+}
 
 function told(): string[] {
   return readFileSync(done, 'utf8').trim().split('\n')
@@ -136,6 +141,13 @@ test('nodes that keep their status to themselves are asked with the admin token,
   expect(await world.roles()).toMatchObject({ metaTerm: 3 })
   await world.stop()
 })
+
+test('a command that succeeds and ends no process ends the run', async () => {
+  const world = cluster({ kill: 'true', restart: 'true' })
+  await world.start()
+  await expect(world.kill('b')).rejects.toThrow('b still runs after "true"')
+  await world.stop()
+}, 30_000)
 
 test.for([
   ['{', /JSON/],
