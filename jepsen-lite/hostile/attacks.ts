@@ -1,6 +1,7 @@
 import { connect } from 'node:net'
 import { Connection } from '../client/connection.ts'
 import type { CallResult, ClientAddress } from '../client/connection.ts'
+import { newAccount } from '../client/new-account.ts'
 import { sleep } from '../sleep.ts'
 
 /**
@@ -214,8 +215,8 @@ async function comeIn(connection: Connection): Promise<string | undefined> {
 }
 
 function signUp(connection: Connection): Promise<CallResult> {
-  const login = `h${Math.random().toString(36).slice(2, 12)}`
-  const secret = base64(`${login}:secret-${login}`)
+  const { login, password } = newAccount('h')
+  const secret = base64(`${login}:${password}`)
   const desc = { public: face(login) }
   const body = { user: 'new', scheme: 'basic', secret, login: true, tags: [sharedTag], desc }
   return ask(connection, 'acc', body)

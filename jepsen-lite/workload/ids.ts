@@ -1,4 +1,5 @@
 import type { ChatClient } from '../client/chat-client.ts'
+import { newAccount } from '../client/new-account.ts'
 import { Lane } from './lane.ts'
 import type { Answer } from './lane.ts'
 import { paceOf } from './pace.ts'
@@ -30,9 +31,6 @@ type Kind = keyof typeof mix
 async function prepare(context: WorkloadContext): Promise<Prepared> {
   const { prng, lanes, load } = context
   const seats = await makeSeats(context, accounts)
-  let fresh = 0
-  const salt = prng.below(1_000_000)
-  const nextLogin = (): string => `minted${salt}x${++fresh}`
   const minters = Array.from({ length: load.lanes }, (_, i) => {
     const own = prng.split(`minter ${i}`)
     const lane = new Lane({ context, name: `i${i}`, seat: seats[i % accounts] as Seat, prng: own })
@@ -40,7 +38,7 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
   })
   const mint = (lane: Lane, kind: Kind): Promise<Answer> =>
     lane.operate({ f: 'mint', key: kind }, (client) =>
-      kind === 'topic' ? newTopic(client) : newUser(client, nextLogin()),
+      kind === 'topic' ? newTopic(client) : newUser(client),
     )
   return {
     async run(until) {
@@ -69,8 +67,7 @@ async function newTopic(client: ChatClient): Promise<Answer> {
   return outcome === 'ok' ? { outcome, told: topic } : { outcome, error }
 }
 
-async function newUser(client: ChatClient, login: string): Promise<Answer> {
-  const account = { login, password: `secret-${login}` }
-  const { outcome, error, params } = await client.createOther(account)
+async function newUser(client: ChatClient): Promise<Answer> {
+  const { outcome, error, params } = await client.createOther(newAccount('minted'))
   return outcome === 'ok' ? { outcome, told: params['user'] } : { outcome, error }
 }

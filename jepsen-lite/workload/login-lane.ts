@@ -1,5 +1,6 @@
 import { ChatClient } from '../client/chat-client.ts'
 import type { Account } from '../client/chat-client.ts'
+import { newPassword } from '../client/new-account.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
 import type { Answer } from './lane.ts'
@@ -43,7 +44,7 @@ export class LoginLane {
   /** Whether the name was taken, or is somebody else's. */
   async #oneLife(login: string): Promise<boolean> {
     const owner = `${this.#name}.${++this.#attempts}`
-    const account = { login, password: `secret-${owner}-${this.#prng.below(1_000_000)}` }
+    const account = { login, password: newPassword() }
     const node = this.#prng.pick(this.#context.world.nodes)
     const client = await this.#open(node)
     if (!client) return false

@@ -1,5 +1,6 @@
 import { ChatClient } from '../client/chat-client.ts'
 import { messageBody } from '../client/message-body.ts'
+import { newPassword } from '../client/new-account.ts'
 import { sleep } from '../sleep.ts'
 import { ChangeRefused } from '../world/world.ts'
 import { insist, makeSeats, sitDown } from './seats.ts'
@@ -78,7 +79,7 @@ export class RevokedAccounts {
     const done =
       how === 'deletion'
         ? await client?.deleteAccount()
-        : await client?.changePassword(`other${prng.next()}`)
+        : await client?.changePassword(newPassword())
     client?.close()
     return done?.outcome === 'ok'
   }

@@ -1,5 +1,6 @@
 import { ChatClient, endOfTopic } from '../client/chat-client.ts'
 import type { Account } from '../client/chat-client.ts'
+import { newAccount } from '../client/new-account.ts'
 import { CouldNotRun } from '../could-not-run.ts'
 import { sleep } from '../sleep.ts'
 import type { WorkloadContext } from './workload.ts'
@@ -17,10 +18,7 @@ const prepareDeadlineMs = 20_000
 export async function makeSeats({ world, prng }: WorkloadContext, count: number): Promise<Seat[]> {
   const seats: Seat[] = []
   for (let i = 0; i < count; i++) {
-    const account = {
-      login: `jepsen${i}x${prng.below(1_000_000)}`,
-      password: `secret${prng.next()}`,
-    }
+    const account = newAccount(`jepsen${i}x`)
     const { user, token } = await insist(`create the account ${account.login}`, async () => {
       const node = prng.pick(world.nodes)
       const client = await ChatClient.open(world.clientAddress(node), 5_000)

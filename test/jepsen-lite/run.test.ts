@@ -175,3 +175,13 @@ test('a server that lets nobody in: could not run, and the world is stopped', as
   await expect(runOne(options('publish', world))).rejects.toBeInstanceOf(CouldNotRun)
   expect(world.stopped).toBe(true)
 })
+
+test('the seed tells neither the login nor the password of an account', async () => {
+  const world = new ToyWorld(3)
+  await world.start()
+  const seats = () => makeSeats({ world, prng: new Prng(7) } as unknown as WorkloadContext, 1)
+  const [[first], [second]] = [await seats(), await seats()]
+  await world.stop()
+  expect(first?.account.login).not.toBe(second?.account.login)
+  expect(first?.account.password).not.toBe(second?.account.password)
+})
