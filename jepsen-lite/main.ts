@@ -11,10 +11,10 @@ import { selftestCommand } from './commands/selftest.ts'
 import { CouldNotRun } from './could-not-run.ts'
 import { exitCodes } from './exit-code.ts'
 
-// `jepsen-lite list | head`: whoever reads has enough.
+// `jepsen-lite list | head`: whoever reads has enough. The exit code stays that of the verdict.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
-  process.exit(exitCodes.valid)
+  process.exit()
 })
 
 try {

@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import {
   copyFileSync,
   existsSync,
@@ -125,3 +126,10 @@ test.runIf(existsSync(program))(
   },
   60_000,
 )
+
+test('a verdict that nobody reads keeps its exit code', async () => {
+  const main = join(import.meta.dirname, '../../dist/jepsen-lite/main.js')
+  const harness = spawn(process.execPath, [main, 'check', file(stale), '--model', 'register'])
+  harness.stdout.destroy()
+  expect(await once(harness, 'exit')).toEqual([1, null])
+}, 60_000)
