@@ -91,6 +91,10 @@ test('its programs start', () => {
   expect(run('jepsen-lite/main.js', 'list').stdout).toMatch(/crash-point/)
 })
 
+test('the page of the harness is in it, for only that has the format of the file of `attach`', () => {
+  expect(readFileSync(join(folder, 'package/jepsen-lite/README.md'), 'utf8')).toContain('--cluster')
+})
+
 test('what needs the source says so', () => {
   const selftest = run('jepsen-lite/main.js', 'selftest')
   expect(selftest.stderr).toMatch(/installed package.*clone the repository/)
