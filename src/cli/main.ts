@@ -1,9 +1,8 @@
 import { hideBin } from 'yargs/helpers'
 import { BrokenInvariant } from '../assert.ts'
-import { NewerFormat } from '../errors.ts'
 import { ConfigRefused } from '../config/cluster-file.ts'
 import { withCure } from '../config/machine-cure.ts'
-import { StepFailed } from '../node/lifecycle.ts'
+import { lastingFault, StepFailed } from '../node/lifecycle.ts'
 import { CommandFailed, exitCodes } from './exit-codes.ts'
 import type { ExitName } from './exit-codes.ts'
 import { endWithReader, say } from './output.ts'
@@ -30,9 +29,7 @@ async function main(): Promise<void> {
 function exitOf(error: unknown): ExitName {
   if (error instanceof CommandFailed) return error.exit
   if (error instanceof ConfigRefused) return 'config'
-  if (error instanceof StepFailed && error.cause instanceof ConfigRefused) return 'config'
-  if (error instanceof StepFailed && error.cause instanceof NewerFormat) return 'format'
-  return 'failed'
+  return (error instanceof StepFailed ? lastingFault(error.cause) : null) ?? 'failed'
 }
 
 /**

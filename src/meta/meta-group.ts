@@ -13,6 +13,7 @@ import type { MetaState } from './meta-state.ts'
 import { readSaved, writeSaved } from './saved.ts'
 import type { MetaStore, Saved } from './saved.ts'
 import { RemovalGate } from './removal-gate.ts'
+import { SeedMismatch } from './seed.ts'
 
 /** What the state machine needs of its Raft group. */
 export interface MetaRaft {
@@ -64,13 +65,6 @@ export interface MetaGroupOptions {
   forward(lead: NodeIndex, command: MetaCommand): Promise<MetaOutcome>
   /** The node must stop: its state may not be what the cluster agreed on. */
   onFatal(error: Error): void
-}
-
-/**
- * The committed seed is not the one of this node. Groups here would begin with the wrong voters.
- */
-export class SeedMismatch extends Error {
-  override readonly name = 'SeedMismatch'
 }
 
 /** Commands proposed here that are not committed yet. Above: `queue-full`, and nothing happened. */

@@ -45,6 +45,13 @@ export function metaVoterCount(members: number): number {
   return most > 2 && most % 2 === 0 ? most - 1 : most
 }
 
+/**
+ * The committed seed is not the one of this node. Groups here would begin with the wrong voters.
+ */
+export class SeedMismatch extends Error {
+  override readonly name = 'SeedMismatch'
+}
+
 /** The format with which a new cluster begins. */
 export const firstFormatVersion = 1
 

@@ -1,6 +1,8 @@
 import { BrokenInvariant } from '../assert.ts'
 import { NewerFormat } from '../errors.ts'
+import { ConfigRefused } from '../config/cluster-file.ts'
 import { withCure } from '../config/machine-cure.ts'
+import { SeedMismatch } from '../meta/seed.ts'
 import type { Logger } from '../ports.ts'
 import { Expelled } from './expelled.ts'
 
@@ -67,6 +69,19 @@ export const exitFatal = 70
 export const exitFormat = 7
 /** The cluster refuses this node for good. Starting it again with the same folder will not help. */
 export const exitExpelled = 8
+/** Starting the node again with the same configuration will not help. */
+export const exitConfig = 3
+
+const lastingFaults = {
+  config: { code: exitConfig, says: 'its configuration cannot be used' },
+  format: { code: exitFormat, says: 'it is older than its data' },
+} as const
+
+/** What every later start would meet as well, whether it shows during the start or after it. */
+export function lastingFault(error: unknown): keyof typeof lastingFaults | null {
+  if (error instanceof ConfigRefused || error instanceof SeedMismatch) return 'config'
+  return error instanceof NewerFormat ? 'format' : null
+}
 
 /**
  * The first SIGTERM or SIGINT begins an orderly stop. A second one ends the process at once with
@@ -127,14 +142,14 @@ export class Lifecycle {
     }
     const broken = error instanceof BrokenInvariant ? { invariant: error.id, seen: error.seen } : {}
     const stack = error instanceof Error ? error.stack : undefined
-    const isOlder = error instanceof NewerFormat
+    const fault = lastingFault(error)
+    const { code, says } =
+      fault === null ? { code: exitFatal, says: 'its state is in doubt' } : lastingFaults[fault]
     this.#log.error(
       { fatal: true, ...broken, error: textOf(error), stack },
-      isOlder
-        ? 'this node stops: it is older than its data'
-        : 'this node stops: its state is in doubt',
+      `this node stops: ${says}`,
     )
-    this.#end(isOlder ? exitFormat : exitFatal)
+    this.#end(code)
   }
 
   /**

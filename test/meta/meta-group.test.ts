@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { encodeCommand } from '../../src/meta/codec.ts'
 import type { MetaCommand } from '../../src/meta/command.ts'
-import { MetaGroup, SeedMismatch, maxWaitingCommands } from '../../src/meta/meta-group.ts'
+import { MetaGroup, maxWaitingCommands } from '../../src/meta/meta-group.ts'
 import type { MetaEntry, MetaOutcome, MetaRaft } from '../../src/meta/meta-group.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { writeSaved } from '../../src/meta/saved.ts'
+import { SeedMismatch } from '../../src/meta/seed.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import { frozenState } from './seeds.ts'
 import { viewOf } from './view-of.ts'
@@ -141,8 +142,7 @@ describe('start', () => {
     const { raft, fatal, commit } = await bench({ seed: frozenState(5) })
     raft.append(encodeCommand({ kind: 'bootstrap', state: frozenState(3) }))
     commit()
-    expect(fatal[0]).toBeInstanceOf(SeedMismatch)
-    expect(String(fatal[0])).toMatch(/the cluster file that .* was founded with.*replace it/)
+    expect(String(fatal[0])).toMatch(/^SeedMismatch.*file that .* was founded with.*replace it/)
   })
 
   test.for([

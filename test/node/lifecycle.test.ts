@@ -3,8 +3,9 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
 import { assert } from '../../src/assert.ts'
+import { SeedMismatch } from '../../src/meta/seed.ts'
 import { Expelled } from '../../src/node/expelled.ts'
-import { Lifecycle, runStartPlan, runStopPlan } from '../../src/node/lifecycle.ts'
+import { lastingFault, Lifecycle, runStartPlan, runStopPlan } from '../../src/node/lifecycle.ts'
 import type { LifecycleStep } from '../../src/node/lifecycle.ts'
 import type { Logger } from '../../src/ports.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -100,6 +101,14 @@ test.for(['uncaughtException', 'unhandledRejection'] as const)(
     expect(lines[0]).toMatchObject({ level: 'error', fields: { fatal: true, error: 'bug' } })
   },
 )
+
+test('another seed than that of the cluster is a fault of the configuration: code 3', () => {
+  const door = new FakeProcess()
+  const error = new SeedMismatch('another member list')
+  new Lifecycle(door, silentLogger).fatal(error)
+  expect(door.codes).toEqual([3])
+  expect(lastingFault(error)).toBe('config')
+})
 
 test('a broken invariant is written with its number and figures', () => {
   const door = new FakeProcess()
