@@ -11,6 +11,7 @@ import { FullDisks } from '../placement/full-disks.ts'
 import { FirstLeaders } from '../placement/first-leaders.ts'
 import { Handover } from '../placement/handover.ts'
 import type { MainWriters } from '../placement/main-writers.ts'
+import type { HeardAddresses } from '../placement/member-list.ts'
 import { PlacementLink } from '../placement/placement-link.ts'
 import { SecretSpread } from '../placement/secret-spread.ts'
 import type { Replicas } from '../placement/replicas.ts'
@@ -23,6 +24,7 @@ export interface ClusterSideDeps {
   readonly meta: MetaGroup
   readonly replicas: Replicas
   readonly peers: Peers
+  readonly heard: HeardAddresses
   readonly writers: MainWriters
   /** The other members. */
   others(): NodeIndex[]
@@ -47,8 +49,7 @@ export class ClusterSide {
   constructor(deps: ClusterSideDeps) {
     const { identity, config, meta, replicas, peers } = deps
     const { clock, timers, logger, metrics, secrets, space } = deps.node
-    const { index, bootId, incarnation } = identity
-    const { peer, client } = config.self
+    const { index, bootId } = identity
     const isUp = (node: NodeIndex): boolean => peers.isUp(node)
     const post: Peers['post'] = (to, m) => peers.post(to, m)
     this.placement = new PlacementLink({
@@ -99,21 +100,12 @@ export class ClusterSide {
       ...leading,
       isComplete: () => replicas.tableVersion === meta.state()?.table.version,
     })
-    this.announcer = new AddressAnnouncer({
-      self: { index, address: peer, clientAddress: client, bootId, incarnation },
-      meta,
-      lead: () => replicas.get(metaGroup)?.lead ?? noNode,
-      linked: () => deps.others().filter(isUp),
-      post,
-      beforeTelling: () => countStart(config.self.data, identity),
-      onRemoved: () => deps.onRemoved(),
-      timers,
-      logger,
-    })
+    this.announcer = announcerOf(deps)
   }
 
   up(node: NodeIndex): void {
     this.handover.up(node)
+    this.announcer.up(node)
   }
 
   down(node: NodeIndex): void {
@@ -129,4 +121,25 @@ export class ClusterSide {
     this.announcer.close()
     this.placement.close()
   }
+}
+
+function announcerOf(deps: ClusterSideDeps): AddressAnnouncer {
+  const { identity, config, meta, replicas, peers } = deps
+  const { index, bootId, incarnation } = identity
+  const { peer, client, data } = config.self
+  return new AddressAnnouncer({
+    self: { index, address: peer, clientAddress: client, bootId, incarnation },
+    meta,
+    lead: () => replicas.get(metaGroup)?.lead ?? noNode,
+    linked: () => deps.others().filter((node) => peers.isUp(node)),
+    post: (to, m) => peers.post(to, m),
+    beforeTelling: () => countStart(data, identity),
+    onHeard: (announced) => {
+      deps.heard.set(announced.index, announced)
+      peers.refresh()
+    },
+    onRemoved: () => deps.onRemoved(),
+    timers: deps.node.timers,
+    logger: deps.node.logger,
+  })
 }

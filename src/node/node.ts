@@ -127,10 +127,9 @@ export class FlotillaNode implements RunningNode {
       onFatal: (error: Error) => deps.fatal(error),
     })
     this.#cluster = new ClusterSide({
-      identity,
+      ...opened,
       config,
       node: deps,
-      meta,
       replicas: this.#replicas,
       peers: this.#peers,
       writers: this.#topics.writers,

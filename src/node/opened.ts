@@ -8,7 +8,7 @@ import type { MetaState } from '../meta/meta-state.ts'
 import { ClusterClock } from '../peer/cluster-clock.ts'
 import type { PeerMembers } from '../peer/identity.ts'
 import { firstMembers } from '../placement/known-members.ts'
-import { clockMembers, membersToLink } from '../placement/member-list.ts'
+import { clockMembers, membersToLink, type HeardAddresses } from '../placement/member-list.ts'
 import { MetaLink } from '../placement/meta-link.ts'
 import { closeNodeData, openNodeData, type NodeData } from '../placement/node-data.ts'
 import { whenFree } from '../store/free-space.ts'
@@ -27,6 +27,8 @@ export interface Opened {
   readonly identity: Identity
   /** All members of the cluster, this node too, as far as it knows them. */
   readonly members: () => PeerMembers
+  /** `members` goes by these until the cluster has committed them. */
+  readonly heard: HeardAddresses
   readonly log: Log
   readonly store: Store
   /** Null if the cluster has begun already. */
@@ -47,7 +49,8 @@ export async function openNode(
   let known: MetaGroup | undefined
   const first = firstMembers(config)
   const state = (): MetaState | null => known?.state() ?? null
-  const members = (): PeerMembers => membersToLink(state(), first)
+  const heard: HeardAddresses = new Map()
+  const members = (): PeerMembers => membersToLink(state(), first, heard)
   const clocks = clockMembers(state, first, config)
   const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
   const deps: NodeDeps = { ...machine, clock: time }
@@ -72,7 +75,7 @@ export async function openNode(
     const copies = await Copies.open(join(data, 'files'), partitions, disk)
     known = meta
     const parts = { log, store, seed, meta, metaLink, copies, mint, partitions }
-    return { deps, opened: { time, identity, members, ...parts } }
+    return { deps, opened: { time, identity, members, heard, ...parts } }
   } catch (error) {
     await closeNodeData({ log, store })
     throw error

@@ -3,6 +3,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { memberAt } from '../meta/meta-state.ts'
 import type { ClusterMember, MetaState } from '../meta/meta-state.ts'
+import { isPeerAddress } from '../meta/names.ts'
 import type { Cancel, Logger, Timers } from '../ports.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
@@ -33,6 +34,8 @@ export interface AnnounceDeps {
   post(to: NodeIndex, m: PeerMessage): boolean
   /** Called once, before anybody is told. From then on the cluster may know this start. */
   beforeTelling(): void
+  /** Another node has said where it is. The cluster may not have committed that yet. */
+  onHeard(announced: Announced): void
   /** The cluster has committed that this node is no longer a member. */
   onRemoved(): void
   readonly timers: Timers
@@ -43,8 +46,8 @@ export interface AnnounceDeps {
  * After each start a node tells the cluster where it can be reached, and that this is its newest
  * start. If its address has changed, nobody can connect to it and no answer reaches it, not even
  * the committed state. But it can connect to the others. So it tells one linked node after the
- * other, beginning with the leader. Each passes it on to the leader, until the committed state
- * shows the new address:
+ * other, beginning with the leader. Each connects to it there, and passes it on to the leader, until
+ * the committed state shows the new address:
  *
  *     [53, address, client address, boot id, incarnation]          and when it is refused      [53, why]
  */
@@ -67,6 +70,12 @@ export class AddressAnnouncer {
   close(): void {
     this.#watching()
     this.#telling()
+  }
+
+  /** A node that was away may have missed the address, and no leader may be there to tell it. */
+  up(node: NodeIndex): void {
+    const state = this.#deps.meta.state()
+    if (state !== null && isKnown(state, this.#deps.self)) this.#post(node)
   }
 
   /** Returns true if the message was an announcement, or the answer to one. */
@@ -99,9 +108,12 @@ export class AddressAnnouncer {
     }
     const isFirst = this.#turn++ % 2 === 0 && lead !== noNode && nodes.includes(lead)
     const to = isFirst ? lead : nodes[this.#turn % nodes.length]
-    if (to === undefined) return
+    if (to !== undefined) this.#post(to)
+  }
+
+  #post(to: NodeIndex): void {
     this.#begin()
-    const { address, clientAddress, bootId, incarnation } = self
+    const { address, clientAddress, bootId, incarnation } = this.#deps.self
     this.#deps.post(to, [peerKinds.announce, address, clientAddress, bootId, incarnation])
   }
 
@@ -118,10 +130,11 @@ export class AddressAnnouncer {
       isCount(bootId) &&
       isName(incarnation, 64)
     if (!isWhole) return
-    const refusal = await this.#submit({ index: from, address, clientAddress, bootId, incarnation })
+    const announced = { index: from, address, clientAddress, bootId, incarnation }
+    if (isPeerAddress(address)) this.#deps.onHeard(announced)
+    const refusal = await this.#submit(announced)
     this.#hearRefusal(from, address, refusal)
-    // While the address of the node is not known, nothing can be posted to it. Then only this log
-    // says why it is refused.
+    // If the node cannot be reached at that address, only this log says why it is refused.
     if (refusal !== null) this.#deps.post(from, [peerKinds.announce, refusal])
   }
 

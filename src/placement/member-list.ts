@@ -1,22 +1,36 @@
 import type { NodeIndex } from '../ids/node-index.ts'
 import { dataMembers, liveMembers, memberAt } from '../meta/meta-state.ts'
-import type { MetaState } from '../meta/meta-state.ts'
+import type { ClusterMember, MetaState } from '../meta/meta-state.ts'
 import type { PeerMembers } from '../peer/identity.ts'
 import type { FirstMember, NodeConfig } from '../config/config.ts'
 import { splitAddress } from '../config/address.ts'
 
+/** Where other nodes have said that they are, and in which of their starts. */
+export type HeardAddresses = Map<NodeIndex, Pick<ClusterMember, 'address' | 'bootId'>>
+
 /**
  * The members to connect to: the committed ones, or, as long as a new node does not know them,
- * those of its join.
+ * those of its join. The address of a later start than the committed one counts at once, because
+ * the vote of that node may be needed to commit it.
  */
-export function membersToLink(state: MetaState | null, first: readonly FirstMember[]): PeerMembers {
+export function membersToLink(
+  state: MetaState | null,
+  first: readonly FirstMember[],
+  heard: HeardAddresses,
+): PeerMembers {
+  const newest = (index: NodeIndex, address: string, bootId: number) => {
+    const said = heard.get(index)
+    return splitAddress(said !== undefined && said.bootId > bootId ? said.address : address)
+  }
   if (state === null) {
-    return new Map(first.map(({ index, name, peer }) => [index, { name, ...splitAddress(peer) }]))
+    return new Map(
+      first.map(({ index, name, peer }) => [index, { name, ...newest(index, peer, 0) }]),
+    )
   }
   return new Map(
     liveMembers(state).map(({ index, name, address, incarnation, bootId }) => [
       index,
-      { name, ...splitAddress(address), incarnation, bootId },
+      { name, ...newest(index, address, bootId), incarnation, bootId },
     ]),
   )
 }

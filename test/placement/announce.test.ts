@@ -3,7 +3,7 @@ import { afterEach, expect, test } from 'vitest'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { AddressAnnouncer } from '../../src/placement/announce.ts'
 import type { AnnounceDeps } from '../../src/placement/announce.ts'
-import { membersToLink } from '../../src/placement/member-list.ts'
+import { membersToLink, type HeardAddresses } from '../../src/placement/member-list.ts'
 import type { PeersOptions } from '../../src/peer/peers.ts'
 import { realTimers, startNode, until } from '../peer/surroundings.ts'
 import type { TestNode } from '../peer/surroundings.ts'
@@ -32,16 +32,17 @@ afterEach(() => {
 async function start(index: number, state: MetaState, bootId = 10): Promise<Member> {
   const meta = new FakeMeta(state)
   const removals: string[] = []
+  const heard: HeardAddresses = new Map()
   let announcer: AddressAnnouncer | null = null
   const incarnation = disk(index)
   const options: Partial<PeersOptions> = {
-    members: () => membersToLink(meta.state(), []),
+    members: () => membersToLink(meta.state(), [], heard),
     handlers: {
       message: (from, m) => {
         if (m[0] === peerKinds.announce) announcer?.receive(from, m)
         if (m[0] === stateKind) meta.catchUp(m[1] as MetaState)
       },
-      up: () => undefined,
+      up: (other) => announcer?.up(other),
       down: () => undefined,
     },
   }
@@ -61,6 +62,10 @@ async function start(index: number, state: MetaState, bootId = 10): Promise<Memb
     linked: () => others().filter((it) => it !== index && node.peers.isUp(it)),
     post: (to, m) => node.peers.post(to, m),
     beforeTelling: () => undefined,
+    onHeard: (announced) => {
+      heard.set(announced.index, announced)
+      node.peers.refresh()
+    },
     onRemoved: () => void removals.push('removed'),
     timers: { ...realTimers, every: (_ms, task) => realTimers.every(10, task) },
     logger: node.seen.logger,
@@ -132,9 +137,36 @@ test('a node that comes back on another port, where nobody can dial it, is found
   await until(() => moved.meta.state().members[2]?.bootId === 20, 'it to hear that it is known')
 })
 
-test('a refusal is told, once, with what to do', async () => {
-  const [one, , three_] = await three()
+test.for([
+  ['nobody knows its address', false],
+  ['the other has missed that its address was committed', true],
+] as const)('without a leader a node that has moved is dialled: %s', async ([, isCommitted]) => {
+  const [one, two, three_] = await three()
   const known = three_.meta.state()
+  one.close()
+  three_.close()
+  await until(() => !two.node.peers.isUp(3), 'it to be gone')
+  const moved = await start(3, known, 20)
+  const now = { ...known.members[2]!, address: placeOf(moved), bootId: 20 }
+  if (isCommitted) moved.meta.catchUp({ ...known, members: [...known.members.slice(0, 2), now] })
+  await until(() => two.node.peers.isUp(3), 'the other to dial it')
+  expect(addressOf(two.meta.state(), 3)).toBe(addressOf(known, 3))
+})
+
+test('an address that was heard gives way to the committed one of the same or a later start', () => {
+  const state = foundedBy(1)
+  const heard: HeardAddresses = new Map([[1, { address: 'heard:1', bootId: 20 }]])
+  const hosts = [10, 20, 30].map((bootId) => {
+    const members = [{ ...state.members[0]!, address: 'committed:1', bootId }]
+    return membersToLink({ ...state, members }, [], heard).get(1)?.host
+  })
+  expect(hosts).toEqual(['heard', 'committed', 'committed'])
+})
+
+test('a refusal is told, once, with what to do', async () => {
+  const [one, two, three_] = await three()
+  const known = three_.meta.state()
+  two.close() // it would say where it really is
   three_.close()
   // Somebody has taken the address that it comes back with.
   const moved = await start(3, known, 20)
@@ -143,8 +175,7 @@ test('a refusal is told, once, with what to do', async () => {
     it.index === 2 ? { ...it, address: placeOf(moved) } : it,
   )
   one.meta.catchUp({ ...taken, members })
-  // Nothing can be posted to it: it only knows that nobody takes what it says.
-  await until(() => moved.node.seen.lines.some((it) => it.includes('not taken')), 'a warning')
+  await until(() => moved.node.seen.lines.some((it) => it.includes('address-taken')), 'the refusal')
   const told = one.node.seen.lines.filter((it) => it.includes('address-taken'))
   expect(told).toHaveLength(1)
   expect(told[0]).toContain('Choose another')
