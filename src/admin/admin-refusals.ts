@@ -75,7 +75,8 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
   'address-taken': {
     status: 409,
     passing: false,
-    says: (what) => `another member has the peer address of ${what}. Choose another with --peer`,
+    says: (what) =>
+      `another member has the peer address of ${what}. Choose another with --peer; if that member is dead, remove it first: flotilla nodes remove OLD-NODE --dead`,
   },
   'indexes-used-up': {
     status: 409,
