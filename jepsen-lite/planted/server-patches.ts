@@ -148,7 +148,7 @@ export const serverPatches: readonly Patch[] = [
   {
     plants: 'K26',
     file: 'src/peer/handshake.ts',
-    find: "const known = member.incarnation ?? ''",
+    find: "const known = member?.incarnation ?? ''",
     replace: "if (planted('K26')) return null\n $&",
   },
   {

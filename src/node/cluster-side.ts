@@ -135,7 +135,8 @@ function announcerOf(deps: ClusterSideDeps): AddressAnnouncer {
     post: (to, m) => peers.post(to, m),
     beforeTelling: () => countStart(data, identity),
     onHeard: (announced) => {
-      deps.heard.set(announced.index, announced)
+      const name = peers.nameOf(announced.index)
+      if (name !== undefined) deps.heard.set(announced.index, { ...announced, name })
       peers.refresh()
     },
     onRemoved: () => deps.onRemoved(),

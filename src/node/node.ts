@@ -108,7 +108,7 @@ export class FlotillaNode implements RunningNode {
     this.#meta = meta
     this.#metaLink = metaLink
     this.#router = new MessageRouter(deps.metrics)
-    this.#peers = this.#makePeers()
+    this.#peers = this.#makePeers(opened)
     metaLink.connect(meta, (to, m) => this.#peers.post(to, m))
     this.#groups = this.#makeGroups()
     this.#topics = this.#makeTopics(opened.partitions)
@@ -177,13 +177,14 @@ export class FlotillaNode implements RunningNode {
     return this.#closing
   }
 
-  #makePeers(): Peers {
+  #makePeers({ isNewcomer }: Opened): Peers {
     const { clock, timers, random, logger, metrics, secrets } = this.#deps
     return new Peers({
       self: this.identity,
       secrets: () => secrets.peerKeys(),
       members: () => this.#members(),
       isRemoved: (node) => isRemovedMember(this.#meta.state(), node),
+      mayHaveJoined: isNewcomer,
       tls: this.#deps.certificates.peer,
       timers,
       clock,

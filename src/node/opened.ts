@@ -3,12 +3,18 @@ import type { NodeConfig } from '../config/config.ts'
 import { takeIdentity, type Identity } from '../config/identity.ts'
 import { Copies } from '../files/copies.ts'
 import { CopyDisk } from '../files/copy-disk.ts'
+import type { NodeIndex } from '../ids/node-index.ts'
 import { MetaGroup } from '../meta/meta-group.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { ClusterClock } from '../peer/cluster-clock.ts'
 import type { PeerMembers } from '../peer/identity.ts'
 import { firstMembers } from '../placement/known-members.ts'
-import { clockMembers, membersToLink, type HeardAddresses } from '../placement/member-list.ts'
+import {
+  clockMembers,
+  mayHaveJoined,
+  membersToLink,
+  type HeardAddresses,
+} from '../placement/member-list.ts'
 import { MetaLink } from '../placement/meta-link.ts'
 import { closeNodeData, openNodeData, type NodeData } from '../placement/node-data.ts'
 import { whenFree } from '../store/free-space.ts'
@@ -29,6 +35,8 @@ export interface Opened {
   readonly members: () => PeerMembers
   /** `members` goes by these until the cluster has committed them. */
   readonly heard: HeardAddresses
+  /** True for a node that may have joined since. */
+  readonly isNewcomer: (node: NodeIndex) => boolean
   readonly log: Log
   readonly store: Store
   /** Null if the cluster has begun already. */
@@ -51,6 +59,7 @@ export async function openNode(
   const state = (): MetaState | null => known?.state() ?? null
   const heard: HeardAddresses = new Map()
   const members = (): PeerMembers => membersToLink(state(), first, heard)
+  const isNewcomer = (node: NodeIndex): boolean => mayHaveJoined(state(), first, node)
   const clocks = clockMembers(state, first, config)
   const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
   const deps: NodeDeps = { ...machine, clock: time }
@@ -75,7 +84,7 @@ export async function openNode(
     const copies = await Copies.open(join(data, 'files'), partitions, disk)
     known = meta
     const parts = { log, store, seed, meta, metaLink, copies, mint, partitions }
-    return { deps, opened: { time, identity, members, heard, ...parts } }
+    return { deps, opened: { time, identity, members, heard, isNewcomer, ...parts } }
   } catch (error) {
     await closeNodeData({ log, store })
     throw error

@@ -59,6 +59,8 @@ export interface HandshakeDeps {
   readonly members: () => PeerMembers
   /** True for a node that was a member and was removed. */
   readonly isRemoved: (index: NodeIndex) => boolean
+  /** True for an index that was not yet granted when this node last heard of the members. */
+  readonly mayHaveJoined: (index: NodeIndex) => boolean
   /** The largest boot id that a node has proved to have. 0: none. */
   readonly newestBoot: (index: NodeIndex) => BootId
 }
@@ -224,7 +226,7 @@ export class AcceptorHandshake {
   #check(message: PeerMessage): HandshakeStep {
     const [kind, proof] = message
     const hello = this.#hello as PeerMessage
-    const { secrets, members, isRemoved, newestBoot } = this.#context
+    const { secrets, members, isRemoved, mayHaveJoined, newestBoot } = this.#context
     if (kind !== peerKinds.proof || message.length !== 2) return refuse('malformed')
     const expected = prove(secrets(), 'dialer', hello, this.#challenge as PeerMessage)
     if (!isProof(proof, expected)) return refuse('bad-proof')
@@ -234,7 +236,8 @@ export class AcceptorHandshake {
     // This check comes so late because a hello without a proof must not be able to stop anybody.
     if (isRemoved(index)) return this.#expel('removed')
     const member = members().get(index)
-    if (member === undefined || member.name !== hello[5]) return refuse('unknown-member')
+    const isMember = member === undefined ? mayHaveJoined(index) : member.name === hello[5]
+    if (!isMember) return refuse('unknown-member')
     const fault = diskFault(member, bootId, incarnation, previousBoot)
     if (fault !== null) return this.#expel(fault)
     if (isStale(member, bootId, newestBoot(index))) return refuse('stale-boot')
@@ -290,14 +293,14 @@ function isDisk(incarnation: unknown, previousBoot: unknown): boolean {
  * promised since the copy.
  */
 function diskFault(
-  member: PeerAddress,
+  member: PeerAddress | undefined,
   bootId: BootId,
   incarnation: string,
   previousBoot: BootId,
 ): Expulsion | null {
-  const known = member.incarnation ?? ''
+  const known = member?.incarnation ?? ''
   if (known !== '' && incarnation !== known) return 'wiped-disk'
-  const knownBoot = member.bootId ?? 0
+  const knownBoot = member?.bootId ?? 0
   return bootId > knownBoot && previousBoot < knownBoot ? 'old-copy' : null
 }
 

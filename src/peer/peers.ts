@@ -49,6 +49,8 @@ export interface PeersOptions {
   readonly members: () => PeerMembers
   /** True for a node that was a member and was removed: it is told so. If missing, nobody was. */
   readonly isRemoved?: (node: NodeIndex) => boolean
+  /** True for a node that may have joined since this one last heard of the members. If missing, none has. */
+  readonly mayHaveJoined?: (node: NodeIndex) => boolean
   readonly timers: Timers
   readonly clock: Clock
   readonly random: Random
@@ -76,6 +78,11 @@ export class Peers {
   readonly #plainGauge: Gauge
   readonly #peers = new Map<NodeIndex, Peer>()
   readonly #unproven = new Set<Incoming>()
+  /**
+   * Connections of nodes that have proved the secret, and are newer than the list of members. Their messages are passed on:
+   * one of them may lead meta, and then nobody else can tell this node of it.
+   */
+  readonly #newcomers = new Map<NodeIndex, Incoming>()
   readonly #newestBoots = new Map<NodeIndex, BootId>()
   readonly #bulks: BulkTable
   readonly #loopback: Loopback
@@ -102,6 +109,7 @@ export class Peers {
         secrets,
         members: options.members,
         isRemoved: options.isRemoved ?? (() => false),
+        mayHaveJoined: options.mayHaveJoined ?? (() => false),
         newestBoot: (node) => this.#newestBoots.get(node) ?? 0,
       },
       settings: this.#settings,
@@ -169,6 +177,20 @@ export class Peers {
       this.#peers.set(node, peer)
       peer.link.dial()
     }
+    for (const [node, incoming] of this.#newcomers) {
+      const [peer, identity] = [this.#peers.get(node), incoming.peer]
+      if (peer === undefined && this.#deps.context.mayHaveJoined(node)) continue
+      this.#newcomers.delete(node)
+      // Where the cluster knows its disk, another handshake must compare that.
+      const needsNoCheck = peer !== undefined && (peer.address.incarnation ?? '') === ''
+      if (needsNoCheck && peer.address.name === identity?.name) peer.accept(incoming, identity)
+      else incoming.close('the list of members has changed')
+    }
+  }
+
+  /** The name of a member, or the one that a newcomer has proved. Undefined for any other node. */
+  nameOf(node: NodeIndex): string | undefined {
+    return this.#peers.get(node)?.address.name ?? this.#newcomers.get(node)?.peer?.name
   }
 
   /**
@@ -215,7 +237,7 @@ export class Peers {
     this.#isClosed = true
     this.#cancelTick()
     this.#server?.close()
-    for (const incoming of this.#unproven) incoming.close('closed here')
+    for (const it of [...this.#unproven, ...this.#newcomers.values()]) it.close('closed here')
     for (const peer of this.#peers.values()) this.#drop(peer)
     this.#bulks.close()
     this.#loopback.close()
@@ -231,7 +253,7 @@ export class Peers {
       this.#unproven.delete(incoming)
       this.#report.closedIncoming(incoming.peer?.name ?? incoming.socket.remote, why)
       if (incoming.purpose === 'bulk') this.#bulks.closed(incoming, why)
-      else if (incoming.peer !== null) this.#peers.get(incoming.peer.index)?.lost(incoming, why)
+      else if (incoming.peer !== null) this.#lost(incoming.peer.index, incoming, why)
     },
   }
 
@@ -250,12 +272,25 @@ export class Peers {
   #proven(incoming: Incoming, identity: PeerIdentity): HandshakeRefusal | null {
     this.#unproven.delete(incoming)
     const peer = this.#peers.get(identity.index)
-    // The list of members may have changed during the handshake, before `refresh` was called.
-    if (peer === undefined) return 'unknown-member'
+    if (peer === undefined) return this.#takeNewcomer(identity.index, incoming)
     this.#sawBoot(identity.index, identity.bootId)
     if (incoming.purpose === 'bulk') return this.#bulks.accept(incoming, identity)
     peer.accept(incoming, identity)
     return null
+  }
+
+  #takeNewcomer(node: NodeIndex, incoming: Incoming): HandshakeRefusal | null {
+    // The list of members may have changed during the handshake, before `refresh` was called.
+    const isTaken = incoming.purpose === 'link' && this.#deps.context.mayHaveJoined(node)
+    if (!isTaken) return 'unknown-member'
+    this.#newcomers.get(node)?.close('replaced by a newer connection')
+    this.#newcomers.set(node, incoming)
+    return null
+  }
+
+  #lost(node: NodeIndex, incoming: Incoming, why: string): void {
+    if (this.#newcomers.get(node) === incoming) this.#newcomers.delete(node)
+    else this.#peers.get(node)?.lost(incoming, why)
   }
 
   #sawBoot(node: NodeIndex, bootId: BootId): void {
@@ -293,6 +328,7 @@ export class Peers {
       if (peer.link.isPlain) plain++
       waiting += peer.link.waitingBytes
     }
+    for (const incoming of this.#newcomers.values()) incoming.tick(now)
     this.#plainGauge.set(plain)
     this.#queueGauge.set(waiting)
     this.#unprovenGauge.set(this.#unproven.size)

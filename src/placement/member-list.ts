@@ -1,17 +1,17 @@
 import type { NodeIndex } from '../ids/node-index.ts'
 import { dataMembers, liveMembers, memberAt } from '../meta/meta-state.ts'
 import type { ClusterMember, MetaState } from '../meta/meta-state.ts'
-import type { PeerMembers } from '../peer/identity.ts'
+import type { PeerAddress, PeerMembers } from '../peer/identity.ts'
 import type { FirstMember, NodeConfig } from '../config/config.ts'
 import { splitAddress } from '../config/address.ts'
 
 /** Where other nodes have said that they are, and in which of their starts. */
-export type HeardAddresses = Map<NodeIndex, Pick<ClusterMember, 'address' | 'bootId'>>
+export type HeardAddresses = Map<NodeIndex, Pick<ClusterMember, 'name' | 'address' | 'bootId'>>
 
 /**
  * The members to connect to: the committed ones, or, as long as a new node does not know them,
  * those of its join. The address of a later start than the committed one counts at once, because
- * the vote of that node may be needed to commit it.
+ * the vote of that node may be needed to commit it. So does a node whose join this one has missed.
  */
 export function membersToLink(
   state: MetaState | null,
@@ -22,17 +22,27 @@ export function membersToLink(
     const said = heard.get(index)
     return splitAddress(said !== undefined && said.bootId > bootId ? said.address : address)
   }
-  if (state === null) {
-    return new Map(
-      first.map(({ index, name, peer }) => [index, { name, ...newest(index, peer, 0) }]),
-    )
-  }
-  return new Map(
-    liveMembers(state).map(({ index, name, address, incarnation, bootId }) => [
-      index,
-      { name, ...newest(index, address, bootId), incarnation, bootId },
-    ]),
+  const members = new Map<NodeIndex, PeerAddress>(
+    state === null
+      ? first.map(({ index, name, peer }) => [index, { name, ...newest(index, peer, 0) }])
+      : liveMembers(state).map(({ index, name, address, incarnation, bootId }) => [
+          index,
+          { name, ...newest(index, address, bootId), incarnation, bootId },
+        ]),
   )
+  for (const [index, { name, address }] of heard) {
+    if (mayHaveJoined(state, first, index)) members.set(index, { name, ...splitAddress(address) })
+  }
+  return members
+}
+
+/** True for an index that had not been granted when this node last heard of the members. Indexes only rise. */
+export function mayHaveJoined(
+  state: MetaState | null,
+  first: readonly FirstMember[],
+  node: NodeIndex,
+): boolean {
+  return state === null ? first.every(({ index }) => index < node) : node >= state.nextIndex
 }
 
 /** True if the node was a member and was removed. An index is never granted again. */
@@ -57,7 +67,9 @@ export function clockMembers(
     },
     counts: (node) => {
       const known = state()
-      return known === null || memberAt(known, node)?.role !== 'edge'
+      if (known === null) return true
+      const member = memberAt(known, node)
+      return member !== undefined && member.role !== 'edge'
     },
   }
 }

@@ -33,6 +33,7 @@ function context(side: Side & { index: number }): HandshakeDeps {
     secrets: () => secret.split(' ').map((it) => Buffer.from(it)),
     members: () => side.members ?? members,
     isRemoved: (index) => index === side.removed,
+    mayHaveJoined: () => false,
     newestBoot: () => newestBoot,
   }
 }

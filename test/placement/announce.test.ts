@@ -63,7 +63,7 @@ async function start(index: number, state: MetaState, bootId = 10): Promise<Memb
     post: (to, m) => node.peers.post(to, m),
     beforeTelling: () => undefined,
     onHeard: (announced) => {
-      heard.set(announced.index, announced)
+      heard.set(announced.index, { ...announced, name: `n${announced.index}` })
       node.peers.refresh()
     },
     onRemoved: () => void removals.push('removed'),
@@ -155,7 +155,7 @@ test.for([
 
 test('an address that was heard gives way to the committed one of the same or a later start', () => {
   const state = foundedBy(1)
-  const heard: HeardAddresses = new Map([[1, { address: 'heard:1', bootId: 20 }]])
+  const heard: HeardAddresses = new Map([[1, { name: 'n1', address: 'heard:1', bootId: 20 }]])
   const hosts = [10, 20, 30].map((bootId) => {
     const members = [{ ...state.members[0]!, address: 'committed:1', bootId }]
     return membersToLink({ ...state, members }, [], heard).get(1)?.host

@@ -1,0 +1,61 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { peerKinds } from '../../src/wire/peer-kinds.ts'
+import type { PeersOptions } from '../../src/peer/peers.ts'
+import { startNode, until, type TestNode } from './surroundings.ts'
+
+const addressOf = (name: string, { peers }: TestNode) => ({
+  name,
+  host: '127.0.0.1',
+  port: peers.port,
+})
+
+/** Node 1 has missed that node 4 joined, which dials it. */
+async function apart(more: Partial<PeersOptions> = {}) {
+  const list = { nextIndex: 4 }
+  const one = await startNode({ index: 1 }, { mayHaveJoined: (node) => node >= list.nextIndex })
+  const four = await startNode({ index: 4, incarnation: '4'.repeat(32) }, more)
+  onTestFinished(() => [one, four].forEach((node) => node.close()))
+  four.members.set(1, addressOf('n1', one))
+  four.peers.refresh()
+  return { one, four, list }
+}
+
+const refused = ({ seen }: TestNode, why: string) => seen.lines.some((line) => line.includes(why))
+
+test('a newcomer is heard, and keeps its link when it has said where it is', async () => {
+  const { one, four } = await apart()
+  await until(() => four.peers.isUp(1), 'the link of the newcomer')
+  four.peers.post(1, [peerKinds.announce])
+  await until(() => one.got.length > 0, 'its message')
+  expect(one.got).toEqual([{ from: 4, message: [peerKinds.announce] }])
+  expect([one.peers.nameOf(4), one.peers.isUp(4)]).toEqual(['n4', false])
+  one.members.set(4, addressOf('n4', four))
+  one.peers.refresh()
+  await until(() => one.peers.isUp(4), 'the link back')
+  expect(four.events).toEqual(['up 1 boot 1'])
+})
+
+test('a newcomer must know the secret', async () => {
+  const { one } = await apart({ secrets: () => [Buffer.from('another secret')] })
+  await until(() => refused(one, 'bad-proof'), 'the refusal')
+  expect(one.peers.nameOf(4)).toBeUndefined()
+})
+
+test('a newcomer loses its link if the cluster does not know it', async () => {
+  const { one, four, list } = await apart()
+  await until(() => four.peers.isUp(1), 'the link of the newcomer')
+  list.nextIndex = 5
+  one.peers.refresh()
+  await until(() => refused(one, 'unknown-member'), 'the refusal')
+  expect(four.peers.isUp(1)).toBe(false)
+})
+
+test('the disk of a newcomer is compared as soon as the cluster has told it', async () => {
+  const { one, four, list } = await apart()
+  await until(() => four.peers.isUp(1), 'the link of the newcomer')
+  list.nextIndex = 5
+  one.members.set(4, { ...addressOf('n4', four), incarnation: '9'.repeat(32) })
+  one.peers.refresh()
+  await until(() => four.events.includes('down 1'), 'the end of its link')
+  await until(() => refused(one, 'wiped-disk'), 'the refusal')
+})
