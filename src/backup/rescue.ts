@@ -1,9 +1,15 @@
+import { createHash } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FileFacts } from '../chat/ask.ts'
+import { Bucket, readS3Settings } from '../files/bucket.ts'
 import { Copies } from '../files/copies.ts'
+import { keeperFile } from '../files/file-store.ts'
+import { objectKey } from '../files/s3-store.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { groupPrefix } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { partitionOf } from '../ids/routing-key.ts'
 import { decodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
@@ -11,6 +17,7 @@ import { backupRange } from '../partition/rows.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import type { BackupSource } from './create.ts'
+import { unusable } from './storage.ts'
 
 /** What is left of a node: its log and store, and its data folder for the files. */
 export interface LeftNode {
@@ -23,6 +30,19 @@ export interface LeftNode {
 const entriesAtOnce = 256
 /** Rows that are read at once, bytes. */
 const pageBytes = 1024 * 1024
+/** So much of a file is asked of a bucket at once, bytes. */
+const partBytes = 4 * 1024 * 1024
+
+/** False also for the folder of an older version, which does not say. */
+export function keptFilesInBucket({ data }: LeftNode): boolean {
+  const path = join(data, keeperFile)
+  return existsSync(path) && readFileSync(path, 'utf8') === 'bucket'
+}
+
+/** `path`: as the option `file-s3`. Throws if that file cannot be used. */
+export function bucketOfFiles(path: string): Bucket {
+  return new Bucket(readS3Settings(path))
+}
 
 /**
  * What the folders of some nodes still have of a cluster that has lost its majority, as the source of a backup. For each partition it takes
@@ -38,23 +58,31 @@ export class Rescue implements BackupSource {
   readonly missing: readonly GroupId[]
   readonly #best: ReadonlyMap<GroupId, LeftNode>
   readonly #copies: readonly Copies[]
+  readonly #bucket: Bucket | null
 
   private constructor(
     at: number,
     partitions: number,
     best: ReadonlyMap<GroupId, LeftNode>,
     copies: readonly Copies[],
+    bucket: Bucket | null,
   ) {
     this.at = at
     this.partitions = partitions
     this.#best = best
     this.#copies = copies
+    this.#bucket = bucket
     const all = Array.from({ length: partitions }, (_, i) => i + 1)
     this.missing = all.filter((id) => !best.has(id))
   }
 
-  /** `at`: now, wall time, ms. */
-  static async open(nodes: readonly LeftNode[], partitions: number, at: number): Promise<Rescue> {
+  /** `at`: now, wall time, ms. `bucket`: has the files that are in none of the folders; it is only read. */
+  static async open(
+    nodes: readonly LeftNode[],
+    partitions: number,
+    at: number,
+    bucket: Bucket | null,
+  ): Promise<Rescue> {
     const best = new Map<GroupId, LeftNode>()
     for (let id = 1; id <= partitions; id++) {
       const found = nodes.filter(({ log }) => !log.group(id).isNew).toSorted(byLastEntry(id))[0]
@@ -62,7 +90,7 @@ export class Rescue implements BackupSource {
     }
     const copies: Copies[] = []
     for (const { data } of nodes) copies.push(await Copies.open(join(data, 'files'), partitions))
-    return new Rescue(at, partitions, best, copies)
+    return new Rescue(at, partitions, best, copies, bucket)
   }
 
   async *rows(partition: GroupId): AsyncGenerator<readonly Effect[]> {
@@ -90,7 +118,8 @@ export class Rescue implements BackupSource {
     }
   }
 
-  async *file(file: FileId, { size }: FileFacts): AsyncGenerator<Buffer> {
+  async *file(file: FileId, facts: FileFacts): AsyncGenerator<Buffer> {
+    const { size } = facts
     for (const copies of this.#copies) {
       if (!(await isWhole(copies, file, size))) continue
       const reader = await copies.reader(file)
@@ -98,6 +127,28 @@ export class Rescue implements BackupSource {
       yield* reader.read(0, size)
       return reader.close()
     }
+    if (this.#bucket === null) return
+    yield* objectParts(this.#bucket, objectKey(partitionOf(file, this.partitions), file), facts)
+  }
+}
+
+/**
+ * Ends early if the object is gone or has other content, so that the backup counts the file as missing: a restore would stop
+ * at it. Throws BackupUnusable if the bucket fails, because then the file may well be there.
+ */
+async function* objectParts(
+  bucket: Bucket,
+  key: string,
+  { size, hash }: FileFacts,
+): AsyncGenerator<Buffer> {
+  const seen = createHash('sha256')
+  for (let from = 0; from < size; from += partBytes) {
+    const to = Math.min(size, from + partBytes)
+    const part = await bucket.readPart(key, from, to).catch(unusable)
+    if (part?.length !== to - from) return
+    seen.update(part)
+    if (to === size && seen.digest('hex') !== hash) return
+    yield part
   }
 }
 

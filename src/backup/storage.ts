@@ -115,7 +115,7 @@ class BucketStorage implements BackupStorage {
   }
 }
 
-function unusable(error: unknown): never {
+export function unusable(error: unknown): never {
   throw error instanceof BucketFailed ? new BackupUnusable(error.message) : error
 }
 

@@ -106,12 +106,21 @@ export class Bucket {
   }
 
   /** Null: there is no such object. */
-  async readWhole(key: string): Promise<Buffer | null> {
+  readWhole(key: string): Promise<Buffer | null> {
+    return this.#ifThere(() => this.#client.getObjectRaw(key))
+  }
+
+  /** Bytes [from, to) of an object, as far as it has them. Null: there is no such object, or it ends before them. */
+  readPart(key: string, from: number, to: number): Promise<Buffer | null> {
+    return this.#ifThere(() => this.#client.getObjectRaw(key, false, from, to))
+  }
+
+  async #ifThere(get: () => Promise<Response>): Promise<Buffer | null> {
     const answer = await this.#tried(async () => {
       try {
-        return await this.#client.getObjectRaw(key)
+        return await get()
       } catch (error) {
-        if (codeOf(error) === 'NoSuchKey') return null
+        if (['NoSuchKey', 'InvalidRange'].includes(codeOf(error))) return null
         throw error
       }
     })

@@ -5,6 +5,9 @@ import type { FileAbout } from '../session/sent-file.ts'
 import type { CopyReader } from './copy-reader.ts'
 import type { EarlyCopies } from './early-copies.ts'
 
+/** This file in the data folder says what keeps the files of the cluster: `nodes` or `bucket`. */
+export const keeperFile = 'files-kept-by'
+
 /** A complete upload, as a copy on this node's disk. */
 export interface Upload {
   readonly path: string

@@ -151,8 +151,13 @@ export class S3Store implements FileStore {
   }
 
   #keyOf(file: FileId): string {
-    return `${this.#deps.partitionOf(file)}/${file.slice(file.indexOf(':') + 1)}`
+    return objectKey(this.#deps.partitionOf(file), file)
   }
+}
+
+/** Where a bucket keeps a file of this partition. */
+export function objectKey(partition: GroupId, file: FileId): string {
+  return `${partition}/${file.slice(file.indexOf(':') + 1)}`
 }
 
 async function wholeOf(reader: CopyReader): Promise<Buffer> {

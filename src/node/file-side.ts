@@ -3,6 +3,7 @@ import { ConfigRefused } from '../config/cluster-file.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { readIfThere, writeDurably } from '../config/durable-file.ts'
 import type { Identity } from '../config/identity.ts'
+import { keeperFile } from '../files/file-store.ts'
 import { Files } from '../files/files.ts'
 import { readS3Settings } from '../files/bucket.ts'
 import type { S3Settings } from '../files/bucket.ts'
@@ -38,9 +39,6 @@ function s3SettingsOf({ options }: NodeConfig): S3Settings | null {
   const path = options['file-s3']
   return path === '' ? null : readS3Settings(path)
 }
-
-/** This file in the data folder says what keeps the files of the cluster: `nodes` or `bucket`. */
-const keeperFile = 'files-kept-by'
 
 /** Throws ConfigRefused if files were stored where this configuration does not look for them. */
 export async function checkKeeper(

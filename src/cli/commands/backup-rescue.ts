@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CommandModule } from 'yargs'
 import { createBackup } from '../../backup/create.ts'
-import { Rescue } from '../../backup/rescue.ts'
+import { bucketOfFiles, keptFilesInBucket, Rescue } from '../../backup/rescue.ts'
 import { realClock } from '../../node/system.ts'
 import { packageVersion } from '../../node/version.ts'
 import type { StoppedNode } from '../../placement/stopped-node.ts'
@@ -14,8 +14,11 @@ import { contentOf, counted, shownOn, summaryOf } from './backup-texts.ts'
 
 interface RescueArguments extends PlaceArguments {
   readonly data: readonly string[]
+  readonly 'file-s3'?: string
   readonly incomplete: boolean
 }
+
+const nameBucket = 'Add --file-s3 FILE, with the file that the option file-s3 of the nodes named'
 
 /** For a cluster that has lost the majority of its nodes for ever. */
 export const rescueCommand: CommandModule<object, RescueArguments> = {
@@ -31,27 +34,42 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
         requiresArg: true,
         describe: 'data folder of a stopped node; name all that are left',
       })
+      .option('file-s3', {
+        type: 'string',
+        requiresArg: true,
+        describe:
+          'if the cluster kept its files in a bucket: the file that its option file-s3 named',
+      })
       .option('incomplete', {
         type: 'boolean',
         default: false,
-        describe: 'also if some partitions are in none of the folders: whoever was in them is lost',
+        describe:
+          'also without partitions that are in none of the folders (whoever was in them is lost), or without the bucket of the files',
       }) as never,
-  handler: async ({ place, json, data, incomplete, 'key-file': keyFile }) => {
+  handler: async ({ place, json, data, incomplete, 'key-file': keyFile, 'file-s3': fileS3 }) => {
     const line = new ProgressLine()
     const nodes: StoppedNode[] = []
+    const bucket = fileS3 === undefined ? null : bucketIn(fileS3)
     try {
       for (const folder of data) nodes.push(await opened(folder))
       const partitions = nodes.find((node) => node.partitions !== null)?.partitions
       if (partitions === undefined || partitions === null) {
         throw new CommandFailed('refused', 'none of these nodes has ever been in a cluster')
       }
-      const rescue = await Rescue.open(nodes, partitions, realClock.now())
+      const rescue = await Rescue.open(nodes, partitions, realClock.now(), bucket)
       const lost = `${rescue.missing.length} of ${partitions} partitions`
-      if (rescue.missing.length > 0 && !incomplete) {
-        throw new CommandFailed(
-          'refused',
-          `${lost} are in none of these folders. Name more folders with --data, or use an older backup. With --incomplete the rest is taken without them`,
+      const lacks: string[] = []
+      if (rescue.missing.length > 0) {
+        lacks.push(
+          `${lost} are in none of these folders. Name more folders with --data, or use an older backup.`,
         )
+      }
+      if (bucket === null && nodes.some(keptFilesInBucket)) {
+        lacks.push(`the files of this cluster are in a bucket. ${nameBucket}.`)
+      }
+      if (lacks.length > 0 && !incomplete) {
+        const goOn = 'With --incomplete the rest is taken without them'
+        throw new CommandFailed('refused', [...lacks, goOn].join('\n'))
       }
       const manifest = await explained(async () => {
         const to = openRepository(place, keyFile)
@@ -59,19 +77,31 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
         return to.alone(realClock, () => createBackup(rescue, to, about, shownOn(line)))
       })
       line.end()
+      if (manifest.missingFiles.length > 0) {
+        const cure =
+          bucket === null
+            ? `Were they in a bucket? ${nameBucket}`
+            : `Does ${fileS3} name the right bucket?`
+        say(`${counted(manifest.missingFiles.length, 'file')} had no whole copy. ${cure}`)
+      }
       const summary = { ...summaryOf(manifest), missingPartitions: rescue.missing }
       if (json) return printJson(summary)
       say(`${manifest.id}: ${contentOf(manifest.counts)}`)
       if (rescue.missing.length > 0) say(`${lost} are lost`)
-      if (manifest.missingFiles.length > 0) {
-        say(`${counted(manifest.missingFiles.length, 'file')} had no whole copy`)
-      }
       say('What only the other nodes had is missing, also if it was acknowledged.')
       say(`Restore it into a new cluster: flotilla backup restore ${place} --config FILE`)
     } finally {
       for (const node of nodes) await node.close()
     }
   },
+}
+
+function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {
+  try {
+    return bucketOfFiles(path)
+  } catch (error) {
+    throw new CommandFailed('usage', `--file-s3: ${(error as Error).message}`)
+  }
 }
 
 async function opened(folder: string): Promise<StoppedNode> {

@@ -1,0 +1,122 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { openRepository } from '../../src/cli/commands/backup-place.ts'
+import { CommandFailed } from '../../src/cli/exit-codes.ts'
+import { program } from '../../src/cli/program.ts'
+import { startNode } from '../../src/node/start-node.ts'
+import { RawClient } from '../e2e/raw-client.ts'
+
+/** A stopped node whose files are in a bucket. */
+const dir = mkdtempSync(join(tmpdir(), 'flotilla-rescue-'))
+const data = join(dir, 'n1')
+const settings = join(dir, 's3.json')
+const contents = [5_000_000, 10, 20, 30].map((size) => randomBytes(size))
+const objects = new Map<string, Buffer>()
+let isDenied = false
+
+const server = createServer((request, response) => void answer(request, response))
+
+async function answer(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
+  const { pathname, search } = new URL(request.url!, 'http://s3')
+  const body = await buffer(request)
+  const refuse = (status: number, code: string) =>
+    response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`)
+  if (isDenied) return refuse(403, 'AccessDenied')
+  if (search.includes('list-type')) return response.end('<ListBucketResult></ListBucketResult>')
+  if (request.method === 'PUT') {
+    objects.set(pathname, body)
+    return response.writeHead(200, { etag: '"e"' }).end()
+  }
+  const object = objects.get(pathname)
+  if (object === undefined) return refuse(404, 'NoSuchKey')
+  const [from = 0, last = Infinity] = request.headers.range?.match(/\d+/g)?.map(Number) ?? []
+  if (from >= object.length) return refuse(416, 'InvalidRange')
+  return response.end(object.subarray(from, last + 1))
+}
+
+beforeAll(async () => {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}/files`
+  writeFileSync(settings, JSON.stringify({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' }))
+  const node = await startNode({ data, options: { 'file-s3': settings } })
+  const anna = await RawClient.signUp(node.client, 'anna')
+  for (const content of contents) {
+    const body = new FormData()
+    body.append('file', new Blob([content]), 'a')
+    const headers = { 'x-tinode-apikey': node.apiKey, 'x-tinode-auth': `Token ${anna.token}` }
+    const made = await fetch(`http://${node.client}/v0/file/u/`, { method: 'POST', headers, body })
+    expect(made.status).toBe(200)
+  }
+  anna.close()
+  await node.close()
+}, 60_000)
+afterEach(() => {
+  vi.restoreAllMocks()
+  isDenied = false
+})
+afterAll(() => {
+  server.closeAllConnections()
+  server.close()
+  rmSync(dir, { recursive: true })
+})
+
+/** `files`: what the backup has of them, the largest first. */
+async function rescue(...words: string[]): Promise<{ exit: string; err: string; files: Buffer[] }> {
+  const place = mkdtempSync(join(dir, 'backup-'))
+  let err = ''
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((err += String(text)), true))
+  try {
+    await program(['backup', 'rescue', place, '--data', data, ...words]).parseAsync()
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error
+    return { exit: error.exit, err: error.message, files: [] }
+  }
+  const backups = openRepository(place, undefined)
+  const manifest = await backups.manifest((await backups.ids())[0]!)
+  const files: Buffer[] = []
+  for (const { chunks } of manifest.files.toSorted((a, b) => b.size - a.size)) {
+    files.push(Buffer.concat(await Promise.all(chunks.map((chunk) => backups.get(chunk)))))
+  }
+  return { exit: 'ok', err, files }
+}
+
+test('files are taken from the bucket', async () => {
+  const { exit, files } = await rescue('--file-s3', settings)
+  expect(exit).toBe('ok')
+  expect(contents.map((it) => files.some((file) => file.equals(it)))).not.toContain(false)
+})
+
+test('without the bucket it goes on only if told to, and says what is missing', async () => {
+  expect(await rescue()).toMatchObject({
+    exit: 'refused',
+    err: expect.stringContaining('--file-s3'),
+  })
+  const { exit, err } = await rescue('--incomplete')
+  expect(exit).toBe('ok')
+  expect(err).toMatch(/4 files had no whole copy.*--file-s3/)
+})
+
+test('a bucket that cannot be read ends the rescue', async () => {
+  expect((await rescue('--file-s3', join(dir, 'mistyped'))).exit).toBe('usage')
+  isDenied = true
+  const { exit, err } = await rescue('--file-s3', settings)
+  expect(exit).toBe('failed')
+  expect(err).toContain('AccessDenied')
+})
+
+test('objects that are gone, cut short or changed count as missing', async () => {
+  const keyOf = (at: number) => [...objects].find(([, it]) => it.equals(contents[at]!))![0]
+  objects.set(keyOf(0), contents[0]!.subarray(0, 4 * 1024 * 1024))
+  objects.set(keyOf(1), Buffer.alloc(10))
+  objects.delete(keyOf(2))
+  const { err, files } = await rescue('--file-s3', settings)
+  expect(files).toEqual([contents[3]])
+  expect(err).toContain('3 files had no whole copy')
+})
