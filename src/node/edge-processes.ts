@@ -1,6 +1,5 @@
 import cluster from 'node:cluster'
 import type { Worker } from 'node:cluster'
-import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { adminRefusals } from '../admin/admin-refusals.ts'
@@ -16,6 +15,7 @@ import { Backoff } from '../peer/backoff.ts'
 import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { limitNews } from './data-node-beside.ts'
 import type { BesideMessage } from './data-node-beside.ts'
+import { edgeName } from './edge-name.ts'
 import { freePorts, isFreePort } from './free-ports.ts'
 import { exitExpelled } from './lifecycle.ts'
 import { packageFolder } from './version.ts'
@@ -300,12 +300,6 @@ export class EdgeProcesses {
     const areFree = await Promise.all(ports.map((port) => isFreePort(port, host)))
     return ports.length > 0 && areFree.every((it) => it) ? ports : freePorts(2, host)
   }
-}
-
-/** Names of nodes have 32 characters at most. Long ones often differ only at their end, so that is not just cut off. */
-export function edgeName(node: string, place: number): string {
-  const hash = createHash('sha256').update(node).digest('hex').slice(0, 6)
-  return `${node.length > 27 ? node.slice(0, 21) + hash : node}-e${place + 1}`
 }
 
 function isMember({ data }: Edge): boolean {

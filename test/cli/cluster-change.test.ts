@@ -187,6 +187,30 @@ describe('nodes', () => {
     expect(stateOf('n3')).toBe('removed')
   })
 
+  test('the edges beside a dead node go with it, and doubtful ones are named', async () => {
+    const own = '127.0.0.1:6003'
+    const announce = (index: number, clientAddress: string, role: { role?: 'edge' }) => {
+      const at = { address: `127.0.0.1:${7100 + index}`, clientAddress, bootId: 1, incarnation: '' }
+      return meta.submit({ kind: 'set-address', index, ...at, ...role })
+    }
+    await announce(3, own, {})
+    await run('token', 'new')
+    const token = { tokenHash: meta.state().tokens[0]!.hash, nowMs: Date.now() }
+    const edges = { 'n3-e1': own, 'n3-e2': own, 'n3-e3': 'far:1', front: own, 'n2-e1': 'far:2' }
+    for (const [name, clientAddress] of Object.entries(edges)) {
+      const index = meta.state().nextIndex
+      const at = { address: `127.0.0.1:${7100 + index}`, clientAddress, bootId: 1, incarnation: '' }
+      await meta.submit({ kind: 'add-member', name, zone: '', ...at, ...token })
+      await announce(index, clientAddress, { role: 'edge' })
+      await meta.submit({ kind: 'set-state', index, expect: 'joining', state: 'active' })
+      if (name !== 'n3-e2') down.add(index)
+    }
+    down.add(3)
+    expect(await run('nodes', 'remove', 'n3', '--dead')).toBe('ok')
+    expect(Object.keys(edges).filter((name) => stateOf(name) === 'removed')).toEqual(['n3-e1'])
+    expect(err.match(/(?<=flotilla nodes remove )\S+/g)).toEqual(['n3-e2', 'n3-e3', 'front'])
+  })
+
   test('while partitions have no leader, a removal waits and says so', async () => {
     down.add(3)
     isElecting = true

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { edgeName } from '../../src/node/edge-processes.ts'
+import { edgeName } from '../../src/node/edge-name.ts'
 
 test('edges of nodes whose long names differ only at the end have names of their own', () => {
   const names = [1, 2].map((n) => edgeName(`flotilla-production-eu-west-${n}`, 63))

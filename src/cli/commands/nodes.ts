@@ -2,6 +2,7 @@ import type { CommandModule } from 'yargs'
 import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
 import { ClusterChange, memberPatienceMs } from '../cluster/change-cluster.ts'
 import { fewCopies, moreNodes } from '../cluster/diagnosis.ts'
+import { removeEdgesOf } from '../cluster/edges-beside.ts'
 import { askAll, askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -185,10 +186,11 @@ async function removed(
     if ((await change.drainAndWait(name)) === 'gone') return `somebody else has removed ${name}`
     line.end()
   }
-  const byOther = await change.remove(name, isDead)
-  return byOther
+  const { nodes } = await change.report()
+  const done = (await change.remove(name, isDead))
     ? `somebody else has removed ${name}`
     : `${name} is removed, for ever; its folder still has the secret of the cluster, which flotilla secret rotate changes`
+  return [done, ...(await removeEdgesOf(name, nodes, change))].join('\n')
 }
 
 function shown(report: NodesReport): string {
