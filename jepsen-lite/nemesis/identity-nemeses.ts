@@ -18,7 +18,7 @@ export const identityNemeses: readonly Nemesis[] = [
   {
     name: 'impostor',
     says: 'P8: a stopped node is started with another’s data, name or cluster; it must refuse.',
-    needs: ['processes'],
+    needs: ['processes', 'folders'],
     async start(context) {
       const { world, prng } = context
       const node = await pickTarget(context)

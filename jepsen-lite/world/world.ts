@@ -117,13 +117,14 @@ export type AfterEnd = 'restart' | 'out' | 'again'
 
 /**
  * What a nemesis or workload cannot do without. `fault-points`: servers that can be told where in their code to die. `hooks`,
- * `push`: nodes that tell `World.receiver` of events, or notices.
+ * `push`: nodes that tell `World.receiver` of events, or notices. `folders`: the nodes' data and cluster file, to start a server with.
  */
 export type Need =
   | 'processes'
   | 'pauses'
   | 'links'
   | 'disk'
+  | 'folders'
   | 'clock'
   | 'members'
   | 'edges'

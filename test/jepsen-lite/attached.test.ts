@@ -6,6 +6,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { oneRun } from '../../jepsen-lite/commands/one-run.ts'
+import type { RunArguments } from '../../jepsen-lite/commands/one-run.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { AttachedWorld, readAttachFile } from '../../jepsen-lite/world/attached.ts'
@@ -64,6 +66,15 @@ test('what the file has no command for cannot be done, and it is said before the
   const able = cluster({ kill: 'x', restart: 'x', pause: 'x' })
   expect(able.lacks('processes')).toBe(undefined)
   expect(able.lacks('pauses')?.why).toBe('the file has no command to resume every node')
+})
+
+test('an impostor is refused before the start, though nodes may be killed', async () => {
+  const world = cluster({ kill: 'true', restart: 'true' })
+  const start = vi.spyOn(world, 'start').mockRejectedValue(new Error('started'))
+  const argv = { workload: 'publish', nemesis: 'impostor', seed: '1', store: folder }
+  const run = oneRun(argv as RunArguments, { config: {}, again: '', makeWorld: () => world })
+  await expect(run).rejects.toThrow('the fault impostor is not possible here')
+  expect(start).not.toHaveBeenCalled()
 })
 
 test('commands are run for the node, and what is left broken is mended at the end', async () => {
