@@ -1,22 +1,14 @@
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
-import { connect as connectTls, createSecureContext, rootCertificates } from 'node:tls'
-import type { SecureContext } from 'node:tls'
+import { connect as connectTls } from 'node:tls'
 import { WebSocket } from 'ws'
+import { tlsOptions } from './trust.ts'
 
 export interface SocketEvents {
   /** One whole message. The buffer is only lent: copy what must stay. */
   onMessage(bytes: Buffer): void
   /** Once, when the connection is over, whoever ended it. */
   onClose(why: string): void
-}
-
-/** For `wss://` URLs. A process talks to one cluster, so there is one for all its connections. */
-let trusted: SecureContext | undefined
-
-/** `authorities`: PEM. Trusts them, besides those that everybody trusts, for all connections from now on. */
-export function trust(authorities: string): void {
-  trusted = createSecureContext({ ca: [...rootCertificates, authorities] })
 }
 
 /**
@@ -38,9 +30,7 @@ export class ClientSocket {
   static open(url: string, deadlineMs: number, events: SocketEvents): Promise<ClientSocket> {
     const { protocol, hostname, port } = new URL(url)
     const to = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port), noDelay: true }
-    // Proxies of the harness stand before the nodes, so the name in a certificate is another one.
-    const tls = { checkServerIdentity: () => undefined, ...(trusted && { secureContext: trusted }) }
-    const tcp = protocol === 'wss:' ? connectTls({ ...to, ...tls }) : connect(to)
+    const tcp = protocol === 'wss:' ? connectTls({ ...to, ...tlsOptions() }) : connect(to)
     // Whether it is encrypted is the connection's affair: `ws` is given one that is open.
     const socket = new WebSocket(url.replace(/^wss:/, 'ws:'), {
       createConnection: () => tcp,

@@ -1,5 +1,6 @@
 import { setPriority } from 'node:os'
 import type { ClientAddress } from '../client/connection.ts'
+import { trust } from '../client/trust.ts'
 import { attacks } from './attacks.ts'
 import type { AttackName } from './attacks.ts'
 
@@ -9,6 +10,8 @@ export interface AttackOrder {
   readonly names: readonly AttackName[]
   /** Attacks begin together when all are prepared, or after so long, ms. */
   readonly prepareMs: number
+  /** Those that the parent trusts, PEM. */
+  readonly authorities: string | undefined
 }
 
 /**
@@ -24,7 +27,8 @@ const over = new AbortController()
 
 setPriority(lowPriority)
 process.on('disconnect', () => process.exit())
-process.once('message', ({ addresses, names, prepareMs }: AttackOrder) => {
+process.once('message', ({ addresses, names, prepareMs, authorities }: AttackOrder) => {
+  if (authorities !== undefined) trust(authorities)
   const counts: Record<string, number> = {}
   const preparing = new Set(names)
   let begin = (): void => undefined

@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { ClientAddress } from '../client/connection.ts'
+import { trustedAuthorities } from '../client/trust.ts'
 import { sleep } from '../sleep.ts'
 import type { AttackOrder } from './attacker.ts'
 import type { AttackName } from './attacks.ts'
@@ -22,7 +23,7 @@ export class Attackers {
     this.#process.on('message', (counts: Readonly<Record<string, number>>) => {
       this.#counts = counts
     })
-    const order: AttackOrder = { addresses, names, prepareMs }
+    const order: AttackOrder = { addresses, names, prepareMs, authorities: trustedAuthorities() }
     this.#process.send(order)
   }
 

@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto'
+import { askByHttp } from '../client/http.ts'
+import type { HttpAnswer } from '../client/http.ts'
 import type { Outcome } from '../operations.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
@@ -102,10 +104,10 @@ class FileClient {
     const said = describe(bytes)
     const node = this.prng.pick(this.#context.world.nodes)
     await this.#operate('upload', node, said, async () => {
-      const body = new FormData()
-      body.append('file', new Blob([bytes]), 'x')
-      const answer = await this.#ask(node, '/v0/file/u/', { method: 'POST', body })
-      const { ctrl } = (await answer.json()) as { ctrl: { params?: { url?: string } } }
+      const form = new FormData()
+      form.append('file', new Blob([bytes]), 'x')
+      const answer = await this.#ask(node, '/v0/file/u/', form)
+      const { ctrl } = JSON.parse(answer.body.toString()) as { ctrl: { params?: { url?: string } } }
       const url = ctrl.params?.url
       if (answer.status !== 200 || url === undefined) return refused(answer.status)
       this.#known.push(url)
@@ -116,13 +118,10 @@ class FileClient {
   /** True: the node gave an answer, whatever it was. */
   async fetch(url: string, node = this.prng.pick(this.#context.world.nodes)): Promise<boolean> {
     const outcome = await this.#operate('fetch', node, { url }, async () => {
-      const answer = await this.#ask(node, url, {})
+      const answer = await this.#ask(node, url)
       if (answer.status === 404) return { outcome: 'ok', told: { url, absent: true } }
       if (answer.status !== 200) return refused(answer.status)
-      return {
-        outcome: 'ok',
-        told: { url, ...describe(new Uint8Array(await answer.arrayBuffer())) },
-      }
+      return { outcome: 'ok', told: { url, ...describe(answer.body) } }
     })
     return outcome === 'ok'
   }
@@ -147,12 +146,13 @@ class FileClient {
     return outcome
   }
 
-  #ask(node: string, path: string, init: RequestInit): Promise<Response> {
-    const { host, port, apiKey } = this.#context.world.clientAddress(node)
-    return fetch(`http://${host}:${port}${path}`, {
-      ...init,
-      headers: { 'X-Tinode-APIKey': apiKey, 'X-Tinode-Auth': `Token ${this.#seat.token}` },
-      signal: AbortSignal.timeout(this.#context.callDeadlineMs * deadlineTimes),
+  #ask(node: string, path: string, form?: FormData): Promise<HttpAnswer> {
+    const address = this.#context.world.clientAddress(node)
+    return askByHttp(address, {
+      path,
+      headers: { 'X-Tinode-APIKey': address.apiKey, 'X-Tinode-Auth': `Token ${this.#seat.token}` },
+      ...(form && { form }),
+      deadlineMs: this.#context.callDeadlineMs * deadlineTimes,
     })
   }
 
