@@ -46,6 +46,8 @@ export interface ConnectionEvents {
   onClose?: (why: string) => void
   /** The server has sent what the protocol does not allow. */
   onViolation?: (says: string) => void
+  /** A call is sent. */
+  onCall?: (text: string) => void
 }
 
 /** Why a connection is over that was open until we closed it. */
@@ -116,7 +118,9 @@ export class Connection {
         settle(ended({ kind: 'timeout' }, 'timeout'))
       }, options.deadlineMs)
       this.#calls.set(id, { verb, options, settle, timer, ctrls: [], metas: [] })
-      this.#socket?.send(JSON.stringify({ [verb]: { id, ...body }, extra: options.extra }))
+      const text = JSON.stringify({ [verb]: { id, ...body }, extra: options.extra })
+      this.#socket?.send(text)
+      this.#events.onCall?.(text)
     })
   }
 

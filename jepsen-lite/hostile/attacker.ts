@@ -1,7 +1,7 @@
 import { setPriority } from 'node:os'
 import type { ClientAddress } from '../client/connection.ts'
 import { trust } from '../client/trust.ts'
-import { attacks } from './attacks.ts'
+import { attacks, bounded } from './attacks.ts'
 import type { AttackName } from './attacks.ts'
 
 /** What the process is told to do. */
@@ -10,6 +10,8 @@ export interface AttackOrder {
   readonly names: readonly AttackName[]
   /** Attacks begin together when all are prepared, or after so long, ms. */
   readonly prepareMs: number
+  /** Each attack ends when it has sent so much. Undefined: never. */
+  readonly maxBytes: number | undefined
   /** Those that the parent trusts, PEM. */
   readonly authorities: string | undefined
 }
@@ -27,7 +29,7 @@ const over = new AbortController()
 
 setPriority(lowPriority)
 process.on('disconnect', () => process.exit())
-process.once('message', ({ addresses, names, prepareMs, authorities }: AttackOrder) => {
+process.once('message', ({ addresses, names, prepareMs, maxBytes, authorities }: AttackOrder) => {
   if (authorities !== undefined) trust(authorities)
   const counts: Record<string, number> = {}
   const preparing = new Set(names)
@@ -42,7 +44,8 @@ process.once('message', ({ addresses, names, prepareMs, authorities }: AttackOrd
       return begun
     }
     const count = (): void => void (counts[name] = (counts[name] ?? 0) + 1)
-    void attacks[name]({ addresses, belongings, over: over.signal, prepared, count })
+    const attack = maxBytes === undefined ? attacks[name] : bounded(attacks[name], maxBytes)
+    void attack({ addresses, belongings, over: over.signal, prepared, count })
   }
   setInterval(() => process.send?.(counts), reportMs)
 })

@@ -17,13 +17,24 @@ export class Attackers {
   readonly #process: ChildProcess
   #counts: Readonly<Record<string, number>> = {}
 
-  /** Those that need nothing for it wait for the others until `prepareMs` have passed. */
-  constructor(addresses: readonly ClientAddress[], names: readonly AttackName[], prepareMs = 0) {
+  /** Those that need nothing for it wait for the others until `prepareMs` have passed. `maxBytes`: of each attack. */
+  constructor(
+    addresses: readonly ClientAddress[],
+    names: readonly AttackName[],
+    prepareMs = 0,
+    maxBytes?: number,
+  ) {
     this.#process = fork(program)
     this.#process.on('message', (counts: Readonly<Record<string, number>>) => {
       this.#counts = counts
     })
-    const order: AttackOrder = { addresses, names, prepareMs, authorities: trustedAuthorities() }
+    const order: AttackOrder = {
+      addresses,
+      names,
+      prepareMs,
+      maxBytes,
+      authorities: trustedAuthorities(),
+    }
     this.#process.send(order)
   }
 

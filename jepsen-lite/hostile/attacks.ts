@@ -19,6 +19,8 @@ export interface AttackDeps {
   readonly prepared: () => Promise<void>
   /** Called for each request that was carried out, or refused if the attack expects that. */
   readonly count: () => void
+  /** Called with each request that is sent. */
+  readonly onCall?: (text: string) => void
 }
 
 /** Who asks for much is made to wait. */
@@ -76,16 +78,30 @@ export const attacks = {
 export type AttackName = keyof typeof attacks
 export const attackNames = Object.keys(attacks) as readonly AttackName[]
 
+/** The same attack, which is over as soon as it has sent `maxBytes`: a cluster may keep all of that. */
+export function bounded(attack: Attack, maxBytes: number): Attack {
+  return (deps) => {
+    const spent = new AbortController()
+    let bytes = 0
+    const onCall = (text: string): void => {
+      bytes += Buffer.byteLength(text)
+      if (bytes >= maxBytes) spent.abort()
+    }
+    return attack({ ...deps, over: AbortSignal.any([deps.over, spent.signal]), onCall })
+  }
+}
+
 /** So many at a time connect, do something once, and go. */
 async function visitors(
   size: number,
-  { addresses, over, count, prepared }: AttackDeps,
+  deps: AttackDeps,
   act: (connection: Connection) => Promise<unknown>,
 ): Promise<void> {
+  const { over, count, prepared } = deps
   await prepared()
   const one = async (i: number): Promise<void> => {
     for (let n = i; !over.aborted; n++) {
-      const connection = await greet(at(addresses, n))
+      const connection = await greet(deps, n)
       if (connection) {
         await act(connection)
         connection.close()
@@ -108,10 +124,10 @@ function residents(
   act: (connection: Connection, topic: string) => Promise<CallResult>,
 ): Attack {
   return async (deps) => {
-    const { addresses, over, count } = deps
+    const { over, count } = deps
     const live = async (i: number): Promise<void> => {
       for (let n = i; !over.aborted; n++) {
-        const connection = await greet(at(addresses, n))
+        const connection = await greet(deps, n)
         if (connection && (await comeIn(connection)) !== undefined) {
           const topic = await prepare(connection, deps)
           await deps.prepared()
@@ -148,7 +164,7 @@ async function makeGroup(connection: Connection): Promise<string> {
 /** Many people who hear of every change of the attacker's name. */
 async function meetPeople(connection: Connection, deps: AttackDeps): Promise<string> {
   await makeAll(deps, async (n) => {
-    const other = await greet(at(deps.addresses, n))
+    const other = await greet(deps, n)
     const user = other && (await comeIn(other))
     other?.close()
     if (user) await ask(connection, 'sub', { topic: user })
@@ -197,8 +213,12 @@ async function sockets(
   await Promise.all(Array.from({ length: size }, (_, i) => one(i)))
 }
 
-async function greet(address: ClientAddress): Promise<Connection | undefined> {
-  const connection = await Connection.open(address, deadlineMs)
+/** At the n-th node. */
+async function greet(
+  { addresses, onCall }: AttackDeps,
+  n: number,
+): Promise<Connection | undefined> {
+  const connection = await Connection.open(at(addresses, n), deadlineMs, onCall && { onCall })
   if (connection) await ask(connection, 'hi', { ver: '0.25' })
   return connection
 }

@@ -1,6 +1,7 @@
 import { Attackers } from '../hostile/attackers.ts'
 import { attackNames } from '../hostile/attacks.ts'
 import type { AttackName } from '../hostile/attacks.ts'
+import type { World } from '../world/world.ts'
 import { usable } from './nemesis.ts'
 import type { Fault, Nemesis, NemesisContext } from './nemesis.ts'
 
@@ -17,13 +18,19 @@ const startDeadlineMs = 15_000
 /** Sockets alone are no attack yet. This one needs an account and a group. */
 const lastToBegin = 'long messages'
 
-/** Begins these attacks. `names` must include `long messages`. */
+const turnsTaken = new WeakMap<World, number>()
+
+/** Begins these attacks, unless the world's bound is reached. `names` must include `long messages`. */
 export async function attack(
   { world }: NemesisContext,
   names: readonly AttackName[],
-): Promise<Fault> {
+): Promise<Fault | undefined> {
+  const { turns = Infinity, bytesPerAttack } = world.hostileBound ?? {}
+  const taken = turnsTaken.get(world) ?? 0
+  if (taken >= turns) return undefined
+  turnsTaken.set(world, taken + 1)
   const addresses = usable(world).map((node) => world.directAddress(node))
-  const attackers = new Attackers(addresses, names)
+  const attackers = new Attackers(addresses, names, 0, bytesPerAttack)
   return {
     targets: ['clients'],
     scope: 'client',

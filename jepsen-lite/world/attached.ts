@@ -42,6 +42,8 @@ const adminDeadlineMs = 2_000
 /** A command may be done when its signal is sent. So often we look whether the node has gone, so many ms apart. */
 const endLooks = 30
 const endLookMs = 100
+/** What hostile users send stays on disks that are not ours. The bytes are enough for each attack to prepare. */
+const hostileBound = { turns: 8, bytesPerAttack: 32_000_000 }
 
 interface AttachedNode {
   readonly name: string
@@ -63,6 +65,7 @@ export class AttachedWorld implements World {
   readonly nodes: readonly string[]
   readonly out: ReadonlySet<string> = new Set()
   readonly tolerates: number
+  readonly hostileBound = hostileBound
   versions: Readonly<Record<string, string>> = {}
   readonly #file: AttachFile
   readonly #replicas: number

@@ -18,6 +18,8 @@ export interface World {
   readonly out: ReadonlySet<string>
   /** So many nodes may be gone, whichever they are, and every partition still has a majority. */
   readonly tolerates: number
+  /** How often hostile users may come in a run, and what each of their attacks may send each time. Missing: no bound. */
+  readonly hostileBound?: { readonly turns: number; readonly bytesPerAttack: number }
   /** For the report: of the server, of the machine. */
   readonly versions: Readonly<Record<string, string>>
   /** Why this world cannot do such a thing, or undefined when it can. */

@@ -9,9 +9,13 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { oneRun } from '../../jepsen-lite/commands/one-run.ts'
 import type { RunArguments } from '../../jepsen-lite/commands/one-run.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
+import { Attackers } from '../../jepsen-lite/hostile/attackers.ts'
+import { hostile } from '../../jepsen-lite/nemesis/hostile.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { AttachedWorld, readAttachFile } from '../../jepsen-lite/world/attached.ts'
 import type { AttachFile } from '../../jepsen-lite/world/attached.ts'
+
+vi.mock('../../jepsen-lite/hostile/attackers.ts')
 
 const folder = mkdtempSync(join(tmpdir(), 'jepsen-lite-'))
 const done = join(folder, 'done')
@@ -75,6 +79,15 @@ test('an impostor is refused before the start, though nodes may be killed', asyn
   const run = oneRun(argv as RunArguments, { config: {}, again: '', makeWorld: () => world })
   await expect(run).rejects.toThrow('the fault impostor is not possible here')
   expect(start).not.toHaveBeenCalled()
+})
+
+test('hostile users come only so often, and may send only so much', async () => {
+  const world = cluster(undefined)
+  await world.start()
+  for (let i = 0; i < 20; i++) await hostile.start({ world, prng: new Prng(1), stepMs: 1 })
+  await world.stop()
+  const bounds = vi.mocked(Attackers).mock.calls.map((given) => given[3])
+  expect(bounds).toEqual(Array.from({ length: 8 }, () => 32_000_000))
 })
 
 test('commands are run for the node, and what is left broken is mended at the end', async () => {

@@ -1,12 +1,13 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { defaultCheckOptions } from '../../jepsen-lite/checker/checker.ts'
 import { fairness } from '../../jepsen-lite/checker/fairness.ts'
 import { revocation } from '../../jepsen-lite/checker/revocation.ts'
-import { attacks } from '../../jepsen-lite/hostile/attacks.ts'
+import { attacks, bounded } from '../../jepsen-lite/hostile/attacks.ts'
 import type { Op } from '../../jepsen-lite/op.ts'
 import { History } from '../../jepsen-lite/operations.ts'
 import { developmentApiKey } from '../../jepsen-lite/world/cluster-config.ts'
 import { TestCluster, until } from '../e2e/cluster.ts'
+import { ToyServer } from './toy-server.ts'
 
 type Line = Omit<Op, 'index'>
 const history = (lines: readonly Line[]) =>
@@ -111,6 +112,21 @@ test.for([
   ['of somebody who was not revoked', [accepted(13)], 'valid'],
 ] as const)('revocation: %s', ([, lines, result]) => {
   expect(revocation.check(history(lines), defaultCheckOptions).result).toBe(result)
+})
+
+test('a bounded attack ends by itself, with the message that reaches its bound', async () => {
+  const toy = await ToyServer.start()
+  onTestFinished(() => toy.stop())
+  let stored = 0
+  const attack = bounded(attacks['long messages'], 1_000_000)
+  await attack({
+    addresses: [toy.address],
+    belongings: 3,
+    over: new AbortController().signal,
+    prepared: () => Promise.resolve(),
+    count: () => stored++,
+  })
+  expect(stored).toBe(10)
 })
 
 // Needs `npm run build`.
