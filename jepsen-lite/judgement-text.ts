@@ -10,7 +10,9 @@ export function judgementText({ result, verdicts }: Judgement): string {
   return [...lines, '', `verdict: ${result}`].join('\n')
 }
 
-function verdictLines({ checker, result, anomalies, total, doubts }: Verdict): string[] {
+function verdictLines(verdict: Verdict): string[] {
+  const { checker, result, anomalies, total, doubts, notChecked } = verdict
+  if (notChecked !== undefined) return [`– ${checker}: not checked, ${notChecked}`]
   const shown = anomalies.slice(0, maxLines).map(({ kind, invariant, key, says, ops }) => {
     const where = key === undefined ? '' : ` (${key})`
     return `    ${invariant} ${kind}${where}: ${says}\n        operations ${ops.join(', ')}`

@@ -26,6 +26,6 @@ export const digest: Checker = {
           ops: [before.op, op.index],
         })
     }
-    return findings.verdict()
+    return findings.verdictOrNotChecked('no digests were read')
   },
 }

@@ -12,6 +12,8 @@ export interface Verdict {
   readonly counts: Readonly<Record<string, number>>
   /** Why the result is unknown, in sentences. */
   readonly doubts: readonly string[]
+  /** Why it had nothing to judge. Its `valid` then only says that it does not stand against the run. */
+  readonly notChecked?: string
 }
 
 export interface Anomaly {
@@ -68,6 +70,12 @@ export class Findings {
   /** Makes the verdict unknown unless something is wrong for certain. */
   doubt(says: string): void {
     if (this.#doubts.length < maxShownAnomalies) this.#doubts.push(says)
+  }
+
+  /** For a checker that is not always given something to judge: `why` is told if it has counted and doubted nothing. */
+  verdictOrNotChecked(why: string): Verdict {
+    const isEmpty = Object.keys(this.#counts).length === 0 && this.#doubts.length === 0
+    return { ...this.verdict(), ...(isEmpty && { notChecked: why }) }
   }
 
   verdict(): Verdict {

@@ -18,7 +18,7 @@ export interface Allowed {
   readonly words: RegExp
 }
 
-/** What a node's log and its ends say against it, as facts of the history. */
+/** What a node's log and its ends say against it, and that it was read, as facts of the history. */
 export function logProblems(
   node: string,
   path: string,
@@ -40,5 +40,5 @@ export function logProblems(
       facts.push({ ...seen, f: 'log', value: { pattern: found[0], line: line.slice(0, 500) } })
     at += Buffer.byteLength(line) + 1
   }
-  return facts
+  return [...facts, { ...seen, f: 'log-read' }]
 }

@@ -14,13 +14,16 @@ import { basename, join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { checkHistory, loadHistory } from '../../jepsen-lite/check-history.ts'
 import { defaultCheckOptions } from '../../jepsen-lite/checker/checker.ts'
+import { digest } from '../../jepsen-lite/checker/digest.ts'
+import { logLines } from '../../jepsen-lite/checker/log-lines.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { exitCodeOf } from '../../jepsen-lite/exit-code.ts'
 import { judgementText } from '../../jepsen-lite/judgement-text.ts'
 import type { OpDraft } from '../../jepsen-lite/op.ts'
 import { createRunFolder, writeJson } from '../../jepsen-lite/store.ts'
 import { writeReport } from '../../jepsen-lite/write-report.ts'
-import { final, publish, story } from './story.ts'
+import { seen } from './checker-table.ts'
+import { final, judge, publish, story } from './story.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'jepsen-lite-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -70,6 +73,21 @@ test.for([
   await expect(loading).rejects.toThrow(says)
   await expect(loading).rejects.toBeInstanceOf(CouldNotRun)
 })
+
+test.for([
+  [digest, [], '– digest: not checked, no digests were read'],
+  [digest, [seen('digest', 'n1', { applied: 5, digest: 'x' }, 'meta')], '✓ digest'],
+  [logLines, [], '– log-lines: not checked, no logs were read'],
+  [logLines, [seen('log-read', 'n1', undefined)], '✓ log-lines'],
+  [logLines, [seen('log-missing', 'n1', undefined)], '? log-lines'],
+  [logLines, [seen('log', 'n1', { pattern: 'fatal', line: '' })], '✗ log-lines: 1 anomalies'],
+] as const)(
+  'only a checker that had something to judge gets a tick: %#',
+  ([checker, facts, line]) => {
+    const verdict = judge(checker, facts)
+    expect(judgementText({ result: verdict.result, verdicts: [verdict] }).split('\n')[0]).toBe(line)
+  },
+)
 
 test('a publish without an id: nothing is judged', async () => {
   const history = await loadHistory(file([{ process: 1, type: 'invoke', f: 'publish', key: 't' }]))

@@ -156,9 +156,9 @@ test.for([
 ] as const)('log line %s', ([line, patterns]) => {
   const path = join(folder, 'node.log')
   writeFileSync(path, `{"level":30}\n${line}\n`)
-  const found = logProblems('n1', path, []).map(
-    (fact) => (fact.value as { pattern: string }).pattern,
-  )
+  const found = logProblems('n1', path, [])
+    .filter(({ f }) => f === 'log')
+    .map((fact) => (fact.value as { pattern: string }).pattern)
   expect(found).toEqual(patterns)
 })
 
@@ -170,6 +170,7 @@ test('a missing log and surprises are facts, too', () => {
   writeFileSync(path, '')
   expect(logProblems('n1', path, ['exit code 1'])).toMatchObject([
     { f: 'log', value: { pattern: 'unexpected end', line: 'exit code 1' } },
+    { f: 'log-read', node: 'n1' },
   ])
 })
 
