@@ -88,6 +88,8 @@ export class Peers {
   readonly #loopback: Loopback
   /** Nodes for which messages wait until the end of this turn. */
   #dirty: Peer[] = []
+  /** The keys that were accepted at the last tick. */
+  #secrets: readonly Uint8Array[]
   #server: Server | null = null
   #cancelTick: Cancel
   #isClosed = false
@@ -96,6 +98,7 @@ export class Peers {
     const { self, secrets, timers, clock, random, logger, metrics, handlers } = options
     this.#self = self
     this.#members = options.members
+    this.#secrets = secrets()
     this.#handlers = handlers
     this.#settings = { ...defaultPeerSettings, ...options.settings }
     this.#report = new LinkReport(logger, metrics, clock)
@@ -293,6 +296,18 @@ export class Peers {
     else this.#peers.get(node)?.lost(incoming, why)
   }
 
+  /** Nobody can see or remove a node that the cluster does not list. So when a secret ends, it must prove another. */
+  #doubtNewcomers(): void {
+    const { secrets, mayHaveJoined } = this.#deps.context
+    const before = this.#secrets
+    this.#secrets = secrets()
+    if (before.every((key) => this.#secrets.some((it) => Buffer.compare(it, key) === 0))) return
+    for (const incoming of this.#newcomers.values()) incoming.close('a secret has ended')
+    const dialled = [...this.#peers.values()].filter(({ node }) => mayHaveJoined(node))
+    for (const peer of dialled) this.#drop(peer)
+    if (dialled.length > 0) this.refresh()
+  }
+
   #sawBoot(node: NodeIndex, bootId: BootId): void {
     if (bootId > (this.#newestBoots.get(node) ?? 0)) this.#newestBoots.set(node, bootId)
   }
@@ -319,6 +334,7 @@ export class Peers {
 
   #tick(): void {
     this.#deps.times?.decide()
+    this.#doubtNewcomers()
     const now = this.#deps.clock.monotonic()
     let waiting = 0
     let plain = 0

@@ -10,9 +10,12 @@ const addressOf = (name: string, { peers }: TestNode) => ({
 })
 
 /** Node 1 has missed that node 4 joined, which dials it. */
-async function apart(more: Partial<PeersOptions> = {}) {
+async function apart(more: Partial<PeersOptions> = {}, ofOne: Partial<PeersOptions> = {}) {
   const list = { nextIndex: 4 }
-  const one = await startNode({ index: 1 }, { mayHaveJoined: (node) => node >= list.nextIndex })
+  const one = await startNode(
+    { index: 1 },
+    { mayHaveJoined: (node) => node >= list.nextIndex, ...ofOne },
+  )
   const four = await startNode({ index: 4, incarnation: '4'.repeat(32) }, more)
   onTestFinished(() => [one, four].forEach((node) => node.close()))
   four.members.set(1, addressOf('n1', one))
@@ -39,6 +42,21 @@ test('a newcomer must know the secret', async () => {
   const { one } = await apart({ secrets: () => [Buffer.from('another secret')] })
   await until(() => refused(one, 'bad-proof'), 'the refusal')
   expect(one.peers.nameOf(4)).toBeUndefined()
+})
+
+test.for([
+  ['is silent', false],
+  ['has said where it is', true],
+] as const)('a newcomer that %s loses its links when its secret ends', async ([, isDialled]) => {
+  const [old, next] = [Buffer.from('the old secret'), Buffer.from('the new secret')]
+  let accepted = [next, old]
+  const { one, four } = await apart({ secrets: () => [old] }, { secrets: () => accepted })
+  if (isDialled) one.members.set(4, addressOf('n4', four))
+  one.peers.refresh()
+  await until(() => four.peers.isUp(1) && one.peers.isUp(4) === isDialled, 'the links')
+  accepted = [next]
+  await until(() => refused(one, 'bad-proof'), 'the refusal')
+  await until(() => !four.peers.isUp(1) && !one.peers.isUp(4), 'the end of the links')
 })
 
 test('a newcomer loses its link if the cluster does not know it', async () => {
