@@ -82,10 +82,12 @@ export function isHealthy(scene: Scene, led: Led, voters: readonly NodeIndex[]):
   return up * 2 > voters.length
 }
 
+/** Only a learner itself knows whether it is still muted. As a voter it could then elect nobody. */
 export function isCaughtUp(scene: Scene, led: Led, node: NodeIndex): boolean {
   if (node === led.by.node) return true
   const member = memberOf(led, node)
   if (member === undefined || member.snapshot || !isUp(scene, led, node)) return false
+  if (member.learner && scene.reports.get(node)?.muted?.includes(led.group.group)) return false
   return member.match > 0 && member.match + scene.limits.maxLagEntries >= led.group.commit
 }
 

@@ -10,6 +10,8 @@ export interface NodeReport {
   readonly tableVersion: number
   /** Groups that are open on the node, whether it is a member of them or not. */
   readonly holds: readonly GroupId[]
+  /** Those of them in which the node gives no vote until it is refilled. Missing: none. */
+  readonly muted?: readonly GroupId[]
   /**
    * Partitions that have moved away, while this node still has copies of their files. Missing:
    * none.

@@ -218,10 +218,11 @@ export class PlacementLink {
   #facts(): Omit<NodeReport, 'leads'> {
     const { self, bootId, replicas } = this.#deps
     const { tableVersion, held } = replicas
+    const muted = [...replicas.groups()].filter((it) => it.isMuted).map((it) => it.id)
     const files = this.#deps.leftFiles()
     const full = this.#deps.space.isFull
     const secrets = this.#deps.secrets.accepted.map(secretId)
-    const facts = { node: self, bootId, tableVersion, holds: held, files, full, secrets }
+    const facts = { node: self, bootId, tableVersion, holds: held, muted, files, full, secrets }
     return this.#deps.role === undefined ? facts : { ...facts, role: this.#deps.role }
   }
 

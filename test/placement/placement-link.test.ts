@@ -14,6 +14,7 @@ test('a node reports what is new, also after a while in which nothing happened',
     id: 3,
     isLeader: true,
     isQuiescent: true,
+    isMuted: false,
     log: { conf: null },
     status: () => ({ id: 1, term: 2, config, commit, progress: {}, confPending: false }),
   }
@@ -55,5 +56,9 @@ test('a node reports what is new, also after a while in which nothing happened',
   expect(latest()).toEqual([true, [6]])
   group.isQuiescent = true
   expect(latest()).toEqual([true, [6]])
+  expect(reports.at(-1)?.muted).toEqual([])
+  group.isMuted = true
+  latest()
+  expect(reports.at(-1)?.muted).toEqual([3])
   link.close()
 })
