@@ -89,6 +89,8 @@ export class AddressAnnouncer {
     const state = meta.state()
     if (state !== null && isKnown(state, self)) {
       this.#telling()
+      // As in `up`: the leader may be lost before it has told them.
+      for (const node of this.#deps.linked()) this.#post(node)
       return
     }
     const lead = this.#deps.lead()

@@ -5,8 +5,10 @@ import { AddressAnnouncer } from '../../src/placement/announce.ts'
 import type { AnnounceDeps } from '../../src/placement/announce.ts'
 import { membersToLink, type HeardAddresses } from '../../src/placement/member-list.ts'
 import type { PeersOptions } from '../../src/peer/peers.ts'
+import { silentLogger } from '../../src/ports.ts'
 import { realTimers, startNode, until } from '../peer/surroundings.ts'
 import type { TestNode } from '../peer/surroundings.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { FakeMeta, foundedBy } from '../admin/fake-meta.ts'
 
 /** What stands for Raft here: the leader sends the committed state to whom it can reach. */
@@ -151,6 +153,32 @@ test.for([
   if (isCommitted) moved.meta.catchUp({ ...known, members: [...known.members.slice(0, 2), now] })
   await until(() => two.node.peers.isUp(3), 'the other to dial it')
   expect(addressOf(two.meta.state(), 3)).toBe(addressOf(known, 3))
+})
+
+test('nodes that were linked before the address was committed are told, too, and once', async () => {
+  const time = new VirtualTime()
+  const meta = new FakeMeta(foundedBy(3))
+  const self = { index: 3, address: 'new:1', clientAddress: '', bootId: 20, incarnation: disk(3) }
+  const told: number[] = []
+  const announcer = new AddressAnnouncer({
+    self,
+    meta,
+    lead: () => leader,
+    linked: () => [1, 2],
+    post: (to) => told.push(to) > 0,
+    beforeTelling: () => undefined,
+    onHeard: () => undefined,
+    onRemoved: () => undefined,
+    timers: time,
+    logger: silentLogger,
+  })
+  open.push(announcer)
+  for (const node of [1, 2]) announcer.up(node)
+  time.advance(100)
+  expect(told).toEqual([leader])
+  await meta.submit({ kind: 'set-address', ...self })
+  time.advance(1_000)
+  expect(told.filter((it) => it === 2)).toEqual([2])
 })
 
 test('an address that was heard gives way to the committed one of the same or a later start', () => {
