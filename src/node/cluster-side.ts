@@ -11,7 +11,7 @@ import { FullDisks } from '../placement/full-disks.ts'
 import { FirstLeaders } from '../placement/first-leaders.ts'
 import { Handover } from '../placement/handover.ts'
 import type { MainWriters } from '../placement/main-writers.ts'
-import type { HeardAddresses } from '../placement/member-list.ts'
+import { listedOthers, type HeardAddresses } from '../placement/member-list.ts'
 import { PlacementLink } from '../placement/placement-link.ts'
 import { SecretSpread } from '../placement/secret-spread.ts'
 import type { Replicas } from '../placement/replicas.ts'
@@ -80,7 +80,7 @@ export class ClusterSide {
     this.secrets = new SecretSpread({
       secrets,
       clusterId: identity.clusterId,
-      members: () => (meta.state() === null ? null : deps.others()),
+      members: () => listedOthers(meta.state(), index),
       reports: () => this.placement.reports(),
       post,
       timers,

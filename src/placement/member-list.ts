@@ -45,6 +45,12 @@ export function mayHaveJoined(
   return state === null ? first.every(({ index }) => index < node) : node >= state.nextIndex
 }
 
+/** The other members as the cluster has committed them, so without newcomers. Null: they are not known yet. */
+export function listedOthers(state: MetaState | null, self: NodeIndex): NodeIndex[] | null {
+  if (state === null) return null
+  return liveMembers(state).flatMap(({ index }) => (index === self ? [] : [index]))
+}
+
 /** True if the node was a member and was removed. An index is never granted again. */
 export function isRemovedMember(state: MetaState | null, node: NodeIndex): boolean {
   return state !== null && memberAt(state, node)?.state === 'removed'
