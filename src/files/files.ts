@@ -33,6 +33,8 @@ export interface FilesDeps
   /** The bucket that keeps the files; null: the nodes do. */
   readonly s3: S3Settings | null
   readonly clusterId: string
+  /** As for {@link S3Store}. */
+  incarnations(): readonly string[]
   /** How many there are in the cluster. */
   readonly partitions: number
   readonly rows: Store

@@ -19,10 +19,14 @@ const listEveryMs = 6 * 3_600_000
 
 /** This object says whose files the bucket keeps. */
 const ownerKey = 'flotilla-cluster'
+/** This one names the disk of one of its members. A cluster that is founded anew, with the same file and secret, has the same id. */
+const diskKey = 'flotilla-disk'
 
 export interface S3StoreDeps {
   readonly settings: S3Settings
   readonly clusterId: string
+  /** The incarnations that the cluster has committed, of all its members, also of removed ones. */
+  incarnations(): readonly string[]
   /** Tests may have less. */
   readonly patience?: BucketPatience
   partitionOf(file: FileId): GroupId
@@ -136,12 +140,19 @@ export class S3Store implements FileStore {
   async #claim(): Promise<void> {
     const { clusterId, settings } = this.#deps
     const owner = await this.#bucket.readWhole(ownerKey)
+    // An owner of 0.2.0 has named no disk.
+    const disk = owner === null ? null : await this.#bucket.readWhole(diskKey)
+    const disks = this.#deps.incarnations()
+    const [first] = disks
     this.#refusal = ''
-    if (owner === null) await this.#bucket.put(ownerKey, Buffer.from(clusterId), 'text/plain')
-    else if (owner.toString() !== clusterId) {
+    if (first === undefined) throw new BucketFailed('the cluster has not begun yet')
+    const isOwn = String(owner) === clusterId && (disk === null || disks.includes(String(disk)))
+    if (owner !== null && !isOwn) {
       this.#refusal = `the bucket ${settings.endpoint} keeps the files of another cluster. Make one for this cluster, or, if the other is gone for good, remove the object ${ownerKey}: then its files go, too`
       throw new BucketFailed(this.#refusal)
     }
+    if (disk === null) await this.#bucket.put(diskKey, Buffer.from(first), 'text/plain')
+    if (owner === null) await this.#bucket.put(ownerKey, Buffer.from(clusterId), 'text/plain')
   }
 
   async #list(partition: GroupId): Promise<ReadonlySet<FileId>> {

@@ -77,6 +77,8 @@ export function filesOf(deps: FileSideDeps): Files {
     self: deps.identity.index,
     bootId: deps.identity.bootId,
     clusterId: deps.identity.clusterId,
+    incarnations: () =>
+      (meta.state()?.members ?? []).map((it) => it.incarnation).filter((it) => it !== ''),
     copies: deps.copies,
     s3: s3SettingsOf(deps.config),
     partitions: deps.partitions,

@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, afterEach, expect, test } from 'vitest'
 import { openStorage } from '../../src/backup/storage.ts'
 import { BackupUnusable } from '../../src/backup/seal.ts'
@@ -28,6 +29,10 @@ async function serverOf(...answers: readonly Answer[]): Promise<string> {
     const answer = answers[Math.min(count++, answers.length - 1)]!
     request.resume().on('end', () => answer(request, response))
   })
+  return listening(server)
+}
+
+async function listening(server: Server): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   closing.push(() => {
     server.closeAllConnections()
@@ -57,12 +62,13 @@ const begins: Answer = (_, response) =>
 const emptyOf =
   (owner: () => string): Answer =>
   ({ url }, response) =>
-    response.end(url!.includes('list-type') ? '<ListBucketResult></ListBucketResult>' : owner())
+    response.setHeader('etag', '"e"').end(url!.includes('list-type') ? '<ListBucketResult></ListBucketResult>' : owner())
 
-function storeOf(settings: S3Settings): S3Store {
+function storeOf(settings: S3Settings, disks = ['us']): S3Store {
   return new S3Store({
     settings,
     clusterId: 'us',
+    incarnations: () => disks,
     partitionOf: () => 1,
     ask: async () => null,
     clock: { now: Date.now, monotonic: () => 1 },
@@ -153,6 +159,31 @@ test('what keeps files from being stored is known until it is over', async () =>
   owner = 'us'
   await tend()
   expect(store.problem).toBe('')
+})
+
+test.each([
+  ['a new bucket', []],
+  ['one that 0.2.0 has taken', [['/files/flotilla-cluster', 'us']]],
+] as const)('a cluster that is founded anew with the same id leaves %s alone', async (_, before) => {
+  const objects = new Map<string, string>(before)
+  const server = createServer((request, response) => {
+    const { pathname, search } = new URL(request.url!, 'http://a')
+    void text(request).then((body) => {
+      if (request.method === 'PUT') objects.set(pathname, body)
+      if (request.method === 'PUT' || search !== '') return emptyOf(() => '')(request, response)
+      const object = objects.get(pathname)
+      return object === undefined ? says(404, 'NoSuchKey')(request, response) : response.end(object)
+    })
+  })
+  const settings = { endpoint: await listening(server), accessKeyId: 'a', secretAccessKey: 'b' }
+  const tend = (disks: string[]) => storeOf(settings, disks).tend(1, new Map(), true, [])
+  await expect(tend([])).rejects.toThrow('not begun')
+  await tend(['second'])
+  await tend(['first', 'second'])
+  await expect(tend(['new'])).rejects.toThrow('another cluster')
+  objects.delete('/files/flotilla-cluster')
+  await tend(['new'])
+  await expect(tend(['first', 'second'])).rejects.toThrow('another cluster')
 })
 
 test('a file that came and went between two looks at the bucket is removed there', async () => {

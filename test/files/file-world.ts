@@ -164,6 +164,7 @@ export class FileWorld {
       copies,
       s3: this.#s3,
       clusterId: this.#clusterId,
+      incarnations: () => [this.#clusterId],
       partitions,
       rows: this.#rows,
       space: this.space,
