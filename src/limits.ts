@@ -26,7 +26,7 @@ export const limits = {
   searchedMessages: 1_000,
   /** Bytes of history that are fetched at a time; at least one message. */
   historyPageBytes: 256 * 1024,
-  /** Rows in one list (subscriptions, deletions, search). Above: the list is cut. */
+  /** Rows in one list (subscriptions, reactions, search). Above: the list is cut. */
   maxListRows: 1_024,
   /**
    * Bytes of one partition that are evaluated and not committed. Above: 503 queue-full, and nothing

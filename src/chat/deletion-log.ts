@@ -13,8 +13,10 @@ import {
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
-/** Spans that one answer lists, and a few more. Above: older transactions are left out, as above its `limit`. */
+/** Spans of the oldest transactions that one answer lists, and a few more. Above: the client must ask again. */
 const maxListed = 8_192
+/** Spans of the newest that it lists in any case, and a few more: a client most likely shows those messages. */
+const maxNewest = 1_024
 /** Delete transactions that a topic keeps. Above: old ones are folded into each other. */
 export const maxDeletions = 100_000
 /** Spans of all of them. Above: only deletions of a single span are taken. */
@@ -35,6 +37,15 @@ export interface Deletion {
   readonly id: number
   readonly uid: UserId | ''
   readonly spans: readonly Span[]
+}
+
+/** An answer to what was deleted since a number. */
+export interface Deleted {
+  /** No transaction up to this number is left out, so a client may go on behind it. */
+  readonly clear: number
+  readonly spans: Span[]
+  /** Transactions behind `clear` may be left out. */
+  readonly isCut: boolean
 }
 
 /** What was deleted in a topic, by transaction. Says what a reader must not see. */
@@ -225,28 +236,29 @@ export class DeletionLog {
     this.#before = null
   }
 
-  /**
-   * The union of the transactions in [since, before) that concern `uid`, at most the newest
-   * `limit`.
-   */
-  since(
-    uid: UserId,
-    since: number,
-    before: number,
-    limit: number,
-  ): { clear: number; spans: Span[] } {
+  /** The union of the transactions in [since, before) that concern `uid`. Stock clients ask once, so it says all if it can. */
+  since(uid: UserId, since: number, before: number): Deleted {
+    const entries = this.#entries
+    let [low, high] = [firstFrom(entries, since), firstFrom(entries, before)]
+    const isOpenEnded = high === entries.length
     const spans: Span[] = []
-    let clear = 0
-    let left = limit
-    for (let i = this.#entries.length - 1; i >= 0 && left > 0 && spans.length < maxListed; i--) {
-      const entry = this.#entries[i]
-      if (entry === undefined || entry.id < since) break
-      if (entry.id >= before || (entry.uid !== '' && entry.uid !== uid)) continue
-      clear = Math.max(clear, entry.id)
+    /** Returns its number; 0: it does not concern the user. */
+    const take = (entry: Deletion): number => {
+      if (entry.uid !== '' && entry.uid !== uid) return 0
       for (const span of entry.spans) spans.push(span)
-      left--
+      return entry.id
     }
-    return { clear, spans: joinSpans(spans) }
+    let clear = 0
+    while (low < high && spans.length < maxListed) clear = Math.max(clear, take(entries[low++]!))
+    let last = clear
+    const most = spans.length + maxNewest
+    while (low < high && spans.length < most) last = Math.max(last, take(entries[--high]!))
+    if (low >= high) return { clear: last, spans: joinSpans(spans), isCut: false }
+    // Deletions of neighbours join, so all that was ever deleted may be shorter than what was asked for.
+    const [all, own] = [this.#union(''), this.#union(uid)]
+    return isOpenEnded && all.length + own.length <= maxListed
+      ? { clear: last, spans: joinSpans(all.concat(own)), isCut: false }
+      : { clear, spans: joinSpans(spans), isCut: true }
   }
 
   takeWrites(to: Write[]): void {
@@ -283,4 +295,15 @@ export class DeletionLog {
     for (const [uid, all] of spans) spans.set(uid, joinSpans(all))
     return spans
   }
+}
+
+/** The index of the first transaction whose number is at least `id`, by a binary search, because there may be many. */
+function firstFrom(deletions: readonly Deletion[], id: number): number {
+  let [from, to] = [0, deletions.length]
+  while (from < to) {
+    const middle = (from + to) >> 1
+    if (deletions[middle]!.id < id) from = middle + 1
+    else to = middle
+  }
+  return from
 }

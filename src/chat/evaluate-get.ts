@@ -136,7 +136,6 @@ function getDeletions({ s, d }: Turn, member: Member, query: GetQuery): void {
     member.uid,
     since ?? 0,
     before === undefined || before === 0 ? Infinity : before,
-    limits.maxListRows,
   )
   if ((member.mode & R) === 0 || found.spans.length === 0) return void d.parts.push(nothing('del'))
   const value = { clear: found.clear, delseq: wireRanges(found.spans) as Json }

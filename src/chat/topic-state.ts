@@ -215,20 +215,12 @@ export class TopicState {
     return from - low + this.deletions.countHidden(uid, from, high)
   }
 
-  /**
-   * The transactions in [since, before) that concern `uid`, at most the newest `limit`. A trim
-   * counts as one.
-   */
-  deletedSince(
-    uid: UserId,
-    since: number,
-    before: number,
-    limit: number,
-  ): { clear: number; spans: Span[] } {
-    const found = this.deletions.since(uid, since, before, limit)
+  /** The transactions in [since, before) that concern `uid`. A trim counts as one. */
+  deletedSince(uid: UserId, since: number, before: number): { clear: number; spans: Span[] } {
+    const { clear, spans, isCut } = this.deletions.since(uid, since, before)
     const { trim, kept } = this.head
-    if (trim === 0 || trim < since || trim >= before) return found
-    return { clear: Math.max(found.clear, trim), spans: joinSpans([[1, kept], ...found.spans]) }
+    if (trim === 0 || trim < since || trim >= before) return { clear, spans }
+    return { clear: isCut ? clear : Math.max(clear, trim), spans: joinSpans([[1, kept], ...spans]) }
   }
 
   /**

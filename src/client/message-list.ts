@@ -74,9 +74,7 @@ export class MessageList {
         data: (data) => turn === this.#turn && this.#add(data),
         pres: ({ what, delseq }) => what === 'del' && this.#remove(delseq as DeletedRanges),
         meta: ({ del }) => this.#remove(del?.delseq),
-        // Some may have been deleted while there was no connection.
-        attached: () =>
-          this.#shown.messages.length > 0 && void this.#client.get(this.#topic, { what: 'del' }),
+        attached: () => void this.#readDeleted(turn),
         ended: (why) => turn === this.#turn && this.#change({ ...this.#shown, ended: why }),
       })
       if (turn === this.#turn) this.#subscription = subscription
@@ -85,6 +83,17 @@ export class MessageList {
       if (outcome.kind === 'ok') return this.#readOlder(turn, (subscription?.lastSeq ?? 0) + 1)
       if (isFinal(outcome)) return this.#change({ ...this.#shown, ended: outcome })
       await this.#pause()
+    }
+  }
+
+  /** Some may have been deleted while there was no connection. An answer may list only a part, up to its `clear`. */
+  async #readDeleted(turn: number): Promise<void> {
+    let since = 0
+    while (turn === this.#turn && this.#shown.messages.length > 0) {
+      const query = { what: 'del', del: { since } }
+      const clear = (await this.#client.get(this.#topic, query)).metas[0]?.del?.clear
+      if (clear === undefined || clear < since) return
+      since = clear + 1
     }
   }
 

@@ -59,7 +59,7 @@ test('a transaction of very many spans, as earlier versions stored it, can be re
   })
   const log = DeletionLog.open(rows)
   expect(log.countHidden(anna, 1, 1e6)).toBe(200_001)
-  expect(log.since(anna, 0, 9, 9).clear).toBe(2)
+  expect(log.since(anna, 0, 9).clear).toBe(2)
 })
 
 /** A group with so many messages, as far as its head says. */
@@ -131,7 +131,7 @@ test('after a fold the same is hidden, also by the rows, and nobody misses a del
       for (const uid of [anna, ben]) {
         expect(opened.hiddenFrom(uid, 1, 99)).toEqual(plain.hiddenFrom(uid, 1, 99))
         for (let since = 1; since <= steps.length; since++) {
-          const [all, told] = [plain, opened].map((it) => it.since(uid, since, Infinity, 999))
+          const [all, told] = [plain, opened].map((it) => it.since(uid, since, Infinity))
           expect([told!.clear, withoutSpans(all!.spans, told!.spans)]).toEqual([all!.clear, []])
         }
       }
@@ -155,7 +155,41 @@ test('a full log makes room, and loses nothing when what has expired is replaced
   s.hide(ben, [[1, 2]])
   expect(s.deletions.size).toBeLessThan(maxDeletions)
   expireOne(now + 60_000)
-  expect(s.deletedSince(anna, 0, 2_000, 2_000).spans[0]![0]).toBe(1)
+  expect(s.deletedSince(anna, 0, 2_000).spans[0]![0]).toBe(1)
+})
+
+/** A topic in which each of `spans` was deleted for everybody by a transaction of its own. */
+function deletedOneByOne(spans: readonly Span[]): TopicState {
+  const s = new TopicState(team, [])
+  s.head.seq = 1e6
+  for (const span of spans) s.deletions.add({ id: ++s.head.deletions, uid: '', spans: [span] })
+  return s
+}
+
+test('one answer has thousands of transactions', () => {
+  const s = deletedOneByOne(odd(1, 9_000))
+  expect(s.deletedSince(anna, 2, Infinity)).toEqual({ clear: 9_000, spans: odd(3, 8_999) })
+})
+
+test('one answer has any number of transactions whose ranges join', () => {
+  const s = deletedOneByOne(Array.from({ length: 30_000 }, (_, n) => [n + 1, n + 2]))
+  s.hide(anna, [[40_000, 40_001]])
+  s.hide(ben, [[50_000, 50_001]])
+  const spans = [[1, 30_001], ...odd(40_000, 1)]
+  expect(s.deletedSince(anna, 0, Infinity)).toEqual({ clear: 30_001, spans })
+  expect(s.deletedSince(anna, 0, 20_000).clear).toBe(8_192)
+})
+
+test('whoever goes on behind the number of each answer misses no deletion, and has the newest at once', () => {
+  const all = odd(11, 20_000)
+  const s = deletedOneByOne(all)
+  s.head.kept = 5
+  s.head.trim = ++s.head.deletions
+  const answers = [s.deletedSince(anna, 0, Infinity)]
+  while (answers.length < 4) answers.push(s.deletedSince(anna, answers.at(-1)!.clear + 1, Infinity))
+  expect(answers.map(({ clear }) => clear)).toEqual([8_192, 16_384, 20_001, 0])
+  expect(answers[0]!.spans).toEqual([[1, 5], ...all.slice(0, 8_192), ...all.slice(-1_024)])
+  expect(joinSpans(answers.flatMap(({ spans }) => spans))).toEqual([[1, 5], ...all])
 })
 
 test('however much a member has deleted, a moderator still can', () => {

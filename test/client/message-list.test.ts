@@ -115,6 +115,28 @@ test('a list begins with the last messages that there are, and does not read all
   }
 }, 60_000)
 
+test('a list asks for deletions until it has heard of all', async () => {
+  let handlers: Parameters<FlotillaClient['subscribe']>[1]
+  const client = {
+    subscribe(_topic: string, given: typeof handlers) {
+      handlers = given
+      return Promise.resolve({ outcome: { kind: 'ok' }, subscription: null })
+    },
+    // Each answer has one of three transactions, which deleted the message of the same number.
+    get(topic: string, { del }: { del?: { since: number } }) {
+      const clear = Math.max(del?.since ?? 0, 1)
+      const metas = clear > 3 ? [] : [{ topic, del: { clear, delseq: [{ low: clear }] } }]
+      for (const meta of metas) handlers?.meta?.(meta as never)
+      return Promise.resolve({ metas })
+    },
+  }
+  const list = new MessageList(client as unknown as FlotillaClient, 'grpAbcDefGhiJk', { since: 1 })
+  list.subscribe(() => {})
+  for (const seq of [1, 2, 3, 4]) handlers?.data?.({ seq } as never)
+  handlers?.attached?.()
+  await expect.poll(() => list.current().messages).toEqual([{ seq: 4 }])
+})
+
 test.runIf(hasBrowser)('in React', { retry: 2, timeout: 60_000 }, async () => {
   const node = await startNode()
   const browser = await openBrowser()
