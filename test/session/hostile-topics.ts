@@ -54,7 +54,7 @@ export function impossibleNumbers({ group: topic }: Names): HostileMessage[] {
   const get = (data: object): object => ({ get: { id, topic, what: 'data', data } })
   return [
     { name: 'a delete of no message', send: del([]), code: 400, id, topic },
-    { name: 'a delete of message 0', send: del([{ low: 0, hi: 1 }]), code: 400, id },
+    { name: 'a delete of message 0', send: del([{ low: 0 }]), code: 400, id },
     { name: 'a delete of message -1', send: del([{ low: -1 }]), code: 400, id },
     { name: 'a delete of message 1.5', send: del([{ low: 1.5 }]), code: 400, id },
     { name: 'a delete of message 1e300', send: del([{ low: 1e300 }]), code: 400, id },

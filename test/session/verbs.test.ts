@@ -214,7 +214,7 @@ describe('get, set, del, leave', () => {
       { kind: 'del', what: 'msg', hard: false, delseq: [{ low: 1, hi: 2 }] },
     ],
     [
-      { del: { delseq: [{ hi: 1 }, { low: 0 }, { low: 4 }] } },
+      { del: { delseq: [{ hi: 1 }, { low: 1, hi: 1 }, { low: 4 }] } },
       { kind: 'del', what: 'msg', hard: false, delseq: [{ low: 4 }] },
     ],
     [{ leave: {} }, { kind: 'leave', unsub: false }],
@@ -224,6 +224,17 @@ describe('get, set, del, leave', () => {
     await client.ask({ [verb]: { topic: group(3), ...body } })
     expect(lastRequest().command).toEqual(command)
   })
+
+  test.for([{ low: 0, hi: 1 }, { hi: 1 }, { low: 1, hi: 1 }])(
+    'clearing a chat that never had a message, by %j, succeeds and deletes nothing',
+    async (range) => {
+      const before = edge.topics.requests.length
+      const answer = await client.ask({ del: { topic: group(3), delseq: [range] } })
+      expect(answer).toMatchObject({ code: 200, topic: group(3) })
+      expect(answer.params).toBeUndefined()
+      expect(edge.topics.requests).toHaveLength(before)
+    },
+  )
 
   test('a user in sub and a topic in get are canonical', async () => {
     const other = bob.slice(0, -1) + String.fromCharCode(bob.charCodeAt(13) + 1)

@@ -52,6 +52,8 @@ export const del: VerbHandler = {
           ? 'say in cred which one'
           : 'delseq lists ranges such as {"low": 5, "hi": 8}, without the last number',
       )
+    // Without the number of a transaction, because apps would go on behind it.
+    if (delseq?.length === 0) return session.reply(body.id ?? undefined, body.topic!, 200, 'ok')
     const command: DelCommand = {
       kind: 'del',
       what,
@@ -91,13 +93,15 @@ function wordOf(what: string): DelCommand['what'] | null {
 }
 
 /**
- * The ranges without the number 0, which no message has: the apps for phones begin there to clear a chat.
- * Null if no range is left, or `hi` is not above `low` in one.
+ * The ranges without the number 0, which no message has: the apps for phones begin there to clear a chat. If it never had
+ * a message, the range ends at 1 and is left out. They keep that one and send it along with later ones, Android as 1 to 1.
+ * Null if there are no ranges, or one names no message in another way.
  */
 function seqsOf(body: DelBody): SeqRange[] | null {
-  const ranges = rangesOf(body.delseq ?? [])
-    .filter(({ low, hi = 1 }) => low > 0 || hi > 1)
-    .map((span) => ({ ...span, low: Math.max(span.low, 1) }))
-  const isGood = ranges.every(({ low, hi }) => hi === undefined || hi > low)
-  return ranges.length > 0 && isGood ? ranges : null
+  const said = rangesOf(body.delseq ?? []).map((span) =>
+    span.hi === undefined ? span : { ...span, low: Math.max(span.low, 1) },
+  )
+  const ranges = said.filter(({ low, hi }) => low !== 1 || hi !== 1)
+  const isGood = ranges.every(({ low, hi = low + 1 }) => low >= 1 && hi > low)
+  return said.length > 0 && isGood ? ranges : null
 }
