@@ -62,7 +62,9 @@ const begins: Answer = (_, response) =>
 const emptyOf =
   (owner: () => string): Answer =>
   ({ url }, response) =>
-    response.setHeader('etag', '"e"').end(url!.includes('list-type') ? '<ListBucketResult></ListBucketResult>' : owner())
+    response
+      .setHeader('etag', '"e"')
+      .end(url!.includes('list-type') ? '<ListBucketResult></ListBucketResult>' : owner())
 
 function storeOf(settings: S3Settings, disks = ['us']): S3Store {
   return new S3Store({
@@ -164,27 +166,32 @@ test('what keeps files from being stored is known until it is over', async () =>
 test.each([
   ['a new bucket', []],
   ['one that 0.2.0 has taken', [['/files/flotilla-cluster', 'us']]],
-] as const)('a cluster that is founded anew with the same id leaves %s alone', async (_, before) => {
-  const objects = new Map<string, string>(before)
-  const server = createServer((request, response) => {
-    const { pathname, search } = new URL(request.url!, 'http://a')
-    void text(request).then((body) => {
-      if (request.method === 'PUT') objects.set(pathname, body)
-      if (request.method === 'PUT' || search !== '') return emptyOf(() => '')(request, response)
-      const object = objects.get(pathname)
-      return object === undefined ? says(404, 'NoSuchKey')(request, response) : response.end(object)
+] as const)(
+  'a cluster that is founded anew with the same id leaves %s alone',
+  async (_, before) => {
+    const objects = new Map<string, string>(before)
+    const server = createServer((request, response) => {
+      const { pathname, search } = new URL(request.url!, 'http://a')
+      void text(request).then((body) => {
+        if (request.method === 'PUT') objects.set(pathname, body)
+        if (request.method === 'PUT' || search !== '') return emptyOf(() => '')(request, response)
+        const object = objects.get(pathname)
+        return object === undefined
+          ? says(404, 'NoSuchKey')(request, response)
+          : response.end(object)
+      })
     })
-  })
-  const settings = { endpoint: await listening(server), accessKeyId: 'a', secretAccessKey: 'b' }
-  const tend = (disks: string[]) => storeOf(settings, disks).tend(1, new Map(), true, [])
-  await expect(tend([])).rejects.toThrow('not begun')
-  await tend(['second'])
-  await tend(['first', 'second'])
-  await expect(tend(['new'])).rejects.toThrow('another cluster')
-  objects.delete('/files/flotilla-cluster')
-  await tend(['new'])
-  await expect(tend(['first', 'second'])).rejects.toThrow('another cluster')
-})
+    const settings = { endpoint: await listening(server), accessKeyId: 'a', secretAccessKey: 'b' }
+    const tend = (disks: string[]) => storeOf(settings, disks).tend(1, new Map(), true, [])
+    await expect(tend([])).rejects.toThrow('not begun')
+    await tend(['second'])
+    await tend(['first', 'second'])
+    await expect(tend(['new'])).rejects.toThrow('another cluster')
+    objects.delete('/files/flotilla-cluster')
+    await tend(['new'])
+    await expect(tend(['first', 'second'])).rejects.toThrow('another cluster')
+  },
+)
 
 test('a file that came and went between two looks at the bucket is removed there', async () => {
   const asked: string[] = []
