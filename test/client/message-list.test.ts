@@ -133,7 +133,7 @@ test('a list asks for deletions until it has heard of all', async () => {
   const list = new MessageList(client as unknown as FlotillaClient, 'grpAbcDefGhiJk', { since: 1 })
   list.subscribe(() => {})
   for (const seq of [1, 2, 3, 4]) handlers?.data?.({ seq } as never)
-  handlers?.attached?.()
+  handlers?.attached?.({} as never)
   await expect.poll(() => list.current().messages).toEqual([{ seq: 4 }])
 })
 

@@ -113,6 +113,8 @@ async function nodeAt(script: string, admin: string, after?: LocalNode): Promise
   })
 }
 
+const problemsOf = (node: LocalNode) => node.logFacts().filter(({ f }) => f !== 'log-read')
+
 test('a server that comes back is refused when it ends by itself, and served when it is ready', async () => {
   const one = await nodeAt('console.log("n1 was removed"); process.exit(65)', '127.0.0.1:9')
   one.setRedirects({ '127.0.0.1:5': 6 })
@@ -137,7 +139,7 @@ test('a node under removal may say so when it ends, and of damage meanwhile, too
     const node = await nodeAt(script, '127.0.0.1:9')
     prepare(node)
     await comeBack(node)
-    const problems = node.logFacts().length
+    const problems = problemsOf(node).length
     await node.close()
     rmSync(join(folder, 'n1.log'))
     return problems
@@ -167,9 +169,9 @@ test('another node of the same name and log has another life, and answers only f
   await comeBack(one)
   const two = await nodeAt('', '127.0.0.1:9', one)
   expect([one.dataLife, two.life, two.dataLife]).toEqual([undefined, 2, '2.1'])
-  expect([...one.logFacts(), ...two.logFacts()]).toEqual([])
+  expect([...problemsOf(one), ...problemsOf(two)]).toEqual([])
   writeFileSync(join(folder, 'n1.log'), '"fatal":true of the second\n', { flag: 'a' })
-  expect(two.logFacts()).toHaveLength(1)
+  expect(problemsOf(two)).toHaveLength(1)
   await one.close()
   await two.close()
 })
