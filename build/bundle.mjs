@@ -67,5 +67,5 @@ writeFileSync(`${bundle}.cache`, script.createCachedData())
 const { bin } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 for (const file of Object.values(bin)) chmodSync(join(root, file), 0o755)
 
-// test/package.test.ts says so when the source has changed since.
+// Last, because `npm start` and test/package.test.ts take it for a whole build of this source.
 writeFileSync(join(root, 'dist/source-hash'), sourceHash())
