@@ -48,3 +48,6 @@ export class CommandFailed extends Error {
     this.exit = exit
   }
 }
+
+/** What ends a command from outside: Ctrl-C, kill, and a terminal that is closed. */
+export const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const

@@ -7,7 +7,7 @@ import { NewPlaces } from '../../backup/new-places.ts'
 import type { Repository } from '../../backup/repository.ts'
 import { leapAfter, restoreBackup } from '../../backup/restore.ts'
 import { verifyBackup, verifyRows } from '../../backup/verify.ts'
-import { CommandFailed } from '../exit-codes.ts'
+import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { ClusterCut, EmptyCluster } from './backup-client.ts'
 import { clusterFileName, findCluster } from './find-cluster.ts'
 import { LocalCluster } from './local-cluster.ts'
@@ -18,8 +18,6 @@ export interface DrillResult extends Counts {
   /** In words. Empty: the restored cluster has what the backup has. */
   readonly faults: readonly string[]
 }
-
-const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Restores a backup into a new cluster on this machine, compares the two, and removes the cluster again. */
 export async function drill(

@@ -9,7 +9,7 @@ import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
 import { clientTargetOf } from '../cluster/client-target.ts'
 import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
-import { CommandFailed } from '../exit-codes.ts'
+import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 
@@ -27,7 +27,6 @@ type ImportArguments = Whereabouts & {
 
 /** How often progress is shown, ms: to people, and in a file. */
 const showEveryMs = process.stderr.isTTY ? 1_000 : 10_000
-const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const scopes: AppRequest['scopes'] = ['send', 'users', 'groups']
 
 /** Brings the people, groups and messages of another chat system. */
