@@ -66,3 +66,23 @@ test('P4: what follows a page that is deleted while it is fetched is not skipped
   expect(ben.pres('del')).toHaveLength(1)
   expect(ben.data(chat).map(([seq]) => seq)).toEqual([101, 102, 103, 104])
 })
+
+test('P4: an edge that has missed more than a page gets all of it', async () => {
+  const world = await new World(3, 10_000_000, 1).start(1)
+  const anna = new Client(world, 2, userIdFromHalves(1, 1), 's1')
+  const ben = new Client(world, 3, userIdFromHalves(1, 2), 's2')
+  await account(world, 2, anna.uid, 'anna')
+  await account(world, 2, ben.uid, 'ben')
+  const chat = p2pName(anna.uid, ben.uid)
+  await anna.sub(chat)
+  await ben.sub(chat)
+  const seqs = Array.from({ length: 230 }, (_, n) => n + 1)
+  world.cut.add('1 3')
+  for (const seq of seqs) {
+    if (seq === seqs.length) world.cut.clear()
+    anna.publish(chat, `${seq}`)
+    await world.settle(0)
+  }
+  await world.settle()
+  expect(ben.data(chat).map(([seq]) => seq)).toEqual(seqs)
+})
