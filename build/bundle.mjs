@@ -2,13 +2,22 @@
 // process then starts in a third of the time that hundreds of modules take. Part of each build.
 import { createRequire } from 'node:module'
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { sourceHash } from './source-hash.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const bundle = join(root, 'dist/flotilla.cjs')
+
+/** Of LevelDB's package only the file that finds the native code stays outside. */
+const levelBinding = {
+  name: 'level-binding',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^\.\/binding$/ }, ({ resolveDir }) =>
+      basename(resolveDir) === 'classic-level' ? { path: 'classic-level/binding.js', external: true } : undefined,
+    ),
+}
 
 await build({
   entryPoints: [join(root, 'src/cli/bundle.ts')],
@@ -34,12 +43,12 @@ await build({
     'reflect-metadata',
     '@grpc/grpc-js',
     '@grpc/proto-loader',
-    'classic-level',
     'msgpackr-extract',
     '@opentelemetry/exporter-trace-otlp-http',
     '@opentelemetry/resources',
     '@opentelemetry/sdk-trace-base',
   ],
+  plugins: [levelBinding],
   // V8 keeps the text in memory, and twice as much of it if it has a letter beyond Latin-1, as comments have.
   minifyWhitespace: true,
   lineLimit: 120,
@@ -59,8 +68,8 @@ await build({
 rmSync(`${bundle}.cache`, { force: true })
 const { load } = createRequire(import.meta.url)(join(root, 'dist/src/cli/flotilla.cjs'))
 const { exports, script } = load(bundle)
-// What a node needs when it starts is compiled now, and so is in the cache.
-await exports.warmUp()
+// V8 compiles a function when it first runs. A sandbox without a network still gets a program that works.
+await exports.rehearse().catch((error) => console.warn(`Nodes will start slower, because none could run here: ${error}`))
 writeFileSync(`${bundle}.cache`, script.createCachedData())
 
 // npx marks the commands of this folder as programs when it sees it for the first time, and not after the next build.

@@ -3,6 +3,7 @@ import {
   copyFileSync,
   existsSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -84,6 +85,21 @@ test('the examples of the guide are in it, and run from there', () => {
     timeout: 60_000,
   })
   expect({ stdout, stderr }).toEqual({ stdout: expect.stringContaining('Order 1001'), stderr: '' })
+}, 90_000)
+
+test('V8 takes the code that the build compiled, and its rehearsal works and leaves nothing behind', () => {
+  const dist = join(folder, 'package/dist')
+  const temporary = mkdtempSync(join(folder, 'tmp-'))
+  const program = `
+    const { script, exports } = require('${dist}/src/cli/flotilla.cjs').load('${dist}/flotilla.cjs')
+    exports.rehearse().then(() => console.log('rejected:', script.cachedDataRejected))`
+  const ran = spawnSync(process.execPath, ['-e', program], {
+    encoding: 'utf8',
+    env: { ...process.env, TMPDIR: temporary },
+    timeout: 80_000,
+  })
+  expect(ran).toMatchObject({ status: 0, stdout: 'rejected: false\n', stderr: '' })
+  expect(readdirSync(temporary)).toEqual([])
 }, 90_000)
 
 test('its programs start', () => {

@@ -162,6 +162,8 @@ export class ApiServer {
       'Time from a call of the API to its answer',
       [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 4],
     )
+    // As a schema of the route it would be compiled at the start, and most routes are never called.
+    const shape = answerSchema(one)
     server.route({
       method: one.method,
       url: one.path.replaceAll(/\{(\w+)\}/g, ':$1'),
@@ -169,7 +171,6 @@ export class ApiServer {
         ...(body === null ? {} : { body }),
         ...(one.params === undefined ? {} : { params: objectOf(one.params) }),
         querystring: { ...objectOf(one.query ?? {}), additionalProperties: false },
-        response: { '2xx': answerSchema(one) },
       },
       onRequest: async (request) => {
         if (!this.#deps.ready()) throw new Problem('draining')
@@ -185,8 +186,10 @@ export class ApiServer {
         const answer = await this.#carryOut(one, request, reply)
         seconds.observe((this.#deps.clock.monotonic() - began) / 1_000)
         reply.code(one.status ?? 200)
-        const isText = answer instanceof JsonText
-        const text = isText ? answer.text : withKeptNumbers(reply.serialize(answer) as string)
+        const text =
+          answer instanceof JsonText
+            ? answer.text
+            : withKeptNumbers(reply.serializeInput(answer as Record<string, Json>, shape))
         return reply.type('application/json; charset=utf-8').send(text)
       },
     })

@@ -7,7 +7,7 @@ export function bodySchema({ body }: Operation): object | null {
   return { type: 'object', additionalProperties: false, ...body }
 }
 
-export function answerSchema({ answer }: Operation): object {
+export function answerSchema({ answer }: Operation): Record<string, unknown> {
   return { type: 'object', properties: answer }
 }
 

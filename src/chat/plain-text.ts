@@ -6,7 +6,8 @@ const maxFormats = 1_000
 const maxAdded = 32_768
 /** Characters that formats go through, all together. Further formats are left out: each may cover the whole text. */
 const maxCovered = 4 * maxRead
-const graphemes = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
+/** Made when a text first needs it: that takes longer than to load any module. */
+let graphemes: Intl.Segmenter | undefined
 /** Latin, Greek, Cyrillic, Japanese, Chinese and Korean, in which each UTF-16 unit is one character for people. */
 const oneForEach =
   // eslint-disable-next-line no-control-regex
@@ -103,7 +104,7 @@ function charactersOf(text: string): { characters: string[]; rest: string } {
   const head = text.slice(0, most)
   const characters = isPlain
     ? head.split('')
-    : Array.from(graphemes.segment(head), ({ segment }) => segment)
+    : Array.from((graphemes ??= new Intl.Segmenter()).segment(head), ({ segment }) => segment)
   return { characters, rest: text.slice(most) }
 }
 

@@ -5,9 +5,8 @@ export async function start(): Promise<void> {
   await import('./main.ts')
 }
 
-/** Loads what a server loads, and runs nothing: for the build, which keeps the compiled code. */
-export async function warmUp(): Promise<void> {
-  await import('./program.ts')
-  await import('../node/run-node.ts')
-  await import('../node/node.ts')
+/** For the build, which keeps the code that V8 has compiled meanwhile. */
+export async function rehearse(): Promise<void> {
+  const { rehearseStart } = await import('./rehearsal.ts')
+  await rehearseStart()
 }

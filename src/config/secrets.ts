@@ -36,9 +36,10 @@ export interface AccessKeys {
   readonly adminToken: string
 }
 
-/** Salt and key of the stock web app. For development only. */
+/** Salt of the key of the stock web app. For development only. */
 const stockApiKeySalt = Buffer.from('T713/rYYgW7g4m3vG6zGRh7+FM1t0T8j13koXScOAj4=', 'base64')
-const stockApiKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
+/** Clusters of the development profile accept it, as stock clients send it. It protects nothing. */
+export const stockApiKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
 
 const minSecretBytes = 32
 const maxSecretBytes = 4_096

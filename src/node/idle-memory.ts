@@ -29,8 +29,10 @@ const heapGrowth = '--heap-growing-percent=200'
  */
 const allYoung = '--no-allocation-site-pretenuring'
 
-/** What a node tells V8 when it starts. */
-export const heapFlags = `${heapGrowth} ${allYoung}`
+/** For a process that is a node and nothing else. Call it after the start: from then on V8 takes no cached code. */
+export function tuneHeap(): void {
+  setFlagsFromString(`${heapGrowth} ${allYoung}`)
+}
 
 export interface IdleMemoryDeps {
   readonly clock: Clock

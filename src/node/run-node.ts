@@ -1,5 +1,4 @@
 import { dirname, join } from 'node:path'
-import { setFlagsFromString } from 'node:v8'
 import { openAdminHttp } from '../admin/admin-http.ts'
 import type { AdminHttp } from '../admin/admin-http.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -9,7 +8,7 @@ import type { NodeCertificates } from './certificate-watch.ts'
 import { DataNodeBeside } from './data-node-beside.ts'
 import { Lifecycle, runStartPlan, runStopPlan } from './lifecycle.ts'
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
-import { collectGarbage, heapFlags, IdleMemory, processCpuMs } from './idle-memory.ts'
+import { collectGarbage, IdleMemory, processCpuMs } from './idle-memory.ts'
 import { openLog } from './log.ts'
 import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
@@ -87,7 +86,6 @@ export class NodeRun {
     this.lifecycle.onStop((why) => this.#stop(why))
     try {
       await runStartPlan(this.startPlan(), this.#log)
-      setFlagsFromString(heapFlags)
       this.#memory = new IdleMemory({
         ...this.#system,
         cpuMs: processCpuMs,

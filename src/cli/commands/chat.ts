@@ -5,7 +5,7 @@ import { Publisher } from '../../client/publisher.ts'
 import { realClientDeps } from '../../client/client-deps.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
 import { readEditedText } from '../../config/edited-file.ts'
-import { lastingKeys, readSecret } from '../../config/secrets.ts'
+import { lastingKeys, readSecret, stockApiKey } from '../../config/secrets.ts'
 import { TerminalChat } from '../chat/conversation.ts'
 import { StreamTerminal, type Terminal } from '../chat/terminal.ts'
 import { clientTargetOf, trusting } from '../cluster/client-target.ts'
@@ -190,9 +190,3 @@ function passwordIn(file: string | undefined): string | undefined {
     throw new CommandFailed('usage', `cannot read the password: ${says}`)
   }
 }
-
-/**
- * Clusters of the development profile accept this key, as stock clients send it. It protects
- * nothing.
- */
-const stockApiKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
