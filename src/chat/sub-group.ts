@@ -31,7 +31,9 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
       return policy(`a channel has at most ${most} readers (max-channel-readers)`)
     }
   } else if (members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
+  const lacking = actor.asChan ? lackedAsMember(t) : 0
   const member = s.enter(actor.uid, env.now, actor.asChan)
+  member.taken |= lacking
   member.want = rights.want
   member.given = rights.given
   tellModes(t, member, undefined)
@@ -54,6 +56,15 @@ function newcomerRights(t: Turn, asked: AccessMode | undefined): Rights | null {
 function usualRights({ s, actor }: Turn): AccessMode {
   const { defaults, channel } = s.description
   return newcomerMode(actor.level, defaults, channel) & ~O
+}
+
+/**
+ * What a former member would not get by joining again, and readers do not have anyway. Rows of 0.2.0 say that only by `given`,
+ * which a time as a reader overwrites.
+ */
+function lackedAsMember(t: Turn): AccessMode {
+  const ceiling = t.s.members.get(t.actor.uid)?.ceiling ?? fullMode
+  return usualRights(t) & ~ceiling & ~channelReaderMode
 }
 
 function readerRights(t: Turn, asked: AccessMode | undefined): Rights | null {

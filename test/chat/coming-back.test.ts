@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Command, SubCommand } from '../../src/chat/command.ts'
+import { decodeMember, encodeMember } from '../../src/chat/member.ts'
 import { maxGone } from '../../src/chat/members.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
@@ -130,6 +131,25 @@ test.each<[string, (w: World) => unknown, number]>([
   expect(enter(w, ben, team)).toBe(200)
   w.run(ben, team, sub({ mode: 'JRWP' }))
   expect(codes(w.run(ben, team, pub('again')))).toEqual([code])
+})
+
+test('who may not write by a row of 0.2.0 does not get the right by reading the channel', () => {
+  const w = channelLeftWith('JRP')
+  for (const [key, row] of w.rows.get(team)!) {
+    if (row.table !== tables.member || row.key.length !== 8) continue
+    const member = decodeMember(row.key, row.value)
+    member.taken = 0
+    w.rows.get(team)!.set(key, { ...row, value: encodeMember(member, 0) })
+  }
+  w.shadowed = false
+  w.open(team)
+  for (const command of [sub(), leave]) {
+    expect(codes(w.run(ben, team, command, asChan))).toEqual([200])
+  }
+  expect(enter(w, ben, team)).toBe(200)
+  expect(codes(w.run(ben, team, pub('again')))).toEqual([403])
+  w.run(anna, team, give('JRWP'))
+  expect(codes(w.run(ben, team, pub('allowed')))).toEqual([202])
 })
 
 test('who may not read does not read as a reader of the channel either', () => {
