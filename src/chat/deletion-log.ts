@@ -17,6 +17,8 @@ import { tables } from './tables.ts'
 const maxListed = 8_192
 /** Spans of the newest that it lists in any case, and a few more: a client most likely shows those messages. */
 const maxNewest = 1_024
+/** An answer looks at no more than so many spans for each that it may list, however well they join. */
+const lookedPerListed = 8
 /** Delete transactions that a topic keeps. Above: old ones are folded into each other. */
 export const maxDeletions = 100_000
 /** Spans of all of them. Above: only deletions of a single span are taken. */
@@ -236,29 +238,52 @@ export class DeletionLog {
     this.#before = null
   }
 
-  /** The union of the transactions in [since, before) that concern `uid`. Stock clients ask once, so it says all if it can. */
-  since(uid: UserId, since: number, before: number): Deleted {
+  /**
+   * The union of the transactions in [since, before) that concern `uid`. Stock clients ask once, so it says all if it can: if
+   * the spans are too many, each stands for the whole stretch of hidden messages around it. Messages below `kept` are one stretch.
+   */
+  since(uid: UserId, since: number, before: number, kept = 1): Deleted {
+    const exact = this.#list(uid, since, before, (span) => span)
+    if (!exact.isCut) return exact
+    const trimmed: Span = [1, kept]
+    const [all, own] = [this.#union(''), this.#union(uid)]
+    return this.#list(uid, since, before, (span, whose) => {
+      const stretches = whose === '' ? all : own
+      return span[1] <= kept ? trimmed : (stretches[firstEndingAbove(stretches, span[0])] ?? span)
+    })
+  }
+
+  /** The oldest and the newest of these transactions. Spans for which `listed` gives the same object count once. */
+  #list(
+    uid: UserId,
+    since: number,
+    before: number,
+    listed: (span: Span, whose: UserId | '') => Span,
+  ): Deleted {
     const entries = this.#entries
     let [low, high] = [firstFrom(entries, since), firstFrom(entries, before)]
     const isOpenEnded = high === entries.length
-    const spans: Span[] = []
+    const spans = new Set<Span>()
+    let looked = 0
+    const size = (): number => Math.max(spans.size, looked / lookedPerListed)
     /** Returns its number; 0: it does not concern the user. */
     const take = (entry: Deletion): number => {
       if (entry.uid !== '' && entry.uid !== uid) return 0
-      for (const span of entry.spans) spans.push(span)
+      for (const span of entry.spans) spans.add(listed(span, entry.uid))
+      looked += entry.spans.length
       return entry.id
     }
     let clear = 0
-    while (low < high && spans.length < maxListed) clear = Math.max(clear, take(entries[low++]!))
+    while (low < high && size() < maxListed) clear = Math.max(clear, take(entries[low++]!))
     let last = clear
-    const most = spans.length + maxNewest
-    while (low < high && spans.length < most) last = Math.max(last, take(entries[--high]!))
-    if (low >= high) return { clear: last, spans: joinSpans(spans), isCut: false }
+    const most = size() + maxNewest
+    while (low < high && size() < most) last = Math.max(last, take(entries[--high]!))
+    if (low >= high) return { clear: last, spans: joinSpans([...spans]), isCut: false }
     // Deletions of neighbours join, so all that was ever deleted may be shorter than what was asked for.
     const [all, own] = [this.#union(''), this.#union(uid)]
     return isOpenEnded && all.length + own.length <= maxListed
       ? { clear: last, spans: joinSpans(all.concat(own)), isCut: false }
-      : { clear, spans: joinSpans(spans), isCut: true }
+      : { clear, spans: joinSpans([...spans]), isCut: true }
   }
 
   takeWrites(to: Write[]): void {

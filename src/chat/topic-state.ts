@@ -217,8 +217,8 @@ export class TopicState {
 
   /** The transactions in [since, before) that concern `uid`. A trim counts as one. */
   deletedSince(uid: UserId, since: number, before: number): { clear: number; spans: Span[] } {
-    const { clear, spans, isCut } = this.deletions.since(uid, since, before)
     const { trim, kept } = this.head
+    const { clear, spans, isCut } = this.deletions.since(uid, since, before, kept)
     if (trim === 0 || trim < since || trim >= before) return { clear, spans }
     return { clear: isCut ? clear : Math.max(clear, trim), spans: joinSpans([[1, kept], ...spans]) }
   }

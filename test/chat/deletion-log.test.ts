@@ -177,7 +177,29 @@ test('one answer has any number of transactions whose ranges join', () => {
   s.hide(ben, [[50_000, 50_001]])
   const spans = [[1, 30_001], ...odd(40_000, 1)]
   expect(s.deletedSince(anna, 0, Infinity)).toEqual({ clear: 30_001, spans })
-  expect(s.deletedSince(anna, 0, 20_000).clear).toBe(8_192)
+  expect(s.deletedSince(anna, 0, 20_000)).toEqual({ clear: 19_999, spans: [[1, 30_001]] })
+})
+
+test('ranges that join count as one, however many others the topic has had', () => {
+  const flood = Array.from({ length: 12_000 }, (_, n): Span => [50_000 + n, 50_001 + n])
+  const s = deletedOneByOne([...odd(1, 10_000), ...flood])
+  expect(s.deletedSince(anna, 10_001, Infinity)).toEqual({
+    clear: 22_000,
+    spans: [[50_000, 62_000]],
+  })
+})
+
+test('one answer does not look through all ranges, however well they join', () => {
+  const s = deletedOneByOne(odd(1, 80_000))
+  s.head.kept = 200_000
+  expect(s.deletedSince(anna, 0, Infinity)).toEqual({ clear: 65_536, spans: [[1, 200_000]] })
+})
+
+test('ranges of messages that are no longer kept count as one', () => {
+  const s = deletedOneByOne(odd(1, 20_000))
+  s.trim(0, { keepMessages: 1e6 - 30_001, keepMessagesS: 0 })
+  const spans = [[1, 30_002], ...odd(30_003, 4_999)]
+  expect(s.deletedSince(anna, 0, Infinity)).toEqual({ clear: 20_001, spans })
 })
 
 test('whoever goes on behind the number of each answer misses no deletion, and has the newest at once', () => {
