@@ -3,13 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Row } from './entity.ts'
 import type { Write } from './outcome.ts'
 import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
-import {
-  firstEndingAbove,
-  highestOutside,
-  joinSpans,
-  spansWithin,
-  withSpans,
-} from './seq-ranges.ts'
+import { addSpans, firstEndingAbove, highestOutside, joinSpans, spansWithin } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
@@ -54,7 +48,10 @@ export interface Deleted {
 export class DeletionLog {
   /** Ascending by id. */
   #entries: Deletion[] = []
-  /** The union of the spans, by user; '' for everybody. Users who deleted nothing are not in it. Null until it is needed. */
+  /**
+   * The union of the spans, by user; '' for everybody. Users who deleted nothing are not in it, and most topics need none.
+   * It grows with each page of rows and each transaction: to sort all spans at once would hold up the node.
+   */
   #hidden: Map<UserId | '', Span[]> | null = null
   /** For each span that is hidden from everybody: how many messages are in those before it. Null until it is needed. */
   #before: number[] | null = null
@@ -74,6 +71,7 @@ export class DeletionLog {
    * above it is the gap of a restore that was broken off and repeated with a smaller leap, and is removed.
    */
   read(rows: readonly Row[], last: number): void {
+    const page = new Map<UserId | '', (readonly Span[])[]>()
     for (const { key, value } of rows) {
       const id = numberFromKey(key)
       if (id > last) {
@@ -83,7 +81,9 @@ export class DeletionLog {
       const { uid, spans } = fromJsonRow(value) as Omit<Deletion, 'id'>
       this.#entries.push({ id, uid, spans })
       this.#spans += spans.length
+      if (page.get(uid)?.push(spans) === undefined) page.set(uid, [spans])
     }
+    for (const [uid, lists] of page) this.#hide(uid, joinSpans(lists.flat()))
   }
 
   get size(): number {
@@ -109,9 +109,15 @@ export class DeletionLog {
     this.#entries.push(deletion)
     this.#spans += deletion.spans.length
     this.#fresh.push(deletion)
-    this.#before = null
-    const known = this.#hidden?.get(deletion.uid) ?? []
-    this.#hidden?.set(deletion.uid, withSpans(known, deletion.spans))
+    this.#hide(deletion.uid, deletion.spans)
+  }
+
+  #hide(uid: UserId | '', spans: readonly Span[]): void {
+    this.#hidden ??= new Map()
+    const known = this.#hidden.get(uid) ?? []
+    addSpans(known, spans)
+    this.#hidden.set(uid, known)
+    if (uid === '') this.#before = null
   }
 
   /** Adds a transaction that says all that an earlier one did, and more. */
@@ -168,7 +174,7 @@ export class DeletionLog {
 
   /**
    * Forgets transactions that only concern messages below `seq`: the oldest first, a bounded
-   * number.
+   * number. From then on it need not know that anything below `seq` is hidden.
    */
   dropBelow(seq: number): void {
     let count = 0
@@ -179,13 +185,18 @@ export class DeletionLog {
     }
     if (count === 0) return
     for (const entry of this.#entries.splice(0, count)) this.#drop(entry)
-    this.#forgetUnions()
+    for (const [uid, spans] of this.#hidden ?? []) {
+      spans.splice(0, firstEndingAbove(spans, seq))
+      if (spans.length === 0) this.#hidden?.delete(uid)
+    }
+    this.#before = null
   }
 
   clear(): void {
     for (const entry of this.#entries) this.#drop(entry)
     this.#entries = []
-    this.#forgetUnions()
+    this.#hidden = null
+    this.#before = null
   }
 
   /** Replaces everything by one deletion for everybody. */
@@ -231,11 +242,6 @@ export class DeletionLog {
     if (span !== undefined) return this.#before[at]! + Math.max(0, seq - span[0])
     const last = spans[at - 1]
     return last === undefined ? 0 : this.#before[at - 1]! + last[1] - last[0]
-  }
-
-  #forgetUnions(): void {
-    this.#hidden = null
-    this.#before = null
   }
 
   /**
@@ -305,20 +311,7 @@ export class DeletionLog {
   }
 
   #union(uid: UserId | ''): Span[] {
-    if (this.#entries.length === 0) return none
-    this.#hidden ??= this.#unions()
-    return this.#hidden.get(uid) ?? none
-  }
-
-  #unions(): Map<UserId | '', Span[]> {
-    const spans = new Map<UserId | '', Span[]>()
-    for (const { uid, spans: more } of this.#entries) {
-      const known = spans.get(uid)
-      if (known === undefined) spans.set(uid, [...more])
-      else for (const span of more) known.push(span)
-    }
-    for (const [uid, all] of spans) spans.set(uid, joinSpans(all))
-    return spans
+    return this.#hidden?.get(uid) ?? none
   }
 }
 

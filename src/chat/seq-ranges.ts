@@ -21,11 +21,20 @@ export function joinSpans(spans: readonly Span[]): Span[] {
   return joined
 }
 
-/** The same for two lists, of which the first may be very long: only the part of it that `more` touches is looked at. */
-export function withSpans(spans: readonly Span[], more: readonly Span[]): Span[] {
-  const from = firstEndingAbove(spans, (more[0]?.[0] ?? Infinity) - 1)
-  const to = Math.max(from, firstEndingAbove(spans, more.at(-1)?.[1] ?? 0) + 1)
-  return spans.slice(0, from).concat(joinSpans(spans.slice(from, to).concat(more)), spans.slice(to))
+/** Joins `more` into `spans`, which may be very long: nothing is sorted, and what lies below `more` is not looked at. */
+export function addSpans(spans: Span[], more: readonly Span[]): void {
+  const later = spans.splice(firstEndingAbove(spans, (more[0]?.[0] ?? Infinity) - 1))
+  const put = (span: Span): void => {
+    const last = spans.at(-1)
+    if (last === undefined || span[0] > last[1]) spans.push(span)
+    else if (span[1] > last[1]) spans[spans.length - 1] = [last[0], span[1]]
+  }
+  let at = 0
+  for (const span of more) {
+    while (at < later.length && later[at]![0] <= span[0]) put(later[at++]!)
+    if (span[1] > span[0]) put(span)
+  }
+  while (at < later.length) put(later[at++]!)
 }
 
 export function isIn(spans: readonly Span[], seq: number): boolean {

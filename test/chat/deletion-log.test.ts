@@ -10,7 +10,7 @@ import {
 import type { Row } from '../../src/chat/entity.ts'
 import type { Write } from '../../src/chat/outcome.ts'
 import { jsonRow, numberFromKey, numberKey } from '../../src/chat/row-bytes.ts'
-import { countIds, joinSpans, withSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
+import { addSpans, countIds, joinSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
@@ -43,9 +43,40 @@ test('spans that are added to a long list are joined as all would be', () => {
   const spans = fc.array(span).map(joinSpans)
   fc.assert(
     fc.property(spans, spans, (known, more) => {
-      expect(withSpans(known, more)).toEqual(joinSpans([...known, ...more]))
+      const all = joinSpans([...known, ...more])
+      addSpans(known, more)
+      expect(known).toEqual(all)
     }),
     { numRuns: 1_000 },
+  )
+})
+
+test('a log that is read in pages and trimmed hides the same from the first kept message on', () => {
+  const pages = fc.array(fc.array(deletion))
+  fc.assert(
+    fc.property(pages, fc.array(fc.nat(70)), (all, trims) => {
+      const log = new DeletionLog()
+      let id = 0
+      for (const page of all) {
+        const rows = page.map(({ uid, low, length }) => {
+          const value = jsonRow({ uid, spans: [[low, low + length]] })
+          return { table: tables.deletion, key: numberKey(++id), value }
+        })
+        log.read(rows, Infinity)
+      }
+      for (const kept of [1, ...trims.toSorted((a, b) => a - b)]) {
+        log.dropBelow(kept)
+        for (const reader of [anna, ben]) {
+          const own = all.flat().filter(({ uid }) => uid === '' || uid === reader)
+          const hidden = joinSpans(
+            own.map(({ low, length }) => [Math.max(low, kept), low + length]),
+          )
+          expect(log.hiddenFrom(reader, kept, 99)).toEqual(hidden)
+          expect(log.countHidden(reader, kept, 99)).toBe(countIds(hidden))
+        }
+      }
+    }),
+    { numRuns: 500 },
   )
 })
 
