@@ -1,5 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import type { Cancel } from '../ports.ts'
 import { readIfThere, writeDurably } from './durable-file.ts'
 import { accessKeys } from './secrets.ts'
 import type { AccessKeys } from './secrets.ts'
@@ -131,6 +132,7 @@ export class ClusterSecrets {
   readonly #path: string
   readonly #clusterName: string
   readonly #keys = new Map<string, AccessKeys>()
+  readonly #endListeners = new Set<() => void>()
   #versions: readonly SecretVersion[]
 
   /** `first`: the secret that the cluster was founded with. `data`: the data folder. */
@@ -200,6 +202,12 @@ export class ClusterSecrets {
     this.#save(this.#versions.map((it) => (it === this.newest ? it : { ...it, isEnded: true })))
   }
 
+  /** Calls `listener` whenever nodes have stopped accepting a secret from each other. */
+  onEnd(listener: () => void): Cancel {
+    this.#endListeners.add(listener)
+    return () => void this.#endListeners.delete(listener)
+  }
+
   #keysOf(version: SecretVersion): AccessKeys {
     const id = secretId(version)
     let keys = this.#keys.get(id)
@@ -214,6 +222,10 @@ export class ClusterSecrets {
     const text = writeBundle({ first: this.#first, versions })
     if (Buffer.compare(text, this.bundle()) === 0) return
     writeDurably(this.#path, text)
+    const before = this.accepted.map(secretId)
     this.#versions = versions
+    const accepted = this.accepted.map(secretId)
+    if (before.every((id) => accepted.includes(id))) return
+    for (const listener of this.#endListeners) listener()
   }
 }

@@ -15,6 +15,7 @@ import { listedOthers, type HeardAddresses } from '../placement/member-list.ts'
 import { PlacementLink } from '../placement/placement-link.ts'
 import { SecretSpread } from '../placement/secret-spread.ts'
 import type { Replicas } from '../placement/replicas.ts'
+import type { Cancel } from '../ports.ts'
 import type { NodeDeps } from './running-node.ts'
 
 export interface ClusterSideDeps {
@@ -45,6 +46,7 @@ export class ClusterSide {
   readonly #firstLeaders: FirstLeaders
   readonly full: FullDisks
   readonly secrets: SecretSpread
+  readonly #doubting: Cancel
 
   constructor(deps: ClusterSideDeps) {
     const { identity, config, meta, replicas, peers } = deps
@@ -101,6 +103,7 @@ export class ClusterSide {
       isComplete: () => replicas.tableVersion === meta.state()?.table.version,
     })
     this.announcer = announcerOf(deps)
+    this.#doubting = secrets.onEnd(() => peers.doubtNewcomers())
   }
 
   up(node: NodeIndex): void {
@@ -118,6 +121,7 @@ export class ClusterSide {
     this.handover.close()
     this.full.close()
     this.secrets.close()
+    this.#doubting()
     this.announcer.close()
     this.placement.close()
   }

@@ -17,8 +17,8 @@ import { plainTransport, tlsTransport, type PeerTls } from './transport.ts'
 import { defaultPeerSettings, type PeerSettings } from './peer-settings.ts'
 
 /**
- * Called by the event loop, and never from inside a call to Peers, except from `close` and
- * `refresh`. None may throw.
+ * Called by the event loop, and never from inside a call to Peers, except from `close`,
+ * `refresh` and `doubtNewcomers`. None may throw.
  */
 export interface PeerHandlers {
   /**
@@ -43,7 +43,7 @@ export interface PeerHandlers {
 
 export interface PeersOptions {
   readonly self: PeerSelf
-  /** Keys that prove a member, newest first. */
+  /** Keys that prove a member, newest first. Call `doubtNewcomers` after one has ended. */
   readonly secrets: () => readonly Uint8Array[]
   /** The current list of members. Call `refresh` after it has changed. It may contain this node. */
   readonly members: () => PeerMembers
@@ -88,8 +88,6 @@ export class Peers {
   readonly #loopback: Loopback
   /** Nodes for which messages wait until the end of this turn. */
   #dirty: Peer[] = []
-  /** The keys that were accepted at the last tick. */
-  #secrets: readonly Uint8Array[]
   #server: Server | null = null
   #cancelTick: Cancel
   #isClosed = false
@@ -98,7 +96,6 @@ export class Peers {
     const { self, secrets, timers, clock, random, logger, metrics, handlers } = options
     this.#self = self
     this.#members = options.members
-    this.#secrets = secrets()
     this.#handlers = handlers
     this.#settings = { ...defaultPeerSettings, ...options.settings }
     this.#report = new LinkReport(logger, metrics, clock)
@@ -189,6 +186,15 @@ export class Peers {
       if (needsNoCheck && peer.address.name === identity?.name) peer.accept(incoming, identity)
       else incoming.close('the list of members has changed')
     }
+  }
+
+  /** A secret has ended. Nobody can see or remove a node that the cluster does not list, so it must prove another. */
+  doubtNewcomers(): void {
+    for (const incoming of this.#newcomers.values()) incoming.close('a secret has ended')
+    const { mayHaveJoined } = this.#deps.context
+    const dialled = [...this.#peers.values()].filter(({ node }) => mayHaveJoined(node))
+    for (const peer of dialled) this.#drop(peer)
+    if (dialled.length > 0) this.refresh()
   }
 
   /** The name of a member, or the one that a newcomer has proved. Undefined for any other node. */
@@ -296,18 +302,6 @@ export class Peers {
     else this.#peers.get(node)?.lost(incoming, why)
   }
 
-  /** Nobody can see or remove a node that the cluster does not list. So when a secret ends, it must prove another. */
-  #doubtNewcomers(): void {
-    const { secrets, mayHaveJoined } = this.#deps.context
-    const before = this.#secrets
-    this.#secrets = secrets()
-    if (before.every((key) => this.#secrets.some((it) => Buffer.compare(it, key) === 0))) return
-    for (const incoming of this.#newcomers.values()) incoming.close('a secret has ended')
-    const dialled = [...this.#peers.values()].filter(({ node }) => mayHaveJoined(node))
-    for (const peer of dialled) this.#drop(peer)
-    if (dialled.length > 0) this.refresh()
-  }
-
   #sawBoot(node: NodeIndex, bootId: BootId): void {
     if (bootId > (this.#newestBoots.get(node) ?? 0)) this.#newestBoots.set(node, bootId)
   }
@@ -334,7 +328,6 @@ export class Peers {
 
   #tick(): void {
     this.#deps.times?.decide()
-    this.#doubtNewcomers()
     const now = this.#deps.clock.monotonic()
     let waiting = 0
     let plain = 0

@@ -80,6 +80,27 @@ test('a change is on disk, and the old secret opens less and less', () => {
   ])
 })
 
+test('listeners hear once of a secret that ends, here or at another node', () => {
+  const secrets = open()
+  const other = new ClusterSecrets(first, mkdtempSync(join(dir, 'other')), 'c')
+  const heard: number[] = []
+  const cancel = secrets.onEnd(() => heard.push(secrets.peerKeys().length))
+  secrets.rotate(0, 0)
+  expect(heard).toEqual([])
+  secrets.endOlder()
+  secrets.endOlder()
+  expect(heard).toEqual([1])
+  other.take(secrets.bundle())
+  other.rotate(0, 0)
+  other.endOlder()
+  secrets.take(other.bundle())
+  expect(heard).toEqual([1, 1])
+  cancel()
+  secrets.rotate(0, 0)
+  secrets.endOlder()
+  expect(heard).toEqual([1, 1])
+})
+
 test('what a node that joins gets has the first secret and the newest', () => {
   const secrets = open()
   secrets.rotate(1_000, 500)

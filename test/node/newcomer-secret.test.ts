@@ -36,11 +36,12 @@ async function alone() {
   })
   await run.start()
   await until(() => node.facts.isReady, 'the node', 15_000)
-  return { clusterId: node.identity.clusterId, secrets, peer: peer! }
+  return { clusterId: node.identity.clusterId, secrets, peer: peer!, node }
 }
 
-test('a node that the cluster does not list gets no new secret, and keeps no old one alive', async () => {
-  const { clusterId, secrets, peer } = await alone()
+/** Beside it `other`, which has the secret and is in no list. They are linked both ways. */
+async function withUnlisted() {
+  const { clusterId, secrets, peer, node } = await alone()
   const keys = secrets.peerKeys()
   const incarnation = '9'.repeat(32)
   const other = await startNode(
@@ -53,10 +54,17 @@ test('a node that the cluster does not list gets no new secret, and keeps no old
   await until(() => other.peers.isUp(1), 'its link')
   other.peers.post(1, [peerKinds.announce, `127.0.0.1:${other.peers.port}`, '', 1, incarnation])
   await until(() => other.got.length > 0, 'the link back')
-  const report = { node: 9, bootId: 1, tableVersion: 0, holds: [], leads: [] }
+  return { clusterId, secrets, node, other }
+}
+
+const report = { node: 9, bootId: 1, tableVersion: 0, holds: [], leads: [] }
+
+test('a node that the cluster does not list gets no new secret, and keeps no old one alive', async () => {
+  const { secrets, other } = await withUnlisted()
   other.peers.post(1, [peerKinds.report, pack({ ...report, secrets: [secretId(secrets.newest)] })])
   secrets.rotate(Date.now(), 0)
   const isGiven = () => other.got.some(({ message }) => message[0] === peerKinds.secrets)
   await until(() => isGiven() || secrets.accepted.length === 1, 'the end of the old secret')
   expect(isGiven()).toBe(false)
+  await until(() => !other.peers.isUp(1), 'the end of its link')
 }, 30_000)

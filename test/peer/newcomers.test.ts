@@ -55,6 +55,7 @@ test.for([
   one.peers.refresh()
   await until(() => four.peers.isUp(1) && one.peers.isUp(4) === isDialled, 'the links')
   accepted = [next]
+  one.peers.doubtNewcomers()
   await until(() => refused(one, 'bad-proof'), 'the refusal')
   await until(() => !four.peers.isUp(1) && !one.peers.isUp(4), 'the end of the links')
 })
