@@ -32,9 +32,17 @@ export interface SecretVersion {
   readonly loginsUntilMs: number | null
 }
 
+/** Every report of a node names its secrets, and so does every look at who lacks one. */
+const ids = new WeakMap<Uint8Array, string>()
+
 /** Says which secret it is, and shows nothing of it. */
 export function secretId({ secret }: SecretVersion): string {
-  return createHash('sha256').update(secret).digest('hex').slice(0, idDigits)
+  let id = ids.get(secret)
+  if (id === undefined) {
+    id = createHash('sha256').update(secret).digest('hex').slice(0, idDigits)
+    ids.set(secret, id)
+  }
+  return id
 }
 
 /**
