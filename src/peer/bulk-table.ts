@@ -25,7 +25,7 @@ export class BulkTable {
   readonly #deps: LinkDeps
   readonly #handler: BulkHandler | undefined
   readonly #gauge: Gauge
-  readonly #outgoing = new Set<BulkWriter>()
+  readonly #outgoing = new Map<BulkWriter, NodeIndex>()
   readonly #incoming = new Map<Incoming, BulkIn>()
 
   constructor(deps: LinkDeps, metrics: Metrics, handler: BulkHandler | undefined) {
@@ -39,7 +39,7 @@ export class BulkTable {
       this.#outgoing.delete(writer)
       this.#count()
     })
-    if (address !== undefined) this.#outgoing.add(writer)
+    if (address !== undefined) this.#outgoing.set(writer, to)
     this.#count()
     return writer
   }
@@ -84,7 +84,7 @@ export class BulkTable {
   /** Sends a sign of life to senders, and closes streams whose sender is silent. */
   tick(now: number): void {
     const { pingEveryMs, deadAfterMs } = this.#deps.settings
-    for (const writer of this.#outgoing) writer.tick(now)
+    for (const writer of this.#outgoing.keys()) writer.tick(now)
     for (const [incoming, bulk] of this.#incoming) {
       const { socket } = incoming
       if (socket.bytesHeard !== bulk.lastHeardBytes || bulk.reader?.isPaused === true) {
@@ -102,8 +102,16 @@ export class BulkTable {
     }
   }
 
+  /** Breaks the streams from and to one node. */
+  drop(node: NodeIndex): void {
+    for (const [writer, to] of this.#outgoing) if (to === node) writer.abort()
+    for (const [incoming, { from }] of this.#incoming) {
+      if (from === node) incoming.close('closed here')
+    }
+  }
+
   close(): void {
-    for (const writer of this.#outgoing) writer.abort()
+    for (const writer of this.#outgoing.keys()) writer.abort()
     for (const incoming of this.#incoming.keys()) incoming.close('closed here')
   }
 

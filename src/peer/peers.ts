@@ -309,6 +309,7 @@ export class Peers {
   #drop(peer: Peer): void {
     this.#peers.delete(peer.node)
     peer.close()
+    this.#bulks.drop(peer.node)
   }
 
   #flushSoon(peer: Peer): void {

@@ -78,3 +78,24 @@ test('the disk of a newcomer is compared as soon as the cluster has told it', as
   await until(() => four.events.includes('down 1'), 'the end of its link')
   await until(() => refused(one, 'wiped-disk'), 'the refusal')
 })
+
+test.for([
+  ['its secret ends', (one: TestNode) => one.peers.doubtNewcomers()],
+  ['it is no member any more', (one: TestNode) => one.members.delete(4) && one.peers.refresh()],
+] as const)('bulk streams from and to a node break when %s', async ([, end]) => {
+  const streams: string[] = []
+  const handlers = {
+    bulk: async (_from: number, _header: unknown, chunks: AsyncIterable<Uint8Array>) => {
+      for await (const chunk of chunks) streams.push(Buffer.from(chunk).toString())
+    },
+  } as unknown as PeersOptions['handlers']
+  const { one, four } = await apart({ handlers }, { handlers })
+  one.members.set(4, addressOf('n4', four))
+  one.peers.refresh()
+  const writers = [four.peers.openBulk(1, null), one.peers.openBulk(4, null)]
+  for (const writer of writers) await writer.write(Buffer.from('begun'))
+  await until(() => streams.length === 2, 'both streams')
+  end(one)
+  const ends = await Promise.allSettled(writers.map((writer) => writer.end()))
+  expect(ends.map((it) => it.status)).toEqual(['rejected', 'rejected'])
+})
