@@ -193,7 +193,11 @@ export class Peers {
     for (const incoming of this.#newcomers.values()) incoming.close('a secret has ended')
     const { mayHaveJoined } = this.#deps.context
     const dialled = [...this.#peers.values()].filter(({ node }) => mayHaveJoined(node))
-    for (const peer of dialled) this.#drop(peer)
+    for (const peer of dialled) {
+      this.#drop(peer)
+      // Its index may be granted to another node, whose start would count as stale.
+      this.#newestBoots.delete(peer.node)
+    }
     if (dialled.length > 0) this.refresh()
   }
 
