@@ -36,6 +36,6 @@ export function registerMessages(
   router.register([draining], (from) => to.cluster.handover.drains(from))
   router.register([report, orders], (from, m) => to.cluster.placement.receive(from, m))
   router.register([announce], (from, m) => to.cluster.announcer.receive(from, m))
-  router.register([secrets], (_from, m) => to.cluster.secrets.receive(m))
+  router.register([secrets], (from, m) => to.cluster.secrets.receive(from, m))
   router.register([request, response], (from, m) => to.metaLink.receive(from, m))
 }

@@ -47,8 +47,9 @@ export class SecretSpread {
     return (this.#deps.members() ?? []).filter((it) => reports.get(it)?.secrets?.[0] !== newest)
   }
 
-  receive(message: PeerMessage): void {
-    this.#stored(() => this.#take(message))
+  /** Only members are believed. One that this node does not know yet says it again. */
+  receive(from: NodeIndex, message: PeerMessage): void {
+    if (this.#deps.members()?.includes(from) === true) this.#stored(() => this.#take(message))
   }
 
   #take([, id, sealed]: PeerMessage): void {

@@ -34,7 +34,7 @@ class Scene {
         reports: () => new Map(linked().map((it) => [it, { secrets: this.accepted(it) }])),
         post: (to, message) => {
           if (!linked().includes(to)) return false
-          this.time.soon(() => this.nodes.get(to)!.spread.receive(message))
+          this.time.soon(() => this.nodes.get(to)!.spread.receive(node, message))
           return true
         },
         timers: this.time,
