@@ -20,6 +20,7 @@ import {
 } from '../config/membership.ts'
 import type { Membership } from '../config/membership.ts'
 import { optionNames } from '../config/options.ts'
+import type { Options } from '../config/options.ts'
 import { readBundle, secretsFile } from '../config/secret-versions.ts'
 import { readStoredJson } from '../config/stored-json.ts'
 
@@ -30,6 +31,8 @@ export interface JoinOptions {
   /** The data folder. It is made if it does not exist. */
   readonly data: string
   readonly self: Membership['self']
+  /** Chooses what the node keeps of the options of the member that lets it in. Missing: all. */
+  readonly inherit?: (offered: Partial<Options>) => Promise<Partial<Options>>
 }
 
 export interface JoinDeps {
@@ -127,7 +130,7 @@ export async function joinCluster(options: JoinOptions, deps: JoinDeps): Promise
     cluster,
     self,
     members,
-    options: shared,
+    options: (await options.inherit?.(shared)) ?? shared,
   }
   writeDurably(join(data, secretFile), first)
   if (versions[0]?.secret !== first) writeDurably(join(data, secretsFile), bundle)

@@ -3,11 +3,14 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { joinHere } from '../../src/cli/cluster/join-here.ts'
 import type { JoinHere } from '../../src/cli/cluster/join-here.ts'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
+import { noOverrides } from '../../src/config/config.ts'
+import type { Options } from '../../src/config/options.ts'
+import { freePorts } from '../../src/node/free-ports.ts'
 import { readMembership } from '../../src/config/membership.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import { administrationOf, FakeMeta, foundedBy } from '../admin/fake-meta.ts'
@@ -16,6 +19,7 @@ const secret = new Uint8Array(32).fill(5)
 let dir: string
 let meta: FakeMeta
 let admin: AdminHttp
+let administration: ReturnType<typeof administrationOf>
 let token: string
 let said: string
 
@@ -24,7 +28,7 @@ beforeEach(async () => {
   meta = new FakeMeta(foundedBy(1))
   said = ''
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((said += String(text)), true))
-  const administration = administrationOf(meta, secret)
+  administration = administrationOf(meta, secret)
   admin = await openAdminHttp({
     listen: '127.0.0.1:0',
     token: () => 'x',
@@ -51,6 +55,7 @@ const wish = (more: Partial<JoinHere> = {}): JoinHere => ({
   data: join(dir, 'n2'),
   zone: undefined,
   addresses: {},
+  overrides: noOverrides,
   ...more,
 })
 
@@ -65,6 +70,45 @@ test('free ports are chosen on the address from which the cluster is reached', a
   expect(ports[2]! - ports[0]!).toBe(2)
   expect(said).toContain(`flotilla serve --data ${data}`)
   expect(said).not.toContain(token)
+})
+
+/** What a node stores that was let in by one with these options. */
+async function inherited(options: Partial<Options>, more?: Partial<JoinHere>): Promise<object> {
+  administration = administrationOf(meta, secret, { options })
+  return readMembership(await joinHere(wish(more)))!.options
+}
+
+test('places to listen that are taken, or of another machine, are not inherited', async () => {
+  const server = createServer()
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  const taken = (server.address() as AddressInfo).port
+  const [free] = await freePorts(1, '127.0.0.1')
+  const options = await inherited({
+    'grpc-listen': [`127.0.0.1:${taken}`],
+    'goim-listen': [`tcp://127.0.0.1:${free}`, `ws://127.0.0.1:${taken}`],
+    'kim-listen': [`ws://192.0.2.1:${free}`],
+    'edge-base-port': taken,
+    'max-tag-count': 5,
+  })
+  expect(options).toEqual({ 'max-tag-count': 5 })
+  for (const name of ['grpc-listen', 'goim-listen', 'kim-listen', 'edge-base-port'])
+    expect(said).toContain(`--${name}`)
+})
+
+test('places to listen that are free here are inherited, unless the node is given its own', async () => {
+  const [grpc, goim, kim, base] = await freePorts(4, '127.0.0.1')
+  const kept = { 'grpc-listen': [`127.0.0.1:${grpc}`], 'edge-base-port': base! }
+  const others = {
+    'goim-listen': [`tcp://127.0.0.1:${goim}`],
+    'kim-listen': [`ws://127.0.0.1:${kim}`],
+  }
+  const overrides = {
+    environment: { FLOTILLA_GOIM_LISTEN: '' },
+    flags: { 'kim-listen': 'ws://127.0.0.1:8000' },
+  }
+  expect(await inherited({ ...kept, ...others }, { overrides })).toEqual(kept)
+  expect(said).not.toContain('cannot listen')
 })
 
 test('what a person says is taken', async () => {

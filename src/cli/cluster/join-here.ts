@@ -8,12 +8,15 @@ import { adminCall } from '../../admin/admin-call.ts'
 import { attemptedSelf, joinCluster, JoinRefused } from '../../admin/join.ts'
 import { addressFaults, membershipFile, readMembership } from '../../config/membership.ts'
 import type { Addresses } from '../../config/cluster-file.ts'
+import type { Overrides } from '../../config/config.ts'
+import type { Options } from '../../config/options.ts'
 import type { Membership } from '../../config/membership.ts'
 import { realClock } from '../../node/system.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { say } from '../output.ts'
 import { freeBlock } from './cluster-folder.ts'
+import { inheritedOptions } from './inherited-options.ts'
 
 /** What a person says about the node that joins. This file chooses the rest. */
 export interface JoinHere {
@@ -23,6 +26,7 @@ export interface JoinHere {
   readonly data: string | undefined
   readonly zone: string | undefined
   readonly addresses: Partial<Addresses>
+  readonly overrides: Overrides
   /** Missing: the node may hold partitions. */
   readonly role?: 'edge' | undefined
 }
@@ -57,7 +61,9 @@ export async function joinHere(options: JoinHere): Promise<string> {
     const isNew = isChosen || !existsSync(data)
     say(`joining through ${options.members.join(', ')} as ${name}`)
     try {
-      const joinOptions = { members: options.members, token, data, self }
+      const inherit = (offered: Partial<Options>) =>
+        inheritedOptions(offered, self.peer, options.overrides)
+      const joinOptions = { members: options.members, token, data, self, inherit }
       tell(await joinCluster(joinOptions, deps), data)
       return data
     } catch (error) {

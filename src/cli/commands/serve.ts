@@ -176,7 +176,7 @@ async function configOf(argv: ServeArguments): Promise<NodeConfig> {
   }
   if (argv.explain) throw new CommandFailed('usage', '--explain does not go with --join')
   const { joinHere } = await import('../cluster/join-here.ts')
-  const folder = await joinHere({ members, token, name, data, zone, addresses, role })
+  const folder = await joinHere({ members, token, name, data, zone, addresses, overrides, role })
   return memberConfig(folder, { ...addresses, ...ownApi }, overrides, listen)
 }
 
