@@ -77,6 +77,7 @@ export class MeasuredCluster {
       basePort,
       name: 'bench',
       options,
+      environment: process.env,
       tls: wish.isTls,
     })
     if (build !== undefined) withoutApi(folder.file)

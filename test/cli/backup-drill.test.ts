@@ -1,9 +1,12 @@
+import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
 import type { BackupManifest } from '../../src/backup/manifest.ts'
 import type { Repository } from '../../src/backup/repository.ts'
 import { drill } from '../../src/cli/cluster/backup-drill.ts'
 import { LocalCluster } from '../../src/cli/cluster/local-cluster.ts'
+
+vi.mock('node:child_process', { spy: true })
 
 afterEach(() => {
   vi.restoreAllMocks()
@@ -21,10 +24,18 @@ function drillUntil(start: (cluster: LocalCluster) => Promise<void>): Promise<un
 
 test('the nodes of a drill do not get the options of the cluster that people use', async () => {
   vi.stubEnv('FLOTILLA_BACKUP_FOLDER', '/mnt/backups')
-  const ended = drillUntil(async () => {
-    throw new Error(`backups go to ${process.env['FLOTILLA_BACKUP_FOLDER'] ?? 'no place'}`)
+  vi.stubEnv('FLOTILLA_TICK_MS', 'no number')
+  vi.stubEnv('TZ', 'UTC')
+  let given: NodeJS.ProcessEnv = {}
+  vi.mocked(spawn).mockImplementation((_program, _words, { env = {} }) => {
+    given = env
+    throw new Error('far enough')
   })
-  await expect(ended).rejects.toThrow('no place')
+  const ended = drillUntil(async ({ nodes }) => nodes[0]!.start())
+  await expect(ended).rejects.toThrow('far enough')
+  expect(Object.keys(given).filter((name) => name.startsWith('FLOTILLA_'))).toEqual([])
+  expect(given['TZ']).toBe('UTC')
+  expect(process.env['FLOTILLA_BACKUP_FOLDER'], 'the caller keeps its own').toBe('/mnt/backups')
 })
 
 test('a drill that is interrupted removes its cluster', async () => {

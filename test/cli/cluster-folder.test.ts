@@ -32,6 +32,7 @@ const wish = (more: Partial<FolderOptions> = {}): FolderOptions => ({
   basePort: undefined,
   name: 'local',
   options: {},
+  environment: {},
   ...more,
 })
 

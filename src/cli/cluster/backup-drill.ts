@@ -9,7 +9,7 @@ import { leapAfter, restoreBackup } from '../../backup/restore.ts'
 import { verifyBackup, verifyRows } from '../../backup/verify.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { ClusterCut, EmptyCluster } from './backup-client.ts'
-import { clusterFileName, findCluster } from './find-cluster.ts'
+import { findCluster } from './find-cluster.ts'
 import { LocalCluster } from './local-cluster.ts'
 
 export interface DrillResult extends Counts {
@@ -26,10 +26,8 @@ export async function drill(
   { nodes, partitions }: { readonly nodes: number; readonly partitions?: number | undefined },
   listener: BackupProgress,
 ): Promise<DrillResult> {
-  // These are about the cluster that people use: its backups, its bucket, its hooks, its admin token.
-  for (const name of Object.keys(process.env)) {
-    if (name.startsWith('FLOTILLA_')) delete process.env[name]
-  }
+  // Our own variables are about the cluster that people use: its backups, its bucket, its hooks, its admin token.
+  const others = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'))
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-drill-'))
   const cluster = await LocalCluster.open(
     {
@@ -39,6 +37,7 @@ export async function drill(
       name: 'drill',
       partitions: partitions ?? manifest.partitions.length,
       options: {},
+      environment: Object.fromEntries(others),
     },
     { nodeReady: () => undefined, nodeDied: () => undefined },
   )
@@ -64,7 +63,9 @@ async function compared(
   listener: BackupProgress,
 ): Promise<DrillResult> {
   await cluster.start()
-  const [node] = findCluster({ config: join(cluster.folder.dir, clusterFileName) })
+  const { dir, file } = cluster.folder
+  // A secret that is named counts more than an admin token in the environment.
+  const [node] = findCluster({ config: file, 'secret-file': join(dir, 'secret') })
   if (node === undefined) throw new Error('the new cluster has no node')
   const now = Date.now()
   const to = new EmptyCluster(node.admin)

@@ -4,6 +4,7 @@ import { splitAddress } from '../../config/address.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { ClusterFile, NodeSeed } from '../../config/cluster-file.ts'
 import { readClusterFile, resolveCluster } from '../../config/config.ts'
+import type { Overrides } from '../../config/config.ts'
 import type { Options } from '../../config/options.ts'
 import { createSecretFile } from '../../config/secrets.ts'
 import { readMembership, writeMembership } from '../../config/membership.ts'
@@ -56,6 +57,8 @@ export interface FolderOptions {
   /** Of a new cluster. Undefined: the usual number. */
   readonly partitions?: number
   readonly options: Partial<Options>
+  /** The whole environment of the nodes. Options in it count more than those of the cluster file. */
+  readonly environment: Overrides['environment']
   /** Clients and nodes connect by TLS, with certificates that are made here. A known cluster is switched. */
   readonly tls?: boolean
 }
@@ -79,7 +82,8 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
   const known = readClusterFile(file)
   const tls = requested.tls === true ? ownTlsOptions(dir) : {}
   const content = { ...known, options: { ...known.options, ...tls } }
-  const { nodes, options } = resolveCluster(content, file, { environment: process.env, flags: {} })
+  const { environment } = requested
+  const { nodes, options } = resolveCluster(content, file, { environment, flags: {} })
   if (requested.nodes !== undefined && requested.nodes !== nodes.length) {
     throw new ConfigRefused(file, [
       {

@@ -28,11 +28,18 @@ export class LocalCluster {
   readonly #expected = new Set<NodeProcess>()
   #stopping = false
 
-  private constructor(folder: ClusterFolder, listener: ClusterListener, cores: number) {
+  private constructor(
+    folder: ClusterFolder,
+    environment: FolderOptions['environment'],
+    listener: ClusterListener,
+    cores: number,
+  ) {
     this.folder = folder
     const seeds = [...folder.nodes, ...folder.joined]
     this.edges = spareEdges(cores, seeds.length)
-    this.nodes = seeds.map((seed, place) => new NodeProcess(folder, seed, place, this.edges))
+    this.nodes = seeds.map(
+      (seed, place) => new NodeProcess(folder, environment, seed, place, this.edges),
+    )
     this.#listener = listener
   }
 
@@ -48,7 +55,7 @@ export class LocalCluster {
     refuseTaken(resolve(options.dir)) // to open it may change its cluster file and certificates
     const folder = await withoutRunning(await openClusterFolder(options))
     takeFolder(folder)
-    return new LocalCluster(folder, listener, cores)
+    return new LocalCluster(folder, options.environment, listener, cores)
   }
 
   /** Starts every node. Resolves when all are ready, and rejects if one fails. */

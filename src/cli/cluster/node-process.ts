@@ -7,7 +7,7 @@ import { packageFolder } from '../../node/version.ts'
 import { environmentName } from '../../config/options.ts'
 import { AdminClient } from './admin-client.ts'
 import { reasonOf } from './find-cluster.ts'
-import type { ClusterFolder } from './cluster-folder.ts'
+import type { ClusterFolder, FolderOptions } from './cluster-folder.ts'
 import { listenersAt } from './other-ports.ts'
 import type { OtherListeners } from './other-ports.ts'
 
@@ -30,18 +30,26 @@ export class NodeProcess {
   /** Where clients of other protocols connect. */
   readonly listeners: OtherListeners
   readonly #folder: ClusterFolder
+  readonly #environment: FolderOptions['environment']
   readonly #edges: number
   readonly #pidFile: string
   #child: ChildProcess | undefined
   #exit: Promise<Exit> = Promise.resolve({ code: 0, signal: null })
 
   /** `place`: among the nodes, from 0. `edges`: processes that take its clients. 0: as the cluster file says. */
-  constructor(folder: ClusterFolder, seed: NodeSeed, place: number, edges = 0) {
+  constructor(
+    folder: ClusterFolder,
+    environment: FolderOptions['environment'],
+    seed: NodeSeed,
+    place: number,
+    edges = 0,
+  ) {
     this.seed = seed
     this.listeners = listenersAt(place, folder.listeners)
     this.admin = new AdminClient(seed.admin)
     this.logFile = join(folder.dir, `${seed.name}.log`)
     this.#folder = folder
+    this.#environment = environment
     this.#edges = edges
     this.#pidFile = join(folder.dir, `${seed.name}.pid`)
   }
@@ -72,7 +80,7 @@ export class NodeProcess {
       {
         stdio: ['pipe', log, log],
         detached: true,
-        env: { UV_THREADPOOL_SIZE: '8', ...process.env, ...environmentOf(this.listeners) },
+        env: { UV_THREADPOOL_SIZE: '8', ...this.#environment, ...environmentOf(this.listeners) },
       },
     )
     closeSync(log)

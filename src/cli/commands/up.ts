@@ -62,8 +62,9 @@ export const upCommand: CommandModule<object, UpArguments> = {
         'All options of nodes count for each of them, such as --hooks FILE (docs/config.md).',
       ) as never,
   handler: async (argv) => {
+    const environment = { ...process.env }
     for (const [name, value] of Object.entries(overridesOf(argv).flags))
-      process.env[environmentName(name)] = String(value)
+      environment[environmentName(name)] = String(value)
     const cluster = await LocalCluster.open(
       {
         dir: argv.dir,
@@ -71,6 +72,7 @@ export const upCommand: CommandModule<object, UpArguments> = {
         basePort: argv['base-port'],
         name: 'local',
         options: upOptions,
+        environment,
         tls: argv.tls,
       },
       teller,
