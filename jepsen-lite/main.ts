@@ -11,10 +11,17 @@ import { selftestCommand } from './commands/selftest.ts'
 import { CouldNotRun } from './could-not-run.ts'
 import { exitCodes } from './exit-code.ts'
 
-// `jepsen-lite list | head`: whoever reads has enough. The exit code stays that of the verdict.
+let isDone = false
+
+// `jepsen-lite list | head`: whoever reads has enough. The exit code stays that of the verdict, if there is one yet.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
-  process.exit()
+  // A command that has just written its last line is done before the next turn.
+  setImmediate(() => {
+    if (isDone) process.exit()
+    console.error('jepsen-lite: not finished, for nobody reads the output')
+    process.exit(exitCodes.couldNotRun)
+  })
 })
 
 try {
@@ -36,6 +43,7 @@ try {
     })
     .epilogue('Exit codes: 0 valid, 1 invalid, 2 unknown, 3 could not run.')
     .parseAsync()
+  isDone = true
 } catch (error) {
   // A stack helps with bugs only; what the reader can mend has a sentence.
   const text =

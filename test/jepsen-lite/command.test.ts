@@ -151,3 +151,9 @@ test('a verdict that nobody reads keeps its exit code', async () => {
   harness.stdout.destroy()
   expect(await once(harness, 'exit')).toEqual([1, null])
 }, 60_000)
+
+test('a list that nobody reads is no failure', async () => {
+  const harness = spawn(process.execPath, [program, 'list'])
+  harness.stdout.destroy()
+  expect(await once(harness, 'exit')).toEqual([0, null])
+}, 60_000)

@@ -1,6 +1,9 @@
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { patched } from '../../jepsen-lite/planted/patch.ts'
 import type { Patch } from '../../jepsen-lite/planted/patch.ts'
 import { root } from '../tidy-scan.ts'
@@ -40,4 +43,16 @@ test('the source compiles with all patches, and a server of it is armed by its e
   const server = run('dist-faulty/src/cli/main.js', 'serve', '--config', config)
   expect(server.stderr).toMatch(/"plant:K99" is unknown; there are K2, K10/)
   expect(server.status).not.toBe(0)
+}, 120_000)
+
+test('a selftest that ends with its reader has not passed', async () => {
+  const store = mkdtempSync(join(tmpdir(), 'jepsen-lite-'))
+  onTestFinished(() => rmSync(store, { recursive: true, maxRetries: 3 }))
+  const main = join(root, 'dist/jepsen-lite/main.js')
+  const harness = spawn(process.execPath, [main, 'selftest', '--only', 'K2', '--store', store])
+  harness.stdout.destroy()
+  let said = ''
+  harness.stderr.on('data', (bytes: Buffer) => (said += String(bytes)))
+  expect(await once(harness, 'close')).toEqual([3, null])
+  expect(said).toContain('nobody reads')
 }, 120_000)
