@@ -1,7 +1,10 @@
 import { connect } from 'node:net'
+import type { Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import { Connection } from '../client/connection.ts'
 import type { CallResult, ClientAddress } from '../client/connection.ts'
 import { newAccount } from '../client/new-account.ts'
+import { tlsOptions } from '../client/trust.ts'
 import { sleep } from '../sleep.ts'
 
 /**
@@ -70,9 +73,10 @@ export const attacks = {
     visitors(1, deps, (connection) =>
       ask(connection, 'pub', { topic: 'me', content: 'x'.repeat(oversizedChars) }),
     ),
-  'idle sockets': (deps) => sockets(idleSockets, deps, () => ''),
+  // These do not even begin a handshake of TLS.
+  'idle sockets': (deps) => sockets(idleSockets, deps, plainSocket, () => ''),
   'slow requests': (deps) =>
-    sockets(slowSockets, deps, (n) => 'GET /v0/channels HTTP/1.1\r\n'[n] ?? 'a'),
+    sockets(slowSockets, deps, clientSocket, (n) => 'GET /v0/channels HTTP/1.1\r\n'[n] ?? 'a'),
 } satisfies Record<string, Attack>
 
 export type AttackName = keyof typeof attacks
@@ -194,15 +198,15 @@ async function makeAll(
 async function sockets(
   size: number,
   { addresses, over, count, prepared }: AttackDeps,
+  open: (address: ClientAddress, opened: () => void) => Socket,
   text: (n: number) => string,
 ): Promise<void> {
   await prepared()
   const one = async (i: number): Promise<void> => {
     while (!over.aborted) {
-      const { host, port } = at(addresses, i)
-      const socket = connect(port, host)
+      const socket = open(at(addresses, i), count)
       socket.on('error', () => socket.destroy())
-      socket.once('connect', count)
+      socket.resume() // the end of a connection is not seen behind an answer that nobody reads
       for (let n = 0; !over.aborted && !socket.destroyed; n++) {
         await sleep(500)
         if (text(n) !== '' && socket.writable) socket.write(text(n))
@@ -211,6 +215,17 @@ async function sockets(
     }
   }
   await Promise.all(Array.from({ length: size }, (_, i) => one(i)))
+}
+
+function plainSocket({ host, port }: ClientAddress, opened: () => void): Socket {
+  return connect(port, host, opened)
+}
+
+/** By TLS if clients connect so. It is open when the handshake is done. */
+function clientSocket(address: ClientAddress, opened: () => void): Socket {
+  const { host, port, isTls } = address
+  if (isTls !== true) return plainSocket(address, opened)
+  return connectTls({ host, port, ...tlsOptions() }, opened)
 }
 
 /** At the n-th node. */

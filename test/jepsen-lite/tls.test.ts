@@ -11,6 +11,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { ClientAddress } from '../../jepsen-lite/client/connection.ts'
 import { trust } from '../../jepsen-lite/client/trust.ts'
 import { HistoryWriter } from '../../jepsen-lite/history.ts'
+import { attacks } from '../../jepsen-lite/hostile/attacks.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { files } from '../../jepsen-lite/workload/files.ts'
 import { Load } from '../../jepsen-lite/workload/load.ts'
@@ -76,4 +77,31 @@ test('the process of the attackers trusts whom the harness trusts', async () => 
   const attackers = new Attackers([address], ['guesses'])
   onTestFinished(() => attackers.stop())
   await until('a guess', () => attackers.counts.guesses > 0 || undefined, 30_000)
+})
+
+test('slow requests get through the handshake, to where requests are read', async () => {
+  trust(pem('ca.pem'))
+  const over = new AbortController()
+  const server = createServer({ cert: pem('node.pem'), key: pem('node-key.pem') })
+  const heard = new Promise<string>((resolve, reject) => {
+    server.on('tlsClientError', reject)
+    server.on('secureConnection', (socket) => {
+      socket.on('error', () => socket.destroy())
+      socket.once('data', (bytes: Buffer) => resolve(String(bytes)))
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const attack = attacks['slow requests']({
+    addresses: [{ ...address, port: (server.address() as AddressInfo).port }],
+    belongings: 0,
+    over: over.signal,
+    prepared: () => Promise.resolve(),
+    count: () => undefined,
+  })
+  onTestFinished(async () => {
+    over.abort()
+    await attack
+    server.close()
+  })
+  expect(await heard).toMatch(/^G/)
 })
