@@ -116,6 +116,19 @@ describe('floors', () => {
   })
 })
 
+test('no version of an installed package rests on `overrides`, which only count in this folder', () => {
+  const json = (file: string): unknown => JSON.parse(readFileSync(`${root}/${file}`, 'utf8'))
+  const { overrides } = json('package.json') as { overrides: object }
+  const { packages } = json('package-lock.json') as {
+    packages: Record<string, { dev?: true; optional?: true }>
+  }
+  const isInstalled = (name: string): boolean => {
+    const { dev, optional } = packages[`node_modules/${name}`] ?? {}
+    return !dev && !optional
+  }
+  expect(Object.keys(overrides).filter(isInstalled)).toEqual([])
+})
+
 function mayImport(room: string, to: string, typesOnly: boolean): boolean {
   if (to === 'ground' || (room === to && room !== 'ground')) return true
   const row = floors[room] ?? []
