@@ -1,7 +1,6 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import {
   copyFileSync,
-  existsSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -13,13 +12,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'esbuild'
 import { afterAll, describe, expect, test } from 'vitest'
-import { sourceHash } from '../build/source-hash.mjs'
 import { faultPoints, plantedBugs } from '../jepsen-lite/planted/fault-points.ts'
 import { TestCluster, until } from './e2e/cluster.ts'
 import { root } from './tidy-scan.ts'
 
-const built = join(root, 'dist/source-hash')
-if (!existsSync(built) || readFileSync(built, 'utf8') !== sourceHash())
+if (spawnSync(process.execPath, [join(root, 'build/is-built.mjs')]).status !== 0)
   throw new Error('dist/ was not built from this source. First: npm run build')
 
 /** The package as `npm publish` would send it, unpacked beside the installed dependencies. */
