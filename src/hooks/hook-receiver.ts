@@ -99,7 +99,11 @@ export class HookReceiver implements Receiver {
         this.#pacer.leave('unused')
         break
       }
-      const failure = await this.#attempt(id, await body())
+      const text = await body().catch((error: unknown) => {
+        this.#pacer.leave('unused')
+        throw error
+      })
+      const failure = await this.#attempt(id, text)
       if (failure === null) return true
       errand.failed(failure.why)
       // A hook that accepts others is there, so the reason may lie in this event.

@@ -82,3 +82,22 @@ test('a node that stops does not complain about the hook whose answer it does no
   expect(await taken).toBe(false)
   expect(warnings).toEqual([])
 })
+
+test('events whose messages cannot be read keep no place from the others', async () => {
+  await using server = await HookServer.start()
+  const receiver = new HookReceiver(
+    { url: server.url, secret: server.secret },
+    { ...realSystem(() => {}), logger: silentLogger, metrics: noMetrics },
+  )
+  const errand = { isWanted: true, failed: () => undefined }
+  const unreadable = {
+    ...delivery('bad'),
+    event: { kind: 'message', seq: 1, from: '' } as const,
+    message: () => Promise.reject(new Error('cut short')),
+  }
+  for (let n = 0; n < 20; n++) {
+    await expect(receiver.take(unreadable, errand)).rejects.toThrow('cut short')
+  }
+  expect(await receiver.take(delivery('good'), errand)).toBe(true)
+  receiver.close()
+})
