@@ -31,13 +31,19 @@ import { draft, malformedReply, refuse, replies, respond } from './replies.ts'
 import { noticeReaders } from './notice-readers.ts'
 import { oldestShown } from './oldest-shown.ts'
 import { newcomerMode } from './rights.ts'
-import { dismiss, moderate, topicFacts } from './moderate.ts'
+import { dismiss, moderate, nobody, topicFacts } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
 import { bringPeerBack, hasBlockedPeer } from './sub-p2p.ts'
 import { TopicState } from './topic-state.ts'
 import { modesOf, pres } from './turn.ts'
 import type { Turn } from './turn.ts'
-import { closeTopic, evaluateDelSub, evaluateDelTopic, evaluateUnsub } from './unsubscribe.ts'
+import {
+  closeTopic,
+  evaluateDelSub,
+  evaluateDelTopic,
+  evaluateUnsub,
+  sweepMembers,
+} from './unsubscribe.ts'
 import { ownReadOf, ownRecvOf } from './read-marks.ts'
 
 /** A p2p topic, a group or channel, the saved messages of a user, or `sys`. */
@@ -149,12 +155,20 @@ export class Conversation implements Entity {
         this.#state.producers.end(ask.uid, ask.producer)
         return respond(true)
       case 'sweep':
-        // A topic that is not there may be getting its messages back.
-        if (this.#state.live) this.#state.trim(env.now, env.limits)
-        return this.#tellingFiles(respond(this.#state.erase()))
+        return this.#tellingFiles(this.#sweep(env))
       default:
         return unreachable(ask)
     }
+  }
+
+  #sweep(env: Env): EntityResult {
+    const s = this.#state
+    const t: Turn = { s, actor: nobody, env, d: draft() }
+    const { hasHiddenMembers } = s
+    // A topic that is not there may be getting its messages back.
+    if (s.live) s.trim(env.now, env.limits)
+    if (hasHiddenMembers) sweepMembers(t)
+    return respond(s.erase() || hasHiddenMembers, t.d.outbox)
   }
 
   #restore(
@@ -196,7 +210,7 @@ export class Conversation implements Entity {
     if (fact.kind !== 'user-state') return respond(null)
     const member = s.members.get(fact.uid)
     if (fact.state === 'del') forgetScheduled(s, fact.uid)
-    if (fact.state === 'del' && !s.live) {
+    if (fact.state === 'del' && !s.live && !s.hasHiddenMembers) {
       // Who is gone neither blocks anybody any more, nor has to be kept out.
       s.members.keepOnly(() => false)
     }

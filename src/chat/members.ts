@@ -76,6 +76,11 @@ export class Members {
     return at < 0 ? [] : this.#newest.slice(at)
   }
 
+  /** Nobody is on record, not even as a former member. */
+  get isEmpty(): boolean {
+    return this.#byUser.size === 0
+  }
+
   /** The number of subscribers, including readers of a channel. */
   get count(): number {
     return this.#subscribers

@@ -217,13 +217,13 @@ export function keptFrom(head: Head, marks: TimeMarks, now: number, limits: Rete
   return kept
 }
 
-/** Whether an idle topic must be swept, and whether its members have a limit. Its head and time rows tell both. */
+/** Whether an idle topic must be swept, whether its members have a limit, and whether it was deleted. Its head and time rows tell that. */
 export function sweepOf(
   head: Uint8Array,
   times: Uint8Array | undefined,
   now: number,
   limits: Retention,
-): { readonly isDue: boolean; readonly isLimited: boolean } {
+): { readonly isDue: boolean; readonly isLimited: boolean; readonly isGone: boolean } {
   const decoded = decodeHead(head)
   const { swept, kept } = decoded
   const row = times === undefined ? undefined : { table: 0, key: head, value: times }
@@ -231,5 +231,5 @@ export function sweepOf(
   const isOver =
     keptFrom(decoded, marks, now, limits) > kept || marks.expired(decoded, now) !== null
   const isDue = swept < kept || (isOver && decoded.state === 'live')
-  return { isDue, isLimited: marks.isLimited }
+  return { isDue, isLimited: marks.isLimited, isGone: decoded.state === 'gone' }
 }

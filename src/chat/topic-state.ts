@@ -258,8 +258,14 @@ export class TopicState {
     this.#erase([gone.fresh], true)
   }
 
-  /** Rows of deleted messages are still stored, or many of trimmed ones. */
+  /** A deleted group whose members have not all been removed yet. They count for nothing. */
+  get hasHiddenMembers(): boolean {
+    return !this.live && this.kind === 'grp' && !this.members.isEmpty
+  }
+
+  /** Rows of deleted messages or hidden members are still stored, or many of trimmed messages. */
   get needsSweep(): boolean {
+    if (this.hasHiddenMembers) return true
     return !this.#erasing.isEmpty || this.head.kept - this.head.swept >= worthSweeping
   }
 
@@ -295,9 +301,9 @@ export class TopicState {
     this.setCall(null)
   }
 
-  /** Rows of deleted or trimmed messages are still there. */
+  /** Rows of deleted or trimmed messages, or of hidden members, are still there. */
   get hasHiddenRows(): boolean {
-    return !this.#erasing.isEmpty || this.head.swept < this.head.kept
+    return !this.#erasing.isEmpty || this.head.swept < this.head.kept || this.hasHiddenMembers
   }
 
   /** Removes more rows of deleted messages. Returns false if none were left. */

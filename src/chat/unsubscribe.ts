@@ -7,6 +7,9 @@ import { listFiles, tellShown } from './shown-files.ts'
 import { tellGone, unlisted } from './turn.ts'
 import type { Turn } from './turn.ts'
 
+/** Members who go with the deletion of a group, and with each `sweep`. All at once would hold up the node, and fit into no entry. */
+export const maxUnlisted = 4_096
+
 /**
  * `{leave unsub}` (protocol.md 5.3). Allowed without being attached, too, since it does no harm.
  */
@@ -91,11 +94,29 @@ function isKept({ want, isRestricted }: Member): boolean {
  */
 export function closeTopic(t: Turn, kept: (member: Member) => boolean = () => false): void {
   const { s, d } = t
-  for (const member of s.members.all()) if (member.subscribed) unlisted(t, member)
+  const going = unlistSome(t)
   const { tags, epoch } = s.description
   tellShown(d.outbox, s.description.public, undefined)
   listFiles(d.outbox, s.description, [])
   tellTags(d, s.name, { tags: [], added: [], removed: tags }, epoch)
-  s.close(kept)
+  s.close((member) => !going.has(member) || kept(member))
   d.events.push({ kind: 'closed' })
+}
+
+/** Removes more of the members that a deleted group still has. */
+export function sweepMembers(t: Turn): void {
+  const going = unlistSome(t)
+  t.s.members.keepOnly((member) => !going.has(member))
+}
+
+/** Returns the members who go in this step. Whoever deletes the topic is among the first. */
+function unlistSome(t: Turn): ReadonlySet<Member> {
+  const own = t.s.members.get(t.actor.uid)
+  const going = new Set<Member>()
+  for (const member of t.s.members.all()) {
+    if (going.add(member).size === maxUnlisted) break
+  }
+  if (own !== undefined) going.add(own)
+  for (const member of going) if (member.subscribed) unlisted(t, member)
+  return going
 }

@@ -1,13 +1,14 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import type { ChatLimits, Entity, EntityResult } from '../chat/entity.ts'
 import { sweepOf } from '../chat/retention.ts'
+import { tables } from '../chat/tables.ts'
 import { selfKeys } from '../chat/topic-rows.ts'
 import type { Cancel, Clock, Timers } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import { DueTopics, leftAloneMs } from './due-topics.ts'
 import type { DueTopicsDeps } from './due-topics.ts'
 import type { Sink } from './evaluation.ts'
-import type { PartitionRows } from './partition-rows.ts'
+import type { FoundConversation, PartitionRows } from './partition-rows.ts'
 
 /**
  * Time between two looks, ms. Each look sweeps at most one topic, and of that at most maxSwept rows of trimmed messages
@@ -153,11 +154,18 @@ export class Sweeper {
       }
       const times = await this.#rows.ownRow(found.entity, selfKeys.times)
       const erasing = await this.#rows.ownRow(found.entity, selfKeys.erasing)
-      const { isDue, isLimited } = this.#judge(found.head, times)
-      if (isDue || erasing !== undefined) due.push(found.name)
+      const { isDue, isLimited, isGone } = this.#judge(found.head, times)
+      const hasHiddenMembers = isGone && (await this.#isGroupWithMembers(found))
+      if (isDue || erasing !== undefined || hasHiddenMembers) due.push(found.name)
       this.#needsAnother ||= isLimited
     }
     return due
+  }
+
+  async #isGroupWithMembers({ name, entity }: FoundConversation): Promise<boolean> {
+    if (!name.startsWith('grp')) return false
+    const rows = await this.#rows.read(entity, tables.member, tables.member + 1, { limit: 1 })
+    return rows.length > 0
   }
 
   /** Rows that cannot be parsed count as due: the partition deals with them when it opens the topic, and the round goes on. */
@@ -165,7 +173,7 @@ export class Sweeper {
     try {
       return sweepOf(head, times, this.#clock.now(), this.#limits)
     } catch {
-      return { isDue: true, isLimited: false }
+      return { isDue: true, isLimited: false, isGone: false }
     }
   }
 }
