@@ -1,77 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { FlotillaClient } from '../../src/client/client.ts'
-import { ApiCalls, ApiRefused } from '../../src/import/api-calls.ts'
+import { expect, test } from 'vitest'
+import { ApiRefused } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
-import { Importer } from '../../src/import/importer.ts'
-import type { ImportOptions, ImportReport } from '../../src/import/importer.ts'
-import { readArchive } from '../../src/import/read-archive.ts'
-import { startNode } from '../../src/node/start-node.ts'
-import type { EmbeddedNode } from '../../src/node/start-node.ts'
-import { ApiClient } from '../e2e/api-client.ts'
-import { writeFolder } from './old-exports.ts'
+import { api, bring, enters, folder, people, reads, report, say } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
-
-let node: EmbeddedNode
-let api: ApiClient
-let key: string
-let count = 0
-/** Of the latest import. */
-let report: ImportReport
-const folder = mkdtempSync(join(tmpdir(), 'import-rights-'))
-
-beforeAll(async () => {
-  node = await startNode()
-  key = await node.newAppKey()
-  api = new ApiClient(node.api, key)
-}, 60_000)
-
-afterAll(async () => {
-  await node?.close()
-  rmSync(folder, { recursive: true, force: true })
-})
-
-/** Returns what the people and groups of the archive are called here, by their ids there. */
-async function bring(
-  name: string,
-  files: ExportFiles,
-  options: Partial<ImportOptions> = {},
-  meddle = (calls: ApiCalls): Pick<ApiCalls, 'call'> => calls,
-) {
-  const archive = await readArchive(writeFolder(join(folder, String(count++)), files), folder)
-  const progress = new ImportProgress(join(folder, name))
-  await progress.open()
-  const calls = new ApiCalls({ addresses: [node.api], key })
-  try {
-    const settings = { sameLogins: false, withFiles: true, ...options }
-    const deps = { archive, calls: meddle(calls), progress, options: settings, shown: () => {} }
-    report = await new Importer(deps).run()
-    const here: Record<string, string | undefined> = {}
-    for (const [id, { uid }] of await progress.people()) here[id] = uid
-    for (const { id } of archive.chats) here[id] = (await progress.chat(id)).topic
-    return here
-  } finally {
-    calls.close()
-    await progress.close()
-    await archive.close()
-  }
-}
-
-const people = (...ids: string[]): object[] => ids.map((id) => ({ id, name: id }))
-
-/** Whether the user gets into the group. */
-async function enters(user: string | undefined, topic = ''): Promise<boolean> {
-  const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
-  try {
-    await client.connect()
-    await client.loginToken((await api.post(`/v1/users/${user}/tokens`, {})).body.token)
-    return (await client.subscribe(topic)).subscription !== null
-  } finally {
-    client.close()
-  }
-}
 
 test('only members get into a private channel, and not who had left it', async () => {
   const here = await bring('private', {
@@ -126,15 +58,6 @@ test('an external id that is the same for everybody is refused', async () => {
   const files = { 'users.json': people('F1', 'F2'), 'channels.json': [] }
   await expect(bring('typo', files, { externalId: 'corp:{mail}' })).rejects.toThrow('same account')
 })
-
-const say = (ts: number, user: string, more = {}): object => {
-  return { user, text: `at ${ts}`, ts: `${1_609_500_000 + ts}.0`, ...more }
-}
-
-async function reads(user: string | undefined, topic: string | undefined): Promise<boolean> {
-  const { body } = await api.get(`/v1/topics/${topic}/messages?as=${user}`)
-  return body.messages?.length > 0
-}
 
 test('accounts and groups that were suspended or deleted here stop no later run', async () => {
   const users = people('H1', 'H2', 'H3', 'H4')
