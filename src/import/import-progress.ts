@@ -124,6 +124,15 @@ export class ImportProgress {
     await this.#level.put(`private:${chat}`, true)
   }
 
+  /** Whether an import has left the group to its admins. Undefined: an earlier version made it, and did not note that. */
+  async isClosed(chat: string): Promise<boolean | undefined> {
+    return (await this.#level.get(`closed:${chat}`)) as boolean | undefined
+  }
+
+  async knowClosed(chat: string, isClosed: boolean): Promise<void> {
+    await this.#level.put(`closed:${chat}`, isClosed)
+  }
+
   /** The ids here of those who are members only while messages come. */
   async guests(chat: string): Promise<readonly string[]> {
     return ((await this.#level.get(`guests:${chat}`)) ?? []) as readonly string[]

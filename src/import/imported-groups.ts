@@ -51,7 +51,8 @@ export class ImportedGroups {
     const isClosing = !chat.isOpen && !(await progress.isPrivate(chat.id))
     // Anybody may have joined a group that was found by its tags.
     const wasOpen = isClosing && group.tags.length > 0
-    const known = wasOpen ? group.members : this.#uids(before)
+    const standIns = this.#uids([nobody]).filter((uid) => group.members.includes(uid))
+    const known = wasOpen ? group.members : [...this.#uids(before), ...standIns]
     const left = without(known, this.#uids(chat.members))
     const owner = await this.#keepOwned(chat, group, left)
     const stale = await progress.guests(chat.id)
@@ -109,6 +110,7 @@ export class ImportedGroups {
     // The cluster refuses a key that came with something else before, even if that failed.
     const key = `${archive.system} chat ${chat.id} ${JSON.stringify(json)}`
     const { topic } = await calls.call<{ topic: string }>('POST', '/v1/groups', { json, key })
+    await progress.knowClosed(chat.id, false)
     await progress.knowChat(chat.id, { topic })
     if (!chat.isOpen) await progress.knowPrivate(chat.id)
     return topic
@@ -137,8 +139,17 @@ export class ImportedGroups {
   }
 
   /** Nobody writes there any more. */
-  async close(topic: string): Promise<void> {
+  async close({ id }: Chat, topic: string): Promise<void> {
+    await this.#deps.progress.knowClosed(id, true)
     await this.#deps.calls.call('PUT', `/v1/groups/${topic}/writers`, { json: { who: onlyAdmins } })
+  }
+
+  /** Undoes `close`, but not what an admin has done here. */
+  async reopen({ id }: Chat, topic: string): Promise<void> {
+    const { calls, progress } = this.#deps
+    if ((await progress.isClosed(id)) === false) return
+    await calls.call('PUT', `/v1/groups/${topic}/writers`, { json: { who: 'all' } })
+    await progress.knowClosed(id, false)
   }
 }
 

@@ -167,6 +167,7 @@ export class Importer {
         this.#leaveOut(`messages: ${refusal.message}`)
         continue
       }
+      if (group !== undefined) await this.#groups.reopen(chat, group)
       const place = await this.#bringMessage(chat, group, message, author)
       if (place === undefined) continue // the next run tries again, unless a newer one is taken
       topic ??= place.topic
@@ -177,7 +178,7 @@ export class Importer {
       this.#shown()
     }
     await guests?.leave()
-    if (group !== undefined && chat.isClosed) await this.#groups.close(group)
+    if (group !== undefined) await this.#groups[chat.isClosed ? 'close' : 'reopen'](chat, group)
     this.#report.chats++
     this.#shown()
   }
