@@ -115,13 +115,13 @@ export class ImportProgress {
     await this.#level.put(`members:${chat}`, members)
   }
 
-  /** Whether an import has seen to it that nobody joins the group by themselves. Version 0.2.0 did not. */
-  async isPrivate(chat: string): Promise<boolean> {
-    return (await this.#level.get(`private:${chat}`)) === true
+  /** Whether an import has seen to it that nobody joins the group by themselves. False: it was open. Undefined: version 0.2.0 made it. */
+  async isPrivate(chat: string): Promise<boolean | undefined> {
+    return (await this.#level.get(`private:${chat}`)) as boolean | undefined
   }
 
-  async knowPrivate(chat: string): Promise<void> {
-    await this.#level.put(`private:${chat}`, true)
+  async knowPrivate(chat: string, isPrivate: boolean): Promise<void> {
+    await this.#level.put(`private:${chat}`, isPrivate)
   }
 
   /** Whether an import has left the group to its admins. Undefined: an earlier version made it, and did not note that. */

@@ -45,29 +45,36 @@ export class ImportedGroups {
   async bring(chat: Chat): Promise<{ readonly topic: string; readonly guests: Guests }> {
     const { progress, calls } = this.#deps
     const topic = (await progress.chat(chat.id)).topic ?? (await this.#make(chat))
-    const group = await calls.call<Group>('GET', `/v1/groups/${topic}`)
+    const read = (): Promise<Group> => calls.call<Group>('GET', `/v1/groups/${topic}`)
+    let group = await read()
     const members = new GroupMembers(calls, topic)
     const before = await progress.members(chat.id)
-    const isClosing = !chat.isOpen && !(await progress.isPrivate(chat.id))
-    // Anybody may have joined a group that was found by its tags.
-    const wasOpen = isClosing && group.tags.length > 0
-    const standIns = this.#uids([nobody]).filter((uid) => group.members.includes(uid))
-    const known = wasOpen ? group.members : [...this.#uids(before), ...standIns]
-    const left = without(known, this.#uids(chat.members))
-    const owner = await this.#keepOwned(chat, group, left)
-    const stale = await progress.guests(chat.id)
-    const gone = without([...new Set([...left, ...stale])], [owner])
-    await someAtOnce(membersAtOnce, gone, (uid) => members.remove(uid))
+    const noted = await progress.isPrivate(chat.id)
+    const isOpen = chat.isOpen && noted !== true
+    const isClosing = !isOpen && noted !== true
+    // Anybody may have joined a group that was open. Of those of earlier versions only the tags tell.
+    const wasOpen = isClosing && (noted === false || group.tags.length > 0)
+    if (isOpen || wasOpen) await progress.knowPrivate(chat.id, false)
+    const leftOf = (present: readonly string[]): string[] => {
+      const standIns = this.#uids([nobody]).filter((uid) => present.includes(uid))
+      const known = wasOpen ? present : [...this.#uids(before), ...standIns]
+      return without(known, this.#uids(chat.members))
+    }
+    const owner = await this.#keepOwned({ ...chat, isOpen }, group, leftOf(group.members))
     if (isClosing) {
       await calls.call('PATCH', `/v1/groups/${topic}`, { json: { byInvitation: true, tags: [] } })
-      await progress.knowPrivate(chat.id)
+      group = await read() // until now people could join
     }
+    const stale = await progress.guests(chat.id)
+    const gone = without([...new Set([...leftOf(group.members), ...stale])], [owner])
+    await someAtOnce(membersAtOnce, gone, (uid) => members.remove(uid))
+    if (isClosing) await progress.knowPrivate(chat.id, true)
     const own = new Set([...without(group.members, gone), owner])
     const refused = await this.#admit(without(chat.members, before), members, own)
     await progress.knowMembers(chat.id, without(chat.members, refused))
     const know = (uids: readonly string[]): Promise<void> => progress.knowGuests(chat.id, uids)
     await know([])
-    const rights = chat.isOpen ? undefined : writeOnly
+    const rights = isOpen ? undefined : writeOnly
     return { topic, guests: new Guests({ members, own, rights, know }) }
   }
 
@@ -112,7 +119,7 @@ export class ImportedGroups {
     const { topic } = await calls.call<{ topic: string }>('POST', '/v1/groups', { json, key })
     await progress.knowClosed(chat.id, false)
     await progress.knowChat(chat.id, { topic })
-    if (!chat.isOpen) await progress.knowPrivate(chat.id)
+    await progress.knowPrivate(chat.id, !chat.isOpen)
     return topic
   }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { api, bring, people, report, say } from './import-node.ts'
+import { api, bring, enters, people, report, say } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
 const groupOf = async (topic: string | undefined) => (await api.get(`/v1/groups/${topic}`)).body
@@ -34,4 +34,26 @@ test('a group that nobody could look after goes to a member, once it has one', a
   await bring('revived', withMembers())
   const here = await bring('revived', withMembers('B1'))
   expect(await groupOf(here['G1'])).toMatchObject({ owner: here['B1'], members: [here['B1']] })
+})
+
+test('a channel that becomes private keeps no outsider, also without tags', async () => {
+  const users = people('D1', 'D2', 'D3')
+  const channels = [{ id: 'C2', name: 'x', members: ['D1'] }]
+  const here = await bring('short', { 'users.json': users, 'channels.json': channels })
+  expect(await enters(here['D2'], here['C2'])).toBe(true)
+  await bring('short', { 'users.json': users, 'groups.json': channels })
+  expect((await groupOf(here['C2'])).members).toEqual([here['D1']])
+})
+
+test('who joins a channel while it is made private does not stay', async () => {
+  const users = people('E1', 'E2')
+  const channels = [{ id: 'C3', name: 'plans', members: ['E1'] }]
+  const here = await bring('late', { 'users.json': users, 'channels.json': channels })
+  await bring('late', { 'users.json': users, 'groups.json': channels }, {}, (calls) => ({
+    async call(method, path, body) {
+      if (method === 'PATCH') expect(await enters(here['E2'], here['C3'])).toBe(true)
+      return calls.call(method, path, body)
+    },
+  }))
+  expect((await groupOf(here['C3'])).members).toEqual([here['E1']])
 })
