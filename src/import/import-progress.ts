@@ -11,6 +11,8 @@ export interface KnownPerson {
   readonly password?: string
   /** The import has suspended them, because a later export said that they had left. */
   readonly isSuspended?: boolean
+  /** The account without a login that they had before they became active. */
+  readonly former?: string
 }
 
 export interface KnownChat {

@@ -43,7 +43,7 @@ export class ImportedGroups {
 
   /** Makes the group, unless an earlier run has, and brings what has changed since. Then its messages may come. */
   async bring(chat: Chat): Promise<{ readonly topic: string; readonly guests: Guests }> {
-    const { progress, calls } = this.#deps
+    const { progress, calls, people } = this.#deps
     const topic = (await progress.chat(chat.id)).topic ?? (await this.#make(chat))
     const read = (): Promise<Group> => calls.call<Group>('GET', `/v1/groups/${topic}`)
     let group = await read()
@@ -56,22 +56,26 @@ export class ImportedGroups {
     const wasOpen = isClosing && (noted === false || group.tags.length > 0)
     if (isOpen || wasOpen) await progress.knowPrivate(chat.id, false)
     const leftOf = (present: readonly string[]): string[] => {
-      const standIns = this.#uids([nobody]).filter((uid) => present.includes(uid))
-      const known = wasOpen ? present : [...this.#uids(before), ...standIns]
+      const standIns = [...this.#uids([nobody]), ...people.formerOf(before)]
+      const known = wasOpen ? present : [...this.#uids(before), ...among(standIns, present)]
       return without(known, this.#uids(chat.members))
     }
+    // New accounts come in before the former ones go, which tell that they belong here.
+    const present = new Set(group.members)
+    const renewed = chat.members.filter((id) => people.formerOf([id]).some((it) => present.has(it)))
     const owner = await this.#keepOwned({ ...chat, isOpen }, group, leftOf(group.members))
     if (isClosing) {
       await calls.call('PATCH', `/v1/groups/${topic}`, { json: { byInvitation: true, tags: [] } })
       group = await read() // until now people could join
     }
+    const unadmitted = await this.#admit(renewed, members, present)
     const stale = await progress.guests(chat.id)
     const gone = without([...new Set([...leftOf(group.members), ...stale])], [owner])
     await someAtOnce(membersAtOnce, gone, (uid) => members.remove(uid))
     if (isClosing) await progress.knowPrivate(chat.id, true)
-    const own = new Set([...without(group.members, gone), owner])
+    const own = new Set([...without([...present], gone), owner])
     const refused = await this.#admit(without(chat.members, before), members, own)
-    await progress.knowMembers(chat.id, without(chat.members, refused))
+    await progress.knowMembers(chat.id, without(chat.members, [...refused, ...unadmitted]))
     const know = (uids: readonly string[]): Promise<void> => progress.knowGuests(chat.id, uids)
     await know([])
     const rights = isOpen ? undefined : writeOnly
@@ -163,4 +167,8 @@ export class ImportedGroups {
 function without(ids: readonly string[], others: readonly string[]): string[] {
   const unwanted = new Set(others)
   return ids.filter((id) => !unwanted.has(id))
+}
+
+function among(ids: readonly string[], others: readonly string[]): string[] {
+  return without(ids, without(ids, others))
 }

@@ -57,11 +57,19 @@ export class ImportedPeople {
     return this.#known.get(id)
   }
 
+  /** The accounts that these people had before they became active. */
+  formerOf(ids: readonly string[]): string[] {
+    return ids.flatMap((id) => this.#known.get(id)?.former ?? [])
+  }
+
   /** Makes the account, if there is none yet. */
   async bring(person: OldPerson): Promise<KnownPerson> {
     const { id, name } = person
     const known = this.#known.get(id)
     if (known?.isSuspended === true && person.isActive) return this.#setState(id, known, 'resume')
+    if (known !== undefined && (await this.#lacksLogin(person, known))) {
+      return this.#make(person, known.uid)
+    }
     if (known !== undefined) return known.name === id && name !== id ? this.#named(person) : known
     const begun = this.#underWay.get(id) ?? this.#make(person)
     this.#underWay.set(id, begun)
@@ -107,7 +115,22 @@ export class ImportedPeople {
     }
   }
 
-  async #make(person: OldPerson): Promise<KnownPerson> {
+  /** True if they have become active since they got an account to which nobody can log in. */
+  async #lacksLogin(person: OldPerson, { uid, password }: KnownPerson): Promise<boolean> {
+    const locked = this.#lockedIdOf(person.id)
+    if (!person.isActive || password !== undefined) return false
+    if (this.#externalIdOf(person) === locked) return false
+    try {
+      type Account = { readonly state: string; readonly externalId?: string }
+      const { state, externalId } = await this.#deps.calls.call<Account>('GET', `/v1/users/${uid}`)
+      return state === 'ok' && externalId === locked
+    } catch (error) {
+      if (!isLocalRefusal(error)) throw error
+      return false // deleted
+    }
+  }
+
+  async #make(person: OldPerson, former?: string): Promise<KnownPerson> {
     const { id, name, isActive } = person
     const externalId = this.#externalIdOf(person)
     const account =
@@ -115,7 +138,7 @@ export class ImportedPeople {
         ? await this.#withLogin(person)
         : { uid: await this.#user(person, externalId ?? this.#lockedIdOf(id)) }
     this.#deps.made()
-    return this.#know(id, { ...account, name })
+    return this.#know(id, { ...account, name, ...(former && { former }) })
   }
 
   /** Only their messages say what they are called. */
@@ -153,7 +176,7 @@ export class ImportedPeople {
   /** Whoever has this external id already is the same person. */
   async #user({ id, name }: OldPerson, externalId: string): Promise<string> {
     const json = { externalId, public: { fn: name } }
-    const key = `${this.#deps.archive.system} user ${id}`
+    const key = `${this.#deps.archive.system} user ${id} ${externalId}`
     try {
       const made = await this.#deps.calls.call<{ user: string }>('POST', '/v1/users', { json, key })
       return made.user

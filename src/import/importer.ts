@@ -144,11 +144,14 @@ export class Importer {
 
   // --- chats ---
 
-  async #bringChat(chat: Chat, ended: AbortSignal): Promise<void> {
+  async #bringChat(old: Chat, ended: AbortSignal): Promise<void> {
     const { progress } = this.#deps
+    // A chat of two belongs to its accounts. With a new one it is another chat, and gets all messages.
+    const former = old.kind === 'two' ? this.#people.formerOf(old.members).toSorted() : []
+    const chat = { ...old, id: [old.id, ...former].join(' ') }
     const { topic: group, guests } = chat.kind === 'group' ? await this.#groups.bring(chat) : {}
     let { upTo: end, topic = group } = await progress.chat(chat.id)
-    for await (const message of this.#archive.messages(chat)) {
+    for await (const message of this.#archive.messages(old)) {
       ended.throwIfAborted()
       const { id, at } = message
       // Its time says nothing of that: the reader may give it another one in a later export.

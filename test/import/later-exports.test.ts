@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { api, bring, enters, people, report, say } from './import-node.ts'
+import { api, bring, enters, people, reads, report, say } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
 const groupOf = async (topic: string | undefined) => (await api.get(`/v1/groups/${topic}`)).body
@@ -56,4 +56,32 @@ test('who joins a channel while it is made private does not stay', async () => {
     },
   }))
   expect((await groupOf(here['C3'])).members).toEqual([here['E1']])
+})
+
+test('who becomes active between two exports gets a login, their groups and their chats', async () => {
+  const exported = (deleted: boolean): ExportFiles => ({
+    'users.json': [{ id: 'F1', name: 'fred', deleted }, ...people('F2')],
+    'groups.json': [{ id: 'G2', name: 'own', members: ['F1'] }],
+    'dms.json': [{ id: 'D1', members: ['F1', 'F2'] }],
+    'own/2021-01-01.json': [say(1, 'F1')],
+    'D1/2021-01-01.json': [say(2, 'F2')],
+  })
+  await bring('back', exported(true))
+  const here = await bring('back', exported(false))
+  const fred = here['F1']
+  expect((await api.get(`/v1/users/${fred}`)).body.login).toBe('fred')
+  expect(await groupOf(here['G2'])).toMatchObject({ owner: fred, members: [fred], last: 1 })
+  expect(await reads(fred, here['F2'])).toBe(true)
+  await bring('back', exported(false))
+  expect(report).toMatchObject({ people: 0, messages: 0 })
+})
+
+test('who becomes active gets their external id', async () => {
+  const exported = (deleted: boolean): ExportFiles => ({
+    'users.json': [{ id: 'H1', name: 'hana', deleted }],
+    'channels.json': [],
+  })
+  await bring('external', exported(true), { externalId: 'corp:{login}' })
+  const here = await bring('external', exported(false), { externalId: 'corp:{login}' })
+  expect((await api.get('/v1/users/corp:hana')).body.user).toBe(here['H1'])
 })
