@@ -25,6 +25,8 @@ const placeholders = /\{(id|login|email)\}/g
 export class ImportedPeople {
   readonly #deps: ImportedPeopleDeps
   #known = new Map<string, KnownPerson>()
+  /** The accounts that earlier runs have given to somebody. */
+  #earlierUids = new Set<string>()
   readonly #underWay = new Map<string, Promise<KnownPerson>>()
   readonly #states = new Map<string, string>()
   /** How many people of the archive would get each login name. Different names there may be the same here. */
@@ -42,6 +44,7 @@ export class ImportedPeople {
     const { externalId: pattern } = this.#deps.options
     if (pattern !== undefined && pattern.search(placeholders) < 0) throw new SameExternalId()
     this.#known = await this.#deps.progress.people()
+    this.#earlierUids = new Set([...this.#known.values()].map(({ uid }) => uid))
     const [known] = this.#known.values()
     if (known === undefined) return
     try {
@@ -208,7 +211,8 @@ export class ImportedPeople {
         }
         if (error.error !== 'taken') throw error
         const isTheirs = options.sameLogins && number === 1 && this.#peopleByLogin.get(login) === 1
-        if (isTheirs && error.user !== undefined) return { uid: error.user }
+        const { user: uid } = error
+        if (isTheirs && uid !== undefined && !this.#earlierUids.has(uid)) return { uid }
       }
     }
   }

@@ -85,3 +85,13 @@ test('who becomes active gets their external id', async () => {
   const here = await bring('external', exported(false), { externalId: 'corp:{login}' })
   expect((await api.get('/v1/users/corp:hana')).body.user).toBe(here['H1'])
 })
+
+test('who takes over a login name does not get the account of the one who had it', async () => {
+  const exported = (...names: string[]): ExportFiles => ({
+    'users.json': names.map((name, i) => ({ id: `I${i}`, name })),
+    'channels.json': [],
+  })
+  await bring('heir', exported('ida'), { sameLogins: true })
+  const here = await bring('heir', exported('ida.old', 'ida'), { sameLogins: true })
+  expect(here['I1']).not.toBe(here['I0'])
+})
