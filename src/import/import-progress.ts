@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { Level } from 'level'
+import type { OldPerson } from './archive.ts'
 import { openLevel } from './open-level.ts'
+import type { EarlierPeople, Identity } from './recognize.ts'
 
 /** Somebody of the archive, as the cluster knows them. */
 export interface KnownPerson {
@@ -75,6 +77,22 @@ export class ImportProgress {
 
   knowPerson(id: string, person: KnownPerson): Promise<void> {
     return this.#level.put(`person:${id}`, person)
+  }
+
+  /** Version 0.2.0 has noted none: there the id of a user of Mattermost is their login name. */
+  async identities(): Promise<EarlierPeople> {
+    const found = new Map<string, Identity>()
+    for (const id of (await this.people()).keys()) found.set(id, { login: id })
+    for await (const [key, value] of this.#level.iterator({ gte: 'identity:', lt: 'identity;' })) {
+      found.set(key.slice('identity:'.length), value as Identity)
+    }
+    return found
+  }
+
+  async knowIdentities(people: readonly OldPerson[]): Promise<void> {
+    const batch = this.#level.batch()
+    for (const { id, login, email } of people) batch.put(`identity:${id}`, { login, email })
+    await batch.write()
   }
 
   /** The same at each call, so that repetitions of a call make one account. */

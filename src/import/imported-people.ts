@@ -2,6 +2,7 @@ import type { ApiCalls } from './api-calls.ts'
 import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { Archive, OldPerson } from './archive.ts'
 import type { ImportProgress, KnownPerson } from './import-progress.ts'
+import type { EarlierPeople } from './recognize.ts'
 
 export interface PeopleOptions {
   /** Whoever has the same login name here is the same person. */
@@ -20,6 +21,14 @@ export interface ImportedPeopleDeps {
 }
 
 const placeholders = /\{(id|login|email)\}/g
+
+/** Whom the reader should know again. Nobody if people log in elsewhere by name: then the name says whose an account is. */
+export async function earlierPeople(
+  progress: ImportProgress,
+  externalId = '',
+): Promise<EarlierPeople> {
+  return /\{(id|login)\}/.test(externalId) ? new Map() : progress.identities()
+}
 
 /** The people of an archive, and their accounts. */
 export class ImportedPeople {

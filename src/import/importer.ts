@@ -110,6 +110,7 @@ export class Importer {
     this.#checkSizes()
     for (const [why, count] of unread) this.#report.leftOut.set(why, count)
     await this.#people.begin()
+    await this.#deps.progress.knowIdentities(people)
     await someAtOnce(peopleAtOnce, people, (person) => this.#people.bring(person))
     const members = new Set(chats.flatMap((chat) => chat.members))
     await someAtOnce(peopleAtOnce, [...members], async (id) => {

@@ -8,6 +8,8 @@ import type { ProgramAttachment } from './program-attachment.ts'
 import type { Archive, Chat, OldMessage, OldPerson } from './archive.ts'
 import { fromMarkdown } from './markdown.ts'
 import type { MessageSorter } from './message-sorter.ts'
+import { recognize } from './recognize.ts'
+import type { EarlierPeople } from './recognize.ts'
 
 interface MattermostUser {
   readonly username: string
@@ -62,11 +64,13 @@ interface Line {
 }
 
 export interface SortedPost {
-  readonly id: string
   readonly post: Omit<MattermostPost, 'replies'>
-  readonly replyTo?: string
+  readonly replyTo?: Pick<MattermostPost, 'user' | 'create_at'>
   readonly hasReplies?: boolean
 }
+
+/** The export knows people by their login names, which may change. Their ids stay. */
+type IdOfUser = (login: string) => string
 
 /** The files with everything but attachments. Empty: this is no bulk export of Mattermost. */
 export function mattermostFiles({ names }: ArchiveFiles): string[] {
@@ -81,6 +85,7 @@ export async function readMattermost(
   files: ArchiveFiles,
   parts: readonly string[],
   sorter: MessageSorter<SortedPost>,
+  earlier: EarlierPeople,
 ): Promise<Archive> {
   const found = new MattermostReader(sorter)
   await sorter.begin()
@@ -96,16 +101,24 @@ export async function readMattermost(
   const [first = ''] = parts
   const root = first.slice(0, first.lastIndexOf('/') + 1)
   const known = new Set(files.names)
+  const userIds = recognize([...found.people.values()], earlier)
+  const idOfUser: IdOfUser = (login) => userIds.get(login) ?? login
+  const chats = new Map(found.chats().map((chat) => [chat.id, withIds(chat, idOfUser)]))
+  const sortedAs = new Map([...chats].map(([name, { id }]) => [id, name]))
   let read = 0
   return {
     system: 'mattermost',
-    people: [...found.people.values()],
-    chats: found.chats(),
+    people: [
+      ...[...found.people.values()].map((it) => ({ ...it, id: idOfUser(it.login) })),
+      ...missing(earlier, new Set(userIds.values())),
+    ],
+    chats: [...chats.values()],
     unread: new Map(),
     async *messages({ id }) {
       const ids = new DistinctIds()
-      for await (const sorted of sorter.of(id)) {
-        yield messageOf({ ...sorted, id: ids.of(sorted) }, root, known, files)
+      for await (const sorted of sorter.of(sortedAs.get(id) ?? id)) {
+        const distinct = ids.of(idOf(sorted.post, idOfUser), sorted)
+        yield messageOf({ ...sorted, id: distinct }, idOfUser, root, known, files)
         read++
       }
     },
@@ -115,6 +128,24 @@ export async function readMattermost(
       await sorter.close()
     },
   }
+}
+
+/** An export lists also those who are deactivated. So these were deleted, or it is in doubt who they are now. */
+function missing(earlier: EarlierPeople, listed: ReadonlySet<string>): OldPerson[] {
+  return [...earlier]
+    .filter(([id]) => !listed.has(id))
+    .map(([id, identity]) => ({ ...identity, id, name: id, isActive: false }))
+}
+
+function withIds(chat: Chat, idOfUser: IdOfUser): Chat {
+  const members = chat.members.map(idOfUser)
+  const isDirect = chat.id === directId(chat.members)
+  return { ...chat, id: isDirect ? directId(members) : chat.id, members }
+}
+
+/** Chats of people have no name: they are who is in them. */
+function directId(members: readonly string[]): string {
+  return `direct:${members.toSorted().join(',')}`
 }
 
 function parsed(line: string, where: string): Line {
@@ -200,10 +231,9 @@ class MattermostReader {
     }
   }
 
-  /** Chats of people have no name: they are who is in them. */
   #directChat(members: readonly string[]): string {
     const sorted = [...new Set(members)].toSorted()
-    const id = `direct:${sorted.join(',')}`
+    const id = directId(sorted)
     this.#direct.set(id, sorted)
     return id
   }
@@ -217,10 +247,10 @@ class MattermostReader {
 
   /** Answers stand within what they answer. */
   async #takePost(chat: string, { replies, ...post }: MattermostPost): Promise<void> {
-    const id = idOf(post)
-    await this.#put(chat, { id, post, hasReplies: (replies ?? []).length > 0 })
+    const replyTo = { user: post.user, create_at: post.create_at }
+    await this.#put(chat, { post, hasReplies: (replies ?? []).length > 0 })
     for (const { replies: _, ...reply } of replies ?? []) {
-      await this.#put(chat, { id: idOf(reply), post: reply, replyTo: id })
+      await this.#put(chat, { post: reply, replyTo })
     }
   }
 
@@ -233,8 +263,8 @@ class MattermostReader {
 }
 
 /** The export has no ids. The text may be another one in a later export. */
-function idOf({ create_at: at, user }: MattermostPost): string {
-  return `${at}-${user}`
+function idOf(post: NonNullable<SortedPost['replyTo']>, idOfUser: IdOfUser): string {
+  return `${post.create_at}-${idOfUser(post.user)}`
 }
 
 /** Programs, and servers that were filled by an import, have posts of one user with the same time. */
@@ -242,7 +272,7 @@ class DistinctIds {
   #at = 0
   #seen = new Set<string>()
 
-  of({ id, post }: SortedPost): string {
+  of(id: string, { post }: SortedPost): string {
     if (post.create_at !== this.#at) this.#seen = new Set()
     this.#at = post.create_at
     const hash = createHash('sha256').update(post.message ?? '')
@@ -255,7 +285,8 @@ class DistinctIds {
 }
 
 function messageOf(
-  { id, post, replyTo, hasReplies = false }: SortedPost,
+  { id, post, replyTo, hasReplies = false }: SortedPost & { readonly id: string },
+  idOfUser: IdOfUser,
   root: string,
   known: ReadonlySet<string>,
   files: ArchiveFiles,
@@ -264,15 +295,16 @@ function messageOf(
   const written = [post.message ?? '', ...(attachments ?? []).map(textOfAttachment)]
   return {
     id,
-    from: program ? webhookId(program) : post.user,
+    from: program ? webhookId(program) : idOfUser(post.user),
     ...(program ? { fromName: program } : {}),
     at: post.create_at,
     hasReplies,
-    text: (people) => fromMarkdown(written.filter((it) => it !== '').join('\n\n'), people),
-    ...(replyTo === undefined ? {} : { replyTo }),
+    text: (people) =>
+      fromMarkdown(written.filter((it) => it !== '').join('\n\n'), (it) => people(idOfUser(it))),
+    ...(replyTo === undefined ? {} : { replyTo: idOf(replyTo, idOfUser) }),
     reactions: (post.reactions ?? [])
       .toSorted((a, b) => (a.create_at ?? 0) - (b.create_at ?? 0))
-      .map(({ user, emoji_name: name }) => ({ from: user, name })),
+      .map(({ user, emoji_name: name }) => ({ from: idOfUser(user), name })),
     files: (post.attachments ?? []).map(({ path }) => {
       const place = [`${root}data/${path}`, root + path].find((name) => known.has(name))
       return {

@@ -4,10 +4,15 @@ import { ArchiveUnusable } from './archive.ts'
 import type { Archive } from './archive.ts'
 import { mattermostFiles, readMattermost } from './mattermost.ts'
 import { MessageSorter } from './message-sorter.ts'
+import type { EarlierPeople } from './recognize.ts'
 import { readSlack, slackRoots } from './slack.ts'
 
 /** Reads the export at `path`, whatever system it is of. `folder`: for what does not fit in memory. Throws ArchiveUnusable. */
-export async function readArchive(path: string, folder: string): Promise<Archive> {
+export async function readArchive(
+  path: string,
+  folder: string,
+  earlier: EarlierPeople = new Map(),
+): Promise<Archive> {
   const files = await openArchive(path)
   const roots = slackRoots(files)
   const parts = mattermostFiles(files)
@@ -18,7 +23,7 @@ export async function readArchive(path: string, folder: string): Promise<Archive
     return readSlack(files, roots, new MessageSorter(sorted))
   }
   if (parts.length > 0) {
-    return readMattermost(files, parts, new MessageSorter(sorted))
+    return readMattermost(files, parts, new MessageSorter(sorted), earlier)
   }
   files.close()
   throw new ArchiveUnusable(

@@ -5,6 +5,7 @@ import { afterAll, beforeAll } from 'vitest'
 import { FlotillaClient } from '../../src/client/client.ts'
 import { ApiCalls } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
+import { earlierPeople } from '../../src/import/imported-people.ts'
 import { Importer } from '../../src/import/importer.ts'
 import type { ImportOptions, ImportReport } from '../../src/import/importer.ts'
 import { readArchive } from '../../src/import/read-archive.ts'
@@ -41,9 +42,10 @@ export async function bring(
   options: Partial<ImportOptions> = {},
   meddle = (calls: ApiCalls): Pick<ApiCalls, 'call'> => calls,
 ) {
-  const archive = await readArchive(writeFolder(join(folder, String(count++)), files), folder)
   const progress = new ImportProgress(join(folder, name))
   await progress.open()
+  const path = writeFolder(join(folder, String(count++)), files)
+  const archive = await readArchive(path, folder, await earlierPeople(progress, options.externalId))
   const calls = new ApiCalls({ addresses: [node.api], key })
   try {
     const settings = { sameLogins: false, withFiles: true, ...options }

@@ -95,3 +95,44 @@ test('who takes over a login name does not get the account of the one who had it
   const here = await bring('heir', exported('ida.old', 'ida'), { sameLogins: true })
   expect(here['I1']).not.toBe(here['I0'])
 })
+
+/** `users`: their addresses by their names. The first two are in a private channel, and have a chat. */
+function mattermost(users: Record<string, string>, ...more: object[]): ExportFiles {
+  const [first, second] = Object.keys(users)
+  const teams = [{ name: 't', channels: [{ name: 'c' }] }]
+  const replies = [{ user: first, message: 'two', create_at: 2_000 }]
+  const post = { user: first, message: 'one', create_at: 1_000 }
+  const lines = [
+    { channel: { team: 't', name: 'c', type: 'P' } },
+    ...Object.entries(users).map(([username, name], i) => ({
+      user: { username, email: `${name}@example.org`, teams: i < 2 ? teams : [] },
+    })),
+    { post: { ...post, team: 't', channel: 'c', replies } },
+    { direct_post: { ...post, channel_members: [first, second] } },
+    ...more,
+  ]
+  return { 'import.jsonl': lines.map((line) => JSON.stringify(line)).join('\n') }
+}
+
+test('a user of Mattermost with another name or another address is the same person', async () => {
+  const trial = await bring('renamed', mattermost({ jo: 'jo', kim: 'kim' }))
+  const post = { team: 't', channel: 'c', user: 'kim', message: '@zoe', create_at: 3_000 }
+  const here = await bring('renamed', mattermost({ zoe: 'jo', kim: 'kim.new' }, { post }))
+  expect(report).toMatchObject({ people: 0, messages: 1, leftOut: new Map() })
+  expect(here).toEqual(trial)
+  const { messages } = (await api.get(`/v1/topics/${here['t:c']}/messages`)).body
+  expect(messages[2].content.ent).toEqual([{ tp: 'MN', data: { val: here['jo'] } }])
+  await bring('renamed', mattermost({ zoe: 'jo', kim: 'kim.new', jo: 'another' }))
+  expect(report).toMatchObject({ people: 1, messages: 0 })
+})
+
+test('an account that two users of Mattermost might own goes to neither', async () => {
+  const trial = await bring('reused', mattermost({ lea: 'lea', max: 'max' }))
+  const later = mattermost({ lea: 'another', max: 'max', 'lea.old': 'lea' })
+  await bring('reused', later)
+  expect(report.people).toBe(2)
+  expect((await groupOf(trial['t:c'])).members).not.toContain(trial['lea'])
+  expect((await api.get(`/v1/users/${trial['lea']}`)).body.state).toBe('susp')
+  await bring('reused', later)
+  expect(report).toMatchObject({ people: 0, messages: 0 })
+})

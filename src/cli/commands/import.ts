@@ -141,7 +141,7 @@ async function bring(said: Bringing): Promise<void> {
     { readArchive },
     { ApiCalls },
     { Importer, GroupTooLarge },
-    { OtherCluster, SameExternalId },
+    { earlierPeople, OtherCluster, SameExternalId },
     { ImportProgress },
   ] = await Promise.all([
     import('../../import/read-archive.ts'),
@@ -154,9 +154,10 @@ async function bring(said: Bringing): Promise<void> {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const line = new ProgressLine()
   line.progress(`reading ${path}…`)
-  const archive = await readArchive(path, folder)
   const progress = new ImportProgress(join(folder, 'done'))
   await progress.open()
+  const earlier = await earlierPeople(progress, said['external-id'])
+  const archive = await readArchive(path, folder, earlier)
   const app = await keyFor(said, progress)
   const calls = new ApiCalls({ ...place, key: app.key })
   let showAt = performance.now() + showEveryMs
@@ -187,15 +188,11 @@ async function bring(said: Bringing): Promise<void> {
     explain(report, logins)
   } catch (error) {
     line.end()
-    if (
-      error instanceof GroupTooLarge ||
-      error instanceof OtherCluster ||
-      error instanceof SameExternalId
-    ) {
+    if ([GroupTooLarge, OtherCluster, SameExternalId].some((kind) => error instanceof kind)) {
       await endKey(said, progress, app)
       const cure =
         error instanceof OtherCluster ? `: say --progress with another folder than ${folder}` : ''
-      throw new CommandFailed('refused', error.message + cure)
+      throw new CommandFailed('refused', (error as Error).message + cure)
     }
     say('The same command goes on from here.')
     throw error
