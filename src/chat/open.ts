@@ -18,6 +18,8 @@ import type { UserId } from '../ids/user-id.ts'
 
 /** Rows that an entity takes in one step while it is opened. Between steps its node does other work. */
 export const rowsPerStep = 4_096
+/** The same in bytes, but at least one row: that of a deletion may have a thousand ranges. */
+export const rowBytesPerStep = 512 * 1024
 
 const { member, deletion, list, carrier, attachment, edit, reaction } = tables
 /** The tables that can have a hundred thousand rows. */
@@ -29,12 +31,20 @@ export function* openInSteps(name: string, rows: readonly Row[]): Generator<void
   const later: Row[] = []
   for (const row of rows) (growing.includes(row.table) ? later : first).push(row)
   const entity = openEntity(name, first)
-  for (let at = 0; at < later.length; at += rowsPerStep) {
+  for (let at = 0; at < later.length;) {
     yield
     assert(entity.read !== undefined, 'CHAT-10', { name })
-    entity.read(later.slice(at, at + rowsPerStep))
+    entity.read(later.slice(at, (at = endOfStep(later, at))))
   }
   return entity
+}
+
+/** The place behind the rows from `at` on that make one step. */
+export function endOfStep(rows: readonly Row[], at: number): number {
+  const most = Math.min(rows.length, at + rowsPerStep)
+  let end = at
+  for (let bytes = 0; end < most && bytes < rowBytesPerStep; end++) bytes += rows[end]!.value.length
+  return end
 }
 
 /** Opens an entity from its rows: all tables below messages, and the latest messages. Without rows it is new. */

@@ -1,5 +1,5 @@
 import type { Entity, Row } from '../chat/entity.ts'
-import { openEntity, openInSteps, rowsPerStep } from '../chat/open.ts'
+import { endOfStep, openEntity, openInSteps } from '../chat/open.ts'
 import { respond } from '../chat/replies.ts'
 import { NewerFormat } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -85,7 +85,7 @@ function unreadable(name: string, partition: GroupId, logger: Logger): Entity {
  * for longer than its followers wait, and then the next owner as well.
  */
 async function entityFrom(name: string, rows: readonly Row[], timers: Timers): Promise<Entity> {
-  if (rows.length <= rowsPerStep) return openEntity(name, rows)
+  if (endOfStep(rows, 0) === rows.length) return openEntity(name, rows)
   const steps = openInSteps(name, rows)
   for (;;) {
     const step = steps.next()

@@ -10,6 +10,7 @@ import {
 import type { Row } from '../../src/chat/entity.ts'
 import type { Write } from '../../src/chat/outcome.ts'
 import { jsonRow, numberFromKey, numberKey } from '../../src/chat/row-bytes.ts'
+import { openInSteps, rowBytesPerStep } from '../../src/chat/open.ts'
 import { addSpans, countIds, joinSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -91,6 +92,19 @@ test('a transaction of very many spans, as earlier versions stored it, can be re
   const log = DeletionLog.open(rows)
   expect(log.countHidden(anna, 1, 1e6)).toBe(200_001)
   expect(log.since(anna, 0, 9).clear).toBe(2)
+})
+
+test('few transactions of many spans each are opened in steps', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  const rows = Array.from({ length: 200 }, (_, n) => {
+    const value = jsonRow({ uid: anna, spans: odd(1 + 2_048 * n, 1_024) })
+    return { table: tables.deletion, key: numberKey(n + 1), value }
+  })
+  const bytes = rows.reduce((sum, { value }) => sum + value.length, 0)
+  const steps = [...openInSteps(team, [...w.rows.get(team)!.values(), ...rows])]
+  expect(steps).toHaveLength(Math.ceil(bytes / rowBytesPerStep))
+  expect(steps.length).toBeGreaterThan(5)
 })
 
 /** A group with so many messages, as far as its head says. */
