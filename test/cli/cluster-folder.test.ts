@@ -150,3 +150,15 @@ test('a folder without a cluster', () => {
   expect(() => findCluster({ dir })).toThrow('flotilla up')
   expect(() => findCluster({ admin: 'nowhere' })).toThrow('host:port')
 })
+
+test.for([
+  [{}, 4],
+  [{ FLOTILLA_EDGES: '0' }, 0],
+  [{ FLOTILLA_EDGES: '2' }, 0],
+] as const)(
+  'spare cores get edges only if nobody has said how many: %j',
+  async ([environment, edges]) => {
+    const listener = { nodeReady: () => undefined, nodeDied: () => undefined }
+    expect((await LocalCluster.open(wish({ environment }), listener, 16)).edges).toBe(edges)
+  },
+)

@@ -43,6 +43,8 @@ export interface ClusterFolder {
   readonly isTls: boolean
   /** Of the first node. */
   readonly listeners: OtherListeners
+  /** Somebody has set the option `edges`, be it to 0. */
+  readonly saysEdges: boolean
   /** True if the folder was made just now. */
   readonly fresh: boolean
 }
@@ -83,7 +85,7 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
   const tls = requested.tls === true ? ownTlsOptions(dir) : {}
   const content = { ...known, options: { ...known.options, ...tls } }
   const { environment } = requested
-  const { nodes, options } = resolveCluster(content, file, { environment, flags: {} })
+  const { nodes, options, sources } = resolveCluster(content, file, { environment, flags: {} })
   if (requested.nodes !== undefined && requested.nodes !== nodes.length) {
     throw new ConfigRefused(file, [
       {
@@ -106,6 +108,7 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
       'goim-listen': options['goim-listen'],
       'kim-listen': options['kim-listen'],
     },
+    saysEdges: sources.edges !== 'default',
     fresh: false,
   }
   const isSwitch = JSON.stringify(content.options) !== JSON.stringify(known.options ?? {})

@@ -22,7 +22,7 @@ const closeTimeoutMs = 15_000
 export class LocalCluster {
   readonly folder: ClusterFolder
   readonly nodes: readonly NodeProcess[]
-  /** Processes beside each node that take its clients. */
+  /** Processes beside each node that take its clients. 0: as the option `edges` says. */
   readonly edges: number
   readonly #listener: ClusterListener
   readonly #expected = new Set<NodeProcess>()
@@ -36,7 +36,7 @@ export class LocalCluster {
   ) {
     this.folder = folder
     const seeds = [...folder.nodes, ...folder.joined]
-    this.edges = spareEdges(cores, seeds.length)
+    this.edges = folder.saysEdges ? 0 : spareEdges(cores, seeds.length)
     this.nodes = seeds.map(
       (seed, place) => new NodeProcess(folder, environment, seed, place, this.edges),
     )
