@@ -21,8 +21,9 @@ async function main(): Promise<void> {
     const exit = exitOf(error)
     const cause = error instanceof StepFailed ? error.cause : error
     if (isBug(cause)) say(String((cause as Error).stack))
+    process.exitCode = exitCodes[exit].code
     // A pipe takes long output in parts, and the rest would be lost.
-    process.stdout.write('', () => process.exit(exitCodes[exit].code))
+    process.stdout.write('', () => process.exit())
   }
 }
 

@@ -24,14 +24,14 @@ export function say(line: string): void {
 
 /**
  * Whoever reads the output may have enough before its end, as in `flotilla status | head -1`. Then a command
- * ends without a complaint. If the output cannot be written, as on a full disk, it has failed. A server goes on
+ * ends without a complaint, and with the code that it has so far. If the output cannot be written, as on a full disk, it has failed. A server goes on
  * in both cases. Remarks that nobody takes end nothing: a change would be left half done.
  */
 export function endWithReader(isServer: boolean): void {
   process.stderr.on('error', () => {})
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (isServer) return
-    if (error.code === 'EPIPE') process.exit(0)
+    if (error.code === 'EPIPE') process.exit()
     say(`flotilla: the output is not complete: ${error.message}`)
     process.exit(exitCodes.failed.code)
   })
