@@ -144,9 +144,9 @@ export class ImportProgress {
     await this.#level.put(`private:${chat}`, isPrivate)
   }
 
-  /** Whether an import has left the group to its admins. Undefined: an earlier version made it, and did not note that. */
-  async isClosed(chat: string): Promise<boolean | undefined> {
-    return (await this.#level.get(`closed:${chat}`)) as boolean | undefined
+  /** Whether an import has left the group to its admins. Version 0.2.0 did not note that. */
+  async isClosed(chat: string): Promise<boolean> {
+    return (await this.#level.get(`closed:${chat}`)) === true
   }
 
   async knowClosed(chat: string, isClosed: boolean): Promise<void> {

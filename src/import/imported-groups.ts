@@ -121,7 +121,6 @@ export class ImportedGroups {
     // The cluster refuses a key that came with something else before, even if that failed.
     const key = `${archive.system} chat ${chat.id} ${JSON.stringify(json)}`
     const { topic } = await calls.call<{ topic: string }>('POST', '/v1/groups', { json, key })
-    await progress.knowClosed(chat.id, false)
     await progress.knowChat(chat.id, { topic })
     await progress.knowPrivate(chat.id, !chat.isOpen)
     return topic
@@ -158,7 +157,7 @@ export class ImportedGroups {
   /** Undoes `close`, but not what an admin has done here. */
   async reopen({ id }: Chat, topic: string): Promise<void> {
     const { calls, progress } = this.#deps
-    if ((await progress.isClosed(id)) === false) return
+    if (!(await progress.isClosed(id))) return
     await calls.call('PUT', `/v1/groups/${topic}/writers`, { json: { who: 'all' } })
     await progress.knowClosed(id, false)
   }
