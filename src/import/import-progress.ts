@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { Level } from 'level'
 import type { OldPerson } from './archive.ts'
 import { openLevel } from './open-level.ts'
-import type { EarlierPeople, Identity } from './recognize.ts'
+import type { EarlierPeople, NameAndAddress } from './recognize.ts'
 
 /** Somebody of the archive, as the cluster knows them. */
 export interface KnownPerson {
@@ -81,10 +81,10 @@ export class ImportProgress {
 
   /** Version 0.2.0 has noted none: there the id of a user of Mattermost is their login name. */
   async identities(): Promise<EarlierPeople> {
-    const found = new Map<string, Identity>()
+    const found = new Map<string, NameAndAddress>()
     for (const id of (await this.people()).keys()) found.set(id, { login: id })
     for await (const [key, value] of this.#level.iterator({ gte: 'identity:', lt: 'identity;' })) {
-      found.set(key.slice('identity:'.length), value as Identity)
+      found.set(key.slice('identity:'.length), value as NameAndAddress)
     }
     return found
   }

@@ -1,17 +1,17 @@
 import type { OldPerson } from './archive.ts'
 
 /** What tells people apart in exports without ids. */
-export type Identity = Pick<OldPerson, 'login' | 'email'>
+export type NameAndAddress = Pick<OldPerson, 'login' | 'email'>
 
 /** The people of earlier runs by their ids, as the latest export that had them named them. */
-export type EarlierPeople = ReadonlyMap<string, Identity>
+export type EarlierPeople = ReadonlyMap<string, NameAndAddress>
 
 /**
  * The ids of the people of an export, by their login names. They are an earlier person if name and address are the same,
  * or else if one of both is and fits nobody else. In doubt they are new, so that nobody gets the chats of another.
  */
 export function recognize(
-  people: readonly Identity[],
+  people: readonly NameAndAddress[],
   earlier: EarlierPeople,
 ): ReadonlyMap<string, string> {
   const ids = new Map<string, string>()
@@ -32,19 +32,19 @@ export function recognize(
   return ids
 }
 
-function bothMarks({ login, email = '' }: Identity): string[] {
+function bothMarks({ login, email = '' }: NameAndAddress): string[] {
   return [`${login} ${email.toLowerCase()}`]
 }
 
-function eachMark({ login, email }: Identity): string[] {
+function eachMark({ login, email }: NameAndAddress): string[] {
   return [`name ${login}`, ...(email === undefined ? [] : [`address ${email.toLowerCase()}`])]
 }
 
 /** Pairs of a login name and an earlier id that share a mark with each other, and with nobody else. */
 function onlyMatches(
-  people: readonly Identity[],
+  people: readonly NameAndAddress[],
   earlier: EarlierPeople,
-  marksOf: (person: Identity) => string[],
+  marksOf: (person: NameAndAddress) => string[],
 ): [string, string][] {
   const holders = new Map<string, string[]>()
   for (const [id, person] of earlier) {

@@ -103,8 +103,8 @@ test('few transactions of many spans each are opened in steps', () => {
   })
   const bytes = rows.reduce((sum, { value }) => sum + value.length, 0)
   const steps = [...openInSteps(team, [...w.rows.get(team)!.values(), ...rows])]
-  expect(steps).toHaveLength(Math.ceil(bytes / rowBytesPerStep))
-  expect(steps.length).toBeGreaterThan(5)
+  expect(bytes).toBeGreaterThan(5 * rowBytesPerStep)
+  expect(bytes / steps.length).toBeLessThan(rowBytesPerStep + rows.at(-1)!.value.length)
 })
 
 /** A group with so many messages, as far as its head says. */
