@@ -49,7 +49,6 @@ export class Partition {
   readonly #carry: SendOutbox
   readonly #partitions: number
   readonly #meters: PartitionMeters
-
   #term: Term = 0
   #owned = false
   readonly #memory: PartitionMemory
@@ -320,6 +319,7 @@ export class Partition {
         slot.entity = entity
         slot.cache.reweigh(slot)
         this.#meters.opened.add()
+        this.#sweeper.noticed(slot.name, entity, this.#lastIndex)
         for (const task of slot.waiting.splice(0)) task()
         this.#memory.entities.settle()
       },

@@ -74,7 +74,7 @@ export class Sweeper {
     this.#due.stop()
   }
 
-  /** A topic has written its rows, with that entry. */
+  /** A topic was opened, or has written its rows. `index`: the last entry that was proposed. */
   noticed(
     name: string,
     topic: Pick<Entity, 'needsSweep' | 'isLimited' | 'dueAt'>,

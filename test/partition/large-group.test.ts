@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { decodeOutboxItem } from '../../src/partition/outbox.ts'
 import { entityKey, outboxItemKey, rowKey } from '../../src/partition/rows.ts'
@@ -60,6 +61,17 @@ test.each([
   await it.pass(10, 500)
   expect((await it.unlisted()).sort()).toEqual([uid, ...readers].sort())
   expect(await it.members()).toEqual([])
+})
+
+test('the next owner goes on when a reader asks for it, however long its round is', async () => {
+  const it = await withDeletedChannel()
+  for (let n = 1; n <= 100; n++) it.ask('make', { kind: 'sub', create: 'grp' }, grpTopic(1, n))
+  await it.pass(20, 1)
+  await it.lead(3)
+  const ignore = (): void => undefined
+  it.partition.ask(topic, { kind: 'row', uid: readers[0]! }, { released: ignore, refused: ignore })
+  await it.pass(6, 500)
+  expect((await it.members()).length).toBe(0)
 })
 
 test('it does not come back out of a backup before all readers have gone', async () => {
