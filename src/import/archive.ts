@@ -26,6 +26,8 @@ export interface OldPerson {
   readonly email?: string
   /** False: they have left, or are a program. They get an account for what they wrote, and nobody can log in to it. */
   readonly isActive: boolean
+  /** Only an earlier export has listed them. */
+  readonly isMissing?: boolean
 }
 
 export interface Chat {

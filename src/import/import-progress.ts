@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { Level } from 'level'
-import type { OldPerson } from './archive.ts'
+import type { Archive } from './archive.ts'
 import { openLevel } from './open-level.ts'
 import type { EarlierPeople, NameAndAddress } from './recognize.ts'
 
@@ -79,19 +79,25 @@ export class ImportProgress {
     return this.#level.put(`person:${id}`, person)
   }
 
-  /** Version 0.2.0 has noted none: there the id of a user of Mattermost is their login name. */
+  /** Whose exports were brought. Undefined: none yet. */
+  async system(): Promise<string | undefined> {
+    return (await this.#level.get('system')) as string | undefined
+  }
+
+  /** Of those whom an export has listed: not of webhooks, or of others who only wrote. */
   async identities(): Promise<EarlierPeople> {
     const found = new Map<string, NameAndAddress>()
-    for (const id of (await this.people()).keys()) found.set(id, { login: id })
     for await (const [key, value] of this.#level.iterator({ gte: 'identity:', lt: 'identity;' })) {
       found.set(key.slice('identity:'.length), value as NameAndAddress)
     }
     return found
   }
 
-  async knowIdentities(people: readonly OldPerson[]): Promise<void> {
-    const batch = this.#level.batch()
-    for (const { id, login, email } of people) batch.put(`identity:${id}`, { login, email })
+  async knowSource({ system, people }: Pick<Archive, 'system' | 'people'>): Promise<void> {
+    const batch = this.#level.batch().put('system', system)
+    for (const { id, login, email, isMissing } of people) {
+      if (isMissing !== true) batch.put(`identity:${id}`, { login, email })
+    }
     await batch.write()
   }
 

@@ -52,6 +52,7 @@ export class ImportedPeople {
   async begin(): Promise<void> {
     const { externalId: pattern } = this.#deps.options
     if (pattern !== undefined && pattern.search(placeholders) < 0) throw new SameExternalId()
+    await this.#checkSource()
     this.#known = await this.#deps.progress.people()
     this.#earlierUids = new Set([...this.#known.values()].map(({ uid }) => uid))
     const [known] = this.#known.values()
@@ -62,6 +63,20 @@ export class ImportedPeople {
       if (!(error instanceof ApiRefused) || error.status !== 404) throw error
       throw new OtherCluster()
     }
+  }
+
+  /** With the export of another server, namesakes would share accounts, and everybody else be suspended. */
+  async #checkSource(): Promise<void> {
+    const { archive, progress } = this.#deps
+    const system = (await progress.system()) ?? archive.system
+    if (system !== archive.system)
+      throw new OtherSource(`the progress is of an export of ${system}`)
+    const missing = archive.people.filter(({ isMissing }) => isMissing === true).length
+    const { size } = await progress.identities()
+    if (2 * missing <= size) return
+    throw new OtherSource(
+      `the progress is of another server, or this export is not whole (${missing} of its ${size} people are not in it)`,
+    )
   }
 
   /** Undefined: nobody has brought them. */
@@ -231,6 +246,9 @@ export class ImportedPeople {
 export class OtherCluster extends Error {
   override readonly message = 'the progress is of an import into another cluster'
 }
+
+/** The folder with the progress is of exports from somewhere else. The message says why. */
+export class OtherSource extends Error {}
 
 /** The pattern for external ids says nothing of the person. */
 export class SameExternalId extends Error {

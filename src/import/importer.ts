@@ -108,9 +108,9 @@ export class Importer {
   async run(): Promise<ImportReport> {
     const { people, chats, unread } = this.#archive
     this.#checkSizes()
-    for (const [why, count] of unread) this.#report.leftOut.set(why, count)
     await this.#people.begin()
-    await this.#deps.progress.knowIdentities(people)
+    for (const [why, count] of unread) this.#report.leftOut.set(why, count)
+    await this.#deps.progress.knowSource(this.#archive)
     await someAtOnce(peopleAtOnce, people, (person) => this.#people.bring(person))
     const members = new Set(chats.flatMap((chat) => chat.members))
     await someAtOnce(peopleAtOnce, [...members], async (id) => {

@@ -105,15 +105,17 @@ export async function readMattermost(
   const idOfUser: IdOfUser = (login) => userIds.get(login) ?? login
   const chats = new Map(found.chats().map((chat) => [chat.id, withIds(chat, idOfUser)]))
   const sortedAs = new Map([...chats].map(([name, { id }]) => [id, name]))
+  const gone = missing(earlier, new Set(userIds.values()))
+  const lacking = 'people of an earlier export whom this one lacks: they count as deactivated'
   let read = 0
   return {
     system: 'mattermost',
     people: [
       ...[...found.people.values()].map((it) => ({ ...it, id: idOfUser(it.login) })),
-      ...missing(earlier, new Set(userIds.values())),
+      ...gone,
     ],
     chats: [...chats.values()],
-    unread: new Map(),
+    unread: new Map(gone.length === 0 ? [] : [[lacking, gone.length]]),
     async *messages({ id }) {
       const ids = new DistinctIds()
       for await (const sorted of sorter.of(sortedAs.get(id) ?? id)) {
@@ -134,7 +136,7 @@ export async function readMattermost(
 function missing(earlier: EarlierPeople, listed: ReadonlySet<string>): OldPerson[] {
   return [...earlier]
     .filter(([id]) => !listed.has(id))
-    .map(([id, identity]) => ({ ...identity, id, name: id, isActive: false }))
+    .map(([id, identity]) => ({ ...identity, id, name: id, isActive: false, isMissing: true }))
 }
 
 function withIds(chat: Chat, idOfUser: IdOfUser): Chat {

@@ -136,3 +136,25 @@ test('an account that two users of Mattermost might own goes to neither', async 
   await bring('reused', later)
   expect(report).toMatchObject({ people: 0, messages: 0 })
 })
+
+test('the progress of one system takes no export of another', async () => {
+  const users = ['nora', 'olga'].map((name, i) => ({ id: `N${i}`, name }))
+  const here = await bring('systems', { 'users.json': users, 'channels.json': [] })
+  const other = bring('systems', mattermost({ nora: 'another', paul: 'paul' }))
+  await expect(other).rejects.toThrow('of an export of slack')
+  expect((await api.get(`/v1/users/${here['N1']}`)).body.state).toBe('ok')
+})
+
+test('an export of Mattermost that lacks most people is refused, and a few are told', async () => {
+  const first = { admin: 'admin', rita: 'rita', sam: 'sam' }
+  const post = { team: 't', channel: 'c', user: 'admin', message: 'built' }
+  const hooks = ['a', 'b', 'c'].map((name, i) => ({
+    post: { ...post, create_at: 3_000 + i, props: { override_username: name } },
+  }))
+  const here = await bring('servers', mattermost(first, ...hooks))
+  const other = bring('servers', mattermost({ admin: 'another', tom: 'tom' }))
+  await expect(other).rejects.toThrow('2 of its 3 people')
+  expect((await api.get(`/v1/users/${here['rita']}`)).body.state).toBe('ok')
+  await bring('servers', mattermost({ admin: 'admin', rita: 'rita' }, ...hooks))
+  expect([...report.leftOut]).toEqual([[expect.stringContaining('count as deactivated'), 1]])
+})

@@ -141,7 +141,7 @@ async function bring(said: Bringing): Promise<void> {
     { readArchive },
     { ApiCalls },
     { Importer, GroupTooLarge },
-    { earlierPeople, OtherCluster, SameExternalId },
+    { earlierPeople, OtherCluster, OtherSource, SameExternalId },
     { ImportProgress },
   ] = await Promise.all([
     import('../../import/read-archive.ts'),
@@ -188,10 +188,10 @@ async function bring(said: Bringing): Promise<void> {
     explain(report, logins)
   } catch (error) {
     line.end()
-    if ([GroupTooLarge, OtherCluster, SameExternalId].some((kind) => error instanceof kind)) {
+    const isOther = error instanceof OtherCluster || error instanceof OtherSource
+    if (isOther || error instanceof GroupTooLarge || error instanceof SameExternalId) {
       await endKey(said, progress, app)
-      const cure =
-        error instanceof OtherCluster ? `: say --progress with another folder than ${folder}` : ''
+      const cure = isOther ? `: say --progress with another folder than ${folder}` : ''
       throw new CommandFailed('refused', (error as Error).message + cure)
     }
     say('The same command goes on from here.')
