@@ -22,12 +22,18 @@ export interface ImportedPeopleDeps {
 
 const placeholders = /\{(id|login|email)\}/g
 
-/** Whom the reader should know again. Nobody if people log in elsewhere by name: then the name says whose an account is. */
+/** Whom the reader should know again. If people log in elsewhere, only what they log in with says whose an account is. */
 export async function earlierPeople(
   progress: ImportProgress,
   externalId = '',
 ): Promise<EarlierPeople> {
-  return /\{(id|login)\}/.test(externalId) ? new Map() : progress.identities()
+  if (/\{(id|login)\}/.test(externalId)) return new Map()
+  const earlier = new Map(await progress.identities())
+  if (!externalId.includes('{email}')) return earlier
+  for (const [id, { email }] of earlier) {
+    if (email !== undefined) earlier.set(id, { login: '', email })
+  }
+  return earlier
 }
 
 /** The people of an archive, and their accounts. */

@@ -158,3 +158,17 @@ test('an export of Mattermost that lacks most people is refused, and a few are t
   await bring('servers', mattermost({ admin: 'admin', rita: 'rita' }, ...hooks))
   expect([...report.leftOut]).toEqual([[expect.stringContaining('count as deactivated'), 1]])
 })
+
+test('where people log in by their address, only that says whose an account is', async () => {
+  const options = { externalId: 'corp:{email}' }
+  const trial = await bring(
+    'addresses',
+    mattermost({ uma: 'uma', vic: 'vic', wes: 'wes' }),
+    options,
+  )
+  const later = mattermost({ 'uma.old': 'uma', vic: 'vic', uma: 'second', wes: 'third' })
+  await bring('addresses', later, options)
+  const { body } = await api.get(`/v1/topics/${trial['vic']}/messages?as=${trial['uma']}`)
+  expect(body.messages).toHaveLength(1)
+  expect((await api.get('/v1/users/corp:third@example.org')).status).toBe(200)
+})
