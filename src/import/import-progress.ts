@@ -137,8 +137,21 @@ export class ImportProgress {
     return ((await this.#level.get(`members:${chat}`)) ?? []) as readonly string[]
   }
 
-  async knowMembers(chat: string, members: readonly string[]): Promise<void> {
-    await this.#level.put(`members:${chat}`, members)
+  /** Those whom a run was about to add or remove when it ended. */
+  async unsettled(chat: string): Promise<readonly string[]> {
+    return ((await this.#level.get(`unsettled:${chat}`)) ?? []) as readonly string[]
+  }
+
+  async knowMembers(
+    chat: string,
+    members: readonly string[],
+    unsettled: readonly string[] = [],
+  ): Promise<void> {
+    await this.#level
+      .batch()
+      .put(`members:${chat}`, members)
+      .put(`unsettled:${chat}`, unsettled)
+      .write()
   }
 
   /** Whether an import has seen to it that nobody joins the group by themselves. False: it was open. Undefined: version 0.2.0 made it. */

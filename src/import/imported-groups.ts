@@ -44,11 +44,11 @@ export class ImportedGroups {
   /** Makes the group, unless an earlier run has, and brings what has changed since. Then its messages may come. */
   async bring(chat: Chat): Promise<{ readonly topic: string; readonly guests: Guests }> {
     const { progress, calls, people } = this.#deps
+    const { staying, unsettled } = await this.#noteChanges(chat)
     const topic = (await progress.chat(chat.id)).topic ?? (await this.#make(chat))
     const read = (): Promise<Group> => calls.call<Group>('GET', `/v1/groups/${topic}`)
     let group = await read()
     const members = new GroupMembers(calls, topic)
-    const before = await progress.members(chat.id)
     const noted = await progress.isPrivate(chat.id)
     const isOpen = chat.isOpen && noted !== true
     const isClosing = !isOpen && noted !== true
@@ -56,8 +56,8 @@ export class ImportedGroups {
     const wasOpen = isClosing && (noted === false || group.tags.length > 0)
     if (isOpen || wasOpen) await progress.knowPrivate(chat.id, false)
     const leftOf = (present: readonly string[]): string[] => {
-      const standIns = [...this.#uids([nobody]), ...people.formerOf(before)]
-      const known = wasOpen ? present : [...this.#uids(before), ...among(standIns, present)]
+      const standIns = [...this.#uids([nobody]), ...people.formerOf([...staying, ...unsettled])]
+      const known = wasOpen ? present : [...this.#uids(unsettled), ...among(standIns, present)]
       return without(known, this.#uids(chat.members))
     }
     // New accounts come in before the former ones go, which tell that they belong here.
@@ -74,12 +74,23 @@ export class ImportedGroups {
     await someAtOnce(membersAtOnce, gone, (uid) => members.remove(uid))
     if (isClosing) await progress.knowPrivate(chat.id, true)
     const own = new Set([...without([...present], gone), owner])
-    const refused = await this.#admit(without(chat.members, before), members, own)
+    const refused = await this.#admit(without(chat.members, staying), members, own)
     await progress.knowMembers(chat.id, without(chat.members, [...refused, ...unadmitted]))
     const know = (uids: readonly string[]): Promise<void> => progress.knowGuests(chat.id, uids)
     await know([])
     const rights = isOpen ? undefined : writeOnly
     return { topic, guests: new Guests({ members, own, rights, know }) }
+  }
+
+  /** Notes who comes or goes before anybody does, because the next run may have another export. */
+  async #noteChanges(chat: Chat): Promise<{ staying: string[]; unsettled: string[] }> {
+    const { progress } = this.#deps
+    const before = await progress.members(chat.id)
+    const staying = among(before, chat.members)
+    const all = new Set([...before, ...(await progress.unsettled(chat.id)), ...chat.members])
+    const unsettled = without([...all], staying)
+    await progress.knowMembers(chat.id, staying, unsettled)
+    return { staying, unsettled }
   }
 
   /** Adds them to the group, and to `own`. Returns who was refused: the next run tries again. */

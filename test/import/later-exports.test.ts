@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { ApiCalls } from '../../src/import/api-calls.ts'
 import { api, bring, enters, people, reads, report, say } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
@@ -171,4 +172,30 @@ test('where people log in by their address, only that says whose an account is',
   const { body } = await api.get(`/v1/topics/${trial['vic']}/messages?as=${trial['uma']}`)
   expect(body.messages).toHaveLength(1)
   expect((await api.get('/v1/users/corp:third@example.org')).status).toBe(200)
+})
+
+/** The run ends when the cluster has carried out such a call, and before its answer comes. */
+const endingAt =
+  (last: RegExp) =>
+  (calls: ApiCalls): Pick<ApiCalls, 'call'> => ({
+    async call(method, path, body) {
+      const answer = await calls.call<never>(method, path, body)
+      if (last.test(`${method} ${path}`)) throw new Error('killed')
+      return answer
+    },
+  })
+
+test('members follow the latest export, also if the run before ended among them', async () => {
+  const withMembers = (...members: string[]): ExportFiles => ({
+    'users.json': people('P1', 'P2', 'P3'),
+    'groups.json': [{ id: 'G3', name: 'half', members }],
+  })
+  const adding = bring('half', withMembers('P1', 'P2', 'P3'), {}, endingAt(/^PUT .*members/))
+  await expect(adding).rejects.toThrow('killed')
+  const here = await bring('half', withMembers('P3'))
+  expect(await groupOf(here['G3'])).toMatchObject({ owner: here['P3'], members: [here['P3']] })
+  await bring('half', withMembers('P2', 'P3'))
+  await expect(bring('half', withMembers('P3'), {}, endingAt(/^DELETE/))).rejects.toThrow('killed')
+  await bring('half', withMembers('P2', 'P3'))
+  expect((await groupOf(here['G3'])).members).toContain(here['P2'])
 })
