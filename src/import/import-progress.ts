@@ -13,6 +13,8 @@ export interface KnownPerson {
   readonly password?: string
   /** The import has suspended them, because a later export said that they had left. */
   readonly isSuspended?: boolean
+  /** A call that begins or ends that suspension had no answer yet. */
+  readonly isUnsettled?: boolean
   /** The account without a login that they had before they became active. */
   readonly former?: string
 }

@@ -117,8 +117,12 @@ export class ImportedPeople {
   /** False: their account is suspended or deleted. */
   async canAct({ uid }: KnownPerson): Promise<boolean> {
     if (!this.#states.has(uid)) {
-      const { state } = await this.#deps.calls.call<{ state: string }>('GET', `/v1/users/${uid}`)
-      this.#states.set(uid, state)
+      try {
+        const { state } = await this.#deps.calls.call<{ state: string }>('GET', `/v1/users/${uid}`)
+        this.#states.set(uid, state)
+      } catch (error) {
+        if (!isDeleted(error)) throw error
+      }
     }
     return this.#states.get(uid) === 'ok'
   }
@@ -130,22 +134,22 @@ export class ImportedPeople {
     )
   }
 
-  /** After that nothing can be brought in their name. */
+  /** After that nothing can be brought in their name. A suspension by an administrator is not remembered, so that no import ends it. */
   async suspend({ id }: OldPerson): Promise<void> {
     const known = this.#known.get(id) as KnownPerson
-    if (known.isSuspended !== true) await this.#setState(id, known, 'suspend')
+    const isDue = known.isSuspended === true ? known.isUnsettled : await this.canAct(known)
+    if (isDue === true) await this.#setState(id, known, 'suspend')
   }
 
-  /** A suspension by an administrator is not remembered, so that no import ends it. */
+  /** Noted before the call, because its answer may be lost. */
   async #setState(id: string, known: KnownPerson, how: 'suspend' | 'resume'): Promise<KnownPerson> {
-    const path = `/v1/users/${known.uid}/${how}`
+    await this.#know(id, { ...known, isSuspended: true, isUnsettled: true })
     try {
-      const { changed } = await this.#deps.calls.call<{ changed: boolean }>('POST', path)
-      return await this.#know(id, { ...known, isSuspended: how === 'suspend' && changed })
+      await this.#deps.calls.call('POST', `/v1/users/${known.uid}/${how}`)
     } catch (error) {
-      if (!(error instanceof ApiRefused) || error.status !== 404) throw error
-      return known // deleted
+      if (!isDeleted(error)) throw error
     }
+    return this.#know(id, { ...known, isSuspended: how === 'suspend', isUnsettled: false })
   }
 
   /** True if they have become active since they got an account to which nobody can log in. */
@@ -246,6 +250,10 @@ export class ImportedPeople {
       }
     }
   }
+}
+
+function isDeleted(error: unknown): boolean {
+  return error instanceof ApiRefused && error.status === 404
 }
 
 /** The folder with the progress is of another cluster. */

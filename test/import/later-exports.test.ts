@@ -199,3 +199,23 @@ test('members follow the latest export, also if the run before ended among them'
   await bring('half', withMembers('P2', 'P3'))
   expect((await groupOf(here['G3'])).members).toContain(here['P2'])
 })
+
+test('a suspension follows the latest export, also if an answer was lost', async () => {
+  const exported = (deleted: boolean): ExportFiles => ({
+    'users.json': [{ id: 'Q1', name: 'quinn', deleted }],
+    'channels.json': [],
+  })
+  const { Q1: user } = await bring('lost', exported(false))
+  const stateAfter = async (deleted: boolean): Promise<string> => {
+    await bring('lost', exported(deleted))
+    return (await api.get(`/v1/users/${user}`)).body.state
+  }
+  await expect(bring('lost', exported(true), {}, endingAt(/suspend$/))).rejects.toThrow('killed')
+  expect([await stateAfter(false), await stateAfter(true)]).toEqual(['ok', 'susp'])
+  await expect(bring('lost', exported(false), {}, endingAt(/resume$/))).rejects.toThrow('killed')
+  expect([await stateAfter(true), await stateAfter(false)]).toEqual(['susp', 'ok'])
+  await api.post(`/v1/users/${user}/suspend`, {})
+  expect([await stateAfter(true), await stateAfter(false)]).toEqual(['susp', 'susp'])
+  await api.call('DELETE', `/v1/users/${user}`)
+  expect(await stateAfter(true)).toBe('del')
+})
