@@ -4,11 +4,15 @@ import { join } from 'node:path'
 import { afterAll, afterEach, expect, test, vi } from 'vitest'
 import { importCommand } from '../../src/cli/commands/import.ts'
 import { ApiCalls } from '../../src/import/api-calls.ts'
+import { ImportProgress } from '../../src/import/import-progress.ts'
 import { writeFolder } from './old-exports.ts'
 
 vi.mock('../../src/cli/commands/people-call.ts', () => ({
   jsonOption: {},
-  askPeople: async () => ({ id: 'app', key: 'key' }),
+  askPeople: async (_: unknown, ask: (admin: object) => unknown) => {
+    const app = { id: 'app', key: 'key' }
+    return ask({ people: (method: string) => (method === 'GET' ? [app] : app) })
+  },
 }))
 
 const folder = mkdtempSync(join(tmpdir(), 'import-command-'))
@@ -59,4 +63,20 @@ test('a run that is interrupted tells what it has left out, and then ends', asyn
   const { said, done } = run('interrupted')
   await expect(done).rejects.toThrow('ended')
   expect(before).toContain(leftOut)
+})
+
+test('a run that is refused ends its own key, but not that of an interrupted one', async () => {
+  const keptKey = async (): Promise<string | undefined> => {
+    const progress = new ImportProgress(join(folder, 'refused', 'done'))
+    const app = await progress.app()
+    await progress.close()
+    return app?.key
+  }
+  const refused = (): Promise<void> => run('refused', { 'external-id': 'corp:all' }).done
+  await expect(refused()).rejects.toThrow('same account')
+  expect(await keptKey()).toBeUndefined()
+  vi.spyOn(ApiCalls.prototype, 'call').mockRejectedValue(new Error('no node'))
+  await expect(run('refused').done).rejects.toThrow('no node')
+  await expect(refused()).rejects.toThrow('same account')
+  expect(await keptKey()).toBe('key')
 })

@@ -158,6 +158,7 @@ async function bring(said: Bringing): Promise<void> {
   await progress.open()
   const earlier = await earlierPeople(progress, said['external-id'])
   const archive = await readArchive(path, folder, earlier)
+  const interrupted = await progress.app()
   const app = await keyFor(said, progress)
   const calls = new ApiCalls({ ...place, key: app.key })
   let showAt = performance.now() + showEveryMs
@@ -190,7 +191,8 @@ async function bring(said: Bringing): Promise<void> {
     line.end()
     const isOther = error instanceof OtherCluster || error instanceof OtherSource
     if (isOther || error instanceof GroupTooLarge || error instanceof SameExternalId) {
-      await endKey(said, progress, app)
+      // Only by its key does the cluster know what an interrupted run had under way.
+      if (app.id !== interrupted?.id) await endKey(said, progress, app)
       const cure = isOther ? `: say --progress with another folder than ${folder}` : ''
       throw new CommandFailed('refused', (error as Error).message + cure)
     }
