@@ -84,20 +84,47 @@ test('the examples of the guide are in it, and run from there', () => {
   expect({ stdout, stderr }).toEqual({ stdout: expect.stringContaining('Order 1001'), stderr: '' })
 }, 90_000)
 
-test('V8 takes the code that the build compiled, and its rehearsal works and leaves nothing behind', () => {
-  const dist = join(folder, 'package/dist')
-  const temporary = mkdtempSync(join(folder, 'tmp-'))
-  const program = `
-    const { script, exports } = require('${dist}/src/cli/flotilla.cjs').load('${dist}/flotilla.cjs')
-    exports.rehearse().then(() => console.log('rejected:', script.cachedDataRejected))`
-  const ran = spawnSync(process.execPath, ['-e', program], {
-    encoding: 'utf8',
-    env: { ...process.env, TMPDIR: temporary },
-    timeout: 80_000,
-  })
-  expect(ran).toMatchObject({ status: 0, stdout: 'rejected: false\n', stderr: '' })
-  expect(readdirSync(temporary)).toEqual([])
-}, 90_000)
+describe('the rehearsal of the build', () => {
+  /** `prelude` runs first in its process. `left` is what stays in the temporary folder. */
+  function rehearse(prelude = '', deadlineMs?: number) {
+    const dist = join(folder, 'package/dist')
+    const temporary = mkdtempSync(join(folder, 'tmp-'))
+    const program = `${prelude}
+      const { script, exports } = require('${dist}/src/cli/flotilla.cjs').load('${dist}/flotilla.cjs')
+      exports.rehearse(${deadlineMs}).then(
+        () => console.log('rejected:', script.cachedDataRejected),
+        (error) => console.log(error.message))`
+    const { status, signal, stdout, stderr } = spawnSync(process.execPath, ['-e', program], {
+      encoding: 'utf8',
+      env: { ...process.env, TMPDIR: temporary },
+      timeout: 80_000,
+      killSignal: 'SIGKILL',
+    })
+    return { status, signal, stdout, stderr, left: readdirSync(temporary) }
+  }
+  const clean = { status: 0, signal: null, stderr: '', left: [] }
+  const fullForNodes = 'fs.promises.statfs = async () => ({ bavail: 1, bsize: 4096 });'
+
+  test('works and leaves nothing behind, and V8 takes the code that the build compiled', () => {
+    expect(rehearse()).toEqual({ ...clean, stdout: 'rejected: false\n' })
+  }, 90_000)
+
+  test('is left out if the temporary folder is too small', () => {
+    const ran = rehearse(`${fullForNodes} fs.statfsSync = () => ({ bavail: 1, bsize: 4096 });`)
+    expect(ran).toEqual({ ...clean, stdout: expect.stringContaining('less than 384 MiB free') })
+  }, 90_000)
+
+  test('is given up if a node waits for space', () => {
+    expect(rehearse(fullForNodes, 1_000)).toEqual({ ...clean, stdout: 'not done within 1000 ms\n' })
+  }, 90_000)
+
+  test('leaves nothing behind after Ctrl-C, which still ends the build', () => {
+    const ran = rehearse(
+      "fs.promises.statfs = () => new Promise(() => process.kill(process.pid, 'SIGINT'));",
+    )
+    expect(ran).toEqual({ ...clean, status: null, signal: 'SIGINT', stdout: '' })
+  }, 90_000)
+})
 
 test('its programs start', () => {
   expect(run('src/cli/flotilla.cjs', '--version')).toMatchObject({ status: 0, stderr: '' })

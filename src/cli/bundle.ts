@@ -6,7 +6,7 @@ export async function start(): Promise<void> {
 }
 
 /** For the build, which keeps the code that V8 has compiled meanwhile. */
-export async function rehearse(): Promise<void> {
+export async function rehearse(deadlineMs?: number): Promise<void> {
   const { rehearseStart } = await import('./rehearsal.ts')
-  await rehearseStart()
+  await rehearseStart(deadlineMs)
 }

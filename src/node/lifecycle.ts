@@ -173,7 +173,8 @@ export class Lifecycle {
   }
 }
 
-async function withDeadline(step: LifecycleStep): Promise<void> {
+/** Rejects when the time is over. The step itself is not stopped. */
+export async function withDeadline(step: Pick<LifecycleStep, 'deadlineMs' | 'run'>): Promise<void> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(
