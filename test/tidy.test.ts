@@ -129,6 +129,11 @@ test('no version of an installed package rests on `overrides`, which only count 
   expect(Object.keys(overrides).filter(isInstalled)).toEqual([])
 })
 
+test("LevelDB's native code is a dependency, in the version whose JavaScript the build joins", () => {
+  const joined = readFileSync(`${root}/node_modules/classic-level/package.json`, 'utf8')
+  expect(dependencies['classic-level']).toBe((JSON.parse(joined) as { version: string }).version)
+})
+
 function mayImport(room: string, to: string, typesOnly: boolean): boolean {
   if (to === 'ground' || (room === to && room !== 'ground')) return true
   const row = floors[room] ?? []
