@@ -10,7 +10,11 @@ afterEach(() => vi.restoreAllMocks())
 
 test.for([
   ['the same cluster', { id: 'a', name: 'office' }, ''],
-  ['one that was founded anew', { id: 'b', name: 'office' }, 'a cluster that had another secret'],
+  [
+    'one that was founded anew',
+    { id: 'b', name: 'office' },
+    'other nodes, partitions, replicas or another secret',
+  ],
   ['another one', { id: 'b', name: 'shop' }, 'a cluster called shop, and goes into office'],
   ['made by an old version', undefined, ''],
 ] as const)('where a backup is from: %s', async ([, origin, says]) => {

@@ -78,9 +78,13 @@ export async function tellOrigin(
 ): Promise<void> {
   const { cluster } = await admin.status()
   if (origin === undefined || origin.id === cluster.id) return
-  const which = origin.name === cluster.name ? 'that had another secret' : `called ${origin.name}`
+  // The id does not tell which of these differs (config/identity.ts).
+  const which =
+    origin.name === cluster.name
+      ? 'that began with other nodes, partitions, replicas or another secret'
+      : `called ${origin.name}`
   say(
-    `this backup is of a cluster ${which}, and goes into ${cluster.name}. With the name and secret of the old one people would stay logged in`,
+    `this backup is of a cluster ${which}, and goes into ${cluster.name}. People stay logged in if both have the same name and secret`,
   )
 }
 
