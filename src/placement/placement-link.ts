@@ -265,6 +265,9 @@ export class PlacementLink {
   }
 
   #hear(from: NodeIndex, bytes: Uint8Array): void {
+    // Nobody can see or remove a node that the cluster does not list, so nothing may depend on its word.
+    const state = this.#deps.meta.state()
+    if (state !== null && memberAt(state, from) === undefined) return
     const at = this.#deps.clock.monotonic()
     const known = this.#reports.get(from)
     if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) {
@@ -273,9 +276,6 @@ export class PlacementLink {
     }
     const report = packr.unpack(bytes) as NodeReport
     if (report.node !== from) return
-    // Nobody can see or remove a node that the cluster does not list, so nothing may depend on its word.
-    const state = this.#deps.meta.state()
-    if (state !== null && memberAt(state, from) === undefined) return
     // A copy: the frame that it came in may be much larger.
     this.#reports.set(from, { report, bytes: Uint8Array.from(bytes), at })
     this.#isSettled = false
