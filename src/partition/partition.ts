@@ -315,7 +315,7 @@ export class Partition {
     const isWanted = (): boolean => slot.cache === this.#entities
     this.#opener.open(slot, done, isWanted).then(
       (entity) => {
-        if (!isWanted()) return // dropped meanwhile; its waiting tasks were called
+        if (entity === null || !isWanted()) return // dropped meanwhile; its waiting tasks were called
         slot.entity = entity
         slot.cache.reweigh(slot)
         this.#meters.opened.add()
