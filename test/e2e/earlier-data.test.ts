@@ -9,10 +9,10 @@ import { RawClient, history } from './raw-client.ts'
 /**
  * Data folders that earlier versions wrote, and what must be found in them. Every later version
  * must read them. To add one, build that version and run this test with MAKE=../older/dist/src/cli/flotilla.cjs
- * NAME=0.2.0.
+ * NAME=0.4.0.
  */
 const fixtures = join(root, 'test/fixtures/data')
-const versions = ['0.1.0']
+const versions = ['0.1.0', '0.2.0', '0.3.0']
 
 /** The clusters that wrote them had this secret, which protects nothing. */
 const secret = 'everybody may know this secret, because it is in a test'
