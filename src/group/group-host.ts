@@ -16,7 +16,7 @@ import type { GroupStatus } from './group-status.ts'
 import type { GroupOptions } from './group-options.ts'
 import type { HostMeters } from './host-meters.ts'
 import { countGroups, hostMeters } from './host-meters.ts'
-import { isBehindFence } from './lost-tail.ts'
+import { isBehindFence, stopNode } from './lost-tail.ts'
 import { GroupLeaving, checkFits, prepareLog } from './opening.ts'
 import { defaultGroupOptions } from './group-options.ts'
 import { isNoLinkMessage } from './message-rules.ts'
@@ -345,11 +345,9 @@ export class GroupHost {
     try {
       task()
     } catch (error) {
-      const { logger, onFatal } = this.#deps
-      logger.error({ error: String(error) }, 'a group failed: this node stops')
       this.#isStopped = true
       this.#ticker.stop()
-      onFatal(error instanceof Error ? error : new Error(String(error)))
+      stopNode(error instanceof Error ? error : new Error(String(error)), this.#deps)
     } finally {
       this.#isGuarded = false
     }

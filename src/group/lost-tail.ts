@@ -1,4 +1,4 @@
-import { sometimes } from '../assert.ts'
+import { BrokenInvariant, sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Logger } from '../ports.ts'
 import type { ConfState, Index, RaftId, Term } from '../raft/entry.ts'
@@ -13,6 +13,24 @@ import { forgetGroup, groupsWithRows } from './removal.ts'
  * takes no part in the votes of a group until that group has committed an entry of a later term
  * here. docs/internals/group.md, "A lost tail", says why this is enough.
  */
+
+/**
+ * Ends the node after a group has failed. RAFT-6 means that a leader counts on entries which the log lacks: the disk has lost
+ * them and left no trace. That is noted first, so that the next start is refilled and does not fail in the same way.
+ */
+export function stopNode(
+  error: Error,
+  deps: { readonly log: Log; readonly logger: Logger; readonly onFatal: (error: Error) => void },
+): void {
+  const { log, logger, onFatal } = deps
+  logger.error({ error: String(error) }, 'a group failed: this node stops')
+  if (!(error instanceof BrokenInvariant) || error.id !== 'RAFT-6') return onFatal(error)
+  logger.error(
+    { cure: 'check the disk, and start the node again: the others refill it' },
+    'the disk has lost entries that this node had acknowledged',
+  )
+  log.noteLoss().then(() => onFatal(error), onFatal)
+}
 
 /**
  * True if the group must not vote: this node may have forgotten what it promised, and no later term

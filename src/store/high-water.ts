@@ -104,6 +104,12 @@ export class HighWater {
     return this.#writing
   }
 
+  /** The lost records can only have held promises of terms up to the ceiling. */
+  saveLoss(): Promise<void> {
+    const { ceiling, fence } = this.#mark
+    return this.save({ lost: true, fence: Math.max(fence, ceiling) })
+  }
+
   async close(): Promise<void> {
     await this.#writing
     for (const file of this.#files) await file.close()

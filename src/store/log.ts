@@ -49,6 +49,8 @@ export interface Log {
    * been opened yet.
    */
   refilled(): Promise<void>
+  /** Others have shown that acknowledged records are missing. The log opens with `lostTail` from now on. On disk when it resolves. */
+  noteLoss(): Promise<void>
   /** The log of a group. An empty one is made if the group is new. */
   group(id: GroupId): GroupLog
   /** The groups that have a log to start from. */

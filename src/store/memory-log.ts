@@ -51,6 +51,12 @@ export class MemoryLog implements Log {
     this.#losable = options.losable ?? 0
   }
 
+  noteLoss(): Promise<void> {
+    this.lostTail = true
+    this.fence = this.#ceiling
+    return Promise.resolve()
+  }
+
   refilled(): Promise<void> {
     this.lostTail = false
     return Promise.resolve()

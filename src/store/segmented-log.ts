@@ -123,9 +123,7 @@ export class SegmentedLog implements Log {
     // counts, so it must be on disk.
     const last = segments.at(-1)
     if (last !== undefined) await synced(last.file)
-    // The lost records can only have held promises of terms up to the ceiling.
-    const { ceiling, fence } = highWater.mark
-    if (found.isShort) await highWater.save({ lost: true, fence: Math.max(fence, ceiling) })
+    if (found.isShort) await highWater.saveLoss()
     const log = new SegmentedLog({ disk, chain, highWater, bound, segmentBytes, found, options })
     await log.#writer.start(found.end)
     await log.#mark()
@@ -183,6 +181,10 @@ export class SegmentedLog implements Log {
 
   get fence(): Term {
     return this.#highWater.mark.fence
+  }
+
+  noteLoss(): Promise<void> {
+    return this.#highWater.saveLoss()
   }
 
   refilled(): Promise<void> {

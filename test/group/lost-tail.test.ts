@@ -68,6 +68,24 @@ describe('a node that lost acknowledged records', () => {
     expect(marks.get('group: rows that a shortened log does not prove were dropped')).toBeDefined()
   })
 
+  test('a loss that left no trace ends the node once, and then it is refilled', async () => {
+    await start()
+    for (let n = 0; n < 5; n++) await cluster.write(`entry ${n}`)
+    const { id: leader } = await cluster.elected()
+    const forgetful = (leader % 3) + 1
+    await cluster.time.until(() => cluster.machine(forgetful).applied() > 5, 'it has all')
+    const left = cluster.kill(forgetful, 'power-loss', 0, 3)
+    Object.assign(left.log, { lostTail: false, fence: 0 })
+    await cluster.boot(forgetful, left)
+    await cluster.time.until(() => cluster.fatal.length > 0, 'the leader counts on more')
+    expect(cluster.fatal).toMatchObject([{ id: 'RAFT-6' }])
+    await cluster.boot(forgetful, cluster.kill(forgetful))
+    expect(cluster.group(forgetful).isMuted).toBe(true)
+    await votesAgain(forgetful)
+    await cluster.write('goes on')
+    expect(await texts(forgetful)).toContain('entry 4')
+  })
+
   test('a restart before it is refilled changes nothing, one behind it votes at once', async () => {
     await start()
     const { leader, forgetful } = await forgotten('kill', 3)

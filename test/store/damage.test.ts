@@ -97,6 +97,17 @@ describe('damage', () => {
     await log.close()
   })
 
+  test('a loss that others have shown is known at the next start', async () => {
+    const disk = await written()
+    const log = await open(disk)
+    await store(log, 1, { hardState: { term: 3, vote: 2, commit: 0 } })
+    await log.noteLoss()
+    await log.close()
+    const again = await open(disk)
+    expect([again.lostTail, again.fence >= 3]).toEqual([true, true])
+    await again.close()
+  })
+
   test('a missing segment between others stops the opening', async () => {
     const disk = await written()
     for (let i = 0; i < 2; i++) {
