@@ -64,7 +64,7 @@ export class Copies {
     this.#placed++
     await this.disk.run(() => sync(join(folder, nameOf(file))))
     await this.disk.run(() => sync(folder))
-    if (made !== undefined) await sync(this.#root)
+    if (made !== undefined) await this.disk.run(() => sync(this.#root))
   }
 
   /** Null if there is no copy. Rejects with CopyDamaged. */

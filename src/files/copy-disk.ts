@@ -78,6 +78,8 @@ export interface CopyDiskDeps {
   readonly clock: Clock
   readonly timers: Timers
   readonly metrics: Metrics
+  /** Ends the node. */
+  readonly fatal: (error: Error) => void
 }
 
 /**
@@ -157,7 +159,18 @@ export class CopyDisk {
 
   /** Does some writing or syncing when there is a place. */
   run<T>(work: () => Promise<T>): Promise<T> {
-    return this.#turns.run(work)
+    return this.#turns.run(() => this.#orStop(work))
+  }
+
+  /** After a failed write or sync a copy may look whole although the disk lacks it (P11). A full disk costs only that copy. */
+  async #orStop<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await work()
+    } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code === 'EIO')
+        this.#deps?.fatal(new Error('EIO: the disk has failed to write a file', { cause }))
+      throw cause
+    }
   }
 
   /** Writes and syncs one piece of `bytes`. Resolves after the rest. */
@@ -169,7 +182,7 @@ export class CopyDisk {
       const wait = waitForTurn(self, clock.now())
       if (wait > 0) await rested(wait)
       const began = clock.monotonic()
-      await work()
+      await this.#orStop(work)
       const took = clock.monotonic() - began
       if (bytes === this.#sharedPieceBytes) this.#sharedPieceBytes = sizeAfter(bytes, took)
       const rest = restAfter(bytes, took, this.#pieces.waiting)

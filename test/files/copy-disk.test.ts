@@ -66,15 +66,29 @@ test.each([
 function shared() {
   const time = new VirtualTime()
   const log = { writes: 0 }
+  const fatal: Error[] = []
   const disk = new CopyDisk({
     self: 3,
     log: { stats: () => ({ lastSequence: log.writes }) },
     clock: time,
     timers: time,
     metrics: noMetrics,
+    fatal: (error) => fatal.push(error),
   })
-  return { time, log, disk }
+  return { time, log, disk, fatal }
 }
+
+test.each([
+  ['EIO', 2],
+  ['ENOSPC', 0],
+])('P11: after %s in a write and in a piece the node is stopped %i times', async (code, times) => {
+  const { time, disk, fatal } = shared()
+  const fail = (): Promise<void> => Promise.reject(Object.assign(new Error(code), { code }))
+  const ends = Promise.allSettled([disk.run(fail), disk.piece(kib, fail)])
+  await time.advance(1_000)
+  expect(await ends).toMatchObject([{ reason: { code } }, { reason: { code } }])
+  expect(fatal).toHaveLength(times)
+})
 
 test.each([
   // ms since the last look, writes of the log meanwhile
@@ -175,6 +189,7 @@ test('a copy is the same whenever people begin and stop to write messages', asyn
     clock,
     timers,
     metrics: noMetrics,
+    fatal: (error) => expect.unreachable(String(error)),
   })
   const ways = [vi.spyOn(disk, 'piece'), vi.spyOn(disk, 'run')]
   const copies = await Copies.open(join(root, 'changing'), 4, disk)
