@@ -144,6 +144,7 @@ function availabilityWindows(history: History, options: CheckOptions): Window[] 
       exempt:
         (i === 0 && isCold) ||
         to <= warm ||
+        (to > end && i > 0 && wanted.length < 2) || // the end of the run: one refusal may be all that it has
         bands.some((band) => band.from < to && band.to + length > from),
       ops: wanted.flatMap((slice) => slice.ops),
     })
