@@ -198,18 +198,18 @@ describe.for([3, 5])('among %i nodes', (nodes) => {
   )
 })
 
-const floor = { minAvailability: 0.5, availabilityWindow: 5e9 }
+const halfOfFive = { minAvailability: 0.5, availabilityWindow: 5e9 }
 table(availability, [
   [
     'one refusal at the very end',
     [...every(0.1, 0, 9.95), ...every(1, 10.1, 11, { type: 'fail' })],
     [],
-    floor,
+    halfOfFive,
   ],
   [
     'refusals in the last seconds',
     [...every(0.1, 0, 9.95), ...every(1, 10.1, 13, { type: 'fail' })],
     ['unavailable'],
-    floor,
+    halfOfFive,
   ],
 ])
