@@ -6,7 +6,6 @@ import {
   openSync,
   readFileSync,
   readdirSync,
-  readSync,
   statSync,
   truncateSync,
   writeFileSync,
@@ -136,28 +135,19 @@ function undo(path: string, { writes }: FileNotes, random: Random | undefined): 
     if (i < kept) break
     const stays = random && i === kept ? wholeSectors(write, random) : 0
     lost += write.length - stays
-    const unchanged = stays > 0 ? repeatedBytes(file, write) : 0
     // A write that came behind the end of the file is undone by the length.
     if (write.old.length > stays)
       writeSync(file, write.old, stays, write.old.length - stays, write.offset + stays)
     const end = Math.max(write.size, stays > 0 ? write.offset + stays : 0)
     if (fstatSync(file).size > end) ftruncateSync(file, end)
-    if (random && stays > unchanged) {
+    if (random && stays > 0) {
       const garbage = Buffer.from(Array.from({ length: sectorBytes }, () => random.below(256)))
-      const from = Math.max(unchanged, stays - sectorBytes)
-      writeSync(file, garbage, 0, stays - from, write.offset + from)
+      const at = write.offset + stays - sectorBytes
+      writeSync(file, garbage, 0, Math.min(sectorBytes, stays), Math.max(write.offset, at))
     }
   }
   closeSync(file)
   return lost
-}
-
-/** A direct write begins with what its first block holds already. No tear spoils that (docs/internals/store.md, "Recovery"). */
-function repeatedBytes(file: number, { old, offset }: Write): number {
-  const written = Buffer.alloc(old.length)
-  readSync(file, written, 0, written.length, offset)
-  const first = old.findIndex((byte, i) => byte !== written[i])
-  return first < 0 ? old.length : first
 }
 
 /** How much of a torn write is on the platter, its last sector being garbage. */

@@ -36,15 +36,13 @@ export class WriteMemory {
 /**
  * A file of zeroes that is filled from its start, past the cache of the kernel (O_DIRECT), with writes that sync themselves
  * (O_DSYNC). Hardly anything of a log is read again, so to cache it only takes time, and the memory of what is read.
- * A write repeats what stands before it in its first block, as the kernel would.
  */
 export class DirectFile implements DiskFile {
   readonly #handle: FileHandle
   readonly #memory: WriteMemory
   readonly #synced: (began: number) => void
-  /** Where the last write ended, and the block in which it did. */
+  /** Where the last write ended. */
   #end = 0
-  readonly #lastBlock = Buffer.alloc(directBlockBytes)
   #closed = false
 
   /** `synced`: a write has ended that `began` then, by `performance.now()`. */
@@ -54,25 +52,17 @@ export class DirectFile implements DiskFile {
     this.#synced = synced
   }
 
-  /** One write at a time, and each behind the one before (STORE-9). */
+  /** One write at a time, of whole blocks, and each behind the one before (STORE-9). */
   write(bytes: Uint8Array, position: number, done: Done): void {
-    assert(position >= this.#end, 'STORE-9', { position, end: this.#end })
+    const { length } = bytes
+    const isWhole = position === floor(position) && length === floor(length)
+    assert(isWhole && position >= this.#end, 'STORE-9', { position, length, end: this.#end })
     const began = performance.now()
-    const start = floor(position)
-    const before = Math.max(0, this.#end - start)
-    const end = position - start + bytes.length
-    const length = ceiling(end)
     const memory = this.#memory.take(length)
-    this.#lastBlock.copy(memory, 0, 0, before)
-    memory.fill(0, before, position - start)
-    memory.set(bytes, position - start)
-    memory.fill(0, end, length)
-    this.#writeAll(memory, 0, length, start, (error) => {
+    memory.set(bytes)
+    this.#writeAll(memory, 0, length, position, (error) => {
       this.#synced(began)
-      if (error === null) {
-        memory.copy(this.#lastBlock, 0, floor(end), end)
-        this.#end = start + end
-      }
+      if (error === null) this.#end = position + length
       this.#memory.giveBack(memory)
       done(error)
     })

@@ -19,6 +19,8 @@ export interface DiskFile {
  * tears writes, fails and forgets.
  */
 export interface Disk {
+  /** A loss of power may spoil the whole of each sector that is being written, also bytes that the write leaves as they are. */
+  readonly sectorBytes: number
   /** Refuses a second user of the folder, in this process or another, until `close`. */
   lock(): Promise<void>
   list(): Promise<string[]>
@@ -27,7 +29,7 @@ export interface Disk {
   open(name: string): Promise<DiskFile>
   /**
    * Makes a file of `bytes` zeroes. They are really allocated and synced, so that later syncs have
-   * little to do. With `hurry` it is a segment: each write must lie behind the one before. Nobody waits for it until `hurry` is
+   * little to do. With `hurry` it is a segment: it is written in whole sectors, each write behind the one before. Nobody waits for it until `hurry` is
    * aborted, so the disk is left to others most of the time.
    */
   create(name: string, bytes: number, hurry?: AbortSignal): Promise<DiskFile>

@@ -27,7 +27,7 @@ export interface FrameHead {
  */
 export const frameHeadBytes = 40
 export const frameMagic = Buffer.from('FRM\x01', 'latin1')
-/** Frames begin at multiples of this, so that a search need not look everywhere. */
+/** Up to 0.3.0 frames did not end with a sector. They began at multiples of this. */
 export const frameAlign = 8
 
 export function align(offset: number): number {

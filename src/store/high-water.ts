@@ -44,8 +44,8 @@ const usedBytes = 56
 const magic = Buffer.from('FLHW', 'latin1')
 
 /**
- * Keeps the mark in two files apart from the log. Each has two slots that are written in turn, so a
- * torn write leaves the other one. One write runs at a time. If marks come meanwhile, only the newest
+ * Keeps the mark in two files apart from the log. They are written one after the other, so a
+ * torn write leaves a whole file; each has two slots that are written in turn. One write runs at a time. If marks come meanwhile, only the newest
  * is written next.
  */
 export class HighWater {
@@ -53,7 +53,9 @@ export class HighWater {
   readonly #files: readonly DiskFile[]
   #mark: Mark
   #counter: number
-  #writing: Promise<void> | null = null
+  /** The last write, which may still wait for the one before it. After an error it stays rejected. */
+  #writing = Promise.resolve()
+  /** The mark of a write that waits. */
   #wanted: Mark | null = null
 
   private constructor(files: readonly DiskFile[], { incarnation, mark, counter }: Slot) {
@@ -94,49 +96,36 @@ export class HighWater {
 
   /** The newest mark, on disk or on its way there. */
   get mark(): Mark {
-    return this.#mark
+    return this.#wanted ?? this.#mark
   }
 
   /** Resolves when the mark with these changes, or a newer one, is on disk. */
   save(changes: Partial<Mark>): Promise<void> {
-    this.#wanted = { ...(this.#wanted ?? this.#mark), ...changes }
-    this.#writing ??= this.#write()
+    if (this.#wanted === null) this.#writing = this.#writing.then(() => this.#write())
+    this.#wanted = { ...this.mark, ...changes }
     return this.#writing
   }
 
   /** The lost records can only have held promises of terms up to the ceiling. */
   saveLoss(): Promise<void> {
-    const { ceiling, fence } = this.#mark
+    const { ceiling, fence } = this.mark
     return this.save({ lost: true, fence: Math.max(fence, ceiling) })
   }
 
   async close(): Promise<void> {
-    await this.#writing
+    await Promise.allSettled([this.#writing]) // whoever saved has got the error
     for (const file of this.#files) await file.close()
   }
 
   async #write(): Promise<void> {
-    try {
-      await this.#writeWanted()
-    } finally {
-      // This must happen together with the last look for a waiting mark, or the next one would wait
-      // for nobody.
-      this.#writing = null
-    }
-  }
-
-  async #writeWanted(): Promise<void> {
-    for (let mark = this.#wanted; mark !== null; mark = this.#wanted) {
-      this.#wanted = null
-      const before = this.#mark
-      // The mark may go back only if the log is known to have lost its end.
-      assert(mark.lost || !isBehind(mark, before), 'STORE-5', { mark, before })
-      assert(mark.ceiling >= before.ceiling, 'STORE-8', { mark, before })
-      this.#mark = mark
-      this.#counter++
-      const slot = { mark, counter: this.#counter, incarnation: this.incarnation }
-      await Promise.all(this.#files.map((file) => writeSlot(file, slot)))
-    }
+    const [mark, before] = [this.mark, this.#mark]
+    // The mark may go back only if the log is known to have lost its end.
+    assert(mark.lost || !isBehind(mark, before), 'STORE-5', { mark, before })
+    assert(mark.ceiling >= before.ceiling, 'STORE-8', { mark, before })
+    this.#mark = mark
+    this.#wanted = null
+    const slot = { mark, counter: ++this.#counter, incarnation: this.incarnation }
+    for (const file of this.#files) await writeSlot(file, slot)
   }
 }
 

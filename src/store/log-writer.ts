@@ -3,12 +3,12 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { Counter, Gauge, Histogram, Metrics } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import { confsFrom, withConf } from './conf-history.ts'
-import { align, frameHeadBytes, writeFrameHead } from './frame.ts'
+import { frameHeadBytes, writeFrameHead } from './frame.ts'
 import type { GroupState } from './group-log.ts'
 import { LogBroken } from './log.ts'
 import type { Position } from './position-index.ts'
 import type { LogRecord } from './record.ts'
-import { recordBytes, writeRecord } from './record.ts'
+import { recordBytes, writeFiller, writeRecord } from './record.ts'
 import type { Incarnation } from './segment.ts'
 import type { SegmentChain } from './segment-chain.ts'
 
@@ -153,6 +153,7 @@ export class LogWriter {
       bytes += job.bytes
       term = Math.max(term, job.record.hardState?.term ?? 0)
     }
+    bytes = this.#chain.filled(0, bytes)
     const admitted = this.#admit(term)
     if (admitted === null) return this.#place(jobs, bytes)
     admitted.then(
@@ -221,7 +222,7 @@ export class LogWriter {
 
   #encode(jobs: readonly Queued[], bytes: number, segment: number, offset: number): Buffer {
     if (this.#buffer.length < bytes || this.#buffer.length > Math.max(bytes, keptBufferBytes)) {
-      this.#buffer = Buffer.allocUnsafeSlow(Math.max(align(bytes), 64 * 1024))
+      this.#buffer = Buffer.allocUnsafeSlow(Math.max(bytes, 64 * 1024))
       this.#view = new DataView(this.#buffer.buffer)
     }
     let at = frameHeadBytes
@@ -230,14 +231,17 @@ export class LogWriter {
       at = writeRecord(job.record, this.#buffer, this.#view, at)
       this.#advance(job.record)
     }
-    this.#head(this.#buffer, at - frameHeadBytes, segment, offset)
-    return this.#buffer.subarray(0, at)
+    return this.#seal(this.#buffer.subarray(0, bytes), at, segment, offset)
   }
 
-  #head(to: Buffer, bodyBytes: number, segment: number, offset: number): void {
+  /** Gives a frame whose records end at `end` its filler and its head. */
+  #seal(frame: Buffer, end: number, segment: number, offset: number): Buffer {
+    writeFiller(frame, end, frame.length)
+    const bodyBytes = frame.length - frameHeadBytes
     const sequence = this.#sequence++
     const incarnation = this.#incarnation
-    writeFrameHead({ sequence, bodyBytes, offset, durable: offset, segment, incarnation }, to, 0)
+    writeFrameHead({ sequence, bodyBytes, offset, durable: offset, segment, incarnation }, frame, 0)
+    return frame
   }
 
   async #roll(previousEnd: number): Promise<void> {
@@ -245,12 +249,11 @@ export class LogWriter {
       const records = [...this.#states].map(([group, state]) => stateRecord(group, state))
       let bytes = frameHeadBytes
       for (const record of records) bytes += recordBytes(record)
-      const frame = Buffer.allocUnsafeSlow(bytes)
+      const frame = Buffer.allocUnsafeSlow(this.#chain.filled(offset, bytes))
       const view = new DataView(frame.buffer)
       let at = frameHeadBytes
       for (const record of records) at = writeRecord(record, frame, view, at)
-      this.#head(frame, at - frameHeadBytes, segment, offset)
-      return frame
+      return this.#seal(frame, at, segment, offset)
     })
     this.#meters.segments.add()
     this.#rolled()

@@ -27,6 +27,7 @@ const syncedWrites = process.platform === 'linux' ? constants.O_DSYNC : 0
 
 /** A folder of the file system. */
 export class NodeDisk implements Disk {
+  readonly sectorBytes = directBlockBytes
   readonly #dir: string
   readonly #synced: (began: number) => void
   readonly #memory = new WriteMemory()

@@ -12,10 +12,12 @@ const smallFileBytes = 1024 * 1024
  * is reported as written, other nodes lead, and it goes on by itself when there is space.
  */
 export class PatientDisk implements Disk {
+  readonly sectorBytes: number
   readonly #disk: Disk
   readonly #space: FreeSpace
 
   constructor(disk: Disk, space: FreeSpace) {
+    this.sectorBytes = disk.sectorBytes
     this.#disk = disk
     this.#space = space
   }

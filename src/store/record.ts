@@ -110,6 +110,23 @@ export function writeRecord(record: LogRecord, to: Buffer, view: DataView, at: n
   return at
 }
 
+/** The size of the filler that leads from `end` to the end of a sector. 0: `end` is there. */
+export function fillerBytes(end: number, sectorBytes: number): number {
+  if (end % sectorBytes === 0) return 0
+  return Math.ceil((end + headBytes) / sectorBytes) * sectorBytes - end
+}
+
+/**
+ * Fills from `at` to `end` with a record that says nothing: a step of group 0 without parts, and zeroes behind it. Every
+ * version reads it.
+ */
+export function writeFiller(to: Buffer, at: number, end: number): void {
+  if (at === end) return
+  to.fill(0, at, end)
+  to.writeUInt32LE(end - at, at)
+  to.writeUInt32LE(crc32(to.subarray(at + crcFrom, end)), at + 4)
+}
+
 /**
  * Reads the record at `at`, which must end by `end`, and its size. Null if there is no whole
  * record. The data is copied.

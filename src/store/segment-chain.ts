@@ -1,7 +1,7 @@
 import { assert } from '../assert.ts'
 import type { Disk, DiskFile, Done } from './disk.ts'
 import { writeSynced } from './disk.ts'
-import { align } from './frame.ts'
+import { fillerBytes } from './record.ts'
 import type { Incarnation, Segment } from './segment.ts'
 import { segmentHeadBytes, segmentName, writeSegmentHead } from './segment.ts'
 
@@ -73,13 +73,18 @@ export class SegmentChain {
     return this.#offset + bytes <= this.#size
   }
 
+  /** The size of a frame of `bytes` at `offset` with its filler: it ends with a sector, so no later write touches it (STORE-9). */
+  filled(offset: number, bytes: number): number {
+    return bytes + fillerBytes(offset + bytes, this.#disk.sectorBytes)
+  }
+
   /** Writes `bytes` behind the last frame, and syncs. */
   append(bytes: Uint8Array, done: Done): void {
     const { file } = this.current
     file.write(bytes, this.#offset, (error) => {
       if (error !== null) return done(error)
       file.sync((failed) => {
-        if (failed === null) this.#offset += align(bytes.length)
+        if (failed === null) this.#offset += bytes.length
         if (this.#offset > this.#size / 2) this.#prepare()
         done(failed)
       })
@@ -105,7 +110,7 @@ export class SegmentChain {
     await this.#disk.rename(newName(number), segmentName(number))
     await this.#disk.syncDir()
     this.#segments.push({ number, file, readers: 0 })
-    this.#offset = align(segmentHeadBytes + frame.length)
+    this.#offset = segmentHeadBytes + frame.length
     this.#size = size
   }
 

@@ -86,23 +86,6 @@ describe.runIf(shim.path !== undefined)('the disk shim', () => {
     disk.close()
   })
 
-  test('a torn write spoils nothing of the synced bytes that it repeats', async () => {
-    const { disk, data } = newDisk()
-    const synced = 'a'.repeat(700)
-    const script = `const f=fs.openSync('a','w+');fs.writeSync(f,'${synced}'.padEnd(1024,'0'));fs.fsyncSync(f);
-      fs.writeSync(f,'${synced}'.padEnd(1024,'b'),0);crash()`
-    const rests = new Set<string>()
-    for (let seed = 0; seed < 16; seed++) {
-      run(disk, data, script)
-      await disk.losePower(new Prng(seed), true)
-      const left = readFileSync(join(data, 'a'), 'latin1')
-      expect(left.slice(0, 700)).toBe(synced)
-      rests.add(/^(0+|b+)$/.test(left.slice(700)) ? 'whole' : 'garbage')
-    }
-    expect(rests).toContain('garbage')
-    disk.close()
-  })
-
   test('the machine has another boot id after a loss of power, and the same after a kill', async () => {
     const { disk, data } = newDisk()
     const read = `console.log(fs.readFileSync('/proc/sys/kernel/random/boot_id','utf8'))`

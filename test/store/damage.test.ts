@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
+import { frameHeadBytes, frameMagic } from '../../src/store/frame.ts'
 import { LogBroken, LogDamaged } from '../../src/store/log.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { segmentName } from '../../src/store/segment.ts'
@@ -40,6 +41,13 @@ const flip = (at: number) => (bytes: Buffer) => {
 /** Where the text of an entry of `written` lies. */
 function find(disk: FaultyDisk, text: string): number {
   return disk.content(segmentName(1)).live.indexOf(text)
+}
+
+/** Where the frame with this text ends. */
+function endOf(disk: FaultyDisk, text: string): number {
+  const { live } = disk.content(segmentName(1))
+  const head = live.lastIndexOf(frameMagic, find(disk, text))
+  return head + frameHeadBytes + live.readUInt32LE(head + 12)
 }
 
 const marks = ['high-water', 'high-water-copy']
@@ -123,14 +131,14 @@ describe('damage', () => {
     [
       'garbage behind the last record',
       (d) => {
-        const end = find(d, '1.10') + 8
+        const end = endOf(d, '1.10')
         d.damage(segmentName(1), (b) => b.fill(0x5a, end, end + 700))
       },
     ],
     [
       'nothing behind the last record',
       (d) => {
-        const end = find(d, '1.10') + 8
+        const end = endOf(d, '1.10')
         d.damage(segmentName(1), (b) => b.fill(0, end))
       },
     ],

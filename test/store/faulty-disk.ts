@@ -11,6 +11,7 @@ interface Content {
 
 /** A directory in memory that can fail, and that forgets what was not synced. Writes end with the turn. */
 export class FaultyDisk implements Disk {
+  readonly sectorBytes = 64
   #files = new Map<string, Content>()
   #durableNames = new Map<string, Content>()
   #locked = false
@@ -80,7 +81,7 @@ export class FaultyDisk implements Disk {
     return Promise.resolve()
   }
 
-  /** The power goes. Of each file's unsynced writes those that `survives` says reach the platter. */
+  /** The power goes. Of each file's unsynced writes those that `survives` says reach the platter. A tear spoils its whole sector. */
   crash(survives: () => boolean, tearAt: () => number): FaultyDisk {
     this.#dead = true
     const next = new FaultyDisk()
@@ -88,7 +89,11 @@ export class FaultyDisk implements Disk {
       let image: Buffer<ArrayBufferLike> = Buffer.from(synced)
       for (const { at, bytes } of pending) {
         if (!survives()) continue
-        image = put(image, bytes.subarray(0, Math.floor(tearAt() * (bytes.length + 1))), at)
+        const written = Math.floor(tearAt() * (bytes.length + 1))
+        image = put(image, bytes.subarray(0, written), at)
+        if (written >= bytes.length) continue
+        const sector = at + written - ((at + written) % this.sectorBytes)
+        image = put(image, Buffer.alloc(this.sectorBytes, 0xa5), sector)
       }
       next.#files.set(name, { synced: image, live: Buffer.from(image), pending: [] })
     }
