@@ -59,6 +59,7 @@ export class GroupHost {
   readonly #options: GroupOptions
   readonly #groups = new Map<GroupId, Group>()
   #opened = 0
+  readonly #endsWhenOpened = new WeakMap<Group, Index>()
   readonly #removals = new Map<GroupId, Promise<void>>()
   readonly #groupDeps: GroupDeps
   readonly #beats: Beats
@@ -152,6 +153,7 @@ export class GroupHost {
     })
     this.#groups.set(id, group)
     group.opened = ++this.#opened
+    this.#endsWhenOpened.set(group, group.log.lastIndex())
     this.#compaction.add(group)
     this.#meters.groups.set(this.#groups.size)
     this.#mark(group)
@@ -215,7 +217,7 @@ export class GroupHost {
     }
     this.#guard(() => {
       if (this.#quiescence.admits(group, m)) group.receive(m)
-    })
+    }, group)
   }
 
   /** Takes the heartbeat of another node, which counts for all quiescent groups that it leads. */
@@ -336,8 +338,8 @@ export class GroupHost {
     }
   }
 
-  /** If Raft throws, its state cannot be trusted any more (P11). */
-  #guard(task: () => void): void {
+  /** If Raft throws, its state cannot be trusted any more (P11). `to`: the group that gets a message. */
+  #guard(task: () => void, to?: Group): void {
     if (this.#isStopped) return
     // Inside another guarded task. What is thrown passes through that one and ends it, too.
     if (this.#isGuarded) return task()
@@ -347,7 +349,8 @@ export class GroupHost {
     } catch (error) {
       this.#isStopped = true
       this.#ticker.stop()
-      stopNode(error instanceof Error ? error : new Error(String(error)), this.#deps)
+      const isAsOpened = to !== undefined && this.#endsWhenOpened.get(to) === to.log.lastIndex()
+      stopNode(error instanceof Error ? error : new Error(String(error)), isAsOpened, this.#deps)
     } finally {
       this.#isGuarded = false
     }

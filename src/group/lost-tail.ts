@@ -15,16 +15,20 @@ import { forgetGroup, groupsWithRows } from './removal.ts'
  */
 
 /**
- * Ends the node after a group has failed. RAFT-6 means that a leader counts on entries which the log lacks: the disk has lost
- * them and left no trace. That is noted first, so that the next start is refilled and does not fail in the same way.
+ * Ends the node after a group has failed. RAFT-6 means that a leader counts on entries which the log lacks. If the log of that
+ * group `isAsOpened`, the disk has lost them and left no trace. That is noted first, so that the next start is refilled and does
+ * not fail in the same way. A log that has grown since had all that the leader counted on: then the leader is wrong, and
+ * followers that believed it would mute a majority for good.
  */
 export function stopNode(
   error: Error,
+  isAsOpened: boolean,
   deps: { readonly log: Log; readonly logger: Logger; readonly onFatal: (error: Error) => void },
 ): void {
   const { log, logger, onFatal } = deps
   logger.error({ error: String(error) }, 'a group failed: this node stops')
-  if (!(error instanceof BrokenInvariant) || error.id !== 'RAFT-6') return onFatal(error)
+  const isLoss = isAsOpened && error instanceof BrokenInvariant && error.id === 'RAFT-6'
+  if (!isLoss) return onFatal(error)
   logger.error(
     { cure: 'check the disk, and start the node again: the others refill it' },
     'the disk has lost entries that this node had acknowledged',

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { marks } from '../../src/assert.ts'
 import { acceptLoss } from '../../src/group/accept-loss.ts'
 import { isBehindFence } from '../../src/group/lost-tail.ts'
+import { message } from '../../src/raft/message.ts'
 import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { Cluster } from './cluster.ts'
 import type { ClusterOptions } from './cluster.ts'
@@ -84,6 +85,23 @@ describe('a node that lost acknowledged records', () => {
     await votesAgain(forgetful)
     await cluster.write('goes on')
     expect(await texts(forgetful)).toContain('entry 4')
+  })
+
+  test('a leader that counts on too much makes no follower believe in a loss', async () => {
+    await start()
+    await cluster.write('before')
+    const { id: from } = await cluster.elected()
+    const { term, log } = cluster.group(from)
+    const followers = [1, 2, 3].filter((id) => id !== from)
+    for (const to of followers) {
+      const commit = log.lastIndex() + 1
+      cluster.node(to).host.receive(1, message('heartbeat', { from, to, term, commit }))
+    }
+    await cluster.time.until(() => cluster.fatal.length === 2, 'both have ended')
+    const left = followers.map((id) => cluster.kill(id))
+    await cluster.time.advance(3_000)
+    for (const [at, id] of followers.entries()) await cluster.boot(id, left[at])
+    await cluster.write('goes on')
   })
 
   test('a restart before it is refilled changes nothing, one behind it votes at once', async () => {
