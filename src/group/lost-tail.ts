@@ -1,6 +1,6 @@
 import { BrokenInvariant, sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import type { Logger } from '../ports.ts'
+import type { Logger, Timers } from '../ports.ts'
 import type { ConfState, Index, RaftId, Term } from '../raft/entry.ts'
 import type { GroupLog } from '../store/group-log.ts'
 import type { Log } from '../store/log.ts'
@@ -14,6 +14,9 @@ import { forgetGroup, groupsWithRows } from './removal.ts'
  * here. docs/internals/group.md, "A lost tail", says why this is enough.
  */
 
+/** A node that has stopped its groups waits so long for its log to note a loss, ms. */
+const noteLossMs = 2_000
+
 /**
  * Ends the node after a group has failed. RAFT-6 means that a leader counts on entries which the log lacks. If the log of that
  * group `isAsOpened`, the disk has lost them and left no trace. That is noted first, so that the next start is refilled and does
@@ -23,9 +26,14 @@ import { forgetGroup, groupsWithRows } from './removal.ts'
 export function stopNode(
   error: Error,
   isAsOpened: boolean,
-  deps: { readonly log: Log; readonly logger: Logger; readonly onFatal: (error: Error) => void },
+  deps: {
+    readonly log: Log
+    readonly logger: Logger
+    readonly timers: Timers
+    readonly onFatal: (error: Error) => void
+  },
 ): void {
-  const { log, logger, onFatal } = deps
+  const { log, logger, timers, onFatal } = deps
   logger.error({ error: String(error) }, 'a group failed: this node stops')
   const isLoss = isAsOpened && error instanceof BrokenInvariant && error.id === 'RAFT-6'
   if (!isLoss) return onFatal(error)
@@ -33,7 +41,8 @@ export function stopNode(
     { cure: 'check the disk, and start the node again: the others refill it' },
     'the disk has lost entries that this node had acknowledged',
   )
-  log.noteLoss().then(() => onFatal(error), onFatal)
+  const late = new Promise<void>((resolve) => timers.after(noteLossMs, resolve))
+  Promise.race([log.noteLoss(), late]).then(() => onFatal(error), onFatal)
 }
 
 /**

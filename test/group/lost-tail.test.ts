@@ -104,6 +104,18 @@ describe('a node that lost acknowledged records', () => {
     await cluster.write('goes on')
   })
 
+  test('the node ends also if its log hangs while it notes the loss', async () => {
+    await start()
+    for (let n = 0; n < 5; n++) await cluster.write(`entry ${n}`)
+    const forgetful = ((await cluster.elected()).id % 3) + 1
+    const left = cluster.kill(forgetful, 'power-loss', 0, 3)
+    Object.assign(left.log, { lostTail: false, fence: 0, noteLoss: () => new Promise(() => {}) })
+    await cluster.boot(forgetful, left)
+    await cluster.time.until(() => cluster.fatal.length > 0, 'it ends')
+    expect(cluster.fatal).toMatchObject([{ id: 'RAFT-6' }])
+    cluster.kill(forgetful)
+  })
+
   test('a restart before it is refilled changes nothing, one behind it votes at once', async () => {
     await start()
     const { leader, forgetful } = await forgotten('kill', 3)
