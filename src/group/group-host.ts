@@ -19,7 +19,7 @@ import { countGroups, hostMeters } from './host-meters.ts'
 import { isBehindFence, stopNode } from './lost-tail.ts'
 import { GroupLeaving, checkFits, prepareLog } from './opening.ts'
 import { defaultGroupOptions } from './group-options.ts'
-import { isNoLinkMessage } from './message-rules.ts'
+import { isNoLinkMessage, unlessOutdated } from './message-rules.ts'
 import type { PeerPort } from './peer-port.ts'
 import type { BulkPort } from '../peer/bulk-port.ts'
 import { Quiescence } from './quiescence.ts'
@@ -216,7 +216,7 @@ export class GroupHost {
       return
     }
     this.#guard(() => {
-      if (this.#quiescence.admits(group, m)) group.receive(m)
+      if (this.#quiescence.admits(group, m)) group.receive(unlessOutdated(group, m))
     }, group)
   }
 

@@ -111,6 +111,17 @@ describe('removing a group', () => {
     expect(await cluster.machine(id).texts()).toHaveLength(31)
   })
 
+  test('GROUP-14: a leader that counts on what was removed loses its term, and the node goes on', async () => {
+    cluster = await Cluster.start()
+    for (let n = 0; n < 5; n++) await cluster.write(`entry ${n}`)
+    const node = cluster.node(((await cluster.elected()).id % 3) + 1)
+    await cluster.time.passWhile(node.host.remove(1))
+    const group = await cluster.open(node, 1, null)
+    await cluster.time.until(() => !group.isMuted || cluster.fatal.length > 0, 'it is refilled')
+    expect([cluster.fatal, node.log.fence]).toEqual([[], 0])
+    expect(await cluster.machine(node.id).texts()).toContain('entry 4')
+  })
+
   test('GROUP-13: a vote is not given twice in a term, whatever was removed between', async () => {
     const id = await removedMember()
     const node = cluster.node(id)
