@@ -80,3 +80,15 @@ test('a run that is refused ends its own key, but not that of an interrupted one
   await expect(refused()).rejects.toThrow('same account')
   expect(await keptKey()).toBe('key')
 })
+
+test('a run that is refused keeps a key that its cluster does not know', async () => {
+  const progressOf = (): ImportProgress => new ImportProgress(join(folder, 'elsewhere', 'done'))
+  const interrupted = { id: 'of another cluster', key: 'first' }
+  const before = progressOf()
+  await before.knowApp(interrupted)
+  await before.close()
+  await expect(run('elsewhere', { 'external-id': 'corp:all' }).done).rejects.toThrow('same account')
+  const after = progressOf()
+  expect(await after.app()).toEqual(interrupted)
+  await after.close()
+})

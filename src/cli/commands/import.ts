@@ -193,6 +193,7 @@ async function bring(said: Bringing): Promise<void> {
     if (isOther || error instanceof GroupTooLarge || error instanceof SameExternalId) {
       // Only by its key does the cluster know what an interrupted run had under way.
       if (app.id !== interrupted?.id) await endKey(said, progress, app)
+      if (interrupted !== undefined) await progress.knowApp(interrupted) // it may be of another cluster
       const cure = isOther ? `: say --progress with another folder than ${folder}` : ''
       throw new CommandFailed('refused', (error as Error).message + cure)
     }
