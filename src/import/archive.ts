@@ -41,6 +41,8 @@ export interface Chat {
   /** Nobody writes there any more. */
   readonly isClosed: boolean
   readonly owner?: string
+  /** Only if another chat may have had its id before: when its oldest message was written, ms. Infinity: it has none. */
+  readonly since?: number
   readonly members: readonly string[]
 }
 

@@ -145,11 +145,21 @@ export class Importer {
 
   // --- chats ---
 
+  /** What the progress calls the chat. */
+  async #idOf({ id, kind, members, since = -Infinity }: Chat): Promise<string> {
+    // A chat of two belongs to its accounts. With a new one it is another chat, and gets all messages.
+    if (kind === 'two') return [id, ...this.#people.formerOf(members).toSorted()].join(' ')
+    // A channel that begins behind the end of a group may only have its name. Its members must not read that group.
+    for (let number = 1; ; number++) {
+      const numbered = number === 1 ? id : `${id} #${number}`
+      const { upTo } = await this.#deps.progress.chat(numbered)
+      if (upTo === undefined || upTo.at >= since) return numbered
+    }
+  }
+
   async #bringChat(old: Chat, ended: AbortSignal): Promise<void> {
     const { progress } = this.#deps
-    // A chat of two belongs to its accounts. With a new one it is another chat, and gets all messages.
-    const former = old.kind === 'two' ? this.#people.formerOf(old.members).toSorted() : []
-    const chat = { ...old, id: [old.id, ...former].join(' ') }
+    const chat = { ...old, id: await this.#idOf(old) }
     const { topic: group, guests } = chat.kind === 'group' ? await this.#groups.bring(chat) : {}
     let { upTo: end, topic = group } = await progress.chat(chat.id)
     for await (const message of this.#archive.messages(old)) {

@@ -166,6 +166,7 @@ class MattermostReader {
   readonly #direct = new Map<string, readonly string[]>()
   readonly #sorter: MessageSorter<SortedPost>
   readonly #counts = new Map<string, number>()
+  readonly #oldest = new Map<string, number>()
 
   constructor(sorter: MessageSorter<SortedPost>) {
     this.#sorter = sorter
@@ -202,6 +203,7 @@ class MattermostReader {
         isOpen: it.type === 'O',
         isClosed: (it.deleted_at ?? 0) > 0,
         members: this.#members.get(id) ?? [],
+        since: this.#oldest.get(id) ?? Infinity,
       }
     })
     const direct = [...this.#direct].map(([id, members]): Chat => {
@@ -258,6 +260,7 @@ class MattermostReader {
 
   /** Those with a type of the system tell who came, went or renamed something. */
   async #put(chat: string, sorted: SortedPost): Promise<void> {
+    this.#oldest.set(chat, Math.min(this.#oldest.get(chat) ?? Infinity, sorted.post.create_at))
     if (sorted.post.type?.startsWith('system_') === true) return
     this.#counts.set(chat, (this.#counts.get(chat) ?? 0) + 1)
     await this.#sorter.put(chat, sorted.post.create_at, sorted)

@@ -138,6 +138,31 @@ test('an account that two users of Mattermost might own goes to neither', async 
   expect(report).toMatchObject({ people: 0, messages: 0 })
 })
 
+test('a new channel of Mattermost with the name of an old one gets a group of its own', async () => {
+  const exported = (member: string, ...times: number[]): ExportFiles => {
+    const teams = [{ name: 't', channels: [{ name: 'c' }] }]
+    const post = { team: 't', channel: 'c', user: member, message: 'secret' }
+    const lines = [
+      { channel: { team: 't', name: 'c', type: 'P' } },
+      ...['xia', 'yan'].map((username) => ({
+        user: { username, teams: username === member ? teams : [] },
+      })),
+      ...times.map((at) => ({ post: { ...post, create_at: at } })),
+    ]
+    return { 'import.jsonl': lines.map((line) => JSON.stringify(line)).join('\n') }
+  }
+  const trial = await bring('namesake', exported('xia', 1_000))
+  for (const [times, messages] of [
+    [[], 0],
+    [[2_000], 1],
+    [[2_000, 3_000], 1],
+  ] as const) {
+    await bring('namesake', exported('yan', ...times))
+    expect(report).toMatchObject({ messages, leftOut: new Map() })
+    expect(await groupOf(trial['t:c'])).toMatchObject({ members: [trial['xia']], last: 1 })
+  }
+})
+
 test('the progress of one system takes no export of another', async () => {
   const users = ['nora', 'olga'].map((name, i) => ({ id: `N${i}`, name }))
   const here = await bring('systems', { 'users.json': users, 'channels.json': [] })
