@@ -24,6 +24,7 @@ export type AdminRefusal =
   | 'login-taken'
   | 'is-there'
   | 'made-anew'
+  | 'internal'
   | 'login-used'
   | 'external-id-used'
   | 'profile-runs'
@@ -171,6 +172,12 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     passing: false,
     says: (what) =>
       `${what} was made and deleted again during its restore, which took restored messages along. Restore it again`,
+  },
+  internal: {
+    status: 500,
+    passing: false,
+    says: (what) =>
+      `the node that leads has failed on ${what}, and its log says why. If that is "a row cannot be parsed", a topic or user can be deleted (flotilla topic delete, users delete) and then restored from a backup (flotilla backup restore with --topic or --user). Read docs/operating/running.md first`,
   },
   'login-used': {
     status: 409,
@@ -327,8 +334,9 @@ export function isAdminRefusal(code: unknown): code is AdminRefusal {
   return typeof code === 'string' && Object.hasOwn(adminRefusals, code)
 }
 
-/** For a request to users or topics that was not answered. `why`: as the edge says it. */
-export function refusalOfUnanswered(why: ErrorCode): ReturnType<typeof refusalOf> {
+/** For a request to users or topics that was not answered. `why`: as the edge says it. `what`: who was asked. */
+export function refusalOfUnanswered(why: ErrorCode, what: string): ReturnType<typeof refusalOf> {
+  if (why === 'internal') return refusalOf(why, what)
   const isNamed = why === 'queue-full' || why === 'no-owner' || why === 'disk-full'
   return refusalOf(isNamed ? why : 'no-answer')
 }

@@ -10,8 +10,11 @@ export async function orderFrom(
   entity: string,
   request: EntityRequest,
 ): Promise<AdminAnswer<EntityResponse>> {
-  const answer = await topics.order(entity, request)
+  let answer = await topics.order(entity, request)
+  // Each time some of its rows are gone, so this ends.
+  while (answer === 'more' && 'evenUnreadable' in request)
+    answer = await topics.order(entity, request)
   return answer instanceof Unanswered
-    ? refusalOfUnanswered(answer.why)
+    ? refusalOfUnanswered(answer.why, entity)
     : { ok: true, value: answer }
 }

@@ -140,7 +140,7 @@ export class People {
     if (claimed.value !== 'ok') return refusalOf('login-taken', login)
     // An earlier attempt has made the account, and its password was lost with the answer.
     const holder = key === undefined ? uid : await this.#holder(login)
-    if (holder instanceof Unanswered) return refusalOfUnanswered(holder.why)
+    if (holder instanceof Unanswered) return refusalOfUnanswered(holder.why, `the name ${login}`)
     if (holder !== uid) return this.resetPassword(login, admin)
     return { ok: true, value: { uid, login, password } }
   }
@@ -183,7 +183,8 @@ export class People {
 
   /** `forget`: later backups take the user out of older ones, too. */
   deleteUser(who: string, forget: boolean, by: Orderer): Promise<AdminAnswer<Changed>> {
-    return this.#change(who, { kind: 'close', ...by, ...(forget ? { forget } : {}) })
+    const order = { kind: 'close', ...by, evenUnreadable: true } as const
+    return this.#change(who, forget ? { ...order, forget } : order)
   }
 
   /** Everybody who is logged in with the old one is out. */
@@ -208,7 +209,7 @@ export class People {
   }
 
   deleteTopic(name: string, by: string): Promise<AdminAnswer<unknown>> {
-    return this.#toTopic(name, { kind: 'close-topic', admin: by })
+    return this.#toTopic(name, { kind: 'close-topic', admin: by, evenUnreadable: true })
   }
 
   /** Makes a member the owner of a group, whoever owns it now. */
@@ -244,6 +245,9 @@ export class People {
       const noted = await this.#note(by, 'read messages', topic, `from ${since}`)
       if (noted !== null) return noted
     }
+    // A page that fails does not say why.
+    const opened = await orderFrom(this.#deps.topics, topic, { kind: 'sessions' })
+    if (!opened.ok) return opened
     const page = await this.#deps.inspection.messages(topic, since, Number.MAX_SAFE_INTEGER)
     if (page === undefined) return refusalOf('no-owner')
     const last = page.at(-1)
@@ -260,7 +264,8 @@ export class People {
     const noted = await this.#note(by, 'read messages', from, 'scheduled')
     if (noted !== null) return noted
     const found = await scheduledOf(this.#deps.topics, from)
-    if (found instanceof Unanswered) return refusalOfUnanswered(found.why)
+    if (found instanceof Unanswered)
+      return refusalOfUnanswered(found.why, `${from} or one of their topics`)
     const value = found.messages.map((it) => seenScheduled(it.topic, { ...it, from }))
     return { ok: true, value }
   }
@@ -296,7 +301,7 @@ export class People {
 
   async #find(who: string): Promise<AdminAnswer<UserId>> {
     const uid = parseUserId(who) ?? (await this.#holder(who))
-    if (uid instanceof Unanswered) return refusalOfUnanswered(uid.why)
+    if (uid instanceof Unanswered) return refusalOfUnanswered(uid.why, `the name ${who}`)
     return uid === null ? refusalOf('no-such-user', who) : { ok: true, value: uid }
   }
 

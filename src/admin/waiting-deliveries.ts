@@ -73,7 +73,7 @@ export class WaitingDeliveries {
     const detail = `since ${new Date(since).toISOString()}`
     const entry: AuditEntry = { at, by, what: 'replay hooks', whom: node, detail }
     const noted = await topics.order(auditName(at), { kind: 'audit-add', entry })
-    if (noted instanceof Unanswered) return refusalOfUnanswered(noted.why)
+    if (noted instanceof Unanswered) return refusalOfUnanswered(noted.why, 'the audit log')
     const counts = await Promise.all(this.#deps.owned().map((it) => it.replay(since)))
     return { ok: true, value: { events: counts.reduce((sum, count) => sum + count, 0) } }
   }

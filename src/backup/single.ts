@@ -1,5 +1,6 @@
 import type { AccountFacts } from '../chat/ask.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
+import { ifReadable } from '../chat/row-bytes.ts'
 import { shownFiles } from '../chat/shown-files.ts'
 import { tables } from '../chat/tables.ts'
 import { TopicState } from '../chat/topic-state.ts'
@@ -18,6 +19,7 @@ import type { BackupManifest, Counts, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
+import { BackupUnusable } from './seal.ts'
 
 /** An account comes back with an empty list. So these are the topics that the user has been in since. */
 export type TopicsSince = Pick<AccountFacts, 'topics' | 'leftTopics'>
@@ -102,7 +104,7 @@ export class SingleRestore {
     if (user === undefined) return null
     const rows: Effect[] = []
     for await (const [, row] of this.#rowsOf([meTopic(user)])) rows.push(row)
-    const record = new UserRecord(rows.flatMap((row) => topicRowOf(row) ?? []))
+    const record = parsed(user, () => new UserRecord(rows.flatMap((row) => topicRowOf(row) ?? [])))
     const { account } = record
     if (account === null || account.state === 'del') return null
     const name = account.login === undefined ? undefined : await this.#login(account.login)
@@ -230,6 +232,14 @@ export class SingleRestore {
   }
 }
 
+function parsed<T>(name: string, parse: () => T): T {
+  const found = ifReadable(parse)
+  if (found !== undefined) return found
+  throw new BackupUnusable(
+    `in this backup a row of ${name} cannot be parsed. Name one from before that fault: flotilla backup list`,
+  )
+}
+
 interface Choice {
   isWanted(state: TopicState): boolean
   /** Rejects, unless the others shall go on without this topic. */
@@ -297,10 +307,8 @@ class OpenTopic {
   }
 
   #open(): TopicState {
-    const state = new TopicState(
-      this.name,
-      this.#small.flatMap((row) => topicRowOf(row) ?? []),
-    )
+    const rows = this.#small.flatMap((row) => topicRowOf(row) ?? [])
+    const state = parsed(this.name, () => new TopicState(this.name, rows))
     this.#state = state
     this.#isWanted = state.live && this.#deps.isWanted(state)
     return state

@@ -5,6 +5,12 @@ interface Repeatable {
   readonly key?: string
 }
 
+/** A deletion. */
+export interface Forcible {
+  /** Also if rows cannot be parsed; only operators say so. Then the answer may be 'more': ask again. Owners up to 0.3.0 ignore it. */
+  readonly evenUnreadable?: true
+}
+
 /** What is done to an account from outside. `admin`: who did it, for the audit log. */
 export type AccountOrder =
   /** User: revokes all sessions and tokens issued so far, except the session `by`. → new serial */
@@ -24,7 +30,8 @@ export type AccountOrder =
    * User: an administrator deletes the account. `forget`: backups must forget it, too. A deleted one can still be
    * forgotten. → boolean
    */
-  | (Repeatable & { readonly kind: 'close'; readonly admin: string; readonly forget?: true })
+  | (Repeatable &
+      Forcible & { readonly kind: 'close'; readonly admin: string; readonly forget?: true })
   /**
    * User: somebody else wants the login name. The account is removed if its user should have proved an address
    * long ago. → boolean: it was removed

@@ -1,6 +1,6 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { AccountOrder } from './account-order.ts'
+import type { AccountOrder, Forcible } from './account-order.ts'
 import type { CodeRequest, RightCode } from './proved-addresses.ts'
 import type { OwnColumns, ShownColumns } from './columns.ts'
 import type { AuthLevel, Json, Repeat, SessionId, TopicRules, UserCard } from './command.ts'
@@ -114,7 +114,7 @@ export type EntityRequest =
       readonly more?: readonly number[]
       readonly admin: string
     }
-  | { readonly kind: 'close-topic'; readonly admin: string }
+  | ({ readonly kind: 'close-topic'; readonly admin: string } & Forcible)
   /** Group: an administrator makes a member its owner. → boolean | 'no-member' */
   | { readonly kind: 'give-topic'; readonly to: UserId; readonly admin: string }
   /** Audit log: adds an entry. → true */

@@ -118,7 +118,8 @@ export class Name implements Entity {
   #move(ask: Extract<EntityRequest, { kind: 'login-move' }>): EntityResult {
     const { uid, level, secret, by } = ask
     if (this.#held !== null && this.#held.holder !== uid) return respond('taken')
-    if (this.#held !== null) return respond('ok')
+    // A restore goes on: an account that could not be parsed was deleted without giving up its names.
+    if (this.#held !== null && by !== '') return respond('ok')
     this.#set({ holder: uid, secret, level })
     const basic = loginNameOf('')
     const name = this.name.startsWith(basic)

@@ -1,23 +1,21 @@
 import type { Entity, Row } from '../chat/entity.ts'
 import { endOfStep, openEntity, openInSteps } from '../chat/open.ts'
-import { respond } from '../chat/replies.ts'
+import { remainsOf } from '../chat/remains.ts'
+import type { Remains } from '../chat/remains.ts'
+import { tables } from '../chat/tables.ts'
 import { NewerFormat } from '../errors.ts'
-import type { GroupId } from '../ids/group-id.ts'
-import type { Logger, Timers } from '../ports.ts'
+import type { Timers } from '../ports.ts'
 import { StoreBroken } from '../store/store.ts'
 import type { Slot } from './entity-cache.ts'
 import type { PartitionMeters } from './meters.ts'
 import type { PartitionDeps } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
-
-/** Thrown for each request to an entity whose rows cannot be parsed. Nothing has changed. */
-export class Unreadable extends Error {
-  override readonly name = 'Unreadable'
-}
+import { StandIn } from './stand-in.ts'
 
 const cure =
   'compare GET /v1/digest of the replicas of this partition: if only this node differs, replace it; ' +
-  'otherwise report this line as a bug (docs/operating/running.md, "A row that cannot be parsed")'
+  'otherwise report this line as a bug; a topic or user can be deleted, and then restored from a backup ' +
+  '(docs/operating/running.md, "A row that cannot be parsed")'
 
 /** Opens the entities of one partition. One whose rows cannot be parsed harms no other. */
 export class EntityOpener {
@@ -51,33 +49,24 @@ export class EntityOpener {
         { partition: id, entity: slot.name, error: String(error), cure },
         'a row cannot be parsed: all requests to this entity are refused',
       )
-      return unreadable(slot.name, id, logger)
+      return new StandIn(slot.name, await this.#remains(slot, isWanted), id, logger)
     }
   }
-}
 
-/**
- * Stands in memory in the place of the entity, so that its rows are not read again for each request. It drops the messages of
- * other partitions: a refused one would come again, and hold up all behind it. The log tells of the 1st, 10th, 100th and so on.
- */
-function unreadable(name: string, partition: GroupId, logger: Logger): Entity {
-  const refuse = (): never => {
-    throw new Unreadable(name)
-  }
-  let lost = 0
-  let nextLogged = 1
-  const drop: Entity['fact'] = ({ kind }) => {
-    if (++lost === nextLogged) {
-      nextLogged *= 10
-      logger.error(
-        { partition, entity: name, fact: kind, lost },
-        'a row cannot be parsed: messages from other partitions to this entity are lost',
-      )
+  /** Null also if a newer version has written one of the rows: that one must not be taken for rubbish. */
+  async #remains({ name, key }: Slot, isWanted: () => boolean): Promise<Remains | null> {
+    const { clock, timers } = this.#deps
+    const end = (reverse: boolean): Promise<Row[]> =>
+      this.#rows.read(key, tables.messages, tables.messages + 1, { limit: 1, reverse })
+    try {
+      const rows = await this.#rows.belowMessages(key)
+      const ends = [...(await end(false)), ...(await end(true))]
+      return isWanted() ? await inTurns(remainsOf(name, { rows, ends }, clock.now()), timers) : null
+    } catch (error) {
+      if (error instanceof StoreBroken) throw error
+      return null
     }
-    return respond(null)
   }
-  const rules = { evaluate: refuse, ask: refuse, fact: drop }
-  return { name, ...rules, takeWrites: () => [], weight: () => 512 }
 }
 
 /**
@@ -86,7 +75,10 @@ function unreadable(name: string, partition: GroupId, logger: Logger): Entity {
  */
 async function entityFrom(name: string, rows: readonly Row[], timers: Timers): Promise<Entity> {
   if (endOfStep(rows, 0) === rows.length) return openEntity(name, rows)
-  const steps = openInSteps(name, rows)
+  return inTurns(openInSteps(name, rows), timers)
+}
+
+async function inTurns<T>(steps: Generator<void, T>, timers: Timers): Promise<T> {
   for (;;) {
     const step = steps.next()
     if (step.done === true) return step.value

@@ -171,7 +171,7 @@ export class PartitionRows {
    * to be sent again. `now`: ms.
    */
   async readEntity(entity: Uint8Array, now: number): Promise<Row[]> {
-    const rows = await this.#belowMessages(entity)
+    const rows = await this.belowMessages(entity)
     if (!rows.some((row) => row.table === tables.producer)) return rows // nobody has published here
     const head = rows.find((row) => row.table === tables.self && row.key.length === 0)
     if (head === undefined || decodeHead(head.value).touched + repeatMs <= now) return rows
@@ -185,7 +185,7 @@ export class PartitionRows {
   }
 
   /** Nobody writes them meanwhile: the entity is not open. */
-  async #belowMessages(entity: Uint8Array): Promise<Row[]> {
+  async belowMessages(entity: Uint8Array): Promise<Row[]> {
     const rows: Row[] = []
     await this.#inSteps(tableRange(entity, 0, tables.messages), (row) => rows.push(this.#row(row)))
     return rows

@@ -36,13 +36,14 @@ export function world(deliveries: DeliveryOptions | null = null) {
   const log: Entry[] = []
   const told: string[] = []
   const reads: ((index: number | null) => void)[] = []
-  const state = { refuse: '' }
+  /** `carries`: the messages of its outbox arrive. */
+  const state = { refuse: '', carries: false }
   /** By the name of the histogram. */
   const observed = new Map<string, number[]>()
   /** By the name of the counter. */
   const counted = new Map<string, number>()
   const errors: object[] = []
-  const partition = new Partition({
+  const partition: Partition = new Partition({
     id: 1,
     group: {
       propose(data, term) {
@@ -93,7 +94,8 @@ export function world(deliveries: DeliveryOptions | null = null) {
       sessions: () => 0,
       isHere: () => false,
     },
-    carry: (_target, _messages, done) => done(null),
+    carry: (_target, messages, done) =>
+      state.carries ? partition.receiveOutbox(1, messages, done, () => {}) : done(null),
     deliveries,
   })
   const run = async (): Promise<void> => {

@@ -1,3 +1,4 @@
+import { AdminRefused } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
 import { ClusterChange } from '../cluster/change-cluster.ts'
 import { findCluster } from '../cluster/find-cluster.ts'
@@ -14,4 +15,14 @@ export function askPeople<T>(
   request: (admin: AdminClient) => Promise<T>,
 ): Promise<T> {
   return new ClusterChange(findCluster(where), silent).ask(request)
+}
+
+/** What administrators see of a topic or user. Null: it cannot be read, which need not keep them from deleting it. */
+export function lookAt<T>(where: Whereabouts, path: readonly string[]): Promise<T | null> {
+  return askPeople(where, (admin) =>
+    admin.people<T>('GET', path).catch((error: unknown) => {
+      if (error instanceof AdminRefused && error.code === 'internal') return null
+      throw error
+    }),
+  )
 }

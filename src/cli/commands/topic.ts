@@ -8,7 +8,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { print, printJson, printList, printTable, say } from '../output.ts'
-import { askPeople, jsonOption } from './people-call.ts'
+import { askPeople, jsonOption, lookAt } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
 import type { PeopleArguments } from './people-call.ts'
@@ -149,7 +149,7 @@ const deleteCommand: CommandModule<object, OneTopic & { yes?: boolean }> = {
     if (yes !== true) {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${name}, add --yes`)
     }
-    await askPeople(where, (admin) => admin.people('GET', ['topics', name]))
+    await lookAt(where, ['topics', name])
     await askPeople(where, async (admin) => {
       try {
         await admin.people('DELETE', ['topics', name])

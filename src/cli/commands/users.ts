@@ -11,7 +11,7 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { eraseCommand } from './erase-user.ts'
-import { askPeople, jsonOption } from './people-call.ts'
+import { askPeople, jsonOption, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { print, printJson, printList, ProgressLine, say } from '../output.ts'
 
@@ -85,7 +85,7 @@ export function userCommand(
       }
       const { method, path, body } = action
       // A deleted user has no login name any more by which a repetition could find them.
-      const { uid } = await askPeople(where, (a) => a.people<AccountFacts>('GET', ['users', who]))
+      const uid = (await lookAt<AccountFacts>(where, ['users', who]))?.uid ?? who
       const key = randomUUID()
       const { changed } = await askPeople(where, (admin) =>
         admin.people<Changed>(method, ['users', uid, ...path], { body, key }),
