@@ -142,15 +142,14 @@ export function readRecord(
   const isWhole = crc32(from.subarray(at + crcFrom, at + bytes)) === from.readUInt32LE(at + 4)
   if (!isWhole) return null
   // The checksum is right, so writeRecord wrote what follows.
-  const own = Buffer.from(from.subarray(at, at + bytes))
-  return { record: decode(own), bytes }
+  return { record: decode(from.subarray(at, at + bytes)), bytes }
 }
 
-function decode(own: Buffer): LogRecord {
-  const view = new DataView(own.buffer, own.byteOffset, own.byteLength)
-  const kind = recordKinds[own[10] as number]
-  if (kind === undefined) throw new RangeError(`record kind ${own[10]} is of a newer version`)
-  const parts = own[11] as number
+function decode(bytes: Buffer): LogRecord {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  const kind = recordKinds[bytes[10] as number]
+  if (kind === undefined) throw new RangeError(`record kind ${bytes[10]} is of a newer version`)
+  const parts = bytes[11] as number
   const count = view.getUint32(12, true)
   let at = headBytes
   let hardState: HardState | null = null
@@ -171,7 +170,8 @@ function decode(own: Buffer): LogRecord {
   }
   const confs: ConfAt[] = []
   if ((parts & part.confs) !== 0) at = readConfs(confs, view, at)
-  const entries = count > 0 ? readEntries(count, own, view, at) : []
+  // Small copies share their memory, so the copy of a filler would stay as long as the entries beside it.
+  const entries = count > 0 ? readEntries(count, Buffer.from(bytes), view, at) : []
   return { kind, group: view.getUint16(8, true), hardState, marker, owed, confs, entries }
 }
 

@@ -196,6 +196,22 @@ test('entries that were released leave memory, and come back from the disk, many
   await rm(dir, { recursive: true })
 })
 
+test('entries that a start has read keep no fillers in memory', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'flotilla-fillers-'))
+  const before = await SegmentedLog.open(dir, options)
+  for (const entry of run(1, 200, 1)) {
+    await store(before, 1, { hardState: state(1, 1, 0), entries: [entry] })
+  }
+  await before.close()
+  const log = await SegmentedLog.open(dir, options)
+  const entries = log.group(1).entries(1, 201, Infinity)
+  await log.close()
+  await rm(dir, { recursive: true })
+  let kept = 0
+  for (const { byteLength } of new Set(entries.map(({ data }) => data.buffer))) kept += byteLength
+  expect(kept).toBeLessThan(200 * 1_024)
+})
+
 test('what other groups wrote between two entries is not read with them, unless it is little', async () => {
   const disk = new FaultyDisk()
   const reads: number[] = []
