@@ -72,7 +72,7 @@ export type EntityRequest =
     }
   /**
    * Login name: a user who had another one takes it, with a new password. Revokes as `revoke` does.
-   * → 'ok' (also if it is theirs already) | 'taken'
+   * → 'ok' (also if it is theirs already: then its password stays) | 'taken'
    */
   | {
       readonly kind: 'login-move'

@@ -120,7 +120,8 @@ export class Name implements Entity {
     if (this.#held !== null && this.#held.holder !== uid) return respond('taken')
     // A restore goes on: an account that could not be parsed was deleted without giving up its names.
     if (this.#held !== null && by !== '') return respond('ok')
-    this.#set({ holder: uid, secret, level })
+    // The password that the name has is never older than that of a backup.
+    this.#set({ holder: uid, secret: this.#held?.secret ?? secret, level })
     const basic = loginNameOf('')
     const name = this.name.startsWith(basic)
       ? { login: this.name.slice(basic.length) }

@@ -149,6 +149,19 @@ test.each([
   expect(await order(ben, { kind: 'serial' })).toBeGreaterThan(4) // no old token counts again
 })
 
+test('to finish the restore of such an account leaves a password that was set since', async () => {
+  const { operator, backup, order } = await scene(ben, cut(tables.self, new Uint8Array(0)))
+  const rows = backup.get(ben)!
+  await operator.deleteUser('ben', false, { admin })
+  // The restore is broken off here. The name was never given up, so Ben can log in.
+  await order(ben, { kind: 'restore-account', rows, claimed: [], admin })
+  expect(await order(login, { kind: 'login-change', uid: ben, secret: 'new', by: 's' })).toBe('ok')
+
+  await operator.restorations.resumeAccount(ben, rows, backup.get(login)![0]!.value)
+  expect(await operator.account('ben')).toMatchObject({ value: { login: 'ben' } })
+  expect(await order(login, { kind: 'login-find' })).toMatchObject({ secret: 'new' })
+})
+
 test('very many such rows go in several entries, and no owner opens the topic in between', async () => {
   const many = Array.from({ length: 2 * maxRemovals + 1 }, (_, i) => ({
     table: tables.member,
