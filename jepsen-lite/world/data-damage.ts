@@ -41,10 +41,13 @@ export function damage(folder: string, random: Random, kind: DamageKind): string
     rmSync(path)
     return `${name} removed`
   }
-  const at = random.below(written)
+  const bytes = readFileSync(path)
+  let at = random.below(written)
+  // Most of a quiet log is zeroes already.
+  while (kind === 'zero' && bytes[at] === 0) at++
   const file = openSync(path, 'r+')
   if (kind === 'flip') {
-    const byte = readFileSync(path)[at] ?? 0
+    const byte = bytes[at] ?? 0
     writeSync(file, Buffer.from([byte ^ (1 << random.below(8))]), 0, 1, at)
   } else {
     const from = at - (at % sectorBytes)

@@ -151,6 +151,19 @@ test.for(['flip', 'zero', 'truncate'] as const)(
   },
 )
 
+test('a sector that is zeroed held something, although a log is mostly fillers', () => {
+  const data = join(folder, 'damage-fillers')
+  mkdirSync(data)
+  const path = join(data, '0000000000000001.seg')
+  const frame = Buffer.concat([Buffer.alloc(300, 7), Buffer.alloc(4096 - 300)])
+  const bytes = Buffer.concat([frame, frame, frame, frame])
+  for (let seed = 0; seed < 20; seed++) {
+    writeFileSync(path, bytes)
+    damage(data, new Prng(seed), 'zero')
+    expect(readFileSync(path).equals(bytes)).toBe(false)
+  }
+})
+
 test('a file may go as a whole, and what the server set aside stays', () => {
   const data = join(folder, 'damage-remove')
   mkdirSync(join(data, 'damaged-then', 'log'), { recursive: true })
