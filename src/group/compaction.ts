@@ -3,6 +3,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { Clock, Counter, Gauge, Metrics } from '../ports.ts'
 import type { Index, RaftId } from '../raft/entry.ts'
 import type { PeerStatus } from '../raft/status.ts'
+import { unwatchedSpace } from '../store/free-space.ts'
 import type { Log } from '../store/log.ts'
 import type { Group } from './group.ts'
 
@@ -18,7 +19,7 @@ const calmGapMs = 5_000
  * does not wait for it.
  */
 const patience = 4
-/** With more segments the log does not wait for a follower that needs the oldest one. */
+/** With more segments, or on a full disk, the log does not wait for a follower that needs the oldest one. */
 const maxSegmentsForFollowers = 32
 /** A follower that gets no further behind its snapshot for so long counts like any other, ms. */
 const stalledMs = 30_000
@@ -44,6 +45,7 @@ interface Refill {
  */
 export class Compaction {
   readonly #log: Log
+  readonly #space: { readonly isFull: boolean }
   readonly #sync: () => Promise<void>
   readonly #clock: Clock
   readonly #every: number
@@ -63,6 +65,7 @@ export class Compaction {
 
   constructor(deps: {
     log: Log
+    space?: { readonly isFull: boolean }
     sync: () => Promise<void>
     clock: Clock
     every: number
@@ -71,6 +74,7 @@ export class Compaction {
     metrics: Metrics
   }) {
     this.#log = deps.log
+    this.#space = deps.space ?? unwatchedSpace
     this.#sync = deps.sync
     this.#clock = deps.clock
     this.#every = deps.every
@@ -152,7 +156,8 @@ export class Compaction {
     const isLong = heldBy(group) >= this.#every
     const half = isLong ? group.appliedIndex - Math.floor(this.#every / 2) : 0
     const target = Math.max(half, Math.min(pinnedTo, group.appliedIndex))
-    const isCrowded = pinnedTo > 0 && this.#log.stats().segments > maxSegmentsForFollowers
+    const isCrowded =
+      pinnedTo > 0 && (this.#space.isFull || this.#log.stats().segments > maxSegmentsForFollowers)
     const needed = this.#neededFrom(group, isCrowded ? pinnedTo : 0)
     this.#held.set(Math.max(0, target - needed))
     return Math.min(target, needed)

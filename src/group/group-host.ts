@@ -43,7 +43,7 @@ export interface GroupHostDeps {
   readonly peers: PeerPort
   /** Without it no snapshot can be sent, and logs keep what any live follower needs. */
   readonly bulk?: BulkPort
-  /** While it is full, no snapshot is taken in. Missing: it never is. */
+  /** While it is full, no snapshot is taken in, and no old segment is kept for a follower. Missing: it never is. */
   readonly space?: { readonly isFull: boolean }
   readonly options?: Partial<GroupOptions>
   /** Called once. The process must end, because the state of a group can no longer be trusted. */
@@ -97,21 +97,19 @@ export class GroupHost {
       ticks: () => this.#ticker.now,
     })
     this.#meters = hostMeters(deps.metrics)
-    const { log, logger, metrics, store, clock } = deps
+    const { log, logger, store } = deps
     const guard = (task: () => void): void => this.#guard(task)
     const bytesPerSecond = options.snapshotBytesPerSecond
     this.#sink = new SnapshotSink({ ...deps, guard })
     const isExchanging = (id: GroupId): boolean => this.#sink.isInstalling(id)
     this.#source = new SnapshotSource({ ...deps, bytesPerSecond, guard, isExchanging })
     this.#compaction = new Compaction({
-      log,
+      ...deps,
       sync: () => store.sync(),
-      clock,
       every: options.compactEvery,
       canSnapshot: deps.bulk !== undefined,
       // The store has called its own onFatal. Here the log is merely not cut.
       onError: (error) => logger.error({ error: String(error) }, 'the store could not be synced'),
-      metrics,
     })
     if (log.lostTail)
       logger.error(

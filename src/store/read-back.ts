@@ -14,8 +14,8 @@ import type { SegmentChain } from './segment-chain.ts'
 const maxReadBackBytes = 1024 * 1024
 /** Records that lie within so many bytes are read together: each read waits for the disk. */
 const maxSpanBytes = 256 * 1024
-/** But not if more than this lies between two of them, bytes: each group would read those of all others. */
-const maxGapBytes = 8 * 1024
+/** But not if more than this lies between two of them, bytes: each group would read those of all others. A frame has 4 KiB at least. */
+const maxGapBytes = 32 * 1024
 
 /** A part of a segment that was read. */
 interface Span {

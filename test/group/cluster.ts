@@ -31,6 +31,8 @@ export interface ClusterOptions {
   readonly syncMs?: number
   readonly group?: Partial<GroupOptions>
   readonly bulk?: boolean
+  /** Of the disks of all nodes. */
+  readonly space?: { readonly isFull: boolean }
   /** Instead of a log in memory. */
   readonly openLog?: (node: RaftId) => Promise<Log>
   readonly voters?: readonly RaftId[]
@@ -124,6 +126,7 @@ export class Cluster {
       metrics: this.#options.metrics ?? noMetrics,
       peers: this.#port(id),
       ...(bulk === false ? {} : { bulk: { openBulk: (to, header) => this.#bulk(id, to, header) } }),
+      space: this.#options.space ?? { isFull: false },
       options,
       onFatal: (error) => fatal.push(error),
     })

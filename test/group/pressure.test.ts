@@ -68,14 +68,17 @@ test('a group that has been idle since the start of its node does not keep the s
   cluster.stop()
 })
 
-test('a follower that is down does not keep any number of segments', async () => {
+test.for([
+  { isFull: false, most: 34 },
+  { isFull: true, most: 6 },
+])('a follower that is down keeps at most $most segments; full disk: $isFull', async (it) => {
   const open = (): Promise<SegmentedLog> => SegmentedLog.openOn(new FaultyDisk(), options)
-  const cluster = await Cluster.start({ openLog: open, groups: [1, 2] })
+  const cluster = await Cluster.start({ openLog: open, groups: [1, 2], space: it })
   await cluster.write('first')
   cluster.kill((await cluster.elected()).id === 1 ? 2 : 1)
   await cluster.write('it misses this one')
   await keepBusy(cluster)
-  for (const node of cluster.up) expect(node.log.stats().segments).toBeLessThanOrEqual(34)
+  for (const node of cluster.up) expect(node.log.stats().segments).toBeLessThanOrEqual(it.most)
   expect(cluster.fatal).toEqual([])
   cluster.stop()
 })

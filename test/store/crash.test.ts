@@ -240,6 +240,22 @@ test('STORE-3, STORE-8: a loss of power, also after a kill, leaves a prefix of t
   expect(above).toBeGreaterThan(16)
 })
 
+test('STORE-8: a loss of power that spoils both slots of a mark leaves the other file', async () => {
+  for (let turn = 0; turn < 6; turn++) {
+    const disk = new FaultyDisk()
+    disk.sectorBytes = 4_096
+    const mark = await HighWater.create(disk, Buffer.alloc(8))
+    await mark.save({ ceiling: 16 })
+    void mark.save({ ceiling: 32 })
+    await pass(turn)
+    const left = disk.crash(
+      () => true,
+      () => 0.5,
+    )
+    expect((await HighWater.open(left))?.mark.ceiling).toBeGreaterThanOrEqual(16)
+  }
+})
+
 test('the log on disk and the one in memory tell the same', async () => {
   const timers = {
     after: () => () => {},

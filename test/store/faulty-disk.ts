@@ -11,7 +11,8 @@ interface Content {
 
 /** A directory in memory that can fail, and that forgets what was not synced. Writes end with the turn. */
 export class FaultyDisk implements Disk {
-  readonly sectorBytes = 64
+  /** Small, so that small segments hold many frames. */
+  sectorBytes = 64
   #files = new Map<string, Content>()
   #durableNames = new Map<string, Content>()
   #locked = false
