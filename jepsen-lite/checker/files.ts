@@ -1,7 +1,6 @@
 import { endTime } from '../operations.ts'
 import type { Operation } from '../operations.ts'
 import type { Checker } from './checker.ts'
-import { nodesOut } from './cluster-states.ts'
 import { Findings } from './verdict.ts'
 
 /** What `upload` and `fetch` tell: a file by its path, and its content by size and hash. */
@@ -25,7 +24,7 @@ export const files: Checker = {
     }
     const nodes = new Set(history.named('fetch').map(({ invoke }) => invoke.node))
     // Nobody can ask a node that is gone for good. What it said before still counts.
-    for (const node of nodesOut(history)) nodes.delete(node)
+    for (const { f, node } of history.facts) if (f === 'out' || f === 'removed') nodes.delete(node)
     const served = new Set<string>()
     for (const fetched of history.named('fetch')) {
       const found = toldBy(fetched)

@@ -244,12 +244,12 @@ export class LocalWorld implements World {
     const facts = await Promise.all(this.#holders.map((node) => node.facts(about)))
     if (!final) return facts.flat()
     const logs = [...this.#byName.values(), ...this.#former].flatMap((node) => node.logFacts())
-    const gone = [...this.out].map((node): OpDraft => ({
-      process: 'observer',
-      type: 'ok',
-      f: 'out',
-      node,
-    }))
+    const removed = this.#former.map(({ name }) => name).filter((name) => !this.#byName.has(name))
+    const seen = { process: 'observer', type: 'ok' } as const
+    const gone = [
+      ...[...this.out].map((node) => ({ ...seen, f: 'out', node })),
+      ...removed.map((node) => ({ ...seen, f: 'removed', node })),
+    ]
     return [...facts.flat(), ...gone, ...(await settledDigests(this.#holders)), ...logs]
   }
 

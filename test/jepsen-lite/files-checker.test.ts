@@ -24,6 +24,11 @@ table(files, [
     [],
   ],
   [
+    'or has left the cluster',
+    [...upload(), ...atFour(fetched({ url: '/a' }, 'fail')), { ...fourIsOut, f: 'removed' }],
+    [],
+  ],
+  [
     'and had lost it before',
     [...upload(), ...atFour(fetched({ url: '/a', absent: true })), fourIsOut],
     ['lost-file'],
