@@ -32,6 +32,8 @@ export interface LocalNodeOptions {
 const adminDeadlineMs = 1_000
 /** Lines that a node leaves behind when it ends. */
 const lastLines = 6
+/** The last words of a node that could not join for lack of space. One that has joined must wait instead. */
+export const noRoomToJoin = /joining through [^|]*\| flotilla: ENOSPC[^|]*$/
 
 /** One node of the local world: its process, its doors, its disk and its clock. */
 export class LocalNode {
@@ -136,7 +138,7 @@ export class LocalNode {
     this.#allowFromNow()
   }
 
-  /** It is being removed, and may say so when it ends, whatever else happens to it meanwhile. */
+  /** It is being removed, or may fail to join, and may say so when it ends, whatever else happens to it meanwhile. */
   allowFarewell(words: RegExp): void {
     this.#always.push(words)
     this.#allowFromNow()

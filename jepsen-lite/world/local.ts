@@ -20,7 +20,7 @@ import { tryImpostor } from './impostor.ts'
 import { LocalAdministrator } from './local-administrator.ts'
 import type { JoinAddresses, JoiningNode } from './local-administrator.ts'
 import { LocalBackups } from './local-backups.ts'
-import { LocalNode } from './local-node.ts'
+import { LocalNode, noRoomToJoin } from './local-node.ts'
 import { findFiles } from './found-file.ts'
 import type { FoundFiles } from './found-file.ts'
 import { adminsOf, locateBy, rolesOf } from './roles.ts'
@@ -299,6 +299,7 @@ export class LocalWorld implements World {
     const data = join(this.#options.folder.nodes, name)
     if (former) rmSync(data, { recursive: true, force: true })
     const node = await this.#add(addresses, how({ ...addresses, data }))
+    node.allowFarewell(noRoomToJoin)
     await this.#joinLinks()
     if (!this.edges.includes(name)) {
       this.nodes.push(name)

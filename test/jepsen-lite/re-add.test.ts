@@ -11,7 +11,7 @@ import type { Fault, Nemesis } from '../../jepsen-lite/nemesis/nemesis.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { LinkProxy } from '../../jepsen-lite/proxy/link-proxy.ts'
 import { comeBack } from '../../jepsen-lite/world/come-back.ts'
-import { LocalNode } from '../../jepsen-lite/world/local-node.ts'
+import { LocalNode, noRoomToJoin } from '../../jepsen-lite/world/local-node.ts'
 import { ChangeRefused } from '../../jepsen-lite/world/world.ts'
 import type { Administrator, ImpostorEnd } from '../../jepsen-lite/world/world.ts'
 import { ToyWorld } from './toy-world.ts'
@@ -161,6 +161,19 @@ test('a node under removal may say so when it ends, and of damage meanwhile, too
   expect(await said('removed', healed)).toBe(0)
   expect(await said('EIO', healed)).toBe(2)
   expect(await said('damaged', removedThenFailed)).toBe(2)
+})
+
+test.for([
+  { between: '', problems: 0 },
+  { between: 'joined as n1\n', problems: 1 },
+])('a full disk may end a node only before it has joined: $between', async (it) => {
+  const says = `joining through 127.0.0.1:9 as n1\n${it.between}flotilla: ENOSPC: no space left`
+  const node = await nodeAt(`console.log(${JSON.stringify(says)}); process.exit(1)`, '127.0.0.1:9')
+  node.allowFarewell(noRoomToJoin)
+  await comeBack(node)
+  expect(problemsOf(node)).toHaveLength(it.problems)
+  await node.close()
+  rmSync(join(folder, 'n1.log'))
 })
 
 test('another node of the same name and log has another life, and answers only for its own words', async () => {
