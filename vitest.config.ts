@@ -24,6 +24,7 @@ export default defineConfig({
     hookTimeout: 60_000,
     maxWorkers: 2,
     reporters: ['default'],
+    setupFiles: 'PROPERTY_SEED' in process.env ? ['test/property-seed.ts'] : [],
     projects: [
       {
         extends: true,
