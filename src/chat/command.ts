@@ -109,6 +109,8 @@ export interface UserCard extends Readonly<ShownColumns> {
   /** Tokens with another serial are revoked. */
   readonly serial: number
   readonly level: AuthLevel
+  /** The login name; empty if the user has none. Missing: a node of 0.3.0 or older has answered. */
+  readonly login?: string
   /** Methods by which the user must still prove an address. Missing: none. */
   readonly unproved?: readonly string[]
   /** The user is in so many topics that others may not add them to more groups. */

@@ -231,6 +231,7 @@ export class User implements Entity {
       ...(seen === null ? {} : { seen }),
       serial: account.serial,
       level: account.level,
+      login: account.login ?? '',
       ...(missing.length === 0 ? {} : { unproved: missing }),
       ...(this.#record.topics < maxInvited ? {} : { isFull: true }),
     }

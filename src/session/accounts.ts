@@ -104,6 +104,14 @@ export function loginKey(login: string): string {
 }
 
 /**
+ * True if a login name leads to an account that has another one. The account decides: a name that the user has given up is
+ * freed only a moment later, and one that stood in a row that could not be parsed never is.
+ */
+export function hasOtherLogin(card: UserCard | null | undefined, login: string): boolean {
+  return (card?.login ?? login) !== login
+}
+
+/**
  * To be called when a password was right and the card has been read. The password may have changed during the check, and the
  * card may be newer than the password: then the answer is `changed`. Null: it is still the same.
  */

@@ -1,6 +1,13 @@
 import type { AuthLevel, UserCard } from '../chat/command.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { cardOf, cardSoon, isLoginRecord, loginKey, refuseOldPassword } from './accounts.ts'
+import {
+  cardOf,
+  cardSoon,
+  hasOtherLogin,
+  isLoginRecord,
+  loginKey,
+  refuseOldPassword,
+} from './accounts.ts'
 import { cures } from './cures.ts'
 import { personOf } from './login-providers.ts'
 import { isRefusal, refusal } from './refusal.ts'
@@ -66,6 +73,7 @@ async function basic(
   if (typeof isGood === 'string') return refusal(isGood)
   if (!isGood || record === undefined) return refusal('auth-failed')
   const card = await cardSoon(deps, record.uid)
+  if (hasOtherLogin(card, login)) return refusal('auth-failed')
   const refused = await refuseOldPassword(deps, login, record, refusal('auth-failed'))
   return refused ?? personBehind(card, record.level, login)
 }

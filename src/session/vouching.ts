@@ -4,7 +4,7 @@ import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { UserCard } from '../chat/command.ts'
-import { cardOf, cardSoon, isLoginRecord } from './accounts.ts'
+import { cardOf, cardSoon, hasOtherLogin, isLoginRecord } from './accounts.ts'
 import { nobodysPassword } from './password.ts'
 import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -84,6 +84,7 @@ export class Vouching {
   #issue(card: UserCard | null | undefined, login: string): { token: string } | Refusal {
     if (card === undefined) return refusal('no-owner')
     if (card === null) return refusal('user-not-found')
+    if (login !== '' && hasOtherLogin(card, login)) return refusal('user-not-found')
     const { uid, serial } = card
     // Administrators log in with their password.
     const level = lowerLevel('auth', card.level)

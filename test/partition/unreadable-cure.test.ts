@@ -146,6 +146,7 @@ test.each([
   expect(await restore()).toMatchObject(ok)
   await newOwner()
   expect(await operator.account('ben')).toMatchObject({ value: { state: 'ok', login: 'ben' } })
+  expect(await order(ben, { kind: 'card' })).toMatchObject({ login: 'ben' }) // no other name opens it
   expect(await order(ben, { kind: 'serial' })).toBeGreaterThan(4) // no old token counts again
 })
 
@@ -153,7 +154,7 @@ test('to finish the restore of such an account leaves a password that was set si
   const { operator, backup, order } = await scene(ben, cut(tables.self, new Uint8Array(0)))
   const rows = backup.get(ben)!
   await operator.deleteUser('ben', false, { admin })
-  // The restore is broken off here. The name was never given up, so Ben can log in.
+  // The restore is broken off here. The name was never given up, and nodes of 0.3.0 let Ben log in with it.
   await order(ben, { kind: 'restore-account', rows, claimed: [], admin })
   expect(await order(login, { kind: 'login-change', uid: ben, secret: 'new', by: 's' })).toBe('ok')
 

@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { realSystem } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { Codes } from '../../src/session/codes.ts'
+import type { SessionDeps } from '../../src/session/session-deps.ts'
+import { Vouching } from '../../src/session/vouching.ts'
 import { TestClient, TestEdge } from './edge-fixture.ts'
 
 const { clock } = realSystem(() => {})
@@ -282,6 +284,20 @@ describe('an existing account', () => {
     expect((await first.ask({ acc })).code).toBe(200)
     const again = await greeted(edge)
     expect((await again.ask({ login: acc })).code).toBe(200)
+  })
+
+  test('ends the name before at once, also while that has not heard of it', async () => {
+    await using edge = await TestEdge.open()
+    const ann = await edge.user('ann')
+    const first = await loggedIn(edge, 'ann')
+    await first.ask({ acc: { scheme: 'basic', secret: base64('anna:another1') } })
+    edge.topics.change(ann, { created: clock.now() })
+    const thief = await greeted(edge)
+    const old = { scheme: 'basic', secret: base64('ann:secret12') }
+    expect((await thief.ask({ login: old })).code).toBe(401)
+    expect((await thief.ask({ acc: { ...old, user: 'new', login: true } })).code).toBe(409)
+    const vouching = new Vouching({ topics: edge.topics, clock } as unknown as SessionDeps)
+    expect(await vouching.forLogin('ann', false)).toMatchObject({ error: 'user-not-found' })
   })
 
   test('cannot do everything', async () => {

@@ -3,6 +3,7 @@ import type { AuthLevel, UserCard } from '../../src/chat/command.ts'
 import type { Env } from '../../src/chat/entity.ts'
 import type { NewAccount } from '../../src/chat/fact.ts'
 import { Invitations, invitationsName } from '../../src/chat/invitations.ts'
+import { loginNameOf } from '../../src/chat/name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { ServerMessage } from '../../src/edge/server-message.ts'
@@ -142,7 +143,11 @@ export class MemoryTopics implements Topics {
       case 'login-move':
         if (this.logins.has(entity)) return 'taken'
         this.logins.set(entity, { uid: ask.uid, secret: ask.secret, level: ask.level })
-        setTimeout(() => this.revoke(ask.uid, ask.by), 5)
+        // The name before stays, as it does until it hears of this through the outbox.
+        setTimeout(() => {
+          this.change(ask.uid, { login: entity.slice(loginNameOf('').length) })
+          this.revoke(ask.uid, ask.by)
+        }, 5)
         return 'ok'
       default:
         return null

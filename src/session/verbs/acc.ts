@@ -12,6 +12,7 @@ import {
   cardOf,
   cardSoon,
   deadlineOf,
+  hasOtherLogin,
   isLoginRecord,
   loginKey,
   mayChangeLogin,
@@ -218,6 +219,7 @@ async function madeBefore(
   if (!isLoginRecord(known) || (await isFreed(session, known.uid))) return null
   const card = await cardSoon(deps, known.uid, until)
   if (!card || card.state !== 'ok' || at - card.created > repeatedWithinMs) return taken
+  if (hasOtherLogin(card, login)) return taken
   const checked = deps.passwords.check({ address, login, password }, known.secret)
   const isRight = (await inTime(deps, until - deps.clock.monotonic(), checked)) ?? 'queue-full'
   if (typeof isRight === 'string') return refusal(isRight)
