@@ -25,6 +25,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
+import { endLogins } from '../session/accounts.ts'
 import { isExternalId } from '../session/external-ids.ts'
 import { isLoginName } from '../session/secret.ts'
 import type { PageMessage } from '../wire/topic-messages.ts'
@@ -199,6 +200,7 @@ export class People {
     const answer = await orderFrom(this.#deps.topics, `nam:basic:${login}`, change)
     if (!answer.ok) return answer
     if (answer.value !== 'ok') return refusalOf('no-login', who)
+    if (!(await endLogins(this.#deps.topics, uid))) return refusalOf('no-answer')
     return { ok: true, value: { uid, login, password } }
   }
 

@@ -1,6 +1,8 @@
 import type { EntityResponse } from '../chat/ask.ts'
 import type { LoginRecord } from '../chat/ask.ts'
 import type { Json, UserCard } from '../chat/command.ts'
+import { Unanswered } from '../edge/topics.ts'
+import type { Topics } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
@@ -58,6 +60,14 @@ export async function cardAfter(
     await new Promise<void>((resolve) => deps.timers.after(cardRetryMs, resolve))
   }
   return undefined
+}
+
+/**
+ * Ends all sessions and tokens after a password was reset. The login name tells the account, too, but that may take long, and
+ * meanwhile any of them could set a password of its own. False: nobody knows whether they have ended.
+ */
+export async function endLogins(topics: Pick<Topics, 'order'>, uid: UserId): Promise<boolean> {
+  return !((await topics.order(uid, { kind: 'revoke', by: '' })) instanceof Unanswered)
 }
 
 /**

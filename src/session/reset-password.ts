@@ -1,6 +1,6 @@
 import { Unanswered } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
-import { deadlineOf, passwordToStore } from './accounts.ts'
+import { deadlineOf, endLogins, passwordToStore } from './accounts.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { faultOfPassword, loginAndPassword, secretOf } from './secret.ts'
@@ -35,5 +35,6 @@ export async function resetPassword(
   const order = { kind: 'login-change', uid: who.uid, secret: hashed, by: '' } as const
   const changed = await topics.order(uniqueNameKey(`basic:${who.login}`), order)
   if (changed instanceof Unanswered) return refusal(changed.why)
-  return changed === 'ok' ? null : failed
+  if (changed !== 'ok') return failed
+  return (await endLogins(topics, who.uid)) ? null : refusal('no-answer')
 }

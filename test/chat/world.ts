@@ -60,6 +60,9 @@ export class World {
   readonly told = new Map<string, TopicEvent[]>()
   /** Rows of the last command, facts included, in order. */
   written: (Write & { entity: string })[] = []
+  /** Facts for these entities wait in the outbox, until {@link catchUp}. */
+  readonly late = new Set<string>()
+  readonly #waiting: OutboxItem[] = []
 
   entity(name: string): Entity {
     let entity = this.#entities.get(name)
@@ -154,6 +157,11 @@ export class World {
     this.#tell(name, (entity, env) => entity.fact(fact, env))
   }
 
+  catchUp(): void {
+    this.late.clear()
+    for (const { to, fact } of this.#waiting.splice(0)) this.fact(to, fact)
+  }
+
   /** Asked of a copy: the command itself is evaluated once. */
   #withFacts(name: string, actor: Actor, command: Command): Command {
     if (command.kind === 'pub') return command
@@ -191,7 +199,10 @@ export class World {
     if (seen === undefined) this.told.set(name, [...result.events])
     else seen.push(...result.events)
     this.#save(name, writes)
-    for (const { to, fact } of result.outbox as readonly OutboxItem[]) this.fact(to, fact)
+    for (const item of result.outbox as readonly OutboxItem[]) {
+      if (this.late.has(item.to)) this.#waiting.push(item)
+      else this.fact(item.to, item.fact)
+    }
     return result
   }
 
