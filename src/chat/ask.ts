@@ -80,6 +80,8 @@ export type EntityRequest =
       readonly level: AuthLevel
       readonly secret: string
       readonly by: SessionId
+      /** As in the fact `secret-changed`. */
+      readonly serial?: number
     }
   /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' */
   | {

@@ -42,6 +42,8 @@ export type Fact =
       readonly kind: 'secret-changed'
       readonly by: SessionId
       readonly login?: string
+      /** That of the session that asked for `login`. If it was revoked since, the name is given up and nothing changes. */
+      readonly serial?: number
       readonly externalId?: string
       readonly admin?: string
     }

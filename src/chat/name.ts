@@ -116,7 +116,7 @@ export class Name implements Entity {
   }
 
   #move(ask: Extract<EntityRequest, { kind: 'login-move' }>): EntityResult {
-    const { uid, level, secret, by } = ask
+    const { uid, level, secret, by, serial } = ask
     if (this.#held !== null && this.#held.holder !== uid) return respond('taken')
     // A restore goes on: an account that could not be parsed was deleted without giving up its names.
     if (this.#held !== null && by !== '') return respond('ok')
@@ -124,7 +124,7 @@ export class Name implements Entity {
     this.#set({ holder: uid, secret: this.#held?.secret ?? secret, level })
     const basic = loginNameOf('')
     const name = this.name.startsWith(basic)
-      ? { login: this.name.slice(basic.length) }
+      ? { login: this.name.slice(basic.length), ...(serial === undefined ? {} : { serial }) }
       : { externalId: this.name.slice('nam:'.length) }
     return respond('ok', [{ to: uid, fact: { kind: 'secret-changed', by, ...name } }])
   }

@@ -148,7 +148,10 @@ export class User implements Entity {
       return { response: null, events: this.#listed(fact), outbox }
     }
     if (fact.kind === 'secret-changed' && account !== null) {
-      const { by, login, externalId, admin } = fact
+      const { by, login, externalId, admin, serial = account.serial } = fact
+      if (login !== undefined && login !== account.login && serial !== account.serial) {
+        return respond(null, [nameFree(this.name, `basic:${login}`)])
+      }
       const outbox = login === undefined ? [] : rename(this.name, account, login)
       if (externalId !== undefined) {
         if (account.state === 'del') outbox.push(nameFree(this.name, externalId))

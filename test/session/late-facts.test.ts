@@ -98,3 +98,22 @@ test.each(ways)(
     expect(await resets[way]()).toMatchObject({ error: 'no-answer' })
   },
 )
+
+test('a login name that a session asked for does not come after that session has ended', async () => {
+  const { w, resets, steal, card } = await scene()
+  w.late.add(anna)
+  expect(await steal('other:of the thief')).toMatchObject({ error: 'no-answer' })
+  expect(await resets.administrator()).toBe('ok')
+  w.catchUp()
+  expect(card().login).toBe('anna')
+  expect(w.ask('nam:basic:anna', { kind: 'name-find' })).toBe(anna)
+  expect(w.ask('nam:basic:other', { kind: 'name-find' })).toBeNull()
+})
+
+test('a login name that comes late counts, if nothing was revoked meanwhile', async () => {
+  const { w, steal, card } = await scene()
+  w.late.add(anna)
+  await steal('other:another one')
+  w.catchUp()
+  expect(card()).toMatchObject({ login: 'other', serial: 2 })
+})

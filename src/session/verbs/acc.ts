@@ -327,12 +327,14 @@ async function changePassword(
   if (card?.serial !== serial || card.state !== 'ok') return refusal('denied')
   if (!mayChangeLogin(session, card)) return refusal('denied')
   const kind = isMove ? 'login-move' : 'login-change'
-  const order = { kind, uid, level, secret, by: session.sid } as const
+  const order = { kind, uid, level, serial, secret, by: session.sid } as const
   const answer = await deps.topics.order(loginKey(login), order, until)
   if (answer instanceof Unanswered) return refusal(answer.why)
   if (answer !== 'ok') return answer === 'taken' ? taken : refusal('denied')
   const after = await cardAfter(deps, uid, serial, until)
   if (after === undefined) return refusal('no-answer')
+  // Somebody else has raised the serial, so this session is revoked and gets no token.
+  if (hasOtherLogin(after, login)) return refusal('denied')
   session.login = login
   const who = { uid, level, login, serial: after.serial }
   session.reply(id, undefined, 200, 'ok', admission(deps, who))
