@@ -334,12 +334,16 @@ export class People {
     const said = who.toLowerCase()
     // Anybody may set `shop:42` as a tag, and would get what is meant for that user.
     if (said.includes(':') && !isUnique(said) && !isImmutable(said)) return null
-    const answer = said.includes(':')
-      ? await topics.order(`tag:${said}`, { kind: 'tag-find', limit: 1 })
-      : await topics.order(`nam:basic:${said}`, { kind: 'name-find' })
-    if (answer instanceof Unanswered) return answer
-    const holder = Array.isArray(answer) ? (answer as readonly string[])[0] : answer
-    return typeof holder === 'string' ? parseUserId(holder) : null
+    const isTag = said.includes(':')
+    const name = uniqueNameKey(isTag ? said : `basic:${said}`)
+    const holder = await topics.order(name, { kind: 'name-find' })
+    if (holder instanceof Unanswered) return holder
+    if (!isTag) return typeof holder === 'string' ? parseUserId(holder) : null
+    const carriers = await topics.order(`tag:${said}`, { kind: 'tag-find', limit: pageRows })
+    if (carriers instanceof Unanswered) return carriers
+    // A tag hears late that somebody has given it up, so the name decides. Tags from a login provider have none.
+    const found = ((carriers ?? []) as readonly string[]).find((it) => (holder ?? it) === it)
+    return found === undefined ? null : parseUserId(found)
   }
 }
 

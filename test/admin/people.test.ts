@@ -2,7 +2,9 @@ import { expect, test } from 'vitest'
 import { People } from '../../src/admin/people.ts'
 import type { PeopleDeps } from '../../src/admin/people.ts'
 import type { EntityRequest } from '../../src/chat/ask.ts'
+import { meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { anna, ben, people as fourPeople } from '../chat/world.ts'
 
 test('a tag that anybody may set names no user', async () => {
   const eve = userIdFromBigInt(1_000n)
@@ -14,4 +16,19 @@ test('a tag that anybody may set names no user', async () => {
   expect(await promote('shop:42')).toMatchObject({ ok: false, error: 'no-such-user' })
   for (const who of ['email:eve@example.com', 'tel:+4930123456', 'alias:evie', 'basic:eve'])
     expect(await promote(who), who).toMatchObject({ ok: true })
+})
+
+test('an address names who has proved it last, also while its tag still has the one before', async () => {
+  const w = fourPeople()
+  const tag = 'email:a@b.com'
+  // Anna has given it up. The name has heard of that, and the tag has not.
+  for (const target of [anna, ben].map(meTopic))
+    w.fact(`tag:${tag}`, { kind: 'tag', target, gone: false })
+  w.ask(`nam:${tag}`, { kind: 'name-claim', holder: ben, epoch: 0 })
+  const order = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const operator = new People({ topics: { order }, deliveries: {} } as unknown as PeopleDeps)
+  expect(await operator.account(tag)).toMatchObject({ value: { uid: ben } })
+  // Nor has the tag heard of Ben.
+  w.fact(`tag:${tag}`, { kind: 'tag', target: meTopic(ben), gone: true })
+  expect(await operator.account(tag)).toMatchObject({ error: 'no-such-user' })
 })
