@@ -118,9 +118,10 @@ export class People {
 
   /** A new account of level `root`, with a password that is made here. */
   async createAdministrator(
-    login: string,
+    said: string,
     { admin, key }: Orderer,
   ): Promise<AdminAnswer<NewPassword>> {
+    const login = said.toLowerCase()
     if (!isLoginName(login, 2)) return refusalOf('bad-login', login)
     const uid = this.#deps.newUser()
     const password = newPassword()

@@ -46,7 +46,8 @@ const create = operation<CreateBody>({
   answer: { user: { type: 'string', description: 'the user id, usr…' } },
   mints: 'user',
   async run(api, call) {
-    const { externalId, login = '', password = '' } = call.body
+    const { externalId, password = '' } = call.body
+    const login = call.body.login?.toLowerCase() ?? ''
     const uid = call.id as UserId
     const isOurs = externalId === undefined
     if (isOurs ? login === '' : login !== '' || password !== '') {

@@ -298,6 +298,13 @@ test('whoever is there already is named, if the key may know them', async () => 
   expect(JSON.stringify(hidden.body)).not.toContain(topic)
 })
 
+test('a login name is stored in lower case, in which it is looked for', async () => {
+  const password = 'correct horse'
+  const { user } = (await api.post('/v1/users', { login: 'Bettina', password })).body
+  expect((await api.get('/v1/users/Bettina')).body).toMatchObject({ user, login: 'bettina' })
+  expect(await api.post('/v1/users', { login: 'bettina', password })).toMatchObject({ status: 409 })
+})
+
 test('what only the owner of a topic can refuse names the field, too', async () => {
   const deep = JSON.parse('['.repeat(40) + ']'.repeat(40)) as unknown
   for (const [method, path, body, says] of [
