@@ -1,4 +1,5 @@
 import type { AccountFacts, EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
+import type { UserCard } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
 import { isUnique } from '../chat/tag-list.ts'
@@ -168,8 +169,11 @@ export class Restorations {
   }
 
   async #give(uid: UserId, names: readonly SavedName[]): Promise<AdminAnswer<unknown>> {
+    const card = await orderFrom(this.#topics, uid, { kind: 'card' })
+    if (!card.ok) return card
+    const epoch = (card.value as UserCard).serial
     for (const { name, entity, used, secret, level } of names) {
-      const move = { kind: 'login-move', uid, level, secret, by: '' } as const
+      const move = { kind: 'login-move', uid, level, secret, by: '', epoch } as const
       const moved = this.#done(await orderFrom(this.#topics, entity, move), used, name)
       if (!moved.ok) return moved
     }

@@ -82,6 +82,8 @@ export type EntityRequest =
       readonly by: SessionId
       /** As in the fact `secret-changed`. */
       readonly serial?: number
+      /** Of a restore: the serial with which the account came back. Its deletion does not free the name, however late that is told. */
+      readonly epoch?: number
     }
   /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' */
   | {

@@ -59,7 +59,10 @@ export type Fact =
     }
   /** To a p2p topic: the public card of this user (public, trusted) has changed. */
   | { readonly kind: 'card-changed'; readonly uid: UserId }
-  /** To a unique name: its holder has given up what was claimed up to this epoch. Missing: 0. */
+  /**
+   * To a unique name: its holder has given up what was claimed up to this epoch. Missing: 0. The epoch of a login name or
+   * external id is the serial of the account; owners up to 0.3.0 send none, and mean any.
+   */
   | {
       readonly kind: 'name-free'
       readonly holder: UserId | TopicName

@@ -18,7 +18,7 @@ interface Held {
   readonly level?: AuthLevel
   /** The request that claimed it. The same key again is a retry, not a rival. */
   readonly key?: string
-  /** The last epoch of the holder in which it was claimed; missing: 0. Only for unique tags. */
+  /** The last epoch of the holder in which it was claimed; missing: 0. */
   readonly epoch?: number
 }
 
@@ -78,8 +78,8 @@ export class Name implements Entity {
       this.#set({ ...this.#held, level: fact.level })
     }
     if (fact.kind !== 'name-free' || this.#held?.holder !== fact.holder) return respond(null)
-    const claimed = this.#held.epoch ?? 0
-    const isLate = claimed > (fact.epoch ?? 0)
+    const { epoch: claimed = 0, secret } = this.#held
+    const isLate = claimed > (fact.epoch ?? (secret === undefined ? 0 : claimed))
     sometimes(isLate, 'chat: a name was given up and claimed again before its entity heard of it')
     if (!isLate) this.#set(null)
     return respond(null)
@@ -116,12 +116,13 @@ export class Name implements Entity {
   }
 
   #move(ask: Extract<EntityRequest, { kind: 'login-move' }>): EntityResult {
-    const { uid, level, secret, by, serial } = ask
+    const { uid, level, secret, by, serial, epoch } = ask
     if (this.#held !== null && this.#held.holder !== uid) return respond('taken')
     // A restore goes on: an account that could not be parsed was deleted without giving up its names.
     if (this.#held !== null && by !== '') return respond('ok')
     // The password that the name has is never older than that of a backup.
-    this.#set({ holder: uid, secret: this.#held?.secret ?? secret, level })
+    const held = { holder: uid, secret: this.#held?.secret ?? secret, level }
+    this.#set(epoch === undefined ? held : { ...held, epoch })
     const basic = loginNameOf('')
     const name = this.name.startsWith(basic)
       ? { login: this.name.slice(basic.length), ...(serial === undefined ? {} : { serial }) }

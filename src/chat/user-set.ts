@@ -8,7 +8,7 @@ import { changeDesc } from './change-desc.ts'
 import { applyChange, descColumns, ownColumns, shownColumns } from './columns.ts'
 import type { Actor, SessionId, SetCommand, SetDesc } from './command.ts'
 import type { Env } from './entity.ts'
-import type { Revocation } from './outcome.ts'
+import type { OutboxItem, Revocation } from './outcome.ts'
 import { acs, malformedReply, ok, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart, Draft } from './replies.ts'
 import { changedUserDefaults } from './rights.ts'
@@ -84,6 +84,11 @@ export function emptyAccount(account: Account): void {
   for (const name of descColumns) delete account[name]
 }
 
+/** Gives up a login name (`basic:anna`) or an external id. */
+export function nameFree(holder: UserId, { serial }: Account, name: string): OutboxItem {
+  return { to: `nam:${name}`, fact: { kind: 'name-free', holder, epoch: serial } }
+}
+
 /** `{del user}`: deletes the account and everything that belongs to it (protocol.md 5.4). */
 export function deleteUser(t: MeTurn): void {
   const { uid, account, record, actor, d } = t
@@ -98,12 +103,8 @@ export function deleteUser(t: MeTurn): void {
     d.outbox.push({ to, fact: { kind: 'user-state', uid, state: 'del' } })
   }
   tellTags(d, uid, { tags: [], added: [], removed: tags }, account.epoch)
-  if (login !== undefined) {
-    d.outbox.push({ to: `nam:basic:${login}`, fact: { kind: 'name-free', holder: uid } })
-  }
-  if (externalId !== undefined) {
-    d.outbox.push({ to: `nam:${externalId}`, fact: { kind: 'name-free', holder: uid } })
-  }
+  if (login !== undefined) d.outbox.push(nameFree(uid, account, `basic:${login}`))
+  if (externalId !== undefined) d.outbox.push(nameFree(uid, account, externalId))
   record.forgetHabits()
   record.credentials.clear()
   d.events.push({ kind: 'closed' })

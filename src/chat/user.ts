@@ -23,7 +23,7 @@ import { getMe, getMeAfterSub } from './user-get.ts'
 import { audited, withAudit } from './audit.ts'
 import { maxInvited, UserRecord } from './user-record.ts'
 import type { Account } from './user-record.ts'
-import { deleteUser, revoke, setMe, setOwnWant } from './user-set.ts'
+import { deleteUser, nameFree, revoke, setMe, setOwnWant } from './user-set.ts'
 import type { MeTurn } from './user-set.ts'
 
 /** A user: the account, the list of topics, and the topic `me`. */
@@ -150,11 +150,11 @@ export class User implements Entity {
     if (fact.kind === 'secret-changed' && account !== null) {
       const { by, login, externalId, admin, serial = account.serial } = fact
       if (login !== undefined && login !== account.login && serial !== account.serial) {
-        return respond(null, [nameFree(this.name, `basic:${login}`)])
+        return respond(null, [nameFree(this.name, account, `basic:${login}`)])
       }
       const outbox = login === undefined ? [] : rename(this.name, account, login)
       if (externalId !== undefined) {
-        if (account.state === 'del') outbox.push(nameFree(this.name, externalId))
+        if (account.state === 'del') outbox.push(nameFree(this.name, account, externalId))
         else account.externalId = externalId
       }
       this.#record.credentials.endResets()
@@ -289,13 +289,9 @@ function answerDevices(
   return true
 }
 
-function nameFree(holder: UserId, name: string): OutboxItem {
-  return { to: `nam:${name}`, fact: { kind: 'name-free', holder } }
-}
-
 /** The user has another login name. The old one is free for others. */
 function rename(uid: UserId, account: Account, login: string): OutboxItem[] {
-  const free = (name: string): OutboxItem => nameFree(uid, `basic:${name}`)
+  const free = (name: string): OutboxItem => nameFree(uid, account, `basic:${name}`)
   if (account.state === 'del') return [free(login)]
   const before = account.login
   account.login = login

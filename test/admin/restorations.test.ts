@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { Restorations } from '../../src/admin/restorations.ts'
+import type { Env } from '../../src/chat/entity.ts'
+import { Name } from '../../src/chat/name.ts'
 import type { Topics } from '../../src/edge/topics.ts'
 import { accountOf, beginAccount, holderOf } from '../../src/session/external-ids.ts'
 import { carl, dora, World } from '../chat/world.ts'
@@ -26,6 +28,24 @@ test('who comes back from a backup is again who they are for another system', as
   // The account knows it, so the next deletion frees it.
   w.ask(carl, { kind: 'close', admin })
   expect(await holderOf(topics, 'shop:42')).toBeNull()
+})
+
+test('the deletion before a restore frees no name, however late the name hears of it', async () => {
+  const { w, topics, restore } = await scene()
+  await restore()
+  w.late.add('nam:shop:42')
+  w.ask(carl, { kind: 'close', admin })
+  expect(await restore()).toMatchObject({ ok: true })
+  w.catchUp()
+  expect(await holderOf(topics, 'shop:42')).toMatchObject({ uid: carl })
+})
+
+test('an owner of 0.3.0, which names no epoch, frees a name that was restored', () => {
+  const name = new Name('nam:shop:42', [])
+  const move = { kind: 'login-move', uid: carl, level: 'auth', secret: '', by: '' } as const
+  name.ask({ ...move, epoch: 3 }, {} as Env)
+  name.fact({ kind: 'name-free', holder: carl })
+  expect(name.ask({ kind: 'name-find' }, {} as Env).response).toBeNull()
 })
 
 test('nobody comes back while they have a new account', async () => {

@@ -71,6 +71,7 @@ async function scene() {
   return {
     w,
     silent,
+    thief,
     resets,
     steal: (secret: string) => say(thief, { secret: base64(secret) }),
     card: () => w.ask(anna, { kind: 'card' }) as UserCard,
@@ -111,9 +112,13 @@ test('a login name that a session asked for does not come after that session has
 })
 
 test('a login name that comes late counts, if nothing was revoked meanwhile', async () => {
-  const { w, steal, card } = await scene()
+  const { w, thief, steal, card } = await scene()
   w.late.add(anna)
   await steal('other:another one')
   w.catchUp()
   expect(card()).toMatchObject({ login: 'other', serial: 2 })
+  // The session that asked stays, and has not heard that its name is another one.
+  thief.serial = 2
+  expect(await steal('other:a third one')).toBe('ok')
+  expect(w.ask('nam:basic:other', { kind: 'login-find' })).toMatchObject({ secret: 'a third one' })
 })

@@ -326,6 +326,11 @@ async function changePassword(
   if (card === undefined) return refusal('no-owner')
   if (card?.serial !== serial || card.state !== 'ok') return refusal('denied')
   if (!mayChangeLogin(session, card)) return refusal('denied')
+  if (session.login !== '' && hasOtherLogin(card, session.login)) {
+    // An earlier change of this session got no answer in time, and has happened since.
+    session.login = card.login ?? ''
+    return changePassword(session, id, body)
+  }
   const kind = isMove ? 'login-move' : 'login-change'
   const order = { kind, uid, level, serial, secret, by: session.sid } as const
   const answer = await deps.topics.order(loginKey(login), order, until)
