@@ -54,17 +54,28 @@ export class Copies {
   /**
    * Gives a finished copy its place. Resolves when both are on disk. It is moved before it is synced: so one commit
    * of the file system's journal does for all, and each may wait for what other programs write. A copy that a loss of
-   * power leaves torn is found by its checksums; nobody was told that it is there.
+   * power leaves torn is found by its checksums; nobody was told that it is there. If a sync fails, the copy
+   * is removed: it would look whole, and be counted, although the disk may lack it.
    */
   async place(path: string, file: FileId): Promise<void> {
     const folder = this.#folder(file)
     const made = await mkdir(folder, { recursive: true, mode: 0o700 })
-    await rename(path, join(folder, nameOf(file)))
+    await rename(path, this.#path(file))
     this.#partitions.add(this.#partitionOf(file))
     this.#placed++
-    await this.disk.run(() => sync(join(folder, nameOf(file))))
-    await this.disk.run(() => sync(folder))
-    if (made !== undefined) await this.disk.run(() => sync(this.#root))
+    for (const changed of [this.#path(file), folder, ...(made === undefined ? [] : [this.#root])]) {
+      await this.disk.run(() => this.#syncOrRemove(changed, file))
+    }
+  }
+
+  /** Removes before it rejects, because the error may end the node. */
+  async #syncOrRemove(path: string, file: FileId): Promise<void> {
+    try {
+      await sync(path)
+    } catch (error) {
+      await this.remove(file).catch(() => undefined) // the error of the sync says more
+      throw error
+    }
   }
 
   /** Null if there is no copy. Rejects with CopyDamaged. */

@@ -1,13 +1,18 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { Copies } from '../../src/files/copies.ts'
+import { CopyDisk } from '../../src/files/copy-disk.ts'
 import { blockBytes, CopyDamaged } from '../../src/files/copy-format.ts'
 import { CopyReader } from '../../src/files/copy-reader.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { noMetrics } from '../../src/ports.ts'
+import { VirtualTime } from '../group/virtual-time.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-copies-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -101,4 +106,30 @@ test('a start removes what was not finished, and keeps what was', async () => {
   expect(await second.reader(file)).toBe(null)
   expect((await second.of(partition!)).size + second.partitions.size).toBe(0)
   await half.abort()
+})
+
+test.for([
+  // the error, syncs that succeed before it, the copies that are there whenever the node is stopped
+  ['EIO', 0, [0]],
+  ['EIO', 1, [0]],
+  ['ENOSPC', 0, []],
+] as const)('after %s in sync %i a copy is not in its place', async ([code, good, atStops]) => {
+  const folder = mkdtempSync(join(root, 'sync-'))
+  const file = fileIdFromBytes(randomBytes(16))
+  const time = new VirtualTime()
+  const seen: number[] = []
+  const fatal = () => void seen.push(readdirSync(join(folder, '1')).length)
+  const log = { stats: () => ({ lastSequence: 0 }) }
+  const disk = new CopyDisk({ self: 1, log, clock: time, timers: time, metrics: noMetrics, fatal })
+  const copies = await Copies.open(folder, 1, disk)
+  const path = await written(copies, Buffer.from('whole'), [])
+  const handle = await open(path)
+  await handle.close()
+  const sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
+  onTestFinished(() => sync.mockRestore())
+  if (good > 0) sync.mockResolvedValueOnce()
+  sync.mockRejectedValueOnce(Object.assign(new Error(code), { code }))
+  await expect(copies.place(path, file)).rejects.toMatchObject({ code })
+  expect(seen).toEqual(atStops)
+  expect(await copies.of(1)).toEqual(new Set())
 })
