@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { joinHere } from '../../src/cli/cluster/join-here.ts'
 import type { JoinHere } from '../../src/cli/cluster/join-here.ts'
@@ -109,6 +109,38 @@ test('places to listen that are free here are inherited, unless the node is give
   }
   expect(await inherited({ ...kept, ...others }, { overrides })).toEqual(kept)
   expect(said).not.toContain('cannot listen')
+})
+
+test('paths that this machine lacks stay, and are told with their cure', async () => {
+  writeFileSync(join(dir, 'ca.pem'), '')
+  const offered = {
+    'peer-tls-ca': join(dir, 'ca.pem'),
+    'peer-tls-cert': join(dir, 'n1.pem'),
+    'backup-folder': join(dir, 'share'),
+  }
+  expect(await inherited(offered)).toEqual(offered)
+  expect(said).toContain(`has peer-tls-cert at ${join(dir, 'n1.pem')}`)
+  expect(said).toContain(`another path in the options of ${join(dir, 'n2', 'membership.json')}`)
+  expect(said).toContain('mount the share')
+  expect(said).not.toContain('peer-tls-ca')
+})
+
+test('a path that the node is given takes the place of one that this machine lacks', async () => {
+  const offered = {
+    'peer-tls-cert': join(dir, 'n1.pem'),
+    'peer-tls-key': join(dir, 'n1-key.pem'),
+    hooks: join(dir, 'hooks.json'),
+  }
+  const overrides = {
+    environment: { FLOTILLA_PEER_TLS_KEY: join(dir, 'n2-key.pem'), FLOTILLA_HOOKS: '' },
+    flags: { 'peer-tls-cert': 'n2.pem' },
+  }
+  expect(await inherited(offered, { overrides })).toEqual({
+    'peer-tls-cert': resolve('n2.pem'),
+    'peer-tls-key': join(dir, 'n2-key.pem'),
+    hooks: '',
+  })
+  expect(said).not.toContain('cure')
 })
 
 test('what a person says is taken', async () => {

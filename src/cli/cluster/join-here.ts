@@ -62,7 +62,7 @@ export async function joinHere(options: JoinHere): Promise<string> {
     say(`joining through ${options.members.join(', ')} as ${name}`)
     try {
       const inherit = (offered: Partial<Options>) =>
-        inheritedOptions(offered, self.peer, options.overrides)
+        inheritedOptions(offered, self.peer, options.overrides, join(data, membershipFile))
       const joinOptions = { members: options.members, token, data, self, inherit }
       tell(await joinCluster(joinOptions, deps), data)
       return data
