@@ -2,6 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import type { AdminClient } from '../../src/cli/cluster/admin-client.ts'
+import { ClusterChange } from '../../src/cli/cluster/change-cluster.ts'
+import type { KnownNode } from '../../src/cli/cluster/find-cluster.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { program } from '../../src/cli/program.ts'
 import { metaGroup } from '../../src/ids/group-id.ts'
@@ -148,6 +151,23 @@ describe('nodes', () => {
     expect(meta.state().table.partitions.some(({ replicas }) => replicas.includes(2))).toBe(false)
     expect(await run('nodes', 'activate', 'n2')).toBe('ok')
     expect(stateOf('n2')).toBe('active')
+  })
+
+  test('who waits for a drain is told what for', async () => {
+    const reports = [2, 1, 0, 0].map((replicas, at) => {
+      const node = { name: 'n2', state: 'draining', actual: { replicas }, preferred: { replicas } }
+      return { moving: at < 3 ? 3 : 0, nodes: [node] }
+    })
+    const client = { nodes: async () => reports.shift() } as unknown as AdminClient
+    const lines: string[] = []
+    const listener = { progress: (line: string) => void lines.push(line) }
+    await new ClusterChange([{ admin: client } as KnownNode], listener).drained('n2')
+    expect(lines).toEqual([
+      'n2 still holds 2 partitions',
+      'n2 still holds 1 partition',
+      'n2 holds no partitions; waiting for 3 partitions to settle',
+      'n2 holds no partitions',
+    ])
   })
 
   test('who waits for a drain that somebody ends is told', async () => {

@@ -120,10 +120,13 @@ export class ClusterChange {
       }
       const left = Math.max(node.actual.replicas, node.preferred.replicas)
       most = Math.max(most, left)
-      this.#listener.progress(`${name} still holds ${left} partitions`, most - left, most)
       emptySince = left === 0 ? (emptySince ?? performance.now()) : null
-      if (emptySince === null) return undefined
-      const isSettled = report.moving === 0 || performance.now() - emptySince > settleMs
+      const isSettled =
+        emptySince !== null && (report.moving === 0 || performance.now() - emptySince > settleMs)
+      const holds = left === 0 ? 'holds no partitions' : `still holds ${partitions(left)}`
+      const waits =
+        left === 0 && !isSettled ? `; waiting for ${partitions(report.moving)} to settle` : ''
+      this.#listener.progress(`${name} ${holds}${waits}`, most - left, most)
       return isSettled ? 'drained' : undefined
     })
   }
@@ -176,4 +179,8 @@ export class ClusterChange {
       await pause(lookEveryMs)
     }
   }
+}
+
+function partitions(count: number): string {
+  return count === 1 ? '1 partition' : `${count} partitions`
 }
