@@ -248,11 +248,8 @@ export class People {
       const noted = await this.#note(by, 'read messages', topic, `from ${since}`)
       if (noted !== null) return noted
     }
-    // A page that fails does not say why.
-    const opened = await orderFrom(this.#deps.topics, topic, { kind: 'sessions' })
-    if (!opened.ok) return opened
     const page = await this.#deps.inspection.messages(topic, since, Number.MAX_SAFE_INTEGER)
-    if (page === undefined) return refusalOf('no-owner')
+    if (page instanceof Unanswered) return refusalOfUnanswered(page.why, topic)
     const last = page.at(-1)
     const messages = page.filter(([, uid]) => from === '' || uid === from)
     const next = last === undefined ? null : last[0] + 1

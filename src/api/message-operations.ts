@@ -309,7 +309,7 @@ const erase = operation({
 /** A bot takes back only what it has written itself. False: the message is gone, so nobody knows whose its edits are. */
 async function isOwn(api: Api, topic: TopicName, seq: number, uid: UserId): Promise<boolean> {
   const page = await api.hub.inspection.messages(topic, seq, seq + 1)
-  if (page === undefined) throw new Problem('no-owner')
+  if ('why' in page) throw new Problem('no-owner')
   if (page[0] === undefined) return false
   if (page[0][1] === uid) return true
   throw new Problem('denied', 'this key takes back messages of its bot only')

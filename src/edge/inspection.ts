@@ -6,6 +6,7 @@ import { limits } from '../limits.ts'
 import type { PageMessage, TopicMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
+import { Unanswered } from './topics.ts'
 
 interface Found {
   readonly users: FoundAccount
@@ -39,12 +40,12 @@ export class Inspection {
     this.#calls = calls
   }
 
-  /** Messages of [low, high) that are not gone for everybody, in rising order, as many as one page holds. Undefined: no answer in time. */
+  /** Messages of [low, high) that are not gone for everybody, in rising order, as many as one page holds. */
   async messages(
     topic: TopicName,
     low: number,
     high: number,
-  ): Promise<readonly PageMessage[] | undefined> {
+  ): Promise<readonly PageMessage[] | Unanswered> {
     const answer = await this.#call(partitionOf(topic, this.partitions), (call) => [
       topicKinds.catchUp,
       call,
@@ -53,7 +54,8 @@ export class Inspection {
       high,
       limits.historyPageBytes,
     ])
-    return answer?.[0] === topicKinds.page ? answer[2] : undefined
+    if (answer instanceof Unanswered) return answer
+    return answer[0] === topicKinds.page ? answer[2] : new Unanswered('no-answer')
   }
 
   /**
@@ -99,20 +101,21 @@ export class Inspection {
       after,
       limits.maxHistoryPage,
     ])
-    return answer?.[0] === topicKinds.listed ? [answer[2], answer[3]] : undefined
+    if (answer instanceof Unanswered) return undefined
+    return answer[0] === topicKinds.listed ? [answer[2], answer[3]] : undefined
   }
 
   #call(
     partition: GroupId,
     make: (call: number) => TopicMessage,
-  ): Promise<TopicMessage | undefined> {
+  ): Promise<TopicMessage | Unanswered> {
     return new Promise((resolve) => {
       const answered = (message: TopicMessage): 'done' => {
         resolve(message)
         return 'done'
       }
-      this.#calls.call(partition, make, limits.requestDeadlineMs, answered, () =>
-        resolve(undefined),
+      this.#calls.call(partition, make, limits.requestDeadlineMs, answered, (why) =>
+        resolve(new Unanswered(why)),
       )
     })
   }

@@ -2,8 +2,11 @@ import { expect, test } from 'vitest'
 import { People } from '../../src/admin/people.ts'
 import type { PeopleDeps } from '../../src/admin/people.ts'
 import type { EntityRequest } from '../../src/chat/ask.ts'
+import type { Calls } from '../../src/edge/calls.ts'
+import { Inspection } from '../../src/edge/inspection.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { anna, ben, people as fourPeople } from '../chat/world.ts'
 
 test('a tag that anybody may set names no user', async () => {
@@ -32,3 +35,22 @@ test('an address names who has proved it last, also while its tag still has the 
   w.fact(`tag:${tag}`, { kind: 'tag', target: meTopic(ben), gone: true })
   expect(await operator.account(tag)).toMatchObject({ error: 'no-such-user' })
 })
+
+test.for([
+  [null, { ok: true, value: { messages: [], next: null } }],
+  ['internal', { error: 'internal', says: expect.stringContaining('has failed on sys') }],
+  ['queue-full', { error: 'queue-full' }],
+  ['no-owner', { error: 'no-owner' }],
+] as const)(
+  'a page of messages is one question, which says why it fails: %s',
+  async ([why, answer]) => {
+    const call: Calls['call'] = (_partition, _make, _forMs, answered, failed) => {
+      if (why === null) answered([topicKinds.page, 1, []], true, false)
+      else failed(why)
+    }
+    // There is nobody to take any other question.
+    const deps = { inspection: new Inspection(1, { call } as Calls), topics: {}, deliveries: {} }
+    const people = new People(deps as unknown as PeopleDeps)
+    expect(await people.messages('sys', { since: 1 }, 'operator')).toMatchObject(answer)
+  },
+)

@@ -54,6 +54,7 @@ test('an operator replaces a topic and a user whose rows cannot be parsed', asyn
   const restore = ['backup', 'restore', place]
   await refused(`a row of ${group} cannot be parsed`, ...restore, '--topic', group)
   await refused('flotilla topic delete', ...restore, id, '--topic', group)
+  await refused(`has failed on ${group}`, 'topic', 'messages', group)
   await refused(`has failed on ${uid}`, ...restore, id, '--user', 'anna')
 
   await done('topic', 'delete', group, '--yes')

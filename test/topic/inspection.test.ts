@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { PageMessage } from '../../src/wire/topic-messages.ts'
 import { account, Client, World } from './world.ts'
 
 test('administrators are not shown what has expired, even if its rows are still there', async () => {
@@ -22,7 +23,7 @@ test('administrators are not shown what has expired, even if its rows are still 
   const read = async (low: number): Promise<number[]> => {
     const page = world.node(3).hub.inspection.messages(chat, low, Number.MAX_SAFE_INTEGER)
     await world.settle()
-    return (await page)!.map(([seq]) => seq)
+    return ((await page) as readonly PageMessage[]).map(([seq]) => seq)
   }
   await write(1)
   await keep(60)
