@@ -2,7 +2,7 @@ import { sometimes } from '../assert.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { D, J, P, R } from './access-mode.ts'
 import type { DelCommand } from './command.ts'
-import { maxDeletedSpans, maxSpansOfMembers } from './deletion-log.ts'
+import { maxDeletedSpans, maxSpansOfMembers, maxSpansOfModerators } from './deletion-log.ts'
 import type { Env } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import type { Member } from './member.ts'
@@ -27,6 +27,8 @@ const badSpans = `delseq lists numbers of messages that are there, as {"low": 5}
 const tooManySpans = `a topic remembers at most ${maxDeletedSpans} deleted ranges; delete one range at a time`
 
 const onlyModerators = `this topic remembers ${maxSpansOfMembers} deleted ranges; only who has the right D deletes more, for everybody`
+
+const onlyFromFirst = `a topic remembers at most ${maxSpansOfModerators} deleted ranges; delete all from the first message on, or ask an administrator`
 
 /**
  * `{del msg}` (protocol.md 5.8): deletes for everybody if the user has D or has written all of it, otherwise only for
@@ -67,6 +69,7 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
 
   const spans = toStore(s, { whole, fresh, isOneForAll: hard && asked.length === 1 })
   if (spans === null) return void d.parts.push(policy(tooManySpans))
+  if (!hasRoom(s, spans)) return void d.parts.push(policy(onlyFromFirst))
 
   const clear = s.hide(viewer, spans)
   if (!hard) {
@@ -112,7 +115,7 @@ export function lessUnread(
 
 /**
  * The spans of the transaction: `fresh`, what is left of `whole` after earlier deletions, unless those cut it into too many pieces.
- * Null: the topic remembers too many. One range for everybody is always taken, with its edits, or anybody could stop the moderators.
+ * Null: the topic remembers too many. One range for everybody is still taken, with its edits, or anybody could stop the moderators.
  */
 function toStore(
   s: TopicState,
@@ -121,6 +124,12 @@ function toStore(
   const isFull = s.deletions.spans + fresh.length > maxDeletedSpans
   const spans = fresh.length > maxDeletedIds || (isFull && whole.length === 1) ? whole : fresh
   return isFull && spans.length > 1 && !isOneForAll ? null : spans
+}
+
+/** There is always room for one span from the first message on: a fold makes one of any number of them. */
+function hasRoom(s: TopicState, spans: readonly Span[]): boolean {
+  if (s.deletions.spans + spans.length <= maxSpansOfModerators) return true
+  return spans.length === 1 && spans[0]![0] === 1
 }
 
 /** Those of `spans` that are not hidden from the user; '': from everybody. */

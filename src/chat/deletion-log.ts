@@ -19,6 +19,8 @@ export const maxDeletions = 100_000
 export const maxDeletedSpans = 200_000
 /** Above: only moderators and administrators delete, for everybody. */
 export const maxSpansOfMembers = 300_000
+/** Above: only administrators delete, and moderators all from the first message on. Anybody can be the moderator of a group. */
+export const maxSpansOfModerators = 400_000
 
 /** Transactions that one fold saves, and spans of a transaction that it makes. */
 const maxFolded = 1_024

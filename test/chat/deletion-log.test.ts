@@ -6,6 +6,7 @@ import {
   maxDeletedSpans,
   maxDeletions,
   maxSpansOfMembers,
+  maxSpansOfModerators,
 } from '../../src/chat/deletion-log.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import type { Write } from '../../src/chat/outcome.ts'
@@ -266,6 +267,18 @@ test('however much a member has deleted, a moderator still can', () => {
   expect(codes(w.run(ben, team, command))).toEqual([422])
   expect(codes(w.run(anna, team, command))).toEqual([200])
 })
+
+test('a moderator cannot add ranges without end, but can always clear the topic', () => {
+  const w = longGroup(1e6, odd(101, maxSpansOfModerators - 1))
+  const erase = (range: SeqRange) =>
+    codes(w.run(anna, team, { kind: 'del', what: 'msg', delseq: [range], hard: true }))
+  w.run(anna, team, pub('edited', { head: '{"replace":":50"}' }))
+  expect(erase({ low: 50 }), 'with its edit it is two ranges').toEqual([422])
+  expect(erase({ low: 3 })).toEqual([200])
+  expect(erase({ low: 5 })).toEqual([422])
+  expect(erase({ low: 1, hi: 10 })).toEqual([200])
+  expect(erase({ low: 1, hi: 1e6 + 2 })).toEqual([200])
+}, 30_000)
 
 test('a topic with very many transactions takes another', () => {
   const w = longGroup(1e6, [[1, 2]])
