@@ -1,5 +1,5 @@
 import { sometimes } from '../assert.ts'
-import type { Repeat } from '../chat/command.ts'
+import type { Repeat } from '../chat/verbs.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'

@@ -1,4 +1,4 @@
-import { verbs } from '../chat/command.ts'
+import { verbs } from '../chat/verbs.ts'
 import type { Claims, Command, GetQuery, UserCards, SessionId } from '../chat/command.ts'
 import type { ReplyPart } from '../chat/outcome.ts'
 import type { CtrlPart } from '../chat/replies.ts'

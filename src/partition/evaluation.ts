@@ -1,5 +1,5 @@
 import type { Entity, EntityResult, Env, ChatLimits } from '../chat/entity.ts'
-import { rowOf } from '../chat/command.ts'
+import { rowOf } from '../chat/verbs.ts'
 import type { Command } from '../chat/command.ts'
 import type { Outcome } from '../chat/outcome.ts'
 import { replies } from '../chat/replies.ts'

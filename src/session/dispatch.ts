@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import { verbs } from '../chat/command.ts'
-import type { Verb, VerbRow } from '../chat/command.ts'
+import { verbs } from '../chat/verbs.ts'
+import type { Verb, VerbRow } from '../chat/verbs.ts'
 import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
 import { clientObjectLimits, decodeClient, firstText } from '../wire/client-codec.ts'
 import type {
@@ -31,7 +31,7 @@ import { sub } from './verbs/sub.ts'
 /** The checked `extra` of the envelope. Undefined if the client sent none. */
 export type Extra = ExtraBody | undefined
 
-/** Carries out one verb. The verb's row in chat/command.ts says when it is allowed. */
+/** Carries out one verb. The verb's row in chat/verbs.ts says when it is allowed. */
 export interface VerbHandler {
   readonly isWellFormed: Check
   /**

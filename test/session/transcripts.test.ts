@@ -1,8 +1,8 @@
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { verbs } from '../../src/chat/command.ts'
-import type { Verb, VerbRow } from '../../src/chat/command.ts'
+import { verbs } from '../../src/chat/verbs.ts'
+import type { Verb, VerbRow } from '../../src/chat/verbs.ts'
 import { runTranscript } from './transcript.ts'
 
 /** REWRITE=1 writes what is really sent into the files: read the diff, keep only what you can explain. */

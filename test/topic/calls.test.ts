@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
-import type { Repeat } from '../../src/chat/command.ts'
+import type { Repeat } from '../../src/chat/verbs.ts'
 import { Calls, maxCalls } from '../../src/edge/calls.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'

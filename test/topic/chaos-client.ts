@@ -1,4 +1,4 @@
-import { isBarrier } from '../../src/chat/command.ts'
+import { isBarrier } from '../../src/chat/verbs.ts'
 import type { Command, SessionId } from '../../src/chat/command.ts'
 import { clientTopicName, kindOf } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
