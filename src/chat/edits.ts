@@ -5,6 +5,9 @@ import { isIn, joinSpans, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
+/** Spans of edits that go with one deletion. Each costs the owner time in one step, and every member a part of the notice. */
+export const maxEditSpans = 8_192
+
 /** False if a message with this head, as JSON text, certainly edits none. */
 export function isEditing(head: string): boolean {
   return head.includes('"replace"')
@@ -43,16 +46,22 @@ export class Edits {
     if (edited >= 1 && edited < seq) this.#pages.add(seq, edited)
   }
 
-  /** `spans` with all edits of the messages in them, and the edits of those. `end`: behind the last message. */
+  /**
+   * `spans` with the edits of the messages in them, and the edits of those. `end`: behind the last message. Of more than
+   * {@link maxEditSpans} the newest are taken: so what is left still leads to its message, and goes with the next deletion of that.
+   */
   withEdits(spans: readonly Span[], end: number): Span[] {
     const first = spans[0]
     if (this.#pages.isEmpty || first === undefined) return [...spans]
-    const edits = new Set<number>()
+    const edits: [number, number][] = []
     for (const [seq, edited] of this.#pages.in([[first[0] + 1, end]])) {
       // An edit comes after what it edits, so one pass is enough.
-      if (isIn(spans, edited) || edits.has(edited)) edits.add(seq)
+      if (!(isIn(spans, edited) || isIn(edits, edited)) || isIn(spans, seq)) continue
+      const last = edits.at(-1)
+      if (last?.[1] === seq) last[1]++
+      else edits.push([seq, seq + 1])
     }
-    return joinSpans([...spans, ...[...edits].map((seq): Span => [seq, seq + 1])])
+    return joinSpans([...spans, ...edits.slice(-maxEditSpans)])
   }
 
   /** `spans` without those messages that edit others of them. */

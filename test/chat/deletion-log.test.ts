@@ -8,6 +8,7 @@ import {
   maxSpansOfMembers,
   maxSpansOfModerators,
 } from '../../src/chat/deletion-log.ts'
+import { maxEditSpans } from '../../src/chat/edits.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import type { Write } from '../../src/chat/outcome.ts'
 import { jsonRow, numberFromKey, numberKey } from '../../src/chat/row-bytes.ts'
@@ -278,6 +279,26 @@ test('a moderator cannot add ranges without end, but can always clear the topic'
   expect(erase({ low: 5 })).toEqual([422])
   expect(erase({ low: 1, hi: 10 })).toEqual([200])
   expect(erase({ low: 1, hi: 1e6 + 2 })).toEqual([200])
+}, 30_000)
+
+test('a message with very many scattered edits goes at once, and they in several deletions', () => {
+  const w = longGroup(1e6, [[1, 2]])
+  const edit = (seq: number) => w.run(anna, team, pub('edited', { head: `{"replace":":${seq}"}` }))
+  edit(50)
+  // Each of the others edits the one before, so the oldest alone lead to the message.
+  for (let n = 0; n < maxEditSpans + 1; n++) {
+    w.run(anna, team, pub('between'))
+    edit(1e6 + 1 + 2 * n)
+  }
+  const erased = () => {
+    const command = { kind: 'del', what: 'msg', delseq: [{ low: 50 }], hard: true } as const
+    return (w.run(anna, team, command).events[0] as { delseq?: SeqRange[] } | undefined)?.delseq
+  }
+  const first = erased()
+  expect(first).toHaveLength(1 + maxEditSpans)
+  expect(first?.[0]).toEqual({ low: 50 })
+  expect(erased()).toEqual([{ low: 1e6 + 1 }, { low: 1e6 + 3 }])
+  expect(erased()).toBeUndefined()
 }, 30_000)
 
 test('a topic with very many transactions takes another', () => {

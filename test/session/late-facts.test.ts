@@ -56,7 +56,7 @@ async function scene() {
   const deps = { topics, clock, timers: { after }, codes, options, tokens, passwords: { hash } }
   const say = async (who: object, body: AccBody) => {
     const session = { deps, reply() {}, ...who } as unknown as Session
-    return (await acc.run(session, { scheme: 'basic', ...body }, {} as never)) ?? 'ok'
+    return (await acc.run(session, { scheme: 'basic', ...body }, {} as never, '')) ?? 'ok'
   }
   const thief = { state: 'auth', uid: anna, level: 'auth', serial: 1, login, sid: 'thief' }
   const operator = new People({ topics, hash, deliveries: {} } as unknown as PeopleDeps)
