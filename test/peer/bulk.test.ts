@@ -3,7 +3,14 @@ import { BulkBroken } from '../../src/peer/bulk-writer.ts'
 import { BulkReader } from '../../src/peer/bulk-reader.ts'
 import { peerKinds } from '../../src/wire/peer-kinds.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
-import { allUp, introduce, startNode, until, type TestNode } from './surroundings.ts'
+import {
+  allUp,
+  introduce,
+  patientSettings,
+  startNode,
+  until,
+  type TestNode,
+} from './surroundings.ts'
 
 const open: { close(): void }[] = []
 afterEach(() => {
@@ -13,11 +20,13 @@ afterEach(() => {
 type Bulk = (from: number, header: unknown, chunks: BulkReader) => Promise<void>
 
 /** Node 1 sends to node 2, through a proxy if not direct; node 2 treats streams as told. */
-async function pair(bulk: Bulk, settings = {}, isDirect = false) {
+async function pair(bulk: Bulk, { sender = {}, receiver = {}, isDirect = false } = {}) {
   const handlers = { message: () => {}, up: () => {}, down: () => {}, bulk }
-  const one = await startNode({ index: 1 })
-  const quick = { pingEveryMs: 40, deadAfterMs: 200, backoffMinMs: 5, handshakeMs: 300 }
-  const two = await startNode({ index: 2 }, { handlers, settings: { ...quick, ...settings } })
+  const one = await startNode({ index: 1 }, { settings: { ...patientSettings, ...sender } })
+  const two = await startNode(
+    { index: 2 },
+    { handlers, settings: { ...patientSettings, ...receiver } },
+  )
   const proxy = await FaultyProxy.to(() => two.peers.port)
   open.push(one, two, proxy)
   introduce([one, two], (from) => (from === 1 && !isDirect ? proxy.port : undefined))
@@ -28,12 +37,15 @@ async function pair(bulk: Bulk, settings = {}, isDirect = false) {
 test('chunks arrive whole and in order; the end waits for the receiver', async () => {
   const got: string[] = []
   let isUsed = false
-  const { one } = await pair(async (from, header, chunks) => {
-    got.push(`from ${from} ${JSON.stringify(header)}`)
-    for await (const chunk of chunks) got.push(chunk.toString())
-    await new Promise((resolve) => setTimeout(resolve, 300)) // longer than the keepalive
-    isUsed = true
-  })
+  const { one } = await pair(
+    async (from, header, chunks) => {
+      got.push(`from ${from} ${JSON.stringify(header)}`)
+      for await (const chunk of chunks) got.push(chunk.toString())
+      await new Promise((resolve) => setTimeout(resolve, 300)) // longer than the keepalive
+      isUsed = true
+    },
+    { sender: { deadAfterMs: 200 }, receiver: { deadAfterMs: 200 } },
+  )
   const stream = one.peers.openBulk(2, ['snapshot', 7])
   for (let n = 0; n < 50; n++) await stream.write(Buffer.from(`chunk ${n}`))
   await stream.end()
@@ -54,8 +66,8 @@ test('a slow receiver holds the sender back; messages pass meanwhile', async () 
       await gate
       for await (const chunk of chunks) bytes += chunk.length
     },
-    { maxBulkAheadBytes: 256 * 1024 },
-    true, // the proxy takes any number of bytes
+    // The proxy takes any number of bytes.
+    { receiver: { maxBulkAheadBytes: 256 * 1024 }, isDirect: true },
   )
   const stream = one.peers.openBulk(2, null)
   const total = 400
@@ -140,7 +152,7 @@ test.for(['cut', 'swallow', 'abort', 'close'] as const)(
           throw error
         }
       },
-      { deadAfterMs: 30 },
+      how === 'swallow' ? { sender: { deadAfterMs: 200 }, receiver: { deadAfterMs: 30 } } : {},
     )
     const stream = one.peers.openBulk(2, 'x')
     await stream.write(Buffer.alloc(1_000))
@@ -160,7 +172,7 @@ test('too many at once are refused as busy, unknown nodes at the first write', a
     async (_from, _header, chunks) => {
       for await (const _ of chunks);
     },
-    { maxBulkPerPeer: 2 },
+    { receiver: { maxBulkPerPeer: 2 } },
   )
   const streams = [1, 2].map((n) => one.peers.openBulk(2, n))
   for (const stream of streams) await stream.write(Buffer.alloc(10))

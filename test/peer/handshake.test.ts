@@ -9,7 +9,7 @@ import {
 } from '../../src/peer/handshake.ts'
 import type { PeerMembers, PeerSelf } from '../../src/peer/identity.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
-import { introduce, startNode, until, type TestNode } from './surroundings.ts'
+import { introduce, quickSettings, startNode, until, type TestNode } from './surroundings.ts'
 
 const members: PeerMembers = new Map([
   [1, { name: 'n1', host: 'h', port: 1 }],
@@ -266,7 +266,7 @@ describe('over sockets', () => {
     ['speaks HTTP', Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'), undefined],
     ['sends too much', Buffer.alloc(20_000, 'x'), undefined],
   ] as const)('a stranger who %s is closed', async ([, bytes, metric]) => {
-    const node = await startNode({ index: 1 })
+    const node = await startNode({ index: 1 }, { settings: quickSettings })
     const stranger = connect({ host: '127.0.0.1', port: node.peers.port })
     stranger.on('error', () => {})
     stranger.write(bytes)

@@ -5,6 +5,7 @@ import { FaultyProxy } from './faulty-proxy.ts'
 import {
   allUp,
   introduce,
+  quickSettings,
   realTimers,
   startNode,
   startNodes,
@@ -134,7 +135,7 @@ describe('up and down', () => {
   test.for(['both', 'from-dialler', 'to-dialler'] as const)(
     'a link that swallows bytes (%s) is noticed within the keepalive and replaced',
     async (swallow) => {
-      const { one, two, proxy } = await proxied()
+      const { one, two, proxy } = await proxied({ settings: quickSettings })
       const from = performance.now()
       const heals = proxy.connections + 1
       proxy.swallow = swallow
@@ -232,7 +233,7 @@ describe('up and down', () => {
   })
 
   test('the own stall of a node does not make it give up its peers', async () => {
-    const [one, two] = (await nodes(2)) as [TestNode, TestNode]
+    const [one, two] = (await nodes(2, { settings: quickSettings })) as [TestNode, TestNode]
     const until_ = performance.now() + 500
     while (performance.now() < until_) Math.sqrt(until_)
     let ticks = 0

@@ -65,12 +65,23 @@ export interface TestNode {
   close(): void
 }
 
+/** For tests of what happens when a deadline passes. */
 export const quickSettings: Partial<PeerSettings> = {
   pingEveryMs: 40,
   deadAfterMs: 200,
   handshakeMs: 300,
   backoffMinMs: 5,
   backoffMaxMs: 40,
+}
+
+/**
+ * For all others. The nodes of a test share one thread: the handshakes of TLS among four of them take longer than the quick
+ * deadline, and so does each new try.
+ */
+export const patientSettings: Partial<PeerSettings> = {
+  ...quickSettings,
+  deadAfterMs: 30_000,
+  handshakeMs: 30_000,
 }
 
 /** One node's Peers on a free port of loopback, with an empty member list. */
@@ -98,7 +109,7 @@ export async function startNode(
     random: someRandom,
     logger: seen.logger,
     metrics: seen,
-    settings: quickSettings,
+    settings: patientSettings,
     ...more,
     handlers: {
       message: (from, message) => void got.push({ from, message }),

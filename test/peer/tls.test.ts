@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { connect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
 import { others, ours } from './certificates.ts'
-import { allUp, introduce, startNode, until, type TestNode } from './surroundings.ts'
+import { allUp, introduce, quickSettings, startNode, until, type TestNode } from './surroundings.ts'
 import type { PeersOptions } from '../../src/peer/peers.ts'
 import type { PeerTls } from '../../src/peer/transport.ts'
 import type { TlsCredentials } from '../../src/ports.ts'
@@ -122,7 +122,10 @@ test.for([true, false])(
   'a stranger who does not finish the handshake of TLS is closed (required: %s)',
   { timeout: 3_000 },
   async (isRequired) => {
-    const node = await startNode({ index: 1 }, { tls: by(ours, isRequired) })
+    const node = await startNode(
+      { index: 1 },
+      { tls: by(ours, isRequired), settings: quickSettings },
+    )
     open.push(node)
     const stranger = connectPlain(node.peers.port, '127.0.0.1')
     stranger.on('error', () => {}).resume()
