@@ -228,7 +228,7 @@ describe.for(['with cursors', 'to a stock server'])('reconnecting %s', (how) => 
     await until(() => !anna.isReady, 'the loss to be noticed')
     publish(2)
     const waiting = anna.publish(topic, 'm3', { timeoutMs: 10_000 })
-    await nodes[1]?.restart()
+    nodes[1]?.restart()
     expect(await waiting).toMatchObject({ kind: 'ok', params: { seq: 3 } })
     await until(() => seen.length === 3, 'all three')
     expect(seen).toEqual([1, 2, 3])

@@ -65,7 +65,7 @@ export class FakeCluster {
   }
 
   stop(): void {
-    for (const node of this.nodes) node.stop()
+    for (const node of this.nodes) node.close()
   }
 }
 
@@ -79,8 +79,9 @@ export class FakeNode {
   /** Live messages that are not sent, as if a proxy had lost them. */
   loseLive: (seq: number) => boolean = () => false
   connections = 0
-  #http: Server
+  readonly #http: Server
   #port = 0
+  #isStopped = false
 
   constructor(cluster: FakeCluster) {
     this.cluster = cluster
@@ -92,7 +93,7 @@ export class FakeNode {
   }
 
   async listen(): Promise<void> {
-    this.#http.listen(this.#port, '127.0.0.1')
+    this.#http.listen(0, '127.0.0.1')
     await once(this.#http, 'listening')
     this.#port = (this.#http.address() as AddressInfo).port
   }
@@ -102,14 +103,20 @@ export class FakeNode {
     for (const session of this.sessions) session.socket.terminate()
   }
 
+  /** It keeps its port, which the node of another test could get otherwise, and answer there. */
   stop(): void {
+    this.#isStopped = true
     this.cut()
-    this.#http.close()
+    this.#http.closeAllConnections()
   }
 
-  async restart(): Promise<void> {
-    this.#http = this.#serve()
-    await this.listen()
+  restart(): void {
+    this.#isStopped = false
+  }
+
+  close(): void {
+    this.stop()
+    this.#http.close()
   }
 
   #serve(): Server {
@@ -123,6 +130,9 @@ export class FakeNode {
       noServer: true,
       handleProtocols: (offered) =>
         offered.has(codecs.msgpack.subprotocol) ? codecs.msgpack.subprotocol : false,
+    })
+    http.on('connection', (socket) => {
+      if (this.#isStopped) socket.destroy()
     })
     http.on('upgrade', (request, socket, head) => {
       socket.on('error', () => {})
