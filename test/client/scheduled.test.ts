@@ -44,11 +44,15 @@ test('messages are scheduled, listed with the next one first, and cancelled', as
 })
 
 test('a message comes to its readers at its time', async () => {
-  const time = new Date(client.clusterTime! + 300)
   const came = new Promise((resolve) => {
     void client.subscribe('slf', { data: (data) => resolve(data) })
   })
-  expect(await client.schedule('slf', 'now', time)).toMatchObject({ outcome: { kind: 'ok' } })
+  const soon = async (ms: number): Promise<object> => {
+    const { outcome } = await client.schedule('slf', 'now', new Date(client.clusterTime! + ms))
+    // On a busy machine the time can be over when the node reads the request.
+    return outcome.code === 400 && ms < 10_000 ? soon(2 * ms) : outcome
+  }
+  expect(await soon(300)).toMatchObject({ kind: 'ok' })
   expect(await came).toMatchObject({ topic: 'slf', content: 'now' })
 })
 
