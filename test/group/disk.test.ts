@@ -106,6 +106,9 @@ const realTimers: Timers = {
   soon: (task) => void setImmediate(task),
 }
 
+/** A disk that others use too can take more than the usual second for a sync. */
+const patiently = { interval: 5, timeout: 15_000 }
+
 test('over files and LevelDB, in real time: a node of its own, stopped and started again', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'flotilla-group-'))
   const nobody: PeerPort = { post() {}, postHeartbeats() {}, postNodeHeartbeat() {} }
@@ -130,13 +133,13 @@ test('over files and LevelDB, in real time: a node of its own, stopped and start
     const group = host.open(1, { machine, bootstrap: conf })
     machine.group = group
     host.start()
-    await expect.poll(() => machine.told.at(-1), { interval: 5 }).toMatch(/^lead/)
+    await expect.poll(() => machine.told.at(-1), patiently).toMatch(/^lead/)
     let index = 0
     for (let n = 0; n < 300; n++) {
       const proposed = group.propose(Buffer.from(`${life}.${n}`), group.term)
       index = 'index' in proposed && proposed.error === undefined ? proposed.index : 0
     }
-    await expect.poll(() => machine.applied(), { interval: 5 }).toBeGreaterThanOrEqual(index)
+    await expect.poll(() => machine.applied(), patiently).toBeGreaterThanOrEqual(index)
     expect(await machine.texts()).toHaveLength(life * 300)
     host.stop()
     await log.close()
