@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Profiler } from 'node:inspector'
 import { request } from 'node:http'
 import { connect } from 'node:net'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { splitAddress } from '../../src/config/address.ts'
 import { maxAdminConnections, openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
@@ -207,10 +207,14 @@ test('to join needs a join token only; what is too long or too often is refused'
   ])
   const long = await call('POST', '/v1/join', {}, { ...joiner, peer: 'x'.repeat(5_000) })
   expect(long.code).toBe(413)
+  // However long the calls take, they count as made at one moment.
+  const now = performance.now()
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(now)
+  onTestFinished(() => clock.mockRestore())
   const many = await Promise.all(
     Array.from({ length: 60 }, () => call('POST', '/v1/join', {}, joiner)),
   )
-  expect(many.filter(({ code }) => code === 429).length).toBeGreaterThan(20)
+  expect(many.filter(({ code }) => code === 429).length).toBeGreaterThanOrEqual(40)
 })
 
 test('members and tokens are facts', async () => {
