@@ -1,12 +1,6 @@
 import { randomInt } from 'node:crypto'
-import type {
-  AccountFacts,
-  EntityRequest,
-  EntityResponse,
-  FoundAccount,
-  FoundGroup,
-  TopicFacts,
-} from '../chat/ask.ts'
+import type { AccountFacts, FoundAccount, FoundGroup, TopicFacts } from '../chat/admin-views.ts'
+import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { auditName } from '../chat/audit.ts'
 import type { AuditEntry } from '../chat/audit.ts'
 import type { AuthLevel } from '../chat/command.ts'

@@ -1,4 +1,5 @@
-import type { AccountFacts, EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
+import type { AccountFacts } from '../chat/admin-views.ts'
+import type { EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
 import type { UserCard } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'

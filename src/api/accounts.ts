@@ -1,4 +1,5 @@
-import type { AccountFacts, EntityRequest, EntityResponse } from '../chat/ask.ts'
+import type { AccountFacts } from '../chat/admin-views.ts'
+import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { AppKey } from '../chat/app-keys.ts'
 import type { UserCard } from '../chat/command.ts'
 import type { Hub } from '../edge/hub.ts'

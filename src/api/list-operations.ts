@@ -1,4 +1,4 @@
-import type { FoundAccount, FoundGroup } from '../chat/ask.ts'
+import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
 import { hasText, listBeginning } from '../edge/inspection.ts'
 import type { ListPage, ListPlace } from '../edge/inspection.ts'
 import { parseTopicName } from '../ids/topic-name.ts'

@@ -1,4 +1,4 @@
-import type { TopicFacts } from '../chat/ask.ts'
+import type { TopicFacts } from '../chat/admin-views.ts'
 import type { Json, PubCommand } from '../chat/command.ts'
 import { maxSearchText, textFinder } from '../chat/find-text.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'

@@ -1,5 +1,5 @@
 import { accountFacts } from '../chat/administer.ts'
-import type { AccountFacts, TopicFacts } from '../chat/ask.ts'
+import type { AccountFacts, TopicFacts } from '../chat/admin-views.ts'
 import { decodeMessage } from '../chat/message-row.ts'
 import { topicFacts } from '../chat/moderate.ts'
 import { ifReadable, numberFromKey } from '../chat/row-bytes.ts'

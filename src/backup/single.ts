@@ -1,4 +1,4 @@
-import type { AccountFacts } from '../chat/ask.ts'
+import type { AccountFacts } from '../chat/admin-views.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
 import { ifReadable } from '../chat/row-bytes.ts'
 import { shownFiles } from '../chat/shown-files.ts'

@@ -1,9 +1,10 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AccountOrder, Forcible } from './account-order.ts'
+import type { AccountFacts, TopicFacts } from './admin-views.ts'
 import type { CodeRequest, RightCode } from './proved-addresses.ts'
 import type { OwnColumns, ShownColumns } from './columns.ts'
-import type { AuthLevel, Json, SessionId, UserCard } from './command.ts'
+import type { AuthLevel, SessionId, UserCard } from './command.ts'
 import type { Repeat, TopicRules } from './verbs.ts'
 import type { AppKey, AppKeyRequest } from './app-keys.ts'
 import type { AuditEntry } from './audit.ts'
@@ -251,60 +252,6 @@ export function isRequestOf<R extends EntityRules>(
   // A request that only newer nodes know has no row, so no rules know it.
   const row: EntityRequestRow | undefined = entityRequests[ask.kind]
   return row?.of.includes(rules) === true
-}
-
-/** An account as administrators see it. */
-export interface AccountFacts {
-  readonly uid: UserId
-  readonly state: 'ok' | 'susp' | 'del'
-  readonly level: AuthLevel
-  readonly login: string
-  /** Who the user is for another system (NewAccount). */
-  readonly externalId?: string
-  readonly created: number
-  readonly seen: number
-  readonly tags: readonly string[]
-  readonly public: Json | undefined
-  readonly private: Json | undefined
-  readonly topics: readonly TopicName[]
-  /** Topics that they have left, as far as their devices may still have to hear of it. */
-  readonly leftTopics: readonly TopicName[]
-}
-
-/** A user in the answer to a search by an administrator. */
-export interface FoundAccount {
-  readonly uid: UserId
-  readonly login: string
-  readonly externalId?: string
-  /** `fn` of what the user shows, or ''. */
-  readonly name: string
-  readonly state: 'ok' | 'susp' | 'del'
-  readonly level: AuthLevel
-  readonly created: number
-}
-
-/** A group in the answer to a search by an administrator. Times in ms. */
-export interface FoundGroup {
-  readonly topic: TopicName
-  readonly name: string
-  readonly owner: UserId | ''
-  readonly created: number
-  readonly touched: number
-  readonly seq: number
-  readonly channel: boolean
-}
-
-/** A topic as administrators see it. */
-export interface TopicFacts {
-  readonly topic: TopicName
-  readonly owner: UserId | ''
-  readonly created: number
-  readonly touched: number
-  readonly seq: number
-  readonly channel: boolean
-  readonly tags: readonly string[]
-  readonly public: Json | undefined
-  readonly members: readonly UserId[]
 }
 
 export interface LoginRecord {

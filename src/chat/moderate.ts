@@ -1,5 +1,6 @@
 import type { UserId } from '../ids/user-id.ts'
-import type { EntityRequest, TopicFacts } from './ask.ts'
+import type { TopicFacts } from './admin-views.ts'
+import type { EntityRequest } from './ask.ts'
 import { audited } from './audit.ts'
 import { J, P, R } from './access-mode.ts'
 import type { Actor } from './command.ts'

@@ -1,4 +1,4 @@
-import type { FoundAccount, FoundGroup } from '../chat/ask.ts'
+import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'

@@ -1,4 +1,4 @@
-import type { AccountFacts } from '../chat/ask.ts'
+import type { AccountFacts } from '../chat/admin-views.ts'
 import type { ScheduledMessage } from '../chat/scheduled.ts'
 import { errors } from '../errors.ts'
 import type { TopicName } from '../ids/topic-name.ts'

@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache'
-import type { AccountFacts } from '../chat/ask.ts'
+import type { AccountFacts } from '../chat/admin-views.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { ProtocolServices } from '../session/client-protocol.ts'

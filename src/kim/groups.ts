@@ -1,5 +1,6 @@
 import { effective } from '../chat/access-mode.ts'
-import type { MeRow, TopicFacts } from '../chat/ask.ts'
+import type { TopicFacts } from '../chat/admin-views.ts'
+import type { MeRow } from '../chat/ask.ts'
 import type { UserCard } from '../chat/command.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'

@@ -1,4 +1,4 @@
-import type { FoundAccount, FoundGroup } from '../chat/ask.ts'
+import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
 import type { Json } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
 import { isObject } from '../chat/json-merge.ts'

@@ -1,4 +1,5 @@
-import type { EntityRequest, EntityResponse, FoundAccount, FoundGroup } from '../chat/ask.ts'
+import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
+import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { AuthLevel, Claims, Command, PubCommand, SessionId } from '../chat/command.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
 import type { TopicEvent, DataEvent } from '../chat/event.ts'

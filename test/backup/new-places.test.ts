@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { appKeysName } from '../../src/chat/app-keys.ts'
-import type { AccountFacts } from '../../src/chat/ask.ts'
+import type { AccountFacts } from '../../src/chat/admin-views.ts'
 import { NewPlaces } from '../../src/backup/new-places.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { ChangedRows } from '../../src/backup/changed-rows.ts'

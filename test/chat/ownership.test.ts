@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { TopicFacts } from '../../src/chat/ask.ts'
+import type { TopicFacts } from '../../src/chat/admin-views.ts'
 import { anna, ben, carl, codes, dora, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { listBeginning } from '../../src/edge/inspection.ts'
 import type { ListPage, ListPlace } from '../../src/edge/inspection.ts'
-import type { FoundAccount } from '../../src/chat/ask.ts'
+import type { FoundAccount } from '../../src/chat/admin-views.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'

@@ -1,7 +1,7 @@
 import { noRows } from '../../backup/single.ts'
 import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
-import type { TopicFacts } from '../../chat/ask.ts'
+import type { TopicFacts } from '../../chat/admin-views.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { AdminRefused } from './admin-client.ts'

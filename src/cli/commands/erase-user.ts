@@ -1,7 +1,7 @@
 import type { CommandModule } from 'yargs'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
-import type { AccountFacts } from '../../chat/ask.ts'
+import type { AccountFacts } from '../../chat/admin-views.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'

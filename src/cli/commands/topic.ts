@@ -1,6 +1,6 @@
 import type { Argv, CommandModule } from 'yargs'
 import type { Changed, MessagesPage } from '../../admin/people.ts'
-import type { AccountFacts, FoundGroup } from '../../chat/ask.ts'
+import type { AccountFacts, FoundGroup } from '../../chat/admin-views.ts'
 import { parseTopicName } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
