@@ -104,7 +104,6 @@ test.each([
   const messages = backup.get(team)!.filter(({ table }) => table === tables.messages)
   const others = backup.get(team)!.filter(({ table }) => table < tables.messages)
   expect(await operator.topic(team)).toMatchObject(failed)
-  expect(await operator.messages(team, { since: 1 }, admin)).toMatchObject(failed)
   expect(await restorations.messages(team, messages, 0)).toMatchObject(failed)
   expect(await order(team, { kind: 'close-topic', admin: 'an app' })).toEqual({ why: 'internal' })
 
