@@ -3,6 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { D, J, P, R } from './access-mode.ts'
 import type { DelCommand } from './command.ts'
 import { maxDeletedSpans, maxSpansOfMembers, maxSpansOfModerators } from './deletion-log.ts'
+import { maxEditsFollowed } from './edits.ts'
 import type { Env } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import type { Member } from './member.ts'
@@ -57,9 +58,9 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   const hard = hasRight || (authorOf.length > 0 && withoutSpans(authorOf, own).length === 0)
   sometimes(command.hard && !hard, 'chat: a hard deletion became a soft one')
   const end = s.head.seq + 1
-  const whole = s.rare.edits.withEdits(hard ? clipSpans(asked, youngFrom, end) : asked, end)
-  // The topic remembers each deletion, so nobody may fill it by deleting the same again and again.
   const viewer = hard ? '' : actor.uid
+  const whole = withEdits(s, viewer, hard ? clipSpans(asked, youngFrom, end) : asked)
+  // The topic remembers each deletion, so nobody may fill it by deleting the same again and again.
   const fresh = shownTo(s, viewer, whole)
   if (fresh.length === 0) {
     // What is left is too old. If the answer were "done", clients would drop what others still see.
@@ -138,6 +139,11 @@ export function shownTo(s: TopicState, uid: UserId | '', spans: readonly Span[])
   return withoutSpans(spans, s.hiddenFrom(uid, spans[0]![0], spans.at(-1)![1]))
 }
 
+/** `spans`, and those edits of their messages that are not hidden from the user; '': from everybody. */
+export function withEdits(s: TopicState, uid: UserId | '', spans: readonly Span[]): Span[] {
+  return s.rare.edits.withEdits(spans, (low, high) => s.hiddenFrom(uid, low, high))
+}
+
 /** Null: the user may delete messages of any age for everybody. */
 function ageLimit({ s, actor, env }: Turn, asked: readonly Span[]): MessageLookUp['ageOf'] {
   const ageS = env.limits.messageDeleteAgeS
@@ -151,6 +157,8 @@ function ageLimit({ s, actor, env }: Turn, asked: readonly Span[]): MessageLookU
  */
 function ofUnknownAuthor(s: TopicState, asked: readonly Span[]): Span[] {
   if (s.kind !== 'grp') return []
-  const spans = s.rare.edits.withoutEdits(shownTo(s, '', asked))
+  const shown = shownTo(s, '', asked)
+  if (countIds(shown) > maxEditsFollowed) return []
+  const spans = s.rare.edits.withoutEdits(shown)
   return countIds(spans) > maxDeletedIds ? [] : spans
 }

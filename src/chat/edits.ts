@@ -1,12 +1,19 @@
 import type { Row } from './entity.ts'
-import { MessagePages } from './message-pages.ts'
+import { pageMessages } from './message-pages.ts'
 import type { Write } from './outcome.ts'
+import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
 import { isIn, joinSpans, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
 /** Spans of edits that go with one deletion. Each costs the owner time in one step, and every member a part of the notice. */
 export const maxEditSpans = 8_192
+
+/**
+ * For so many messages one deletion finds out whether they edit one that goes. Those that edit a message which it names are
+ * cheap to find, and do not count.
+ */
+export const maxEditsFollowed = 65_536
 
 /** False if a message with this head, as JSON text, certainly edits none. */
 export function isEditing(head: string): boolean {
@@ -20,64 +27,173 @@ export function editedBy(head: string | null): number {
   return typeof replace === 'string' ? Number(/^:(\d{1,15})$/.exec(replace)?.[1] ?? 0) : 0
 }
 
+/** An edit in a row: its distance from the first message of the page, and the message that it replaces. */
+type Stored = readonly [offset: number, edited: number]
+
 /**
  * Records which messages edit which (protocol.md 9.3), so that all versions of a message are deleted
  * together. An edit that belongs to somebody else is shown by no client, and goes as well.
+ *
+ * A deletion looks through all later edits, so they are plain numbers in memory, and it makes no object for each.
  */
 export class Edits {
-  /** By the seq of the edit: the message that it replaces. */
-  readonly #pages: MessagePages<number>
+  /** By page, ascending: the seq of an edit, the message that it replaces, the seq of the next edit, and so on. */
+  #pages: Map<number, number[]> | null = null
+  #dirty: Set<number> | null = null
+  #count = 0
 
   constructor(rows: readonly Row[]) {
-    this.#pages = new MessagePages(tables.edit, rows)
+    this.read(rows)
   }
 
+  /** Takes stored rows that follow those before. */
   read(rows: readonly Row[]): void {
-    this.#pages.read(rows)
+    for (const { key, value } of rows) {
+      const page = numberFromKey(key)
+      const pairs: number[] = []
+      for (const [offset, edited] of fromJsonRow(value) as Stored[])
+        pairs.push(page * pageMessages + offset, edited)
+      this.#put(page, pairs)
+    }
   }
 
+  /** Approximate bytes in memory. */
   get weight(): number {
-    return this.#pages.weight
+    return this.#count * 16 + (this.#pages?.size ?? 0) * 100
   }
 
   /** The newest message, `seq`, has this head, as JSON text. */
   add(seq: number, head: string): void {
     const edited = editedBy(head)
-    if (edited >= 1 && edited < seq) this.#pages.add(seq, edited)
+    if (edited < 1 || edited >= seq) return
+    const page = pageOf(seq)
+    this.#write(page, [...(this.#pages?.get(page) ?? []), seq, edited])
   }
 
   /**
-   * `spans` with the edits of the messages in them, and the edits of those. `end`: behind the last message. Of more than
-   * {@link maxEditSpans} the newest are taken: so what is left still leads to its message, and goes with the next deletion of that.
+   * `spans` with the edits of the messages in them, and the edits of those. Edits that `hiddenFrom(low, high)` lists are left out.
+   * Of more than {@link maxEditSpans} the newest are taken: so what is left still leads to its message, and goes with the next deletion of that.
    */
-  withEdits(spans: readonly Span[], end: number): Span[] {
-    const first = spans[0]
-    if (this.#pages.isEmpty || first === undefined) return [...spans]
-    const edits: [number, number][] = []
-    for (const [seq, edited] of this.#pages.in([[first[0] + 1, end]])) {
-      // An edit comes after what it edits, so one pass is enough.
-      if (!(isIn(spans, edited) || isIn(edits, edited)) || isIn(spans, seq)) continue
-      const last = edits.at(-1)
-      if (last?.[1] === seq) last[1]++
-      else edits.push([seq, seq + 1])
-    }
-    return joinSpans([...spans, ...edits.slice(-maxEditSpans)])
+  withEdits(spans: readonly Span[], hiddenFrom: (low: number, high: number) => Span[]): Span[] {
+    const edits = this.#editsOf(spans)
+    if (edits.length === 0) return [...spans]
+    const hidden = hiddenFrom(edits[0]!, edits.at(-1)! + 1)
+    return joinSpans([...spans, ...newestSpans(edits, hidden)])
   }
 
-  /** `spans` without those messages that edit others of them. */
+  /** `spans` without those messages that edit others of them. It looks at every page of `spans`, so they must be short. */
   withoutEdits(spans: readonly Span[]): Span[] {
     const edits: Span[] = []
-    for (const [seq, edited] of this.#pages.in(spans))
-      if (isIn(spans, edited)) edits.push([seq, seq + 1])
+    for (const [, pairs] of this.#pagesIn(spans)) {
+      for (let at = 0; at < pairs.length; at += 2) {
+        const seq = pairs[at]!
+        if (isIn(spans, seq) && isIn(spans, pairs[at + 1]!)) edits.push([seq, seq + 1])
+      }
+    }
     return withoutSpans(spans, edits)
   }
 
-  /** The messages in `spans` are gone for everybody. */
+  /** The rows of the messages in `spans`, a few thousand at most, are removed. */
   forget(spans: readonly Span[]): void {
-    this.#pages.take(spans)
+    if (this.#pages === null) return
+    for (const [page, pairs] of this.#pagesIn(spans)) {
+      const kept = pairs.filter((_, at) => !isIn(spans, pairs[at - (at % 2)]!))
+      if (kept.length < pairs.length) this.#write(page, kept)
+    }
   }
 
   takeWrites(writes: Write[]): void {
-    this.#pages.takeWrites(writes)
+    if (this.#dirty === null) return
+    for (const page of this.#dirty) {
+      const pairs = this.#pages?.get(page) ?? []
+      const stored: Stored[] = []
+      for (let at = 0; at < pairs.length; at += 2)
+        stored.push([pairs[at]! % pageMessages, pairs[at + 1]!])
+      const value = stored.length === 0 ? null : jsonRow(stored)
+      writes.push({ table: tables.edit, key: numberKey(page), value })
+    }
+    this.#dirty = null
   }
+
+  /** The edits outside `spans` that lead to a message in them, ascending. An edit comes after what it edits, so one pass is enough. */
+  #editsOf(spans: readonly Span[]): number[] {
+    const edits: number[] = []
+    if (this.#pages === null || spans.length === 0) return edits
+    const low = spans[0]![0]
+    const high = spans.at(-1)![1]
+    let followed = 0
+    for (const pairs of this.#pages.values()) {
+      if (pairs[pairs.length - 2]! <= low) continue
+      for (let at = 0; at < pairs.length; at += 2) {
+        const seq = pairs[at]!
+        const edited = pairs[at + 1]!
+        if (edited < low) continue
+        const goes =
+          (edited < high && isIn(spans, edited)) ||
+          (isAmong(edits, edited) && followed++ < maxEditsFollowed && includes(edits, edited))
+        if (goes && !(seq < high && isIn(spans, seq))) edits.push(seq)
+      }
+    }
+    return edits
+  }
+
+  *#pagesIn(spans: readonly Span[]): Iterable<readonly [page: number, pairs: number[]]> {
+    let page = 0
+    for (const [low, high] of spans) {
+      for (page = Math.max(page, pageOf(low)); page * pageMessages < high; page++) {
+        const pairs = this.#pages?.get(page)
+        if (pairs !== undefined) yield [page, pairs]
+      }
+    }
+  }
+
+  #write(page: number, pairs: number[]): void {
+    this.#dirty ??= new Set()
+    this.#dirty.add(page)
+    this.#put(page, pairs)
+  }
+
+  #put(page: number, pairs: number[]): void {
+    this.#pages ??= new Map()
+    this.#count += (pairs.length - (this.#pages.get(page)?.length ?? 0)) / 2
+    if (pairs.length === 0) this.#pages.delete(page)
+    else this.#pages.set(page, pairs.slice()) // without the room that an array keeps for growing
+  }
+}
+
+function pageOf(seq: number): number {
+  return Math.floor(seq / pageMessages)
+}
+
+/** Whether `seq` is between the first and the last of ascending `seqs`. */
+function isAmong(seqs: readonly number[], seq: number): boolean {
+  return seqs.length > 0 && seqs[0]! <= seq && seq <= seqs[seqs.length - 1]!
+}
+
+/** `seqs` are ascending. */
+function includes(seqs: readonly number[], seq: number): boolean {
+  let from = 0
+  let to = seqs.length
+  while (from < to) {
+    const middle = (from + to) >> 1
+    if (seqs[middle]! < seq) from = middle + 1
+    else to = middle
+  }
+  return seqs[from] === seq
+}
+
+/** The newest {@link maxEditSpans} spans that ascending `seqs` make without those that are `hidden`. */
+function newestSpans(seqs: readonly number[], hidden: readonly Span[]): Span[] {
+  const spans: [number, number][] = []
+  let last: [number, number] | undefined
+  let below = hidden.length - 1
+  for (let at = seqs.length - 1; at >= 0; at--) {
+    const seq = seqs[at]!
+    while (below >= 0 && hidden[below]![0] > seq) below--
+    if (below >= 0 && seq < hidden[below]![1]) continue
+    if (last?.[0] === seq + 1) last[0] = seq
+    else if (spans.length === maxEditSpans) break
+    else spans.push((last = [seq, seq + 1]))
+  }
+  return spans.toReversed()
 }

@@ -5,7 +5,7 @@ import { isIn } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 
 /** What is known about so many messages is in one row. */
-const pageMessages = 64
+export const pageMessages = 64
 
 /** One message of a page, by its distance from the first, and what is known about it. */
 type Entry<V> = readonly [offset: number, value: V]

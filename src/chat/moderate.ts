@@ -4,7 +4,7 @@ import type { EntityRequest } from './ask.ts'
 import { audited } from './audit.ts'
 import { J, P, R } from './access-mode.ts'
 import type { Actor } from './command.ts'
-import { lessUnread, shownTo } from './delete-messages.ts'
+import { lessUnread, shownTo, withEdits } from './delete-messages.ts'
 import type { EntityResult, Env } from './entity.ts'
 import { appoint } from './ownership.ts'
 import { draft, respond } from './replies.ts'
@@ -37,7 +37,7 @@ export function moderate(s: TopicState, order: TopicOrder, env: Env): EntityResu
   const isThere = (it: number) => Number.isSafeInteger(it) && it >= 1 && it <= s.head.seq
   if (!seqs.every(isThere)) return respond(false)
   const asked = joinSpans(seqs.map((it) => [it, it + 1]))
-  const spans = s.rare.edits.withEdits(asked, s.head.seq + 1)
+  const spans = withEdits(s, '', asked)
   // The topic remembers each deletion, and the key of any bot may ask for this one.
   if (shownTo(s, '', spans).length === 0) return respond('gone')
   const clear = s.hide('', spans)

@@ -42,9 +42,9 @@ export class RareTables {
     return this.#all.reduce((sum, { weight }) => sum + weight, 1_300)
   }
 
-  /** The messages in `spans` are gone for everybody, and so is what was known about them. Reactions go later, with their rows. */
+  /** The rows of the messages in `spans` are removed, and what was known about them goes along. */
   forget(spans: readonly Span[]): void {
-    this.attachments.release(spans)
+    this.reactions.forget(spans)
     this.edits.forget(spans)
   }
 

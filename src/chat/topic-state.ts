@@ -238,7 +238,7 @@ export class TopicState {
     head.clear = head.trim
     this.#headDirty = true
     this.deletions.dropBelow(kept)
-    this.#rare?.forget([[1, kept]])
+    this.#rare?.attachments.release([[1, kept]])
     return true
   }
 
@@ -346,7 +346,7 @@ export class TopicState {
     this.#messages.takeWrites(writes)
     removeMessages(writes, swept) // behind the new ones, some of which may be among them
     const erased = mayRemove ? this.#erasing.takeWrites(writes, along) : []
-    this.#rare?.reactions.forget(joinSpans([swept, ...erased]))
+    this.#rare?.forget(joinSpans([swept, ...erased]))
     this.#rare?.takeWrites(writes)
     return writes
   }
@@ -369,7 +369,7 @@ export class TopicState {
     const { kept, seq } = this.head
     const there = withoutSpans(clipSpans(spans, kept, seq + 1), this.times.gaps)
     this.#erasing.add(there, isSlow)
-    this.#rare?.forget(there)
+    this.#rare?.attachments.release(there)
   }
 
   /** The trimmed messages whose rows are removed now, at most `most`. */

@@ -110,13 +110,14 @@ test('few transactions of many spans each are opened in steps', () => {
 })
 
 /** A group with so many messages, as far as its head says. */
-function longGroup(seq: number, deleted: readonly Span[]): World {
+function longGroup(seq: number, deleted: readonly Span[], more?: (s: TopicState) => void): World {
   const w = people()
   w.shadowed = false
   w.run(anna, team, { kind: 'sub', create: 'grp' })
   const state = new TopicState(team, [...w.rows.get(team)!.values()])
   state.head.seq = seq
   state.hide(anna, deleted)
+  more?.(state)
   for (const row of state.takeWrites() as Row[]) {
     w.rows.get(team)!.set(`${row.table}:${Buffer.from(row.key).toString('hex')}`, row)
   }
@@ -281,25 +282,25 @@ test('a moderator cannot add ranges without end, but can always clear the topic'
   expect(erase({ low: 1, hi: 1e6 + 2 })).toEqual([200])
 }, 30_000)
 
-test('a message with very many scattered edits goes at once, and they in several deletions', () => {
-  const w = longGroup(1e6, [[1, 2]])
-  const edit = (seq: number) => w.run(anna, team, pub('edited', { head: `{"replace":":${seq}"}` }))
-  edit(50)
-  // Each of the others edits the one before, so the oldest alone lead to the message.
-  for (let n = 0; n < maxEditSpans + 1; n++) {
-    w.run(anna, team, pub('between'))
-    edit(1e6 + 1 + 2 * n)
-  }
-  const erased = () => {
-    const command = { kind: 'del', what: 'msg', delseq: [{ low: 50 }], hard: true } as const
-    return (w.run(anna, team, command).events[0] as { delseq?: SeqRange[] } | undefined)?.delseq
-  }
-  const first = erased()
-  expect(first).toHaveLength(1 + maxEditSpans)
-  expect(first?.[0]).toEqual({ low: 50 })
-  expect(erased()).toEqual([{ low: 1e6 + 1 }, { low: 1e6 + 3 }])
-  expect(erased()).toBeUndefined()
-}, 30_000)
+test.each([true, false])(
+  'a message with very many scattered edits goes at once, and they in several deletions; hard: %s',
+  (hard) => {
+    const w = longGroup(1e6, [[1, 2]], (state) => {
+      // Each edits the one before, so the oldest alone lead to the message.
+      for (let n = 0; n < maxEditSpans + 2; n++)
+        state.rare.edits.add(52 + 2 * n, `{"replace":":${50 + 2 * n}"}`)
+    })
+    const erased = () => {
+      const command = { kind: 'del', what: 'msg', delseq: [{ low: 50 }], hard } as const
+      return (w.run(anna, team, command).events[0] as { delseq?: SeqRange[] } | undefined)?.delseq
+    }
+    const first = erased()
+    expect(first).toHaveLength(1 + maxEditSpans)
+    expect(first?.[0]).toEqual({ low: 50 })
+    expect(erased()).toEqual([{ low: 52 }, { low: 54 }])
+    expect(erased()).toBeUndefined()
+  },
+)
 
 test('a topic with very many transactions takes another', () => {
   const w = longGroup(1e6, [[1, 2]])
