@@ -27,10 +27,12 @@ export class BulkTable {
   readonly #gauge: Gauge
   readonly #outgoing = new Map<BulkWriter, NodeIndex>()
   readonly #incoming = new Map<Incoming, BulkIn>()
+  #lastTick: number
 
   constructor(deps: LinkDeps, metrics: Metrics, handler: BulkHandler | undefined) {
     this.#deps = deps
     this.#handler = handler
+    this.#lastTick = deps.clock.monotonic()
     this.#gauge = metrics.gauge('peer_bulk_streams', 'Open bulk streams from and to peers')
   }
 
@@ -84,9 +86,13 @@ export class BulkTable {
   /** Sends a sign of life to senders, and closes streams whose sender is silent. */
   tick(now: number): void {
     const { pingEveryMs, deadAfterMs } = this.#deps.settings
-    for (const writer of this.#outgoing.keys()) writer.tick(now)
+    // While this process stood still it heard nobody. What came meanwhile still waits in the kernel.
+    const stoodMs = Math.max(0, now - this.#lastTick - pingEveryMs)
+    this.#lastTick = now
+    for (const writer of this.#outgoing.keys()) writer.tick(now, stoodMs)
     for (const [incoming, bulk] of this.#incoming) {
       const { socket } = incoming
+      bulk.lastHeard = Math.min(now, bulk.lastHeard + stoodMs)
       if (socket.bytesHeard !== bulk.lastHeardBytes || bulk.reader?.isPaused === true) {
         bulk.lastHeardBytes = socket.bytesHeard
         bulk.lastHeard = now

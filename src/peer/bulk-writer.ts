@@ -92,8 +92,10 @@ export class BulkWriter {
 
   /**
    * Notices a silent receiver. A live one sends signs of life all the time, also while it works.
+   * `stoodMs`: how long this process has stood still since the last tick.
    */
-  tick(now: number): void {
+  tick(now: number, stoodMs: number): void {
+    this.#lastHeard = Math.min(now, this.#lastHeard + stoodMs)
     const silent = now - this.#lastHeard > this.#deps.settings.deadAfterMs * 2
     if (this.#isOpen && silent) this.#socket?.close('no sign of life')
   }

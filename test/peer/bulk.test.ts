@@ -7,6 +7,8 @@ import {
   allUp,
   introduce,
   patientSettings,
+  realClock,
+  realTimers,
   startNode,
   until,
   type TestNode,
@@ -164,6 +166,40 @@ test.for(['cut', 'swallow', 'abort', 'close'] as const)(
     await expect(stream.end()).rejects.toThrow(BulkBroken)
     await until(() => failure !== undefined, 'the reader to learn it')
     expect(failure).toBeInstanceOf(BulkBroken)
+  },
+)
+
+test.for(['sender', 'receiver'] as const)(
+  'a %s that stood still does not break its stream',
+  async (who) => {
+    let stoodMs = 0
+    const ticks: (() => void)[] = []
+    const stalling = {
+      clock: { ...realClock, monotonic: () => realClock.monotonic() + stoodMs },
+      timers: {
+        ...realTimers,
+        every: (_ms: number, task: () => void) => (ticks.push(task), () => {}),
+      },
+    }
+    const got: string[] = []
+    const bulk: Bulk = async (_from, _header, chunks) => {
+      for await (const chunk of chunks) got.push(chunk.toString())
+    }
+    const handlers = { message: () => {}, up: () => {}, down: () => {}, bulk }
+    const one = await startNode({ index: 1 }, who === 'sender' ? stalling : {})
+    const two = await startNode({ index: 2 }, { handlers, ...(who === 'receiver' && stalling) })
+    open.push(one, two)
+    introduce([one, two])
+    const stream = one.peers.openBulk(2, 'x')
+    await stream.write(Buffer.from('before'))
+    await until(() => got.length === 1, 'the first chunk')
+    for (const ms of [0, 3_600_000, 20]) {
+      stoodMs += ms
+      for (const tick of ticks) tick() // timers come before sockets
+    }
+    await stream.write(Buffer.from('after'))
+    await stream.end()
+    expect(got).toEqual(['before', 'after'])
   },
 )
 
