@@ -19,6 +19,8 @@ export interface HeartbeatListener {
  */
 const maxTickMs = 100
 const minTickMs = 10
+/** A tick that comes late counts as so many at most. For the rest of the time the node stood still. */
+const maxLateTicks = 10
 /** One round of the wheel takes 102 s, so hardly any entry waits for a second round. */
 const slots = 1_024
 /** Time between pings, ms. Common proxies cut a connection that was silent for 50 to 60 s. */
@@ -30,6 +32,7 @@ const pingShare = 0.45
 
 /**
  * The times of one connection: plain numbers and one entry in the wheel, a hundred bytes in all.
+ * Pings go by the clock. The other times go by `Heartbeat.awake`.
  */
 export class Pulse extends WheelEntry {
   readonly #heart: Heartbeat
@@ -50,9 +53,9 @@ export class Pulse extends WheelEntry {
     super()
     this.#heart = heart
     this.beating = beating
-    this.heardAt = now
+    this.heardAt = heart.awake
     this.pingAt = now + pingEvery(times)
-    this.deadlineAt = now + times.deadlineMs
+    this.deadlineAt = heart.awake + times.deadlineMs
     this.silentMs = times.idleMs
   }
 
@@ -82,6 +85,8 @@ export class Heartbeat {
   #ticking: Cancel | null = null
   /** Monotonic ms at the last tick, which is precise enough here. */
   #now: number
+  /** How long the node has stood still so far, ms. */
+  #stoodMs = 0
 
   constructor(clock: Clock, timers: Timers, times: HeartTimes, roundTrip: Histogram) {
     this.#clock = clock
@@ -102,6 +107,14 @@ export class Heartbeat {
     return this.#now
   }
 
+  /**
+   * `now`, less the time in which the node stood still. Clients are judged by it: such a node has
+   * asked them nothing, and has not read what they sent.
+   */
+  get awake(): number {
+    return this.#now - this.#stoodMs
+  }
+
   get size(): number {
     return this.#wheel.size
   }
@@ -119,7 +132,7 @@ export class Heartbeat {
 
   /** Sets the next deadline, ms from now. Infinity: none. */
   expect(pulse: Pulse, withinMs: number): void {
-    pulse.deadlineAt = this.#now + withinMs
+    pulse.deadlineAt = this.awake + withinMs
     this.#plan(pulse)
   }
 
@@ -130,7 +143,7 @@ export class Heartbeat {
   }
 
   heard(pulse: Pulse): void {
-    pulse.heardAt = this.#now
+    pulse.heardAt = this.awake
     pulse.askedAt = Infinity
   }
 
@@ -148,8 +161,10 @@ export class Heartbeat {
 
   /** Called at each tick. Public for tests that control the time. */
   tick(): void {
-    this.#now = this.#clock.monotonic()
-    this.#wheel.advance(this.#now)
+    const now = this.#clock.monotonic()
+    this.#stoodMs += Math.max(0, now - this.#now - maxLateTicks * this.#tickMs)
+    this.#now = now
+    this.#wheel.advance(now)
   }
 
   close(): void {
@@ -164,8 +179,8 @@ export class Heartbeat {
   }
 
   fired(pulse: Pulse): void {
-    if (this.#now >= pulse.deadlineAt) return pulse.beating.late()
-    if (this.#now >= this.#silenceEndsAt(pulse)) {
+    if (this.awake >= pulse.deadlineAt) return pulse.beating.late()
+    if (this.awake >= this.#silenceEndsAt(pulse)) {
       if (pulse.beating.silent()) return
       this.heard(pulse)
     }
@@ -173,7 +188,7 @@ export class Heartbeat {
       pulse.pingAt = this.#now + pingEvery(this.#times)
       if (pulse.beating.isAsked) {
         pulse.pingedAt = this.#clock.monotonic()
-        pulse.askedAt = Math.min(pulse.askedAt, this.#now)
+        pulse.askedAt = Math.min(pulse.askedAt, this.awake)
         pulse.beating.ping()
       }
     }
@@ -187,7 +202,7 @@ export class Heartbeat {
 
   #plan(pulse: Pulse): void {
     if (pulse.hasEnded) return // by what it was just asked
-    const next = Math.min(pulse.pingAt, this.#silenceEndsAt(pulse), pulse.deadlineAt)
-    this.#wheel.schedule(pulse, next)
+    const limit = Math.min(this.#silenceEndsAt(pulse), pulse.deadlineAt)
+    this.#wheel.schedule(pulse, Math.min(pulse.pingAt, limit + this.#stoodMs))
   }
 }

@@ -331,7 +331,7 @@ export class Session
   /** True if the client's machine has taken nothing for too long. Checked at pings and silence. */
   #takesNothing(): boolean {
     const { waiting, progress } = this.#connection
-    const { now } = this.deps.heartbeat
+    const now = this.deps.heartbeat.awake
     if (waiting === 0 || progress !== this.#taken.progress) this.#taken = { progress, since: now }
     return now - this.#taken.since >= takesNothingMs
   }

@@ -126,6 +126,43 @@ test('long pauses: no pings, until something must be answered; then the usual li
   expect(silent.seen).toEqual(['silent 355'])
 })
 
+test('while the node stands still no limit runs, and its pings go out when it wakes', () => {
+  const world = new World()
+  const [alive, dead, fresh] = [new Recorder(world), new Recorder(world), new Recorder(world)]
+  const [pulse] = [alive, dead].map((each) => {
+    const pulse = world.heart.begin(each)
+    world.heart.expect(pulse, Infinity)
+    return pulse
+  })
+  alive.onPing = () => world.heart.pong(pulse!)
+  world.to(20_000)
+  world.heart.begin(fresh)
+  world.now += 100_900
+  world.to(170_000)
+  // The stall has counted as one second.
+  expect(alive.seen).toEqual(['ping 121', 'ping 145.8'])
+  expect(dead.seen).toEqual(['ping 121', 'ping 145.8', 'silent 155'])
+  expect(fresh.seen).toEqual(['ping 121', 'late 128'])
+})
+
+test('a client is not slow because its node stood still', async () => {
+  const { world, clients } = await Scene.make({ nodes: 1, owner: 1, place: () => 1 }, 1)
+  const edge = new VirtualEdge(world, world.node(1))
+  const { uid } = clients[0]!
+  const client = edge.connect(uid, 's')
+  await world.settle(10)
+  client.pipe.isStalled = true
+  client.pipe.room = 0
+  for (let s = 0; s < 60; s++) {
+    client.session.deliver(modeMessage(uid, 'pull', 1))
+    world.time.advance(1_000)
+  }
+  world.time.advance(200_000, true)
+  expect(client.closing).toBeNull()
+  for (let s = 0; s < 120; s++) world.time.advance(1_000)
+  expect(client.closed).toBe(1013)
+})
+
 test('a heart that ends when it is asked is not asked again', () => {
   const world = new World()
   const recorder = new Recorder(world)
