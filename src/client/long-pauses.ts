@@ -7,6 +7,8 @@ const stepMs = 30_000
 const forgottenMs = 24 * 3_600_000
 /** How long the server may take to answer a sign of life, ms. */
 const answerMs = 10_000
+/** Timers of a hidden tab are late by a minute. If one is later than this, the client has slept, ms. */
+const sleptMs = 90_000
 
 /**
  * The longest time between signs of life that the way to the server survives. Routers forget silent connections
@@ -58,7 +60,7 @@ export class LongPauses {
   /** When the first of the messages was sent after which nothing has come yet. Infinity: there is none. */
   #sentAt = Infinity
   /** What the sign of life is about that the server was asked for. Null: it was not. */
-  #asked: 'pause' | 'message' | null = null
+  #asked: 'pause' | 'message' | 'sleep' | null = null
   #cancel: Cancel = () => {}
 
   constructor(deps: LongPausesDeps) {
@@ -103,7 +105,9 @@ export class LongPauses {
     const pauseEndsAt = this.#heardAt + longest.ms
     const nextAt = Math.min(pauseEndsAt, this.#sentAt + answerMs)
     if (now < nextAt) return this.#wait(nextAt - now)
-    this.#asked = now < pauseEndsAt ? 'message' : 'pause'
+    // If the connection has not survived a sleep, that says nothing about the pause that was planned.
+    if (now > pauseEndsAt + sleptMs) this.#asked = 'sleep'
+    else this.#asked = now < pauseEndsAt ? 'message' : 'pause'
     this.#cancel = timers.after(answerMs, () => this.#deps.dead())
     this.#deps.ask()
   }

@@ -59,7 +59,7 @@ class Phone {
       const [next] = this.#tasks.toSorted((a, b) => a.at - b.at)
       if (next === undefined || next.at > seconds * 1_000) break
       this.#tasks = this.#tasks.filter((it) => it !== next)
-      this.now = next.at
+      this.now = Math.max(this.now, next.at)
       next.run()
     }
     this.now = seconds * 1_000
@@ -98,6 +98,22 @@ test('a message that nothing answers: after 20 s the connection is given up, wha
   phone.to(300)
   expect(phone.breaks).toEqual([220])
   expect(phone.longest.ms).toBe(120_000) // that says nothing about pauses
+})
+
+test('a pause that the client has slept through says nothing about the router', () => {
+  const phone = new Phone(140_000)
+  phone.now = 600_000
+  phone.to(3_600)
+  expect(phone.breaks[0]).toBe(610)
+  expect(phone.longest.isPossible).toBe(true)
+  expect(phone.longest.ms).toBe(120_000)
+})
+
+test('a pause that was a minute late, as in a hidden tab, still counts', () => {
+  const phone = new Phone(100_000)
+  phone.now = 120_000
+  phone.to(200)
+  expect(phone.longest.isPossible).toBe(false)
 })
 
 test('where not even a minute goes well, the server must ask as usual', () => {
