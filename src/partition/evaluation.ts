@@ -48,12 +48,14 @@ export const tooLargeOutcome: Outcome = { parts: [replies.tooLarge], events: [],
 
 /** An evaluation that takes longer is charged by its time, ms. */
 const longMs = 2
+/** No more than this is charged, ms. In a longer one the process stood still, and the user is not to blame. */
+const maxChargedMs = 1_000
 
 /** Evaluates a command, and notes how long that took if it was long. Its user pays for it. */
 export function timed(clock: Clock, evaluate: () => Outcome): Outcome {
   const began = clock.monotonic()
   const outcome = evaluate()
-  const tookMs = clock.monotonic() - began
+  const tookMs = Math.min(clock.monotonic() - began, maxChargedMs)
   return tookMs < longMs ? outcome : { ...outcome, tookMs }
 }
 

@@ -6,6 +6,7 @@ import type { Strain } from '../../src/edge/pressure.ts'
 import { WorkDebts } from '../../src/edge/work-debts.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import { timed, tooLargeOutcome } from '../../src/partition/evaluation.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
@@ -52,6 +53,18 @@ test('who causes little never waits, and who causes much waits for the rest', ()
   expect(debts.isInDebt(anna)).toBe(true)
   expect(heavy.pieces).toBeGreaterThan(11 + 45) // a twentieth of the time
   expect(heavy.pieces).toBeLessThan(11 + 55)
+})
+
+test('an owner that stands still in an evaluation does not hold its user up for minutes', () => {
+  const { time, debts } = scene()
+  const { tookMs = 0 } = timed(time, () => {
+    time.advance(45_000, true)
+    return tooLargeOutcome
+  })
+  debts.charge(anna, tookMs)
+  expect(debts.isInDebt(anna)).toBe(true)
+  time.advance(20_000)
+  expect(debts.isInDebt(anna)).toBe(false)
 })
 
 test('those in debt share equally, however many there are', () => {
