@@ -108,12 +108,14 @@ test.for([
 })
 
 test('a receiver that returns too early is never taken for one that used all', async () => {
-  const { one } = await pair(async () => {})
+  let hasReturned = false
+  const { one } = await pair(async () => void (hasReturned = true))
   for (const chunks of [0, 1, 3]) {
+    hasReturned = false
     const stream = one.peers.openBulk(2, 'x')
     const sending = (async () => {
       for (let n = 0; n < chunks; n++) await stream.write(Buffer.from('small'))
-      await new Promise((resolve) => setTimeout(resolve, 20))
+      await until(() => hasReturned, 'the receiver to return')
       await stream.end()
     })()
     await expect(sending).rejects.toThrow(BulkBroken)
