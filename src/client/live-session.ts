@@ -216,7 +216,8 @@ export class LiveSession {
 
   #hi(): void {
     const ua = this.#options.userAgent ?? 'flotilla-client/0.1'
-    const asksToRest = this.#options.longPauses === true && this.#longestPause.isPossible
+    const now = this.#deps.clock.monotonic()
+    const asksToRest = this.#options.longPauses === true && this.#longestPause.isPossible(now)
     const extra = asksToRest ? { heartbeat: maxHeartbeatS } : undefined
     const lang = this.#options.language ?? (globalThis as Browser).navigator?.language ?? 'en-US'
     const hi = { ver: clientProtocol, ua, lang, ...(this.#device && { dev: this.#device }) }

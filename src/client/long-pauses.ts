@@ -24,9 +24,9 @@ export class LongestPause {
     return this.#ms
   }
 
-  /** False: not even the shortest pause goes well. Then the server must ask often, as usual. */
-  get isPossible(): boolean {
-    return this.#tooLongMs > minMs
+  /** False: not even the shortest pause goes well. Then the server must ask often, as usual, until that is forgotten. */
+  isPossible(now: number): boolean {
+    return this.#tooLongMs > minMs || now >= this.#forgetAt
   }
 
   /** `maxMs`: what the server allows. */

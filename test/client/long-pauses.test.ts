@@ -105,7 +105,7 @@ test('a pause that the client has slept through says nothing about the router', 
   phone.now = 600_000
   phone.to(3_600)
   expect(phone.breaks[0]).toBe(610)
-  expect(phone.longest.isPossible).toBe(true)
+  expect(phone.longest.isPossible(phone.now)).toBe(true)
   expect(phone.longest.ms).toBe(120_000)
 })
 
@@ -113,12 +113,13 @@ test('a pause that was a minute late, as in a hidden tab, still counts', () => {
   const phone = new Phone(100_000)
   phone.now = 120_000
   phone.to(200)
-  expect(phone.longest.isPossible).toBe(false)
+  expect(phone.longest.isPossible(phone.now)).toBe(false)
 })
 
-test('where not even a minute goes well, the server must ask as usual', () => {
+test('where not even a minute goes well, the server must ask as usual, for a day', () => {
   const phone = new Phone(50_000)
-  expect(phone.longest.isPossible).toBe(true)
+  expect(phone.longest.isPossible(phone.now)).toBe(true)
   phone.to(100)
-  expect(phone.longest.isPossible).toBe(false)
+  expect(phone.longest.isPossible(phone.now)).toBe(false)
+  expect(phone.longest.isPossible(phone.now + 24 * 3_600_000)).toBe(true)
 })
