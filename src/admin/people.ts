@@ -195,8 +195,9 @@ export class People {
     const answer = await orderFrom(this.#deps.topics, `nam:basic:${login}`, change)
     if (!answer.ok) return answer
     if (answer.value !== 'ok') return refusalOf('no-login', who)
-    if (!(await endLogins(this.#deps.topics, uid))) return refusalOf('no-answer')
-    return { ok: true, value: { uid, login, password } }
+    const now = await endLogins(this.#deps.topics, { uid, login, secret })
+    if (now === null) return refusalOf('no-answer')
+    return { ok: true, value: { uid, login: now, password } }
   }
 
   // --- topics and messages ---

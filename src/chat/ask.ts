@@ -62,13 +62,17 @@ export type EntityRequest =
     }
   /**
    * Login name: changes the password, for its holder only. Revokes as `revoke` does. → 'ok' |
-   * 'denied'
+   * 'denied' | 'again' (only with `epoch`: the password was another one until now)
    */
   | {
       readonly kind: 'login-change'
       readonly uid: UserId
       readonly secret: string
       readonly by: SessionId
+      /** That of the session that asks. Below the epoch of the name it is denied. */
+      readonly serial?: number
+      /** Of a reset: the serial that the account has now. It becomes the epoch of the name. */
+      readonly epoch?: number
       /** An administrator gives a new password. */
       readonly admin?: string
     }

@@ -18,7 +18,10 @@ interface Held {
   readonly level?: AuthLevel
   /** The request that claimed it. The same key again is a retry, not a rival. */
   readonly key?: string
-  /** The last epoch of the holder in which it was claimed; missing: 0. */
+  /**
+   * The last epoch of the holder in which it was claimed; missing: 0. That of a login name is a serial of the account.
+   * What was asked for under a lower one changes nothing, however late it arrives.
+   */
   readonly epoch?: number
 }
 
@@ -105,12 +108,18 @@ export class Name implements Entity {
   }
 
   #change(ask: Extract<EntityRequest, { kind: 'login-change' }>): EntityResult {
-    const { uid, secret, by, admin } = ask
+    const { uid, secret, by, admin, serial = Infinity, epoch } = ask
     const held = this.#held
     if (held === null || held.holder !== uid || held.secret === undefined) return respond('denied')
-    if (held.secret === secret) return respond('ok')
-    this.#set({ ...held, secret })
-    return respond('ok', [
+    const before = held.epoch ?? 0
+    if (serial < before) return respond('denied')
+    if (held.secret === secret) {
+      // Nothing has come in between, so this is the latest word. It may be lower: a rescue can set an account back.
+      if (epoch !== undefined) this.#set({ ...held, epoch })
+      return respond('ok')
+    }
+    this.#set({ ...held, secret, ...(epoch !== undefined && epoch > before ? { epoch } : {}) })
+    return respond(epoch === undefined ? 'ok' : 'again', [
       { to: uid, fact: { kind: 'secret-changed', by, ...(admin === undefined ? {} : { admin }) } },
     ])
   }

@@ -33,12 +33,14 @@ export type CodeRequest =
       readonly meth: string
       readonly hash: string
     }
-  /** User: has proved an address whose name was claimed in `epoch`. → 'ok' | 'stale' | 'too-many' | null */
+  /** User: has proved an address whose name was claimed in `epoch`. → 'ok' | 'stale' | 'too-many' | 'denied' | null */
   | {
       readonly kind: 'proof-add'
       readonly meth: string
       readonly val: string
       readonly epoch: number
+      /** That of the login. If it was revoked since: 'denied'. Nodes up to 0.3.1 send none. */
+      readonly serial?: number
     }
 
 /** The right code, and whose it is. */

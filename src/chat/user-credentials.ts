@@ -44,10 +44,11 @@ function prove(
   uid: UserId,
   record: UserRecord,
   account: Account,
-  { meth, val, epoch }: Extract<CodeRequest, { kind: 'proof-add' }>,
+  { meth, val, epoch, serial = account.serial }: Extract<CodeRequest, { kind: 'proof-add' }>,
 ): EntityResult {
   const { credentials } = record
   if (credentials.has(meth, val)) return respond('ok')
+  if (serial < account.serial) return respond('denied')
   if ((account.epoch ?? 0) !== epoch) return respond('stale')
   if (!credentials.add({ meth, val })) return respond('too-many')
   const tag = `${meth}:${val}`

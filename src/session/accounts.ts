@@ -21,6 +21,8 @@ const cardRetryMs = 20
 const cardPatienceMs = 3_000
 /** What is left of a request's time when a password has been hashed, so that the cluster can store it, ms. */
 const storingMs = 500
+/** How often a reset ends all logins while these go on changing the password. Above: its outcome is unknown. */
+const maxResetRounds = 3
 
 /** The user's card. Null if there is no such user. Undefined if no answer comes in time. */
 export async function cardOf(
@@ -63,11 +65,25 @@ export async function cardAfter(
 }
 
 /**
- * Ends all sessions and tokens after a password was reset. The login name tells the account, too, but that may take long, and
- * meanwhile any of them could set a password of its own. False: nobody knows whether they have ended.
+ * Ends all logins after a reset has given `secret` to the name `login`, and has the name refuse what they have still under way.
+ * One of them may have changed password or name just before it ended: then the password is set again, and the next round ends
+ * whoever has used theirs. → the login name that has the password. Null: nobody knows whether the reset holds.
  */
-export async function endLogins(topics: Pick<Topics, 'order'>, uid: UserId): Promise<boolean> {
-  return !((await topics.order(uid, { kind: 'revoke', by: '' })) instanceof Unanswered)
+export async function endLogins(
+  topics: Pick<Topics, 'order'>,
+  { uid, login, secret }: { uid: UserId; login: string; secret: string },
+): Promise<string | null> {
+  for (let round = 0; round < maxResetRounds; round++) {
+    if ((await topics.order(uid, { kind: 'revoke', by: '' })) instanceof Unanswered) return null
+    const card = await topics.order(uid, { kind: 'card' })
+    if (card instanceof Unanswered || !isCard(card)) return null
+    const name = card.login ?? login
+    const change = { kind: 'login-change', uid, secret, by: '', epoch: card.serial } as const
+    const answer = await topics.order(loginKey(name), change)
+    if (answer instanceof Unanswered) return null
+    if (answer === 'ok') return name
+  }
+  return null
 }
 
 /**
@@ -128,7 +144,7 @@ export function hasOtherLogin(card: UserCard | null | undefined, login: string):
 export async function refuseOldPassword(
   { topics }: Pick<SessionDeps, 'topics'>,
   login: string,
-  checked: LoginRecord,
+  checked: Pick<LoginRecord, 'secret'>,
   changed: Refusal,
   until?: number,
 ): Promise<Refusal | null> {

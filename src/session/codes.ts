@@ -121,7 +121,7 @@ export class Codes {
     if (card === undefined) return refusal('no-owner')
     // A session that was revoked, and does not know it yet, could set a password by its address.
     if (card?.serial !== serial || !mayChangeLogin({ level }, card)) return refusal('denied')
-    if (cred.resp) return this.confirm(uid, meth, cred.resp)
+    if (cred.resp) return this.confirm({ uid, serial }, meth, cred.resp)
     const address = normalAddress(meth, cred.val ?? '')
     if (address === null) return malformed(`val is no address for ${meth}`)
     return (await this.refuseTaken([address], uid)) ?? this.begin(uid, address, lang)
@@ -148,7 +148,11 @@ export class Codes {
   }
 
   /** The user answers with the code: the address is theirs from now on. */
-  async confirm(uid: UserId, meth: string, code: string): Promise<Refusal | null> {
+  async confirm(
+    { uid, serial }: Pick<Person, 'uid' | 'serial'>,
+    meth: string,
+    code: string,
+  ): Promise<Refusal | null> {
     for (let tries = 0; tries < maxClaims; tries++) {
       const right = await this.#check(uid, 'proof', meth, code)
       if (isRefusal(right)) return right
@@ -157,9 +161,11 @@ export class Codes {
       const claimed = await this.#deps.topics.order(nameOf(meth, val), claim)
       if (claimed instanceof Unanswered) return refusal(claimed.why)
       if (claimed !== 'ok') return refusal('taken')
-      const added = await this.#deps.topics.order(uid, { kind: 'proof-add', meth, val, epoch })
+      const proof = { kind: 'proof-add', meth, val, epoch, serial } as const
+      const added = await this.#deps.topics.order(uid, proof)
       if (added instanceof Unanswered) return refusal(added.why)
       if (added === 'ok') return null
+      if (added === 'denied') return refusal('denied')
       if (added !== 'stale')
         return policyRefusal(`an account has at most ${maxProved} proved addresses`)
     }

@@ -36,5 +36,6 @@ export async function resetPassword(
   const changed = await topics.order(uniqueNameKey(`basic:${who.login}`), order)
   if (changed instanceof Unanswered) return refusal(changed.why)
   if (changed !== 'ok') return failed
-  return (await endLogins(topics, who.uid)) ? null : refusal('no-answer')
+  const login = await endLogins(topics, { ...who, secret: hashed })
+  return login === null ? refusal('no-answer') : null
 }

@@ -340,6 +340,9 @@ async function changePassword(
   if (after === undefined) return refusal('no-answer')
   // Somebody else has raised the serial, so this session is revoked and gets no token.
   if (hasOtherLogin(after, login)) return refusal('denied')
+  // The serial may be that of a reset. Then the password is not this one any more.
+  const lost = await refuseOldPassword(deps, login, { secret }, refusal('denied'), until)
+  if (lost !== null) return lost.error === 'denied' ? lost : refusal('no-answer')
   session.login = login
   const who = { uid, level, login, serial: after.serial }
   session.reply(id, undefined, 200, 'ok', admission(deps, who))

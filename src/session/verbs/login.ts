@@ -76,7 +76,7 @@ async function unprovedAfter(
   for (const meth of stillUnproved(deps, who)) {
     const code = answers.find((it) => it?.meth === meth)?.resp
     const why = await (code
-      ? deps.codes?.confirm(who.uid, meth, code)
+      ? deps.codes?.confirm(who, meth, code)
       : deps.codes?.again(who.uid, meth, lang))
     if (why !== null) missing.push(meth)
   }

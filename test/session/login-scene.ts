@@ -1,0 +1,106 @@
+import { People } from '../../src/admin/people.ts'
+import type { PeopleDeps } from '../../src/admin/people.ts'
+import type { EntityRequest, LoginRecord } from '../../src/chat/ask.ts'
+import type { UserCard } from '../../src/chat/command.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
+import { silentLogger } from '../../src/ports.ts'
+import { checkSecret } from '../../src/session/check-secret.ts'
+import type { Person } from '../../src/session/check-secret.ts'
+import { Codes } from '../../src/session/codes.ts'
+import type { SessionDeps } from '../../src/session/session-deps.ts'
+import type { Session } from '../../src/session/session.ts'
+import { defaultSessionOptions } from '../../src/session/session-options.ts'
+import { acc } from '../../src/session/verbs/acc.ts'
+import { anna, World } from '../chat/world.ts'
+
+const base64 = (text: string): string => Buffer.from(text).toString('base64')
+
+/** Anna has a login name, the password `first`, an address, and a code for a new password. */
+export async function annasWorld(login = 'anna', shadowed = true): Promise<World> {
+  const w = Object.assign(new World(), { shadowed })
+  const [defacs, tags] = [{ auth: 0, anon: 0 }, [`basic:${login}`]]
+  const account = { uid: anna, level: 'auth', at: w.now, login, defacs, tags } as const
+  w.ask(`nam:basic:${login}`, { kind: 'login-create', account, secret: 'first', key: 'k' })
+  await new Promise<void>((sent) => {
+    const { codes } = nodeOf(w, undefined, sent)
+    void codes
+      .begin(anna, { meth: 'email', val: 'a@b.com' }, '')
+      .then(() => codes.confirm({ uid: anna, serial: 1 }, 'email', '123456'))
+      .then(() => codes.beginReset('basic:email:a@b.com', '192.0.2.7', ''))
+  })
+  return w
+}
+
+export const cardIn = (w: World) => w.ask(anna, { kind: 'card' }) as UserCard
+
+export const passwordIn = (w: World, login: string) =>
+  (w.ask(`nam:basic:${login}`, { kind: 'login-find' }) as LoginRecord | null)?.secret
+
+/** `onTheWay`: each request to an entity waits for it, and is lost if it says so. */
+function depsOf(w: World, onTheWay: (request: EntityRequest) => unknown, sent: () => void) {
+  const order = async (name: string, request: EntityRequest) =>
+    (await onTheWay(request)) === 'lost' ? new Unanswered('no-owner') : w.ask(name, request)
+  const topics = { ask: order, order } as never
+  // Time passes only for who looks at the clock, so whoever waits for a late fact soon gives up.
+  let passed = 0
+  const clock = { now: () => w.now, monotonic: () => (passed += 500) }
+  const after = (ms: number, then: () => void) => {
+    if (ms < 100) queueMicrotask(then)
+    return () => {}
+  }
+  const sender = {
+    methods: ['email'],
+    send({ purpose }: { purpose: string }) {
+      if (purpose === 'reset') sent()
+      return true
+    },
+  }
+  const fixed = { logger: silentLogger, required: [], fixedCode: '123456' }
+  const codes = new Codes({ topics, clock, sender, ...fixed })
+  return { topics, clock, timers: { after }, codes, options: defaultSessionOptions }
+}
+
+/** A node with a session of Anna's and an operator. Passwords are stored as they are. */
+export function nodeOf(
+  w: World,
+  onTheWay: (request: EntityRequest) => unknown = () => {},
+  sent = (): void => {},
+) {
+  const hash = async (password: string) => password
+  const check = async (guess: { password: string }, stored?: string) => guess.password === stored
+  /** The serials of the tokens that the session got. */
+  const tokens: number[] = []
+  const issue = ({ serial }: Person) => String(tokens.push(serial))
+  const deps = { ...depsOf(w, onTheWay, sent), tokens: { issue }, passwords: { hash, check } }
+  const { topics, codes } = deps
+  const who = { uid: anna, level: 'auth', serial: 1, login: 'anna' }
+  const session = { deps, reply() {}, state: 'auth', sid: 'phone', ...who }
+  const say = async (from: object, body: Parameters<typeof acc.run>[1]) =>
+    (await acc.run(from as Session, body, {} as never, '')) ?? 'ok'
+  const operator = new People({ topics, hash, deliveries: {} } as unknown as PeopleDeps)
+  const code = { scheme: 'basic', tmpscheme: 'code', tmpsecret: base64('123456:email:a@b.com') }
+  return {
+    session,
+    tokens,
+    codes,
+    operator,
+    change: (secret: string) => say(session, { scheme: 'basic', secret: base64(secret) }),
+    prove: (resp: string) => say(session, { cred: [{ meth: 'email', resp }] }),
+    logIn: (secret: string) =>
+      checkSecret(deps as unknown as SessionDeps, 'basic', Buffer.from(secret), ''),
+    /** → the new password, or the refusal. */
+    resets: {
+      async code() {
+        const answer = await say(
+          { ...session, state: 'hi' },
+          { ...code, secret: base64(':hers again') },
+        )
+        return answer === 'ok' ? 'hers again' : answer
+      },
+      async administrator() {
+        const answer = await operator.resetPassword(anna, 'operator')
+        return answer.ok ? answer.value.password : answer
+      },
+    },
+  }
+}

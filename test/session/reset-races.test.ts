@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest'
+import type { AccountFacts } from '../../src/chat/admin-views.ts'
+import { isRefusal } from '../../src/session/refusal.ts'
+import { anna } from '../chat/world.ts'
+import type { World } from '../chat/world.ts'
+import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
+
+type Node = ReturnType<typeof nodeOf>
+
+/** Work on a node of its own, whose requests arrive only when the test lets them. */
+function stepwise<T>(w: World, work: (node: Node) => Promise<T>) {
+  let go: (() => void) | null = null
+  let halt = (): void => {}
+  let halted = new Promise<void>((resolve) => (halt = resolve))
+  const node = nodeOf(w, () => new Promise<void>((resolve) => ((go = resolve), halt())))
+  const result = work(node).finally(() => halt())
+  /** Lets so many requests arrive. False: there were fewer. */
+  async function steps(count: number): Promise<boolean> {
+    await halted
+    for (let n = 0; n < count; n++) {
+      const next = go
+      if (next === null) return false
+      go = null
+      halted = new Promise<void>((resolve) => (halt = resolve))
+      next()
+      await halted
+    }
+    return true
+  }
+  return { node, steps, end: () => steps(Infinity).then(() => result) }
+}
+
+const thefts: Record<string, (thief: Node) => Promise<unknown>> = {
+  'sets a password': (thief) => thief.change(':of the thief'),
+  'takes another name': (thief) => thief.change('other:of the thief'),
+  'proves an address': (thief) => thief.prove('123456'),
+  async 'logs in with the old password, and sets one'(thief) {
+    const who = await thief.logIn('anna:first')
+    if (isRefusal(who)) return
+    thief.session.serial = who.serial
+    await thief.change(':of the thief')
+  },
+}
+
+/** The thief gets `a` requests through, the reset `b`, the thief `c`; then the reset ends, and then the thief. Null: there are fewer. */
+async function race(
+  way: keyof Node['resets'],
+  theft: string,
+  isLate: boolean,
+  [a, b, c]: readonly [number, number, number],
+): Promise<string[] | null> {
+  const w = await annasWorld('anna', false)
+  await nodeOf(w).codes.begin(anna, { meth: 'email', val: 'thief@b.com' }, '')
+  if (isLate) w.late.add(anna)
+  const thief = stepwise(w, thefts[theft]!)
+  const reset = stepwise<unknown>(w, ({ resets }) => resets[way]())
+  if (!((await thief.steps(a)) && (await reset.steps(b)) && (await thief.steps(c)))) return null
+  const password = await reset.end()
+  // The thief may be first: use up the code, or give up the name that the reset has just read.
+  if (typeof password !== 'string') return a + c > 1 ? [] : ['the reset has failed']
+  const names = () => (w.ask(anna, { kind: 'account' }) as AccountFacts).tags.join()
+  const answered = names()
+  await thief.end()
+  const hasToken = thief.node.tokens.includes(cardIn(w).serial)
+  w.catchUp()
+  return [
+    ...(hasToken ? ['the thief has a token'] : []),
+    ...(names() === answered ? [] : ['name or addresses have changed']),
+    ...(passwordIn(w, cardIn(w).login ?? '') === password ? [] : ['the password is another one']),
+  ]
+}
+
+/** Both ways end with the same steps. */
+const cases = [
+  ['code', 'sets a password'] as const,
+  ...Object.keys(thefts).map((theft) => ['administrator', theft] as const),
+]
+
+test.each(cases)('a reset by %s holds against a thief who %s, in any order', async (way, theft) => {
+  const faults = new Map<string, string>()
+  for (const isLate of [false, true]) {
+    const runs = async (...order: [number, number, number]): Promise<boolean> => {
+      const found = await race(way, theft, isLate, order)
+      for (const fault of found ?? []) faults.set(fault, `${order.join()}, late: ${isLate}`)
+      return found !== null
+    }
+    for (let a = 0; await runs(a, 0, 0); a++)
+      for (let b = 1; await runs(a, b, 1); b++) for (let c = 2; await runs(a, b, c);) c++
+  }
+  expect(Object.fromEntries(faults)).toEqual({})
+})
+
+test('a reset is in doubt if somebody sets another password each time', async () => {
+  const w = await annasWorld()
+  const theft = { kind: 'login-change', uid: anna, secret: 'of the thief', by: 's' } as const
+  const { resets } = nodeOf(w, ({ kind }) => kind === 'revoke' && w.ask('nam:basic:anna', theft))
+  expect(await resets.administrator()).toMatchObject({ error: 'no-answer' })
+})
