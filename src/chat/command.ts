@@ -33,6 +33,8 @@ export interface Actor {
   readonly attached: boolean
   /** The administrator who acts on behalf of `uid`. */
   readonly realUser?: UserId
+  /** That of the user's own login. Missing for a publish, and when an administrator acts for them. */
+  readonly serial?: number
 }
 
 /** Any parsed JSON value. The single character U+2421 clears, and null means "no change". */

@@ -327,7 +327,10 @@ function leave({ actor, d }: MeTurn, unsub: boolean): void {
 
 /** On `me` there are only an account and credentials to delete (protocol.md 5.4). */
 function del(t: MeTurn, command: DelCommand): void {
-  const { d } = t
+  const { uid, account, actor, d } = t
+  // An owner may not have heard of a revocation, or have forgotten it. The account knows.
+  const isRevoked = actor.uid === uid && (actor.serial ?? account.serial) < account.serial
+  if (isRevoked) return void d.parts.push(replies.denied)
   switch (command.what) {
     case 'user':
       return deleteUser(t)

@@ -233,9 +233,10 @@ export class TopicOwner implements PartitionListener {
     const partition = this.#owner(topic, from, call, isGrowing(command))
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, principal)) return this.#deny(from, call, partition)
-    const realUser = principal?.[0]
     const who = { uid, level, sid, node: from, asChan, attached }
-    const actor: Actor = realUser ? { ...who, realUser } : who
+    const login =
+      principal && (principal[0] ? { realUser: principal[0] } : { serial: principal[1] })
+    const actor: Actor = { ...who, ...login }
     // From now on this node gets the stream, so that it misses nothing after the evaluation.
     if (command.kind === 'sub') this.#topics.open(partition.id, topic).presence.listen(from)
     const { term } = partition

@@ -71,6 +71,18 @@ describe('a revoked login', () => {
     expect(phone.revocations).toHaveLength(1)
   })
 
+  test('deletes no address and no account, also when no node remembers the revocation', async () => {
+    const cred = { meth: 'email', val: 'a@b.com' }
+    await settled(order({ kind: 'proof-add', ...cred, epoch: 0 }))
+    await settled(order({ kind: 'revoke', by: '' }))
+    await world.settle(4 * leaseMs)
+    const late = new Client(world, 2, anna, 'late')
+    await late.me()
+    const forget = { kind: 'del', what: 'cred', cred, hard: false } as const
+    expect(await late.ask(meTopic(anna), forget)).toMatchObject({ code: 403 })
+    expect(await late.ask(meTopic(anna), del)).toMatchObject({ code: 403 })
+  })
+
   test('that comes in while it is revoked is not let in', async () => {
     await settled(order({ kind: 'revoke', by: '' }))
     const late = new Client(world, 2, anna, 'late')
