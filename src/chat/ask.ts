@@ -78,7 +78,8 @@ export type EntityRequest =
     }
   /**
    * Login name: a user who had another one takes it, with a new password. Revokes as `revoke` does.
-   * → 'ok' (also if it is theirs already: then its password stays) | 'taken'
+   * → 'ok' | 'taken' | 'stale' (it is theirs in this epoch or a later one). If it is theirs and there is no `epoch`, or
+   * in a restore, its password stays.
    */
   | {
       readonly kind: 'login-move'
@@ -88,7 +89,10 @@ export type EntityRequest =
       readonly by: SessionId
       /** As in the fact `secret-changed`. */
       readonly serial?: number
-      /** Of a restore: the serial with which the account came back. Its deletion does not free the name, however late that is told. */
+      /**
+       * The serial that the account has with this name; of a restore: with which it came back. What the account gave up
+       * before does not free the name, however late that is told.
+       */
       readonly epoch?: number
     }
   /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' */

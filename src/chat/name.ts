@@ -128,9 +128,13 @@ export class Name implements Entity {
     const { uid, level, secret, by, serial, epoch } = ask
     if (this.#held !== null && this.#held.holder !== uid) return respond('taken')
     // A restore goes on: an account that could not be parsed was deleted without giving up its names.
-    if (this.#held !== null && by !== '') return respond('ok')
+    if (this.#held !== null && by !== '') {
+      if (epoch === undefined) return respond('ok')
+      if (epoch <= (this.#held.epoch ?? 0)) return respond('stale')
+    }
     // The password that the name has is never older than that of a backup.
-    const held = { holder: uid, secret: this.#held?.secret ?? secret, level }
+    const kept = by === '' ? this.#held?.secret : undefined
+    const held = { holder: uid, secret: kept ?? secret, level }
     this.#set(epoch === undefined ? held : { ...held, epoch })
     const basic = loginNameOf('')
     const name = this.name.startsWith(basic)

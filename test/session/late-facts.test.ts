@@ -46,3 +46,40 @@ test('a login name that comes late counts, if nothing was revoked meanwhile', as
   expect(await change('other:a third one')).toBe('ok')
   expect(passwordIn(w, 'other')).toBe('a third one')
 })
+
+test('a user takes a name back that has not heard yet that it was given up', async () => {
+  const w = await annasWorld()
+  const { session, change } = nodeOf(w)
+  w.late.add('nam:basic:anna')
+  expect(await change('other:another one')).toBe('ok')
+  session.serial = 2
+  expect(await change('anna:a third one')).toBe('ok')
+  w.catchUp()
+  expect(cardIn(w).login).toBe('anna')
+  expect([passwordIn(w, 'anna'), passwordIn(w, 'other')]).toEqual(['a third one', undefined])
+  // The name is still freed when that is meant.
+  session.serial = 3
+  expect(await change('other:a fourth one')).toBe('ok')
+  expect(passwordIn(w, 'anna')).toBeUndefined()
+})
+
+test('a name that is on its way keeps its password, and who asks again is told to wait', async () => {
+  const w = await annasWorld()
+  const { change } = nodeOf(w)
+  w.late.add(anna)
+  await change('other:another one')
+  expect(await change('other:a third one')).toMatchObject({ error: 'no-owner' })
+  expect(passwordIn(w, 'other')).toBe('another one')
+})
+
+test('a late request for a name sets no password once the user has that name', async () => {
+  const w = await annasWorld()
+  const { session, change } = nodeOf(w)
+  const thief = nodeOf(w, async ({ kind }) => {
+    if (kind !== 'login-move') return
+    session.serial = w.ask(anna, { kind: 'revoke', by: '' }) as number
+    await change('other:hers again')
+  })
+  expect(await thief.change('other:of the thief')).not.toBe('ok')
+  expect(passwordIn(w, 'other')).toBe('hers again')
+})

@@ -332,9 +332,12 @@ async function changePassword(
     return changePassword(session, id, body)
   }
   const kind = isMove ? 'login-move' : 'login-change'
-  const order = { kind, uid, level, serial, secret, by: session.sid } as const
+  // An owner of 0.3.0 would free the name in whatever epoch it is taken back.
+  const epoch = isMove && card.login !== undefined ? { epoch: serial + 1 } : {}
+  const order = { kind, uid, level, serial, secret, by: session.sid, ...epoch } as const
   const answer = await deps.topics.order(loginKey(login), order, until)
   if (answer instanceof Unanswered) return refusal(answer.why)
+  if (answer === 'stale') return refusal('no-owner') // an earlier change is on its way to the account
   if (answer !== 'ok') return answer === 'taken' ? taken : refusal('denied')
   const after = await cardAfter(deps, uid, serial, until)
   if (after === undefined) return refusal('no-answer')
