@@ -267,6 +267,8 @@ export interface LoginRecord {
   /** A password hash as text. The session room makes and checks it. */
   readonly secret: string
   readonly level: AuthLevel
+  /** As in `login-move`. An account that has given the name up has a higher serial. */
+  readonly epoch?: number
 }
 
 /**

@@ -37,7 +37,8 @@ export function loginOf(row: Uint8Array | null | undefined): LoginRecord | null 
 
 function loginRecord(held: Held | null): LoginRecord | null {
   if (held?.secret === undefined) return null
-  return { uid: held.holder as UserId, secret: held.secret, level: held.level ?? 'auth' }
+  const { holder, secret, level = 'auth', epoch } = held
+  return { uid: holder as UserId, secret, level, ...(epoch === undefined ? {} : { epoch }) }
 }
 
 /** A unique name (`nam:basic:alice`, `nam:alias:alice`): decides who holds it. */

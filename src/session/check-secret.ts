@@ -73,7 +73,10 @@ async function basic(
   if (typeof isGood === 'string') return refusal(isGood)
   if (!isGood || record === undefined) return refusal('auth-failed')
   const card = await cardSoon(deps, record.uid)
-  if (hasOtherLogin(card, login)) return refusal('auth-failed')
+  if (card && hasOtherLogin(card, login)) {
+    const isOnItsWay = card.serial <= (record.epoch ?? 0)
+    return refusal(isOnItsWay ? 'no-owner' : 'auth-failed')
+  }
   const refused = await refuseOldPassword(deps, login, record, refusal('auth-failed'))
   return refused ?? personBehind(card, record.level, login)
 }

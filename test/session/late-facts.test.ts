@@ -83,3 +83,24 @@ test('a late request for a name sets no password once the user has that name', a
   expect(await thief.change('other:of the thief')).not.toBe('ok')
   expect(passwordIn(w, 'other')).toBe('hers again')
 })
+
+test('only who has the password of a name that is on its way is told to try again', async () => {
+  const w = await annasWorld()
+  const { change, logIn } = nodeOf(w)
+  w.late.add(anna)
+  await change('other:another one')
+  expect(await logIn('other:another one')).toMatchObject({ error: 'no-owner' })
+  expect(await logIn('other:wrong')).toEqual(await logIn('nobody:wrong'))
+  w.catchUp()
+  expect(await logIn('other:another one')).toMatchObject({ uid: anna })
+})
+
+test('a name that was given up is refused for good, whatever its epoch', async () => {
+  const w = await annasWorld()
+  const { session, change, logIn } = nodeOf(w)
+  await change('other:another one')
+  session.serial = 2
+  w.late.add('nam:basic:other')
+  await change('third:a third one')
+  expect(await logIn('other:another one')).toMatchObject({ error: 'auth-failed' })
+})
