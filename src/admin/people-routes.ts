@@ -79,7 +79,11 @@ const routes: readonly Route[] = [
   ['POST', '/v1/users/:who/suspend', (to, it) => to.setState(who(it.params), 'susp', it.orderer)],
   ['POST', '/v1/users/:who/resume', (to, it) => to.setState(who(it.params), 'ok', it.orderer)],
   ['POST', '/v1/users/:who/log-out', (to, it) => to.logOut(who(it.params), it.orderer)],
-  ['POST', '/v1/users/:who/password', (to, { params, by }) => to.resetPassword(who(params), by)],
+  [
+    'POST',
+    '/v1/users/:who/password',
+    (to, { params, query, by }) => to.resetPassword(who(params), by, query['login']),
+  ],
   [
     'POST',
     '/v1/users/:who/level',

@@ -3,7 +3,7 @@ import type { AccountFacts, FoundAccount, FoundGroup, TopicFacts } from '../chat
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { auditName } from '../chat/audit.ts'
 import type { AuditEntry } from '../chat/audit.ts'
-import type { AuthLevel } from '../chat/command.ts'
+import type { AuthLevel, UserCard } from '../chat/command.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
 import { newUserDefaults } from '../chat/rights.ts'
@@ -19,7 +19,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
-import { endLogins } from '../session/accounts.ts'
+import { endLogins, loginKey } from '../session/accounts.ts'
 import { isExternalId } from '../session/external-ids.ts'
 import { isLoginName } from '../session/secret.ts'
 import type { PageMessage } from '../wire/topic-messages.ts'
@@ -183,21 +183,48 @@ export class People {
     return this.#change(who, forget ? { ...order, forget } : order)
   }
 
-  /** Everybody who is logged in with the old one is out. */
-  async resetPassword(who: string, by: string): Promise<AdminAnswer<NewPassword>> {
+  /**
+   * Everybody who is logged in with the old one is out. `said`: the login name from now on. Missing: the one that the account
+   * has, in lower case. A name that does not lead to the account is claimed for it.
+   */
+  async resetPassword(who: string, by: string, said?: string): Promise<AdminAnswer<NewPassword>> {
+    const { topics } = this.#deps
     const found = await this.account(who)
     if (!found.ok) return found
-    const { uid, login } = found.value
-    if (login === '') return refusalOf('no-login', who)
+    const { uid, login: before } = found.value
+    if (before === '') return refusalOf('no-login', who)
+    const login = (said ?? before).toLowerCase()
+    if (login !== before && !isLoginName(login, 2)) return refusalOf('bad-login', login)
     const password = newPassword()
     const secret = await this.#deps.hash(password)
-    const change = { kind: 'login-change', uid, secret, by: '', admin: by } as const
-    const answer = await orderFrom(this.#deps.topics, `nam:basic:${login}`, change)
-    if (!answer.ok) return answer
-    if (answer.value !== 'ok') return refusalOf('no-login', who)
-    const now = await endLogins(this.#deps.topics, { uid, login, secret })
+    const order = { uid, secret, by: '', admin: by }
+    const changed =
+      login === before
+        ? await orderFrom(topics, loginKey(login), { kind: 'login-change', ...order })
+        : null
+    if (changed?.ok === false) return changed
+    const refused = changed?.value === 'ok' ? null : await this.#giveLogin(login, order)
+    if (refused !== null) return refused
+    const now = await endLogins(topics, { uid, login, secret })
     if (now === null) return refusalOf('no-answer')
     return { ok: true, value: { uid, login: now, password } }
+  }
+
+  /** Null: the name leads to the account, and the account has it. */
+  async #giveLogin(
+    login: string,
+    order: { uid: UserId; secret: string; by: string; admin: string },
+  ) {
+    const { topics } = this.#deps
+    const card = await orderFrom(topics, order.uid, { kind: 'card' })
+    if (!card.ok) return card
+    const { level, serial } = card.value as UserCard
+    const move = { kind: 'login-move', ...order, level, serial, epoch: serial + 1 } as const
+    const moved = await orderFrom(topics, loginKey(login), move)
+    if (!moved.ok) return moved
+    if (moved.value !== 'ok') return refusalOf('login-used', login)
+    const after = await this.account(order.uid)
+    return after.ok && after.value.login === login ? null : refusalOf('no-answer')
   }
 
   // --- topics and messages ---

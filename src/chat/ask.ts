@@ -94,6 +94,8 @@ export type EntityRequest =
        * before does not free the name, however late that is told.
        */
       readonly epoch?: number
+      /** An administrator gives name and password. */
+      readonly admin?: string
     }
   /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' */
   | {

@@ -126,7 +126,7 @@ export class Name implements Entity {
   }
 
   #move(ask: Extract<EntityRequest, { kind: 'login-move' }>): EntityResult {
-    const { uid, level, secret, by, serial, epoch } = ask
+    const { uid, level, secret, by, serial, epoch, admin } = ask
     if (this.#held !== null && this.#held.holder !== uid) return respond('taken')
     // A restore goes on: an account that could not be parsed was deleted without giving up its names.
     if (this.#held !== null && by !== '') {
@@ -134,14 +134,15 @@ export class Name implements Entity {
       if (epoch <= (this.#held.epoch ?? 0)) return respond('stale')
     }
     // The password that the name has is never older than that of a backup.
-    const kept = by === '' ? this.#held?.secret : undefined
+    const kept = by === '' && admin === undefined ? this.#held?.secret : undefined
     const held = { holder: uid, secret: kept ?? secret, level }
     this.#set(epoch === undefined ? held : { ...held, epoch })
     const basic = loginNameOf('')
     const name = this.name.startsWith(basic)
       ? { login: this.name.slice(basic.length), ...(serial === undefined ? {} : { serial }) }
       : { externalId: this.name.slice('nam:'.length) }
-    return respond('ok', [{ to: uid, fact: { kind: 'secret-changed', by, ...name } }])
+    const asker = admin === undefined ? { by } : { by, admin }
+    return respond('ok', [{ to: uid, fact: { kind: 'secret-changed', ...asker, ...name } }])
   }
 
   #claim({

@@ -158,7 +158,7 @@ export class User implements Entity {
         else account.externalId = externalId
       }
       this.#record.credentials.endResets()
-      if (admin !== undefined) outbox.push(audited(env, admin, 'set password', this.name))
+      if (admin !== undefined) outbox.push(audited(env, admin, 'set password', this.name, login))
       return { ...respond(null, outbox), revoked: revoke(this.name, this.#record, account, by) }
     }
     return respond(null)

@@ -121,13 +121,13 @@ test('a command that repeats itself, because the answer was lost, says what it d
 })
 
 test('a new password, and the old one is void', async () => {
-  const { password } = await run('users', 'reset-password', 'ben')
+  const { password } = await run('users', 'reset-password', 'ben', '--login', 'Benno')
   expect(await login('ben', 'ben-secret')).toBe(401)
-  expect(await login('ben', password)).toBe(200)
+  expect(await login('benno', password)).toBe(200)
 })
 
 test('reports reach the operator', async () => {
-  const { password } = await run('users', 'reset-password', 'ben')
+  const { password } = await run('users', 'reset-password', 'benno', '--login', 'ben')
   const client = await connectStock('ben', cluster.nodes[0]!.client)
   await client.tinode.loginBasic('ben', password)
   await client.tinode.publish('sys', { report: group })

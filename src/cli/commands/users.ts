@@ -156,14 +156,22 @@ const showCommand: CommandModule<object, PeopleArguments & { who: string }> = {
     printJson(await askPeople(where, (admin) => admin.people('GET', ['users', who]))),
 }
 
-const passwordCommand: CommandModule<object, PeopleArguments & { who: string }> = {
+const passwordCommand: CommandModule<object, PeopleArguments & { who: string; login?: string }> = {
   command: 'reset-password <who>',
   describe: 'give a user a new password, and log them out everywhere',
   builder: (y) =>
-    y.positional('who', whoOption).options(whereaboutsOptions).option('json', jsonOption) as never,
-  handler: async ({ who, json, ...where }) => {
+    y
+      .positional('who', whoOption)
+      .options(whereaboutsOptions)
+      .option('login', { type: 'string', requiresArg: true, describe: 'another login name, too' })
+      .option('json', jsonOption) as never,
+  handler: async ({ who, login, json, ...where }) => {
+    // After a change of name a repetition would not find the user by the old one.
+    const user =
+      login === undefined ? who : ((await lookAt<AccountFacts>(where, ['users', who]))?.uid ?? who)
+    const query = login === undefined ? {} : { login }
     const made = await askPeople(where, (admin) =>
-      admin.people<NewPassword>('POST', ['users', who, 'password']),
+      admin.people<NewPassword>('POST', ['users', user, 'password'], { query }),
     )
     showPassword(made, json)
   },
