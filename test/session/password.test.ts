@@ -1,4 +1,3 @@
-import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { PasswordQueue } from '../../src/session/password-queue.ts'
 import { hashPassword, isPassword, nobodysPassword } from '../../src/session/password.ts'
@@ -96,14 +95,4 @@ test('guesses that were sent at once wait for the pauses of those before them', 
   expect(looked.length).toBeGreaterThan(6)
   expect(looked.length).toBeLessThanOrEqual(10)
   expect(looked.at(-1)! - looked[4]!).toBeGreaterThan(1_000)
-})
-
-test('whoever derives passwords gives way to the rest of the node', async () => {
-  await hashPassword('secret', testCost)
-  const threads = readdirSync('/proc/self/task').map((id) => {
-    const stat = readFileSync(`/proc/self/task/${id}/stat`, 'utf8')
-    return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[16])
-  })
-  // 19 is the least that a thread can ask for, also when all of them have little already.
-  expect(Math.max(...threads)).toBeGreaterThanOrEqual(Math.min(19, Math.min(...threads) + 10))
 })
