@@ -176,6 +176,7 @@ export class ApiServer {
         if (!this.#deps.ready()) throw new Problem('draining')
         const app = await this.#access.admit(request.headers.authorization, one.scope)
         apps.set(request, app)
+        if (!request.raw.complete) admittedEarly.add(request)
       },
       // No body is an empty one: what is missing there has a name.
       preValidation: async (request) => {
@@ -212,8 +213,12 @@ export class ApiServer {
     const run = (id: string, more = {}) =>
       one.run(api, { ...call, id, ...more } as unknown as ApiCall<never>)
     const mint = (): string => this.#idFor(one)
-    // A file that came twice and is named once goes by itself.
-    if (one.method === 'GET' || one.takesFile === true) return run(mint())
+    // A file that came twice and is named once goes by itself. So does one whose name nobody is told.
+    const kept = one.takesFile === true ? await run(mint()) : undefined
+    // The body has come by now. That may have taken minutes.
+    if (admittedEarly.has(request)) await this.#access.confirm(app)
+    if (kept !== undefined) return kept
+    if (one.method === 'GET') return run(mint())
     const idempotencyKey = keyIn(request.headers)
     const write = { app: app.id, idempotencyKey, text: `${one.method} ${request.url}\n${text}` }
     if (one.isKeyedByTopic === true) {
@@ -313,6 +318,8 @@ const places: Readonly<Record<string, string>> = {
 /** What earlier steps of a request found out. */
 const apps = new WeakMap<FastifyRequest, AppKey>()
 const texts = new WeakMap<FastifyRequest, string>()
+/** Calls whose key was looked at before all of their body had come. */
+const admittedEarly = new WeakSet<FastifyRequest>()
 
 /** Bodies are taken as they are; parameters arrive as text. The schemas are ours and tested. */
 const options = {

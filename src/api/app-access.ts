@@ -35,9 +35,7 @@ export class AppAccess {
       )
     }
     const key = await this.#find(said.id)
-    if (key === undefined || !isAppSecret(said.secret, key.hash)) {
-      throw new Problem('auth-failed', 'there is no such app key, or it was revoked')
-    }
+    if (key === undefined || !isAppSecret(said.secret, key.hash)) throw noKey()
     if (!key.scopes.includes(scope)) {
       throw new Problem(
         'denied',
@@ -46,6 +44,11 @@ export class AppAccess {
     }
     this.#take(key)
     return key
+  }
+
+  /** Throws a Problem if a key that was admitted has been revoked since. */
+  async confirm({ id }: AppKey): Promise<void> {
+    if ((await this.#find(id)) === undefined) throw noKey()
   }
 
   async #find(id: string): Promise<AppKey | undefined> {
@@ -73,4 +76,8 @@ export class AppAccess {
     if (bucket.take(perSecond, now)) return
     throw new Problem('rate-limited', `this key may make ${perSecond} calls a second on each node`)
   }
+}
+
+function noKey(): Problem {
+  return new Problem('auth-failed', 'there is no such app key, or it was revoked')
 }

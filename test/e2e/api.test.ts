@@ -1,4 +1,7 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { request } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -259,6 +262,24 @@ describe('keys', () => {
     expect((await cluster.flotilla('app', 'revoke', made.id)).code).toBe(0)
     await until('the end of the key', async () => (await client.get('/v1/users/x')).status === 401)
     expect((await cluster.flotilla('app', 'list')).out).not.toContain(made.id)
+  })
+
+  test('are void also for a call whose body was held back until they were revoked', async () => {
+    const made = await newApp()
+    const client = at(1, made.key)
+    await client.post('/v1/users', { externalId: 'shop:slow' })
+    const headers = { authorization: `Bearer ${made.key}`, 'content-type': 'application/json' }
+    const calls = ['tokens', 'files'].map((what) => {
+      const url = `http://${client.address}/v1/users/shop:slow/${what}`
+      const call = request(url, { method: 'POST', headers })
+      call.write('{')
+      return { call, answer: once(call, 'response') as Promise<[IncomingMessage]> }
+    })
+    expect((await cluster.flotilla('app', 'revoke', made.id)).code).toBe(0)
+    await until('the end of the key', async () => (await client.get('/v1/users/x')).status === 401)
+    for (const { call } of calls) call.end('}')
+    const answers = await Promise.all(calls.map(({ answer }) => answer))
+    expect(answers.map(([answer]) => answer.resume().statusCode)).toEqual([401, 401])
   })
 })
 
