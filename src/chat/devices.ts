@@ -33,8 +33,11 @@ export interface NoticeTargets {
 
 /** What the push room asks about a message, and sessions about their devices. */
 export type NoticeRequest =
-  /** User: a device gets notices from now on. → true | null (no such user) */
-  | { readonly kind: 'device-add'; readonly device: Device }
+  /**
+   * User: a device gets notices from now on. `serial`: that of the login; nodes up to 0.3.1 send none.
+   * → true | null (no such user, or the login was revoked)
+   */
+  | { readonly kind: 'device-add'; readonly device: Device; readonly serial?: number }
   /** User: a device gets none any more. `at`: only if that is its latest registration. → boolean: it did */
   | { readonly kind: 'device-remove'; readonly id: string; readonly at?: number }
   /** User: something in `topic` waits for them; in `seen` nothing does any more. → NoticeTargets | null */

@@ -126,7 +126,7 @@ export class User implements Entity {
       case 'device-add':
       case 'device-remove':
       case 'notice':
-        return respond(account?.state === 'ok' ? answerDevices(this.#record, ask) : null)
+        return respond(account?.state === 'ok' ? answerDevices(this.#record, account, ask) : null)
       case 'serial':
         return respond(account === null ? null : account.state === 'ok' ? account.serial : 0)
       case 'account-create':
@@ -281,10 +281,12 @@ export class User implements Entity {
 
 function answerDevices(
   { devices }: UserRecord,
+  { serial }: Account,
   ask: Extract<EntityRequest, { kind: 'device-add' | 'device-remove' | 'notice' }>,
 ): EntityResponse {
   if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
   if (ask.kind === 'device-remove') return devices.remove(ask.id, ask.at)
+  if ((ask.serial ?? serial) < serial) return null
   devices.add(ask.device)
   return true
 }

@@ -57,9 +57,9 @@ async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
   const isRemoval = call.request.method === 'DELETE'
   const done = await (isRemoval
     ? deps.topics.order(who.uid, { kind: 'device-remove', id: device.id })
-    : claimDevice(deps.topics, who.uid, device))
+    : claimDevice(deps.topics, who, device))
   if (done instanceof Unanswered) return refuse(done.why)
-  if (done === null) return refuse('denied') // the account is suspended
+  if (done === null) return refuse('denied') // the account is suspended, or the login was revoked just now
   answer(call, deps, 200, {})
 }
 

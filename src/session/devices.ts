@@ -3,6 +3,7 @@ import { deviceName } from '../chat/devices.ts'
 import type { Device } from '../chat/devices.ts'
 import type { Topics, Unanswered } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { Person } from './check-secret.ts'
 import type { Session } from './session.ts'
 
 /** How stock apps name themselves if they do not say on what they run (protocol.md 3). */
@@ -18,12 +19,15 @@ const underWay = new WeakMap<Session, Promise<unknown>>()
 /** Notices of the user reach this device from now on, and those of whoever had it before do not. → as `device-add` */
 export async function claimDevice(
   topics: Pick<Topics, 'order'>,
-  uid: UserId,
+  who: Pick<Person, 'uid' | 'serial'>,
   device: Device,
 ): Promise<EntityResponse | Unanswered> {
+  const { uid } = who
   const claim = { kind: 'name-claim', holder: uid, epoch: device.at, takesOver: true } as const
   const claimed = await topics.order(deviceName(device.id), claim)
-  return claimed === 'ok' ? topics.order(uid, { kind: 'device-add', device }) : claimed
+  if (claimed !== 'ok') return claimed
+  // A session that has changed the password meanwhile has a new serial.
+  return topics.order(uid, { kind: 'device-add', device, serial: who.serial })
 }
 
 /** Whether the user is the last who logged in on the device. Undefined: nobody can say now. */
@@ -47,7 +51,7 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
     if (before !== '') await topics.order(uid, { kind: 'device-remove', id: before })
-    if (id !== '') await claimDevice(topics, uid, device)
+    if (id !== '') await claimDevice(topics, session, device)
   }
   // In order: whoever logs out right after the login must not be registered afterwards.
   const done = (underWay.get(session) ?? Promise.resolve()).then(tell).catch((error: unknown) => {

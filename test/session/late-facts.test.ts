@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { tellDevice } from '../../src/session/devices.ts'
+import type { Session } from '../../src/session/session.ts'
 import { anna } from '../chat/world.ts'
 import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
 
@@ -103,4 +105,22 @@ test('a name that was given up is refused for good, whatever its epoch', async (
   w.late.add('nam:basic:other')
   await change('third:a third one')
   expect(await logIn('other:another one')).toMatchObject({ error: 'auth-failed' })
+})
+
+test.each([
+  ['', []],
+  ['phone', [{ id: 'token' }]],
+])('a device that is on its way at a log-out by "%s" gets notices: %j', async (by, devices) => {
+  const w = await annasWorld()
+  const { session } = nodeOf(w, ({ kind }) => {
+    if (kind !== 'name-claim') return
+    const serial = w.ask(anna, { kind: 'revoke', by }) as number
+    if (by === session.sid) session.serial = serial
+  })
+  const deps = { ...session.deps, options: { takesDevices: true } }
+  Object.assign(session, { deps, device: 'token', lang: '', platform: 'android' })
+  await tellDevice(session as unknown as Session)
+  expect(w.ask(anna, { kind: 'notice', topic: 'grpAAAAAAAAAAE' as never, seen: [] })).toMatchObject(
+    { devices },
+  )
 })
