@@ -35,10 +35,9 @@ export class SignUpPolicy {
     this.#gate = new AddressGate(options.accountsPerAddress, 60, accounts)
   }
 
-  /** What can be said at once. Null: nothing speaks against it. `nowMs`: monotonic. */
+  /** What can be said at once to somebody who is no administrator. Null: nothing speaks against it. `nowMs`: monotonic. */
   refuses(request: SignUpRequest, nowMs: number): Refusal | null {
     const { signUp, anonymousSignUp, countsAnonymousOnly } = this.#options
-    if (request.isByRoot) return null
     if (signUp === 'closed')
       return denied('only administrators make accounts here (sign-up): ask one of them')
     if (request.isAnonymous && (!anonymousSignUp || signUp !== 'open')) {

@@ -54,6 +54,15 @@ describe('who may make an account', () => {
       expect((await client.ask(basic(login))).code).toBe(201)
     }
   })
+
+  test('an administrator whose login is revoked makes none, also if the node has not heard of it', async () => {
+    await using edge = await TestEdge.open({ signUp: 'closed' })
+    const uid = await edge.user('root', 'root')
+    const client = await greeted(edge)
+    await client.ask({ login: { scheme: 'token', secret: edge.token(uid, { level: 'root' }) } })
+    edge.topics.change(uid, { serial: 2, level: 'auth' })
+    expect((await client.ask(basic('ann'))).code).toBe(403)
+  })
 })
 
 describe('an invitation', () => {

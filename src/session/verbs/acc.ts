@@ -157,7 +157,9 @@ async function create(
     credentials: body.cred ?? [],
   }
   const until = deadlineOf(deps)
-  const against = deps.signUp.refuses(request, deps.clock.monotonic())
+  const against = request.isByRoot
+    ? await refuseRevoked(session)
+    : deps.signUp.refuses(request, deps.clock.monotonic())
   if (against !== null) return against
   const level: AuthLevel = isBasic ? 'auth' : 'anon'
   const uid = minted(() => deps.mint.user(), deps.logger)
@@ -174,6 +176,13 @@ async function create(
   if (body.login === true) return admitNew(session, id, made, until)
   const params = { user: made.uid, authlvl: level, desc: describe(made) }
   session.reply(id, undefined, 201, 'created', params)
+}
+
+/** No rule of sign-up counts for an administrator. This node may not have heard that the login is void, so the account is asked. */
+async function refuseRevoked({ deps, uid, serial }: Session): Promise<Refusal | null> {
+  const card = await cardOf(deps, uid)
+  if (card === undefined) return refusal('no-owner')
+  return card?.serial === serial ? null : refusal('denied')
 }
 
 /** Makes the account. If this is a repetition, the answer is the account that was made before. */
