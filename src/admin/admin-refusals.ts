@@ -153,7 +153,8 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
   'bad-login': {
     status: 400,
     passing: false,
-    says: (what) => `${what} is no login name. Use 2 to 32 letters and digits, with _ and . inside`,
+    says: (what) =>
+      `${what} is no login name. Use 2 to 32 letters and digits, with _ and . inside. The letters are of one script, in their usual form`,
   },
   'login-taken': {
     status: 409,

@@ -21,7 +21,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
 import { endLogins, loginKey } from '../session/accounts.ts'
 import { isExternalId } from '../session/external-ids.ts'
-import { isLoginName } from '../session/secret.ts'
+import { faultOfLogin } from '../session/secret.ts'
 import type { PageMessage } from '../wire/topic-messages.ts'
 import type { AdminAnswer } from './administration.ts'
 import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
@@ -116,7 +116,7 @@ export class People {
     { admin, key }: Orderer,
   ): Promise<AdminAnswer<NewPassword>> {
     const login = said.toLowerCase()
-    if (!isLoginName(login, 2)) return refusalOf('bad-login', login)
+    if (faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
     const uid = this.#deps.newUser()
     const password = newPassword()
     const secret = await this.#deps.hash(password)
@@ -194,7 +194,7 @@ export class People {
     const { uid, login: before } = found.value
     if (before === '') return refusalOf('no-login', who)
     const login = (said ?? before).toLowerCase()
-    if (login !== before && !isLoginName(login, 2)) return refusalOf('bad-login', login)
+    if (login !== before && faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
     const password = newPassword()
     const secret = await this.#deps.hash(password)
     const order = { uid, secret, by: '', admin: by }

@@ -25,7 +25,7 @@ export function loginAndPassword(secret: Buffer): { login: string; password: str
 export const maxLoginLength = 32
 
 /** True for letters and digits of any script, with `_` and `.` inside. */
-export function isLoginName(login: string, minLength: number): boolean {
+function isLoginName(login: string, minLength: number): boolean {
   const length = codePoints(login)
   return length >= minLength && length <= maxLoginLength && loginPattern.test(login)
 }

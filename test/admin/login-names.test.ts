@@ -70,7 +70,9 @@ test('a name of somebody else, or a text that is none, changes nothing', async (
   w.ask('nam:basic:anna', { kind: 'login-move', uid: ben, level: 'auth', secret: 'his', by: '' })
   const reset = (said?: string) => nodeOf(w).operator.resetPassword(anna, 'operator', said)
   expect(await reset()).toMatchObject({ error: 'login-used' })
-  expect(await reset('a:b')).toMatchObject({ error: 'bad-login' })
+  // The last two would look like somebody else's: with a Cyrillic letter, and with a wide one.
+  for (const said of ['a:b', '\u0430nna', '\uff41nna'])
+    expect(await reset(said)).toMatchObject({ error: 'bad-login' })
   expect([passwordIn(w, 'anna'), passwordIn(w, 'Anna'), cardIn(w).serial]).toEqual([
     'his',
     'first',
