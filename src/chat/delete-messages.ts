@@ -135,8 +135,7 @@ function hasRoom(s: TopicState, spans: readonly Span[]): boolean {
 
 /** Those of `spans` that are not hidden from the user; '': from everybody. */
 export function shownTo(s: TopicState, uid: UserId | '', spans: readonly Span[]): Span[] {
-  if (spans.length === 0) return []
-  return withoutSpans(spans, s.hiddenFrom(uid, spans[0]![0], spans.at(-1)![1]))
+  return s.deletions.shownOf(uid, clipSpans(spans, s.head.kept, Infinity))
 }
 
 /** `spans`, and those edits of their messages that are not hidden from the user; '': from everybody. */

@@ -3,7 +3,16 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Row } from './entity.ts'
 import type { Write } from './outcome.ts'
 import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
-import { addSpans, firstEndingAbove, highestOutside, joinSpans, spansWithin } from './seq-ranges.ts'
+import {
+  addSpans,
+  firstEndingAbove,
+  highestOutside,
+  isIn,
+  joinSpans,
+  nextEndingAbove,
+  spansWithin,
+  withoutSpans,
+} from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
@@ -55,8 +64,8 @@ export class DeletionLog {
    * It grows with each page of rows and each transaction: to sort all spans at once would hold up the node.
    */
   #hidden: Map<UserId | '', Span[]> | null = null
-  /** For each span that is hidden from everybody: how many messages are in those before it. Null until it is needed. */
-  #before: number[] | null = null
+  /** For each span that is hidden from everybody: how many messages are in it and in those before it. Null until it is needed. */
+  #through: number[] | null = null
   #fresh: Deletion[] = []
   #gone: number[] = []
   #spans = 0
@@ -119,7 +128,7 @@ export class DeletionLog {
     const known = this.#hidden.get(uid) ?? []
     addSpans(known, spans)
     this.#hidden.set(uid, known)
-    if (uid === '') this.#before = null
+    if (uid === '') this.#through = null
   }
 
   /** Adds a transaction that says all that an earlier one did, and more. */
@@ -191,14 +200,14 @@ export class DeletionLog {
       spans.splice(0, firstEndingAbove(spans, seq))
       if (spans.length === 0) this.#hidden?.delete(uid)
     }
-    this.#before = null
+    this.#through = null
   }
 
   clear(): void {
     for (const entry of this.#entries) this.#drop(entry)
     this.#entries = []
     this.#hidden = null
-    this.#before = null
+    this.#through = null
   }
 
   /** Replaces everything by one deletion for everybody. */
@@ -212,7 +221,17 @@ export class DeletionLog {
     return highestOutside(spans, [this.#union(''), this.#union(uid)], limit)
   }
 
-  /** What `uid` must not see in [low, high). */
+  /** Those of `spans` that `uid` may see. It does not look at what was deleted between them. */
+  shownOf(uid: UserId | '', spans: readonly Span[]): Span[] {
+    const shown = withoutSpans(spans, this.#union(''))
+    return uid === '' ? shown : withoutSpans(shown, this.#union(uid))
+  }
+
+  isHidden(uid: UserId, seq: number): boolean {
+    return isIn(this.#union(''), seq) || isIn(this.#union(uid), seq)
+  }
+
+  /** What `uid` must not see in [low, high). It copies all of that, so rules ask it only about a few messages. */
   hiddenFrom(uid: UserId | '', low: number, high: number): Span[] {
     const all = spansWithin(this.#union(''), low, high)
     if (uid === '') return all
@@ -223,27 +242,32 @@ export class DeletionLog {
   /** How many messages `uid` must not see in [low, high). Quick, because it is asked for each member. */
   countHidden(uid: UserId | '', low: number, high: number): number {
     if (low >= high) return 0
-    let count = this.#countBelow(high) - this.#countBelow(low)
-    const own = uid === '' ? none : this.#union(uid)
-    if (own.length === 0) return count
-    for (const [from, to] of spansWithin(own, low, high)) {
-      count += to - from - (this.#countBelow(to) - this.#countBelow(from))
+    const all = this.#union('')
+    let at = 0
+    /** How many messages below `seq` are hidden from everybody. `seq` must not fall. */
+    const below = (seq: number): number => {
+      at = nextEndingAbove(all, seq, at)
+      return this.#countBefore(at) + Math.max(0, seq - (all[at]?.[0] ?? seq))
     }
-    return count
+    let count = -below(low)
+    // A member may have a hundred thousand spans among what is unread, so this makes no objects.
+    const own = uid === '' ? none : this.#union(uid)
+    for (let i = firstEndingAbove(own, low); i < own.length && own[i]![0] < high; i++) {
+      const from = Math.max(own[i]![0], low)
+      const to = Math.min(own[i]![1], high)
+      count += to - from + below(from) - below(to)
+    }
+    return count + below(high)
   }
 
-  /** How many messages below `seq` are hidden from everybody. */
-  #countBelow(seq: number): number {
-    const spans = this.#union('')
-    if (this.#before === null) {
+  /** How many messages are in the first `spans` spans that are hidden from everybody. */
+  #countBefore(spans: number): number {
+    if (spans === 0) return 0
+    if (this.#through === null) {
       let count = 0
-      this.#before = spans.map(([low, high]) => (count += high - low) - (high - low))
+      this.#through = this.#union('').map((span) => (count += span[1] - span[0]))
     }
-    const at = firstEndingAbove(spans, seq)
-    const span = spans[at]
-    if (span !== undefined) return this.#before[at]! + Math.max(0, seq - span[0])
-    const last = spans[at - 1]
-    return last === undefined ? 0 : this.#before[at - 1]! + last[1] - last[0]
+    return this.#through[spans - 1]!
   }
 
   /**

@@ -61,10 +61,13 @@ export function spansWithin(spans: readonly Span[], low: number, high: number): 
   return clipSpans(spans.slice(from, to), low, high)
 }
 
-/** The index of the first span that ends above `seq`, by a binary search, because there may be many. */
-export function firstEndingAbove(spans: readonly Span[], seq: number): number {
-  let from = 0
-  let to = spans.length
+/** The index of the first span that ends above `seq`, by a binary search in [from, to), because there may be many. */
+export function firstEndingAbove(
+  spans: readonly Span[],
+  seq: number,
+  from = 0,
+  to = spans.length,
+): number {
   while (from < to) {
     const middle = (from + to) >> 1
     if (spans[middle]![1] <= seq) from = middle + 1
@@ -73,13 +76,24 @@ export function firstEndingAbove(spans: readonly Span[], seq: number): number {
   return from
 }
 
-/** The parts of `spans` that lie in none of `others`. Both are ascending. */
+/** The same from the index `from` on, for who goes through a long list: it takes the longer the further it has to go. */
+export function nextEndingAbove(spans: readonly Span[], seq: number, from: number): number {
+  let to = from
+  for (let step = 1; to < spans.length && spans[to]![1] <= seq; step *= 2) {
+    from = to + 1
+    to += step
+  }
+  return firstEndingAbove(spans, seq, from, Math.min(to, spans.length))
+}
+
+/** The parts of `spans` that lie in none of `others`. Both are ascending. Of `others` it skips what lies between `spans`. */
 export function withoutSpans(spans: readonly Span[], others: readonly Span[]): Span[] {
   const left: Span[] = []
   let at = 0
-  for (const [low, high] of spans) {
-    let from = low
-    while (at < others.length && others[at]![1] <= low) at++
+  for (const span of spans) {
+    const high = span[1]
+    let from = span[0]
+    at = nextEndingAbove(others, from, at)
     for (let i = at; i < others.length && others[i]![0] < high; i++) {
       if (others[i]![0] > from) left.push([from, others[i]![0]])
       from = others[i]![1]

@@ -41,6 +41,39 @@ test('what is hidden is counted as it is listed', () => {
   )
 })
 
+test('what is shown of some spans is what is not listed as hidden', () => {
+  const span = fc.tuple(fc.nat(70), fc.nat(9)).map(([low, length]): Span => [low, low + length])
+  fc.assert(
+    fc.property(fc.array(deletion), fc.array(span).map(joinSpans), (deletions, asked) => {
+      const log = new DeletionLog()
+      for (const [i, { uid, low, length }] of deletions.entries())
+        log.add({ id: i + 1, uid, spans: [[low, low + length]] })
+      const numbers = (spans: readonly Span[]): number[] =>
+        spans.flatMap(([low, high]) => Array.from({ length: high - low }, (_, i) => low + i))
+      for (const reader of [anna, ben, ''] as const) {
+        const hidden = numbers(log.hiddenFrom(reader, 0, 99))
+        const shown = numbers(asked).filter((seq) => !hidden.includes(seq))
+        expect(numbers(log.shownOf(reader, asked))).toEqual(shown)
+      }
+    }),
+  )
+})
+
+test('of a long list of spans, what lies between those that are asked about is skipped', () => {
+  const others = Array.from({ length: 10_000 }, (_, i): Span => [2 * i, 2 * i + 1])
+  const looked = new Set<PropertyKey>()
+  const watched = new Proxy(others, { get: (list, at) => looked.add(at) && Reflect.get(list, at) })
+  const ends: Span[] = [
+    [0, 2],
+    [19_998, 20_000],
+  ]
+  expect(withoutSpans(ends, watched)).toEqual([
+    [1, 2],
+    [19_999, 20_000],
+  ])
+  expect(looked.size).toBeLessThan(100)
+})
+
 test('spans that are added to a long list are joined as all would be', () => {
   const span = fc.tuple(fc.nat(80), fc.nat(5)).map(([low, length]): Span => [low, low + length])
   const spans = fc.array(span).map(joinSpans)
