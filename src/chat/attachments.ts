@@ -13,6 +13,8 @@ import { tables } from './tables.ts'
  * itself a message.
  */
 export const maxReleased = 256
+/** So many spans of messages are looked up at once, likewise: each may cost two pages that list 2,048 files of other messages. */
+export const maxReleasedSpans = 64
 
 /**
  * Records which messages of a topic list which files, so that a file learns when the last of them
@@ -83,10 +85,13 @@ export class Attachments {
     this.#gone = []
     const isEnough = (taken: readonly (readonly FileId[])[]): boolean =>
       taken.reduce((sum, files) => sum + files.length, 0) >= maxReleased
-    const { taken, isAll } = this.#pages.take(spans, isEnough)
+    const { taken, isAll } = this.#pages.take(spans.slice(0, maxReleasedSpans), isEnough)
     for (const file of taken.flat()) items.push(fileNamed(file, -1, false))
-    const rest: Fact = { kind: 'files-released', spans }
-    if (!isAll) items.push({ to: topic, fact: rest })
+    const rest: Fact = {
+      kind: 'files-released',
+      spans: isAll ? spans.slice(maxReleasedSpans) : spans,
+    }
+    if (rest.spans.length > 0) items.push({ to: topic, fact: rest })
     return items
   }
 

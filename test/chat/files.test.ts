@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { FileFacts, FoundFile } from '../../src/chat/ask.ts'
-import { maxReleased } from '../../src/chat/attachments.ts'
+import { maxReleased, maxReleasedSpans } from '../../src/chat/attachments.ts'
 import { maxComingMs, usageOf, usageOfAll } from '../../src/chat/file-manifest.ts'
 import { shownFiles } from '../../src/chat/shown-files.ts'
 import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
@@ -124,6 +124,22 @@ describe('messages', () => {
       world.run(anna, team, pub('x', { files: [id] }))
     }
     world.run(anna, team, { kind: 'del', what: 'topic', hard: true })
+    expect(ids.filter((id) => survives(world, id))).toEqual([])
+  })
+
+  test('of many spans some are looked up at once, and the others follow', () => {
+    const world = people()
+    world.shadowed = false
+    world.run(anna, team, { kind: 'sub', create: 'grp' })
+    const ids = Array.from({ length: 2 * maxReleasedSpans + 1 }, (_, i) => file(i))
+    for (const id of ids) {
+      upload(world, id)
+      world.run(anna, team, pub('x', { files: [id] }))
+      world.run(anna, team, pub('stays'))
+    }
+    const delseq = ids.map((_, i) => ({ low: 2 * i + 1 }))
+    const { outbox } = world.run(anna, team, { kind: 'del', what: 'msg', delseq, hard: true })
+    expect(outbox.map(({ to }) => to)).toEqual([...ids.slice(0, maxReleasedSpans), team])
     expect(ids.filter((id) => survives(world, id))).toEqual([])
   })
 
