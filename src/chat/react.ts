@@ -5,7 +5,13 @@ import { clearMark } from './json-merge.ts'
 import type { Member } from './member.ts'
 import { malformedReply, nothing, ok, policy, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
-import { allowedReactions, maxReactionLength, maxReactions, votes } from './reactions.ts'
+import {
+  allowedReactions,
+  maxListedBytes,
+  maxReactionLength,
+  maxReactions,
+  votes,
+} from './reactions.ts'
 import { atMost, isIn, joinSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { pres } from './turn.ts'
@@ -54,18 +60,25 @@ export function setReaction(
 export function getReactions(t: Turn, member: Member, { react = {} }: GetQuery): void {
   const { s, d } = t
   const { since = 0, before = 0, limit, ranges } = react
-  const end = s.head.seq + 1
+  if ((member.mode & R) === 0) return void d.parts.push(nothing('react'))
+  const { reactions } = s.rare
+  const expired = s.times.expired(s.head, t.env.now)
+  const gone = expired === null ? [] : [expired]
+  const isShown = (seq: number): boolean =>
+    seq >= s.head.kept && !isIn(gone, seq) && !s.deletions.isHidden(member.uid, seq)
+  const most = atMost(limit, limits.maxListRows)
   const found =
     ranges === undefined
-      ? s.rare.reactions.between(since, before === 0 ? Infinity : before)
-      : s.rare.reactions.in(spansOf(ranges))
-  const hidden = s.goneFor(member.uid, 1, end, t.env.now)
-  const isShown = (seq: number): boolean => !isIn(hidden, seq)
-  const shown = (member.mode & R) === 0 ? [] : found.filter(isShown)
-  const most = atMost(limit, limits.maxListRows)
-  const value = shown.slice(0, most).map((seq): Json => {
-    return { seq, reacts: s.rare.reactions.of(seq, onlyFor(t, member)) }
-  })
+      ? reactions.between(since, before === 0 ? Infinity : before, most, isShown)
+      : reactions.in(spansOf(ranges))
+  const value: Json[] = []
+  let bytes = 0
+  for (const seq of found) {
+    if (value.length >= most || bytes >= maxListedBytes) break
+    if (!isShown(seq)) continue
+    value.push({ seq, reacts: reactions.of(seq, onlyFor(t, member)) })
+    bytes += reactions.sizeOf(seq)
+  }
   d.parts.push(value.length === 0 ? nothing('react') : { kind: 'meta', part: 'react', value })
 }
 

@@ -17,6 +17,8 @@ export const maxReactionLength = 32
  * itself a message.
  */
 export const maxLookedBytes = 512 * 1024
+/** Bytes of rows in one answer to `{get react}`: some 75,000 reactions. Above: the list ends with the message that passes it. */
+export const maxListedBytes = 2 * 1024 * 1024
 /** A row that has to be written anew counts so many times. */
 const changeCost = 12
 
@@ -106,23 +108,40 @@ export class Reactions {
     return this.#byMessage.has(seq)
   }
 
-  /** The messages in `spans` that have reactions, the newest first. */
-  in(spans: readonly Span[]): number[] {
-    const found: number[] = []
-    if (countIds(spans) > this.#byMessage.size) {
-      for (const seq of this.#byMessage.keys()) if (isIn(spans, seq)) found.push(seq)
-    } else {
-      for (const [low, high] of spans)
-        for (let seq = low; seq < high; seq++) if (this.has(seq)) found.push(seq)
-    }
-    return found.sort((a, b) => b - a)
+  /** Bytes of the row of a message. */
+  sizeOf(seq: number): number {
+    return this.#byMessage.get(seq)?.row.length ?? 0
   }
 
-  /** The messages whose latest reaction is in [since, before), the newest reaction first. */
-  between(since: number, before: number): number[] {
+  /** The messages in `spans` that have reactions, the newest first. Most callers want only the first few. */
+  *in(spans: readonly Span[]): Iterable<number> {
+    if (countIds(spans) > this.#byMessage.size) {
+      const all = new Float64Array(this.#byMessage.size)
+      let count = 0
+      for (const seq of this.#byMessage.keys()) if (isIn(spans, seq)) all[count++] = seq
+      return yield* all.subarray(0, count).sort().reverse()
+    }
+    for (const [low, high] of spans.toReversed())
+      for (let seq = high - 1; seq >= low; seq--) if (this.has(seq)) yield seq
+  }
+
+  /** Of the messages whose latest reaction is in [since, before): the `most` with the newest that are wanted, the newest first. */
+  between(
+    since: number,
+    before: number,
+    most = Infinity,
+    isWanted = (_seq: number) => true,
+  ): number[] {
+    // Bare numbers are sorted ten times as fast as anything else, so they decide which messages come.
+    const numbers = new Float64Array(this.#byMessage.size)
+    let count = 0
+    this.#byMessage.forEach(({ last }, seq) => {
+      if (last >= since && last < before && isWanted(seq)) numbers[count++] = last
+    })
+    const least = count > most ? numbers.subarray(0, count).sort()[count - most]! : since
     const found: { seq: number; last: number }[] = []
     this.#byMessage.forEach(({ last }, seq) => {
-      if (last >= since && last < before) found.push({ seq, last })
+      if (last >= least && last < before && isWanted(seq)) found.push({ seq, last })
     })
     return found.sort((a, b) => b.last - a.last).map(({ seq }) => seq)
   }

@@ -4,10 +4,16 @@ import type { Command } from '../../src/chat/command.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import { maxErased } from '../../src/chat/erasing.ts'
 import type { Write } from '../../src/chat/outcome.ts'
-import { maxLookedBytes, Reactions } from '../../src/chat/reactions.ts'
+import {
+  maxListedBytes,
+  maxLookedBytes,
+  maxReactions,
+  Reactions,
+} from '../../src/chat/reactions.ts'
 import { jsonRow, numberFromKey, numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxSwept } from '../../src/chat/topic-state.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { anna, ben, carl, codes, limits, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
@@ -65,6 +71,10 @@ test('the latest reaction of a row is found without parsing it, whatever people 
       reactions.takeWrites(writes)
       const reopened = new Reactions(writes.filter(({ value }) => value !== null) as Row[])
       expect(reopened.between(0, steps.length + 1)).toEqual(newestFirst())
+      const isOdd = (seq: number): boolean => seq % 2 === 1
+      expect(reopened.between(0, Infinity, 2, isOdd)).toEqual(
+        newestFirst().filter(isOdd).slice(0, 2),
+      )
 
       expect(reopened.forgetUser(ben)).toBeNull()
       const changed: Write[] = []
@@ -150,4 +160,24 @@ test('a step is bounded by bytes, also where many have reacted, and where the ac
   const looked = (uid: UserId): number => 201 - (new Reactions(rows).forgetUser(uid) ?? 0)
   expect(looked(carl)).toBe(Math.ceil(maxLookedBytes / value.length))
   expect(looked(ben)).toBeLessThan(looked(carl) / 10)
+})
+
+test('a list of reactions ends when it is large enough, and a client can go on behind it', () => {
+  const w = reacted(100)
+  const users = Array.from({ length: maxReactions }, (_, i) => userIdFromHalves(1, i))
+  const rows = Array.from({ length: 100 }, (_, i): Row => {
+    const value = jsonRow([['👍', ...users.map((uid, n) => [uid, 100_000 + i * maxReactions + n])]])
+    return { table: tables.reaction, key: numberKey(i + 1), value }
+  })
+  const topic = w.reopened(team)
+  topic.read!(rows)
+  const list = (react: object): { seq: number; reacts: { mrrid: number }[] }[] => {
+    const get = { kind: 'get', query: { what: ['react'], react } } as Command
+    return (topic.evaluate(w.actor(ben, team), get, w.env(team)).parts[0] as any).value
+  }
+  const first = list({})
+  expect(first).toHaveLength(Math.ceil(maxListedBytes / rows[0]!.value.length))
+  expect(list({ ranges: [{ low: 1, hi: 1_000 }] })).toHaveLength(first.length)
+  const all = [...first, ...list({ before: first.at(-1)!.reacts[0]!.mrrid })]
+  expect(all.map(({ seq }) => seq)).toEqual(rows.map((_, i) => 100 - i))
 })
