@@ -9,13 +9,14 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
+import { FairQueue, limits } from '../limits.ts'
+import type { EndTask } from '../limits.ts'
 import { listEntities } from '../partition/listing.ts'
 import type { Listing } from '../partition/listing.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
 import { entityKey } from '../partition/rows.ts'
-import type { Logger } from '../ports.ts'
+import type { Clock, Logger, Metrics } from '../ports.ts'
 import type { CatchUp, ListEntities, PageMessage, Post, Request } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 
@@ -28,12 +29,27 @@ const confirmation: EntityRequest = { kind: 'row', uid: '' as UserId }
 /** Asked for the confirmation where it is not about one topic. Any name does; this is the user with the number 1. */
 const anybody = 'usrAQAAAAAAAAA'
 
+/**
+ * Pages that are searched for words at the same time. Above: they wait, and topics take turns. The store may deliver all of them in
+ * one turn, and each may take tens of ms.
+ */
+export const maxSearches = 2
+
 /** Something that is being read for a call. */
 interface OpenRead {
   readonly from: NodeIndex
   readonly call: number
   readonly partition: Partition
 }
+
+export interface OwnerReadsDeps {
+  readonly post: Post
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly metrics: Metrics
+}
+
+type Find<T> = (rows: PartitionRows) => Promise<T>
 
 /** Tells an edge that this node did not carry out a call to a partition. */
 type RefuseRead = (from: NodeIndex, call: number, partition: GroupId, why: OwnerError) => void
@@ -46,12 +62,17 @@ export class OwnerReads {
   readonly #post: Post
   readonly #refuse: RefuseRead
   readonly #logger: Logger
+  readonly #clock: Clock
+  readonly #searches: FairQueue<TopicName>
   readonly #open = new Set<OpenRead>()
 
-  constructor(post: Post, refuse: RefuseRead, logger: Logger) {
-    this.#post = post
+  constructor(deps: OwnerReadsDeps, refuse: RefuseRead) {
+    this.#post = deps.post
     this.#refuse = refuse
-    this.#logger = logger
+    this.#logger = deps.logger
+    this.#clock = deps.clock
+    const help = 'Pages of history that wait until they may be searched for words'
+    this.#searches = new FairQueue(maxSearches, deps.metrics.gauge('searches_waiting', help))
   }
 
   /**
@@ -70,7 +91,24 @@ export class OwnerReads {
     const read: OpenRead = { from, call, partition }
     const find = (rows: PartitionRows): Promise<PastPage> =>
       rows.history(entityKey(topic), part, pageBytes)
-    this.#read(read, after, find, (page) => this.#send(read, page, pageBytes))
+    const paced = part.search === undefined ? find : this.#inTurn(topic, find)
+    this.#read(read, after, paced, (page) => {
+      if (page === null) this.#refuse(from, call, partition.id, 'queue-full')
+      else this.#send(read, page, pageBytes)
+    })
+  }
+
+  /** The same search, when it is its turn. Null: that took so long that the edge has given up. */
+  #inTurn(topic: TopicName, find: Find<PastPage>): Find<PastPage | null> {
+    const until = this.#clock.monotonic() + limits.requestDeadlineMs
+    return async (rows) => {
+      const done = await new Promise<EndTask>((begin) => this.#searches.add(topic, begin))
+      try {
+        return this.#clock.monotonic() > until ? null : await find(rows)
+      } finally {
+        done()
+      }
+    }
   }
 
   /** Finds what a deletion must know of its messages, and calls `again` with the request that says so. */
@@ -151,12 +189,7 @@ export class OwnerReads {
     )
   }
 
-  #read<T>(
-    read: OpenRead,
-    after: number,
-    find: (rows: PartitionRows) => Promise<T>,
-    then: (found: T) => void,
-  ): void {
+  #read<T>(read: OpenRead, after: number, find: Find<T>, then: (found: T) => void): void {
     const { from, call, partition } = read
     // Its answer may have waited behind others, and the rows may be gone since.
     if (!partition.isOwner) return this.#refuse(from, call, partition.id, 'not-owner')

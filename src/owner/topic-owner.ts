@@ -7,7 +7,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Clock, Logger, Timers } from '../ports.ts'
+import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { OwnerError } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { PartitionListener } from '../partition/partition-deps.ts'
@@ -46,6 +46,7 @@ export interface TopicOwnerDeps extends RevocationsDeps {
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
+  readonly metrics: Metrics
   /** How long after the last sign of a user the others learn that the user is offline, ms. */
   readonly graceMs: number
 }
@@ -80,11 +81,7 @@ export class TopicOwner implements PartitionListener {
     const refuse: Refuse = (from, call, name, why) => this.#refuse(from, call, name, why)
     this.#interests = new Interests(this.#topics, deps.post, refuse)
     this.#revocations = new Revocations(deps)
-    this.#reads = new OwnerReads(
-      deps.post,
-      (from, call, id, why) => this.#refuseIn(from, call, id, why),
-      deps.logger,
-    )
+    this.#reads = new OwnerReads(deps, (from, call, id, why) => this.#refuseIn(from, call, id, why))
   }
 
   add(partition: Partition): void {

@@ -2,6 +2,8 @@ import { expect, test } from 'vitest'
 import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { limits } from '../../src/limits.ts'
+import { maxSearches } from '../../src/owner/history-reads.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { Client, World, account } from './world.ts'
@@ -70,3 +72,33 @@ test.each([
     expect(a.got.filter(({ data }) => data !== undefined)).toEqual([])
   },
 )
+
+test('an owner searches few pages at a time, and none that has waited too long', async () => {
+  const world = await new World(2).start(1)
+  await account(world, 1, anna, anna)
+  const a = new Client(world, 2, anna, 'sa')
+  const group = grpTopic(9, 1)
+  await a.ask(group, { kind: 'sub', create: 'grp' })
+  a.publish(group, 'tea')
+  await world.settle()
+  const [partition] = world
+    .node(1)
+    .topics.owner.led.filter(({ id }) => id === world.groupOf(group).id)
+  const { rows } = partition!
+  const history = rows.history.bind(rows)
+  const reading: (() => void)[] = []
+  rows.history = async (...asked) => {
+    await new Promise<void>((go) => reading.push(go))
+    return history(...asked)
+  }
+  const query = { what: ['data'], data: { search: 'tea' } } as const
+  const ids = Array.from({ length: 3 * maxSearches }, () => a.send(group, { kind: 'get', query }))
+  for (const ms of [200, limits.requestDeadlineMs]) {
+    await world.settle(ms)
+    expect(reading).toHaveLength(maxSearches)
+    for (const go of reading.splice(0)) go()
+  }
+  await world.settle()
+  expect(reading).toEqual([])
+  expect(a.answer(ids[0]!)).toMatchObject({ code: 208 })
+})
