@@ -1,4 +1,4 @@
-import type { Gauge } from './ports.ts'
+import type { Clock, Gauge, Timers } from './ports.ts'
 
 /**
  * Bounds that more than one room needs, each with its unit, its reason and what happens above it. A
@@ -163,5 +163,62 @@ export class FairQueue<Key> {
       this.#running--
       this.#next()
     })
+  }
+}
+
+/** Work of one kind that a node does in one go, ms. Above: the rest waits until its sockets and timers have had their turn. */
+export const sliceMs = 30
+/** Less work than this needs no timer, ms. It counts for the next slice. */
+const littleMs = 3
+
+/**
+ * Keeps many short steps from becoming one long step. A session may send 256 requests at once, and its user pays only when they
+ * are answered. Whoever does such steps looks at `isOver` before each, and calls `spent` afterwards.
+ */
+export class TimeSlice {
+  readonly #clock: Clock
+  readonly #timers: Timers
+  /** In the order of their turns. */
+  readonly #waiting = new Set<() => void>()
+  #spentMs = 0
+  #isPlanned = false
+
+  constructor({ clock, timers }: { readonly clock: Clock; readonly timers: Timers }) {
+    this.#clock = clock
+    this.#timers = timers
+  }
+
+  get isOver(): boolean {
+    return this.#spentMs >= sliceMs
+  }
+
+  /** A step has ended. `began`: monotonic ms. Returns the time now. */
+  spent(began: number): number {
+    const now = this.#clock.monotonic()
+    this.#spentMs += now - began
+    if (this.#spentMs >= littleMs) this.#plan()
+    return now
+  }
+
+  /** Calls `goOn` once in a later slice, behind those who wait already. */
+  later(goOn: () => void): void {
+    this.#waiting.add(goOn)
+    this.#plan()
+  }
+
+  #plan(): void {
+    if (this.#isPlanned) return
+    this.#isPlanned = true
+    this.#timers.after(1, () => this.#next()) // `soon` may run in this same turn
+  }
+
+  #next(): void {
+    this.#isPlanned = false
+    this.#spentMs = 0
+    for (const goOn of this.#waiting) {
+      if (this.isOver) return
+      this.#waiting.delete(goOn)
+      goOn()
+    }
   }
 }

@@ -4,12 +4,13 @@ import { tables } from '../chat/tables.ts'
 import { effectBytes } from './effect.ts'
 import type { Effect } from './effect.ts'
 import type { Slot } from './entity-cache.ts'
+import type { PartitionMemory } from './entity-memory.ts'
 import type { OwnerError } from '../errors.ts'
 import type { Receipt, Sink } from './evaluation.ts'
 import { dueRow, rowKey } from './rows.ts'
 import { assert } from '../assert.ts'
 import { limits } from '../limits.ts'
-import type { MemoryShare } from '../limits.ts'
+import type { MemoryShare, TimeSlice } from '../limits.ts'
 import type { Clock, Histogram } from '../ports.ts'
 import type { Entry, Index, Term } from '../raft/entry.ts'
 
@@ -96,14 +97,16 @@ interface Pending {
  */
 export class ReleaseQueue {
   readonly #share: MemoryShare
+  readonly #slice: TimeSlice
   readonly #clock: Clock
   readonly #commits: Histogram
   #pending: Pending[] = []
   #bytes = 0
 
-  /** `share`: what all partitions of the node have proposed and not committed. `commits`: how long that takes, s. */
-  constructor(share: MemoryShare, clock: Clock, commits: Histogram) {
-    this.#share = share
+  /** `commits`: how long it takes until a proposal has committed, s. */
+  constructor({ uncommitted, slice }: PartitionMemory, clock: Clock, commits: Histogram) {
+    this.#share = uncommitted
+    this.#slice = slice
     this.#clock = clock
     this.#commits = commits
   }
@@ -163,20 +166,37 @@ export class ReleaseQueue {
 
   /**
    * Releases what is due. `receiptsOf` gets the receipts of each release before its sink is called.
-   * Returns true if anything was due.
+   * Returns true if anything was released. If the time slice ends before all is, `goOn` is called in a later one.
    */
-  release(receiptsOf: (receipts: readonly Receipt[]) => void): boolean {
+  release(receiptsOf: (receipts: readonly Receipt[]) => void, goOn: () => void): boolean {
     let released = false
-    for (;;) {
-      const head = this.#pending[0]
-      if (head === undefined || !head.done) return released
-      this.#pending.shift()
-      this.#add(-head.bytes)
-      for (const { receipts } of head.releases) if (receipts.length > 0) receiptsOf(receipts)
-      for (const { sink, result, receipts } of head.releases) {
-        sink.released(result, receipts, head.index)
+    while (this.#pending[0]?.done === true) {
+      if (this.#slice.isOver) {
+        this.#slice.later(goOn)
+        break
       }
+      this.#releaseHead(receiptsOf)
       released = true
+    }
+    return released
+  }
+
+  #releaseHead(receiptsOf: (receipts: readonly Receipt[]) => void): void {
+    const pending = this.#pending
+    const head = pending.shift()!
+    const { releases, index } = head
+    this.#add(-head.bytes)
+    let now = this.#clock.monotonic()
+    for (const { receipts } of releases) if (receipts.length > 0) receiptsOf(receipts)
+    for (let at = 0; at < releases.length; at++) {
+      // A sink may have had the queue dropped. Then the rest must not stand among later batches.
+      if (this.#slice.isOver && pending === this.#pending) {
+        pending.unshift({ ...head, bytes: 0, releases: releases.slice(at) })
+        return
+      }
+      const { sink, result, receipts } = releases[at]!
+      sink.released(result, receipts, index)
+      now = this.#slice.spent(now)
     }
   }
 

@@ -8,7 +8,7 @@ export interface Slot {
   readonly name: string
   readonly key: Uint8Array
   entity: Entity | null
-  /** Tasks that wait until the rows have been read. */
+  /** Tasks that wait until the rows have been read, or for the next time slice. */
   readonly waiting: (() => void)[]
   /** The reading of its rows has begun. */
   isRead: boolean
@@ -23,6 +23,11 @@ export interface Slot {
   isUsed: boolean
   weight: number
   readonly cache: EntityCache
+}
+
+/** Runs the tasks that wait for an entity. Those that must wait longer join its line again, in their order. */
+export function runWaiting(slot: Slot): void {
+  for (const task of slot.waiting.splice(0)) task()
 }
 
 /**
@@ -77,7 +82,8 @@ export class EntityCache {
 
   /** Returns false, and keeps the entity, if it is in use or the store has not applied its changes. */
   drop(slot: Slot): boolean {
-    if (slot.entity === null || slot.touched || slot.lastIndex > this.#applied()) return false
+    const isInUse = slot.entity === null || slot.touched || slot.waiting.length > 0
+    if (isInUse || slot.lastIndex > this.#applied()) return false
     this.#slots.delete(slot.name)
     this.#memory.remove(slot)
     return true

@@ -1,6 +1,6 @@
 import { sometimes } from '../assert.ts'
-import { FairQueue, MemoryShare } from '../limits.ts'
-import type { Counter, Gauge, Metrics } from '../ports.ts'
+import { FairQueue, MemoryShare, TimeSlice } from '../limits.ts'
+import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import type { Slot } from './entity-cache.ts'
 
 /** What the partitions of one node share. */
@@ -10,6 +10,8 @@ export interface PartitionMemory {
   readonly uncommitted: MemoryShare
   /** Entities whose rows are read, by the kind of request that needs them. */
   readonly loads: FairQueue<string>
+  /** For evaluations and releases. */
+  readonly slice: TimeSlice
   /** So many more facts wait in the outboxes; below 0: fewer. */
   readonly countFacts: (more: number) => void
 }
@@ -25,7 +27,11 @@ export interface PartitionMemoryBounds {
   readonly uncommittedBytes: number
 }
 
-export function partitionMemory(bounds: PartitionMemoryBounds, metrics: Metrics): PartitionMemory {
+export function partitionMemory(
+  bounds: PartitionMemoryBounds,
+  metrics: Metrics,
+  time: { readonly clock: Clock; readonly timers: Timers },
+): PartitionMemory {
   const gauge = metrics.gauge(
     'partition_uncommitted_bytes',
     'Entries of this node that are proposed and not committed',
@@ -42,6 +48,7 @@ export function partitionMemory(bounds: PartitionMemoryBounds, metrics: Metrics)
   return {
     countFacts: (more) => outboxes.set((facts += more)),
     loads: new FairQueue(maxLoads, waiting),
+    slice: new TimeSlice(time),
     entities: new EntityMemory(bounds.entityBytes, metrics),
     uncommitted: new MemoryShare(bounds.uncommittedBytes, gauge),
   }

@@ -5,13 +5,12 @@ import type { Entity, Env, EntityResult } from '../chat/entity.ts'
 import type { Outcome, OutboxMessage } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock, Logger, Timers } from '../ports.ts'
+import type { Clock } from '../ports.ts'
 import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
 import { OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
 import { Deliveries } from './deliveries.ts'
-import type { DeliveryOptions } from './deliveries.ts'
 import { encodeEffects } from './effect.ts'
-import { EntityCache, type Slot } from './entity-cache.ts'
+import { EntityCache, runWaiting, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import { NewerFormat, type OwnerError } from '../errors.ts'
 import { changesOf, RuleEnv, timed, tooLargeOutcome } from './evaluation.ts'
@@ -21,8 +20,8 @@ import { Inbox } from './inbox.ts'
 import { partitionMeters } from './meters.ts'
 import type { PartitionMeters } from './meters.ts'
 import { EntityOpener } from './open-entity.ts'
-import { Outbox, type SendOutbox } from './outbox.ts'
-import type { PartitionDeps, PartitionGroup, PartitionListener } from './partition-deps.ts'
+import { Outbox } from './outbox.ts'
+import type { PartitionDeps, PartitionGroup } from './partition-deps.ts'
 import { PartitionRows } from './partition-rows.ts'
 import { Unreadable } from './stand-in.ts'
 import { Sweeper } from './sweeper.ts'
@@ -40,14 +39,10 @@ import { Sweeper } from './sweeper.ts'
  */
 export class Partition {
   readonly id: GroupId
+  readonly #deps: PartitionDeps
   readonly #group: PartitionGroup
   readonly #rows: PartitionRows
-  readonly #timers: Timers
   readonly #clock: Clock
-  readonly #logger: Logger
-  readonly #listener: PartitionListener
-  readonly #carry: SendOutbox
-  readonly #partitions: number
   readonly #meters: PartitionMeters
   #term: Term = 0
   #owned = false
@@ -55,7 +50,6 @@ export class Partition {
   #entities: EntityCache
   #outbox: Outbox | null = null
   #inbox = new Inbox()
-  readonly #deliveryOptions: DeliveryOptions | null
   #deliveries: Deliveries | null = null
   #open: OpenBatch | null = null
   readonly #queue: ReleaseQueue
@@ -68,15 +62,10 @@ export class Partition {
 
   constructor(deps: PartitionDeps) {
     this.id = deps.id
+    this.#deps = deps
     this.#group = deps.group
-    this.#timers = deps.timers
     this.#clock = deps.clock
-    this.#logger = deps.logger
-    this.#listener = deps.listener
     this.#env = new RuleEnv(deps.limits, deps.listener)
-    this.#carry = deps.carry
-    this.#partitions = deps.partitions
-    this.#deliveryOptions = deps.deliveries ?? null
     this.#meters = partitionMeters(deps.metrics)
     this.#rows = new PartitionRows(deps.id, deps.store, deps.applied, (index) => {
       this.#group.applied(index)
@@ -84,7 +73,7 @@ export class Partition {
     })
     this.#opener = new EntityOpener(deps, this.#rows, this.#meters)
     this.#memory = deps.memory
-    this.#queue = new ReleaseQueue(deps.memory.uncommitted, deps.clock, this.#meters.commits)
+    this.#queue = new ReleaseQueue(deps.memory, deps.clock, this.#meters.commits)
     this.#entities = this.#newCache()
     this.#facts = new IncomingFacts(deps.id, deps.logger, (it) => this.#evaluate(it))
     this.#sweeper = new Sweeper({
@@ -185,19 +174,30 @@ export class Partition {
 
   // --- evaluation ---
 
-  #evaluate<T extends Outcome | EntityResult>(it: Evaluation<T>): void {
-    const { name, sink, changes } = it
-    if (!this.#owned) return sink.refused('not-owner')
-    if (this.#queue.isFull) {
+  /** `since`: when it began to wait for a time slice, monotonic ms. */
+  #evaluate<T extends Outcome | EntityResult>(it: Evaluation<T>, since?: number): void {
+    if (!this.#owned) return it.sink.refused('not-owner')
+    const now = this.#clock.monotonic()
+    if (this.#queue.isFull || now - (since ?? now) > limits.requestDeadlineMs) {
       this.#meters.full.add()
-      return sink.refused('queue-full')
+      return it.sink.refused('queue-full')
     }
-    const slot = this.#entities.touch(name)
-    const { entity } = slot
-    if (entity === null) {
+    const { loads, slice } = this.#memory
+    const slot = this.#entities.touch(it.name)
+    if (slot.entity === null) {
       slot.waiting.push(() => this.#evaluate(it))
-      return this.#memory.loads.add(it.kind, (done) => this.#load(slot, done))
+      loads.add(it.kind, (done) => this.#load(slot, done))
+    } else if (slice.isOver || slot.waiting.length > 0) {
+      const isFirst = slot.waiting.push(() => this.#evaluate(it, since ?? now)) === 1
+      if (isFirst) slice.later(() => runWaiting(slot))
+    } else {
+      this.#runRule(it, slot, slot.entity)
+      slice.spent(now)
     }
+  }
+
+  #runRule<T extends Outcome | EntityResult>(it: Evaluation<T>, slot: Slot, entity: Entity): void {
+    const { name, sink, changes } = it
     this.#meters.evaluations.add()
     const batch = this.#batch()
     const before = batch.bytes
@@ -207,7 +207,7 @@ export class Partition {
       if (changes === null) this.#meters.swept.add(takeRows(slot, batch.effects))
     } catch (error) {
       if (error instanceof Unreadable) return sink.refused('internal')
-      this.#logger.error({ partition: this.id, entity: name, error }, 'a rule failed')
+      this.#deps.logger.error({ partition: this.id, entity: name, error }, 'a rule failed')
       this.#meters.broken.add()
       sink.refused('internal')
       return this.#again()
@@ -230,7 +230,10 @@ export class Partition {
 
   /** No entry may be so large: Raft would send it for ever, and nothing behind it. */
   #refuseTooLarge<T extends Outcome | EntityResult>({ name, sink, tooLarge }: Evaluation<T>): void {
-    this.#logger.error({ partition: this.id, entity: name }, 'a change is larger than an entry')
+    this.#deps.logger.error(
+      { partition: this.id, entity: name },
+      'a change is larger than an entry',
+    )
     if (tooLarge === null) sink.refused('internal')
     else sink.released(tooLarge, [], 0)
     this.#again()
@@ -249,7 +252,7 @@ export class Partition {
   #batch(): OpenBatch {
     if (this.#open !== null) return this.#open
     const batch = (this.#open = new OpenBatch())
-    this.#timers.soon(() => {
+    this.#deps.timers.soon(() => {
       if (this.#open === batch) this.#close(batch)
     })
     return batch
@@ -297,9 +300,9 @@ export class Partition {
     })
   }
 
-  #release(): void {
-    const released = this.#queue.release((receipts) => this.#outbox?.committed(receipts))
-    if (released) this.#listener.released(this)
+  readonly #release = (): void => {
+    const released = this.#queue.release((it) => this.#outbox?.committed(it), this.#release)
+    if (released) this.#deps.listener.released(this)
   }
 
   // --- entities ---
@@ -320,7 +323,7 @@ export class Partition {
         slot.cache.reweigh(slot)
         this.#meters.opened.add()
         this.#sweeper.noticed(slot.name, entity, this.#lastIndex)
-        for (const task of slot.waiting.splice(0)) task()
+        runWaiting(slot)
         this.#memory.entities.settle()
       },
       (error: unknown) => this.#broken(error),
@@ -332,9 +335,7 @@ export class Partition {
   /** Reads the outbox and inbox that earlier owners left, then takes commands. */
   #begin(): void {
     const outbox = new Outbox({
-      timers: this.#timers,
-      carry: this.#carry,
-      partitions: this.#partitions,
+      ...this.#deps,
       waiting: this.#memory.countFacts,
       batchDue: () => this.#batch(),
     })
@@ -349,7 +350,7 @@ export class Partition {
           this.#deliveries = deliveries
           this.#owned = true
           this.#sweeper.start()
-          this.#listener.owned(this, this.#term)
+          this.#deps.listener.owned(this, this.#term)
           outbox.sendAll()
         },
         (error: unknown) => this.#broken(error),
@@ -358,15 +359,14 @@ export class Partition {
   }
 
   #newDeliveries(): Deliveries | null {
-    const options = this.#deliveryOptions
+    const options = this.#deps.deliveries ?? null
     if (options === null) return null
     return new Deliveries({
+      ...this.#deps,
       partition: this.id,
       rows: this.#rows,
       options,
-      timers: this.#timers,
-      clock: this.#clock,
-      logger: this.#logger.child({ partition: this.id }),
+      logger: this.#deps.logger.child({ partition: this.id }),
       lost: this.#meters.lost,
       batchDue: () => void (this.#owned && this.#batch()),
       broken: (error) => this.#broken(error),
@@ -390,11 +390,11 @@ export class Partition {
     this.#queue.drop(why)
     if (open !== null) refuseAll(open.releases, 'not-owner')
     for (const task of entities.close()) task() // each finds that this node is not the owner any more
-    if (wasOwned) this.#listener.lost(this)
+    if (wasOwned) this.#deps.listener.lost(this)
   }
 
   #broken(error: unknown): void {
     if (error instanceof NewerFormat) throw error // it ends the node; otherwise the store has done that
-    this.#logger.error({ partition: this.id, error: String(error) }, 'rows cannot be read')
+    this.#deps.logger.error({ partition: this.id, error: String(error) }, 'rows cannot be read')
   }
 }

@@ -1,12 +1,15 @@
-import type { Counter, Gauge, Metrics, Timers } from '../ports.ts'
+import { TimeSlice } from '../limits.ts'
+import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 
 /**
  * Messages of this node to itself. They arrive at the end of the turn, in order, without being
- * encoded.
+ * encoded. If they take long, the others arrive in later turns.
  */
 export class Loopback {
+  readonly #clock: Clock
   readonly #timers: Timers
+  readonly #slice: TimeSlice
   readonly #maxWaiting: number
   readonly #deliver: (message: PeerMessage) => void
   readonly #gauge: Gauge
@@ -15,7 +18,7 @@ export class Loopback {
   #isClosed = false
 
   constructor(
-    timers: Timers,
+    { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
     metrics: Metrics,
     maxWaiting: number,
     deliver: (message: PeerMessage) => void,
@@ -25,7 +28,9 @@ export class Loopback {
       'peer_loopback_refused_total',
       'Messages to this node itself above the bound',
     )
+    this.#clock = clock
     this.#timers = timers
+    this.#slice = new TimeSlice({ clock, timers })
     this.#maxWaiting = maxWaiting
     this.#deliver = deliver
   }
@@ -50,9 +55,14 @@ export class Loopback {
     const batch = this.#waiting
     this.#waiting = []
     this.#gauge.set(batch.length)
-    for (const message of batch) {
-      if (this.#isClosed) return
-      this.#deliver(message)
+    let now = this.#clock.monotonic()
+    for (let at = 0; at < batch.length && !this.#isClosed; at++) {
+      if (this.#slice.isOver) {
+        this.#waiting = batch.slice(at).concat(this.#waiting)
+        return this.#slice.later(this.#drain)
+      }
+      this.#deliver(batch[at]!)
+      now = this.#slice.spent(now)
     }
   }
 }

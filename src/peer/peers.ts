@@ -125,9 +125,14 @@ export class Peers {
       expelled: (reason, by) => handlers.expelled?.(reason, by),
     }
     this.#bulks = new BulkTable(this.#deps, metrics, handlers.bulk?.bind(handlers))
-    this.#loopback = new Loopback(timers, metrics, this.#settings.maxLoopback, (message) => {
-      handlers.message(self.index, message)
-    })
+    this.#loopback = new Loopback(
+      { clock, timers },
+      metrics,
+      this.#settings.maxLoopback,
+      (message) => {
+        handlers.message(self.index, message)
+      },
+    )
     this.#cancelTick = timers.every(this.#settings.pingEveryMs / 2, () => this.#tick())
   }
 

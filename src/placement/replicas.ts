@@ -43,7 +43,7 @@ export class Replicas {
 
   constructor(deps: ReplicaDeps) {
     this.#deps = deps
-    this.#memory = partitionMemory(deps.memory, deps.metrics)
+    this.#memory = partitionMemory(deps.memory, deps.metrics, deps)
   }
 
   /**

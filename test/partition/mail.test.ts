@@ -11,6 +11,7 @@ import type { EntityResult } from '../../src/chat/entity.ts'
 import { readMailRow } from '../../src/partition/rows.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 
 const partitions = 4
 const target = 2
@@ -116,7 +117,8 @@ test('the gauge shows what waits in all outboxes of the node, also while nothing
   const shown = new Map<string, number>()
   const gauge = (name: string) => ({ set: (value: number) => void shown.set(name, value) })
   const bounds = { entityBytes: 1, uncommittedBytes: 1 }
-  const { countFacts } = partitionMemory(bounds, { ...noMetrics, gauge })
+  const clock = new VirtualTime()
+  const { countFacts } = partitionMemory(bounds, { ...noMetrics, gauge }, { clock, timers: clock })
   const [stuck, other] = [outbox(countFacts), outbox(countFacts)]
   stuck.made.committed(stuck.made.add([item(0), item(1)], []))
   other.made.committed(other.made.add([item(2)], []))

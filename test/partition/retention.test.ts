@@ -44,7 +44,7 @@ function life(
   let index = applied
   let largest = 0
   const entries: Entry[] = []
-  const memory = ampleMemory()
+  const memory = ampleMemory(time, time)
   const partition = new Partition({
     id: 1,
     group: {

@@ -36,8 +36,8 @@ export function world(deliveries: DeliveryOptions | null = null) {
   const log: Entry[] = []
   const told: string[] = []
   const reads: ((index: number | null) => void)[] = []
-  /** `carries`: the messages of its outbox arrive. */
-  const state = { refuse: '', carries: false }
+  /** `carries`: the messages of its outbox arrive. `descMs`: how long the rule takes that describes a group. */
+  const state = { refuse: '', carries: false, descMs: 0 }
   /** By the name of the histogram. */
   const observed = new Map<string, number[]>()
   /** By the name of the counter. */
@@ -70,7 +70,7 @@ export function world(deliveries: DeliveryOptions | null = null) {
         observe: (value) => void observed.set(name, [...(observed.get(name) ?? []), value]),
       }),
     },
-    memory: ampleMemory(),
+    memory: ampleMemory(time, time),
     limits: {
       maxSubscriberCount: 10,
       maxChannelReaders: 10,
@@ -90,7 +90,10 @@ export function world(deliveries: DeliveryOptions | null = null) {
       happened: (entity, events) => void told.push(`${entity} ${events.length}`),
       released: () => void told.push('released'),
       online: () => false,
-      active: () => false,
+      active() {
+        time.work(state.descMs)
+        return false
+      },
       sessions: () => 0,
       isHere: () => false,
     },

@@ -46,6 +46,11 @@ export class VirtualTime implements Clock, Timers {
     return this.#queue.length
   }
 
+  /** The running task takes so long. No timer fires meanwhile. */
+  work(ms: number): void {
+    this.#now += ms
+  }
+
   /** Moves time on by `ms`; a jump in one step when `isStall`. */
   advance(ms: number, isStall = false): void {
     const end = this.#now + ms
@@ -58,6 +63,6 @@ export class VirtualTime implements Clock, Timers {
       this.#now = Math.max(this.#now, next.at)
       next.task()
     }
-    this.#now = end
+    this.#now = Math.max(this.#now, end)
   }
 }

@@ -176,7 +176,7 @@ export class ChaosNode implements LinkEnd {
         clock: time,
         logger: complaining(complaints, this.index),
         metrics: noMetrics,
-        memory: ampleMemory(),
+        memory: ampleMemory(time, timers),
         limits,
         listener: this.owner,
         carry: (target, messages, done) => this.hub.carry(group.id, target, messages, done),

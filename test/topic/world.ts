@@ -183,7 +183,7 @@ export class WorldNode {
         clock: time,
         logger: silentLogger,
         metrics: noMetrics,
-        memory: ampleMemory(),
+        memory: ampleMemory(time, time),
         limits: {
           maxSubscriberCount: 300,
           maxChannelReaders: 1_000,
