@@ -1,7 +1,7 @@
 import type { Row } from './entity.ts'
 import { messageKey } from './message-row.ts'
 import type { Write } from './outcome.ts'
-import { joinSpans } from './seq-ranges.ts'
+import { addSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 import { decodeErasing, encodeErasing, selfKeys } from './topic-rows.ts'
@@ -29,7 +29,7 @@ export class Erasing {
 
   /** `isSlow`: the next batch has another purpose, and must not pay for them. */
   add(spans: readonly Span[], isSlow: boolean): void {
-    this.#spans = joinSpans([...this.#spans, ...spans])
+    addSpans(this.#spans, spans)
     this.#isDue ||= !isSlow
   }
 
