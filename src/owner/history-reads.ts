@@ -16,7 +16,7 @@ import type { Listing } from '../partition/listing.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
 import { entityKey } from '../partition/rows.ts'
-import type { Clock, Logger, Metrics } from '../ports.ts'
+import type { Clock, Gauge, Logger, Metrics } from '../ports.ts'
 import type { CatchUp, ListEntities, PageMessage, Post, Request } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 
@@ -30,9 +30,11 @@ const confirmation: EntityRequest = { kind: 'row', uid: '' as UserId }
 const anybody = 'usrAQAAAAAAAAA'
 
 /**
- * Pages that are searched for words at the same time. Above: they wait, and topics take turns. The store may deliver all of them in
- * one turn, and each may take tens of ms.
+ * Pages of history that are read at the same time. Above: they wait, and topics take turns. The store may deliver all of them in
+ * one turn, and each may take a few ms.
  */
+export const maxPages = 16
+/** The same for pages that are searched for words, which may take tens of ms. */
 export const maxSearches = 2
 
 /** Something that is being read for a call. */
@@ -63,6 +65,7 @@ export class OwnerReads {
   readonly #refuse: RefuseRead
   readonly #logger: Logger
   readonly #clock: Clock
+  readonly #pages: FairQueue<TopicName>
   readonly #searches: FairQueue<TopicName>
   readonly #open = new Set<OpenRead>()
 
@@ -71,8 +74,10 @@ export class OwnerReads {
     this.#refuse = refuse
     this.#logger = deps.logger
     this.#clock = deps.clock
-    const help = 'Pages of history that wait until they may be searched for words'
-    this.#searches = new FairQueue(maxSearches, deps.metrics.gauge('searches_waiting', help))
+    const gauge = (name: string, until: string): Gauge =>
+      deps.metrics.gauge(name, `Pages of history that wait until they may be ${until}`)
+    this.#pages = new FairQueue(maxPages, gauge('history_pages_waiting', 'read'))
+    this.#searches = new FairQueue(maxSearches, gauge('searches_waiting', 'searched for words'))
   }
 
   /**
@@ -91,18 +96,22 @@ export class OwnerReads {
     const read: OpenRead = { from, call, partition }
     const find = (rows: PartitionRows): Promise<PastPage> =>
       rows.history(entityKey(topic), part, pageBytes)
-    const paced = part.search === undefined ? find : this.#inTurn(topic, find)
-    this.#read(read, after, paced, (page) => {
+    const line = part.search === undefined ? this.#pages : this.#searches
+    this.#read(read, after, this.#inTurn(line, topic, find), (page) => {
       if (page === null) this.#refuse(from, call, partition.id, 'queue-full')
       else this.#send(read, page, pageBytes)
     })
   }
 
-  /** The same search, when it is its turn. Null: that took so long that the edge has given up. */
-  #inTurn(topic: TopicName, find: Find<PastPage>): Find<PastPage | null> {
+  /** The same read, when it is its turn. Null: that took so long that the edge has given up. */
+  #inTurn(
+    line: FairQueue<TopicName>,
+    topic: TopicName,
+    find: Find<PastPage>,
+  ): Find<PastPage | null> {
     const until = this.#clock.monotonic() + limits.requestDeadlineMs
     return async (rows) => {
-      const done = await new Promise<EndTask>((begin) => this.#searches.add(topic, begin))
+      const done = await new Promise<EndTask>((begin) => line.add(topic, begin))
       try {
         return this.#clock.monotonic() > until ? null : await find(rows)
       } finally {

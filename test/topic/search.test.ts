@@ -3,7 +3,7 @@ import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits } from '../../src/limits.ts'
-import { maxSearches } from '../../src/owner/history-reads.ts'
+import { maxPages, maxSearches } from '../../src/owner/history-reads.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { Client, World, account } from './world.ts'
@@ -73,7 +73,10 @@ test.each([
   },
 )
 
-test('an owner searches few pages at a time, and none that has waited too long', async () => {
+test.each([
+  ['searches', { search: 'tea' }, maxSearches],
+  ['reads', {}, maxPages],
+])('an owner %s few pages at a time, and none that has waited too long', async (_, data, most) => {
   const world = await new World(2).start(1)
   await account(world, 1, anna, anna)
   const a = new Client(world, 2, anna, 'sa')
@@ -91,11 +94,11 @@ test('an owner searches few pages at a time, and none that has waited too long',
     await new Promise<void>((go) => reading.push(go))
     return history(...asked)
   }
-  const query = { what: ['data'], data: { search: 'tea' } } as const
-  const ids = Array.from({ length: 3 * maxSearches }, () => a.send(group, { kind: 'get', query }))
+  const query = { what: ['data'], data } as const
+  const ids = Array.from({ length: 3 * most }, () => a.send(group, { kind: 'get', query }))
   for (const ms of [200, limits.requestDeadlineMs]) {
     await world.settle(ms)
-    expect(reading).toHaveLength(maxSearches)
+    expect(reading).toHaveLength(most)
     for (const go of reading.splice(0)) go()
   }
   await world.settle()
