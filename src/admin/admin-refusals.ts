@@ -184,7 +184,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: false,
     says: (what) =>
-      `the login name ${what} belongs to somebody else now. They must take another one first; flotilla users find ${what} says who it is`,
+      `the login name ${what} belongs to somebody else, and is free only when they have taken another one; flotilla users find ${what} says who it is`,
   },
   'external-id-used': {
     status: 409,
