@@ -33,7 +33,8 @@ export function apiServerOf(
       mint: deps.mint,
       tokens: new TokenMint((nowMs) => secrets.tokenKeys(nowMs)),
       clock,
-      hash: (password) => hashPassword(password, cost),
+      // A program may make thousands of accounts in a row.
+      hash: (password) => hashPassword(password, cost, 'low'),
       minLoginLength: options.minLoginLength,
       minPasswordLength: options.minPasswordLength,
       tokenLifetimeS: options.tokenLifetimeS,

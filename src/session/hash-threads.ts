@@ -2,12 +2,10 @@ import type { ScryptOptions } from 'node:crypto'
 import { Worker } from 'node:worker_threads'
 
 /** As many as derivations run at the same time (password-queue.ts). */
-const floodThreadCount = 2
-/** More derivations than so many at once, and then one each `calmEveryMs`, are a flood. */
-export const maxCalmBurst = 16
-const calmEveryMs = 1_000
-/** A flood is over at most so long after its last derivation, ms. */
-const floodLastsMs = 10_000
+const lowThreadCount = 2
+
+/** `normal`: that of the node. `low`: only processor time that nobody else wants. */
+export type HashPriority = 'normal' | 'low'
 
 /**
  * The program of a thread, as text: the server is one file, and has no second one to start. On Linux the
@@ -17,7 +15,7 @@ const program = `
 const { scryptSync } = require('node:crypto')
 const { getPriority, setPriority } = require('node:os')
 const { parentPort, workerData } = require('node:worker_threads')
-if (workerData.givesWay && process.platform === 'linux') setPriority(Math.min(getPriority() + 10, 19))
+if (workerData === 'low' && process.platform === 'linux') setPriority(Math.min(getPriority() + 10, 19))
 parentPort.on('message', ({ password, salt, bytes, options }) =>
   parentPort.postMessage(scryptSync(password, salt, bytes, options)))
 `
@@ -34,31 +32,14 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-/** Tells a flood of derivations from the few that people cause. */
-export class FloodWatch {
-  /** When all derivations so far would have come, if they came calmly, monotonic ms. */
-  #calmAt = -Infinity
-
-  /** Counts one at `now`, monotonic ms. True: it is part of a flood. */
-  count(now: number): boolean {
-    const burstEndsAt = now + maxCalmBurst * calmEveryMs
-    this.#calmAt = Math.min(
-      Math.max(this.#calmAt, now) + calmEveryMs,
-      burstEndsAt + floodLastsMs - calmEveryMs,
-    )
-    return this.#calmAt > burstEndsAt
-  }
-}
-
 /** A thread that derives keys from passwords, one after the other. It is started when it is first needed. */
 class HashThread {
-  readonly #givesWay: boolean
+  readonly #priority: HashPriority
   #worker: Worker | null = null
   readonly #waiting: Waiting[] = []
 
-  /** `givesWay`: it has a lower priority than the rest of the node. */
-  constructor({ givesWay }: { givesWay: boolean }) {
-    this.#givesWay = givesWay
+  constructor(priority: HashPriority) {
+    this.#priority = priority
   }
 
   get length(): number {
@@ -76,8 +57,7 @@ class HashThread {
 
   #start(): Worker {
     // Flags of the program that has started the node could change what `program` means.
-    const workerData = { givesWay: this.#givesWay }
-    const worker = new Worker(program, { eval: true, execArgv: [], workerData })
+    const worker = new Worker(program, { eval: true, execArgv: [], workerData: this.#priority })
     worker.on('message', (key: Uint8Array) => {
       this.#waiting.shift()?.resolve(Buffer.from(key))
       // An idle thread does not keep the process alive.
@@ -91,24 +71,13 @@ class HashThread {
   }
 }
 
-const watch = new FloodWatch()
-const calmThread = new HashThread({ givesWay: false })
-const floodThreads = Array.from(
-  { length: floodThreadCount },
-  () => new HashThread({ givesWay: true }),
-)
+const threads: Readonly<Record<HashPriority, readonly HashThread[]>> = {
+  normal: [new HashThread('normal')],
+  low: Array.from({ length: lowThreadCount }, () => new HashThread('low')),
+}
 
-/**
- * Derives a key on one of the threads. A flood only gets processor time that nobody else wants. Others get their share: on a busy
- * machine what is left is too little to log anybody in. Rejects if scrypt refuses the options.
- */
-export function deriveKey(
-  password: string,
-  salt: Uint8Array,
-  bytes: number,
-  options: ScryptOptions,
-): Promise<Buffer> {
-  const threads = watch.count(performance.now()) ? floodThreads : [calmThread]
-  const idlest = threads.reduce((a, b) => (b.length < a.length ? b : a))
-  return idlest.derive({ password, salt, bytes, options })
+/** Derives a key on one of the threads. Rejects if scrypt refuses the options. */
+export function deriveKey(derivation: Derivation, priority: HashPriority): Promise<Buffer> {
+  const idlest = threads[priority].reduce((a, b) => (b.length < a.length ? b : a))
+  return idlest.derive(derivation)
 }

@@ -1,5 +1,7 @@
 import type { Clock, Counter, Timers } from '../ports.ts'
+import type { HashPriority } from './hash-threads.ts'
 import { LoginBackoff } from './login-backoff.ts'
+import { PasswordFloods } from './password-floods.ts'
 import { ownLimit } from './shared-limits.ts'
 import { hashPassword, isPassword, nobodysPassword } from './password.ts'
 import type { PasswordCost } from './password.ts'
@@ -45,6 +47,7 @@ export class PasswordQueue {
   readonly #timers: Timers
   readonly #refused: Counter
   readonly #backoff: LoginBackoff
+  readonly #floods = new PasswordFloods()
   /** Jobs by address, in the order of the addresses' turns. */
   readonly #lines = new Map<string, Job[]>()
   #waiting = 0
@@ -71,7 +74,9 @@ export class PasswordQueue {
 
   /** Returns the text to store. Undefined if there is too much to do. */
   async hash(password: string, address: string): Promise<string | undefined> {
-    const made = await this.#take(address, null, () => hashPassword(password, this.#cost))
+    const made = await this.#take(address, null, (priority) =>
+      hashPassword(password, this.#cost, priority),
+    )
     return made === 'queue-full' || made === 'too-many-guesses' ? undefined : made
   }
 
@@ -82,16 +87,20 @@ export class PasswordQueue {
   check(guess: Guess, stored: string | undefined): Promise<boolean | Unchecked> {
     const { address, login, password } = guess
     const against = stored ?? nobodysPassword(this.#cost)
-    return this.#take(address, guess, async () => {
+    return this.#take(address, guess, async (priority) => {
       this.#backoff.began(address, login, this.#clock.monotonic())
-      const isRight = await isPassword(password, against)
+      const isRight = await isPassword(password, against, priority)
       if (isRight) this.#backoff.succeeded(address, login)
       else this.#backoff.failed(address, login, this.#clock.monotonic())
       return isRight
     })
   }
 
-  #take<T>(address: string, guess: Guess | null, work: () => Promise<T>): Promise<T | Unchecked> {
+  #take<T>(
+    address: string,
+    guess: Guess | null,
+    work: (priority: HashPriority) => Promise<T>,
+  ): Promise<T | Unchecked> {
     const line = this.#lines.get(address) ?? []
     const isCrowded =
       guess !== null &&
@@ -102,8 +111,10 @@ export class PasswordQueue {
       return Promise.resolve(isCrowded ? 'too-many-guesses' : 'queue-full')
     }
     return new Promise((resolve, reject) => {
-      const run = (): Promise<void> => work().then(resolve, reject)
-      line.push({ since: this.#clock.monotonic(), guess, run, refuse: resolve })
+      const since = this.#clock.monotonic()
+      const priority = this.#floods.count(address, since) ? 'low' : 'normal'
+      const run = (): Promise<void> => work(priority).then(resolve, reject)
+      line.push({ since, guess, run, refuse: resolve })
       this.#lines.set(address, line)
       this.#waiting++
       this.#next()

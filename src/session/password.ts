@@ -1,5 +1,6 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { deriveKey } from './hash-threads.ts'
+import type { HashPriority } from './hash-threads.ts'
 
 /** The cost of scrypt (RFC 7914). It needs 128 × 2^costLog2 × blockSize bytes of memory. */
 export interface PasswordCost {
@@ -16,15 +17,23 @@ const maxBlockSize = 32
 const maxParallel = 16
 
 /** Returns `$scrypt$ln=14,r=8,p=1$<salt>$<hash>`, with salt and hash in base64 without padding. */
-export async function hashPassword(password: string, cost: PasswordCost): Promise<string> {
+export async function hashPassword(
+  password: string,
+  cost: PasswordCost,
+  priority: HashPriority = 'normal',
+): Promise<string> {
   const salt = randomBytes(saltBytes)
-  const hash = await derive(password, salt, cost, hashBytes)
+  const hash = await derive(password, salt, cost, priority)
   const { costLog2, blockSize, parallel } = cost
   return `$scrypt$ln=${costLog2},r=${blockSize},p=${parallel}$${plain(salt)}$${plain(hash)}`
 }
 
 /** False, too, if `stored` is not in our format. */
-export async function isPassword(password: string, stored: string): Promise<boolean> {
+export async function isPassword(
+  password: string,
+  stored: string,
+  priority: HashPriority = 'normal',
+): Promise<boolean> {
   const match = storedPattern.exec(stored)
   if (match === null) return false
   const cost = {
@@ -38,7 +47,7 @@ export async function isPassword(password: string, stored: string): Promise<bool
   const salt = Buffer.from(match[4] as string, 'base64')
   const good = Buffer.from(match[5] as string, 'base64')
   if (good.length !== hashBytes) return false
-  return timingSafeEqual(await derive(password, salt, cost, good.length), good)
+  return timingSafeEqual(await derive(password, salt, cost, priority), good)
 }
 
 /** The stored text of no password, at this cost. A check against it takes as long as a real one. */
@@ -56,11 +65,11 @@ function derive(
   password: string,
   salt: Buffer,
   cost: PasswordCost,
-  bytes: number,
+  priority: HashPriority,
 ): Promise<Buffer> {
   const N = 2 ** cost.costLog2
   const options = { N, r: cost.blockSize, p: cost.parallel, maxmem: 256 * N * cost.blockSize }
-  return deriveKey(password, salt, bytes, options)
+  return deriveKey({ password, salt, bytes: hashBytes, options }, priority)
 }
 
 function plain(bytes: Buffer): string {
