@@ -117,7 +117,7 @@ export class Hub implements Topics {
   request(from: Subscriber, request: TopicRequest, done: () => void): void {
     const { command, topic } = request
     if (command.kind === 'pub') this.debts.charge(from.uid, work.publish)
-    if (!this.#logins.isSure(from.principal)) {
+    if (!this.#logins.isSure(from.principal.sid)) {
       this.#requests.fail(from, request, 'no-owner')
       return done()
     }
@@ -179,6 +179,10 @@ export class Hub implements Topics {
 
   loggedIn(principal: Principal): boolean {
     return this.#logins.begin(principal)
+  }
+
+  isSure(sid: SessionId): boolean {
+    return this.#logins.isSure(sid)
   }
 
   /** True if this node knows that the login was revoked. `sid`: a session on any node. */

@@ -154,7 +154,7 @@ export class Logins {
   }
 
   /** True if this node has heard of all revocations except perhaps those of the last `leaseMs`. */
-  isSure({ sid }: Principal): boolean {
+  isSure(sid: SessionId): boolean {
     const lease = this.#accounts.get(sid)?.lease
     const now = this.#clock.monotonic()
     if (lease === undefined || now < lease.until) return true

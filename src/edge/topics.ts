@@ -97,6 +97,11 @@ export interface Topics {
   eased(sid: SessionId): void
   /** A session has logged in. Returns false if its login was revoked meanwhile. */
   loggedIn(principal: Principal): boolean
+  /**
+   * False: the lease is over, so this node may have missed that the session's login was revoked. `request` looks at that by itself.
+   * Whoever serves a session by `ask` or `order` must refuse it as `no-owner` then.
+   */
+  isSure(sid: SessionId): boolean
   /** The session is gone: detaches it everywhere. May be called twice. */
   forget(sid: SessionId): void
   /** True if the session is attached to the topic, as far as this node knows. */

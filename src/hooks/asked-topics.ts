@@ -89,6 +89,10 @@ export class AskedTopics implements Topics {
     return this.#topics.loggedIn(principal)
   }
 
+  isSure(sid: SessionId): boolean {
+    return this.#topics.isSure(sid)
+  }
+
   forget(sid: SessionId): void {
     this.#topics.forget(sid)
   }

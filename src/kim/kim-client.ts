@@ -94,7 +94,9 @@ export class KimClient implements Translator {
     this.#answer(header, answer, await this.#carryOut(command, body))
   }
 
-  #carryOut(command: string, body: Buffer): Promise<KimResult | null> | KimResult {
+  #carryOut(command: string, body: Buffer): Promise<KimResult | null> | KimResult | null {
+    // Some of these ask topics directly, and not through the session.
+    if (!this.#deps.topics.isSure(this.#client.sid)) return kimResultOf(503, false)
     switch (command) {
       case 'chat.talk.ack':
         return this.#with(bodies.ack, body, ({ messageId }) => {

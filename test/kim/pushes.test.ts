@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { bodies, encodeBody } from '../../src/kim/bodies.ts'
 import { KimClient } from '../../src/kim/kim-client.ts'
-import { writePacket } from '../../src/kim/packets.ts'
+import { readPacket, statuses, writePacket } from '../../src/kim/packets.ts'
 import type { KimClientDeps } from '../../src/kim/results.ts'
 import type { ParsedMessage } from '../../src/session/client-protocol.ts'
 import { TranslatedClient } from '../../src/session/translated-client.ts'
@@ -15,11 +15,12 @@ const never = (): Promise<never> => new Promise(() => {})
 /** A client that has logged in. It answers to the test, not to a session. */
 async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
   const [sent, closed] = [[] as Buffer[], [] as number[]]
-  let isIn = false
+  const answers: Buffer[] = []
+  const lease = { isSure: true }
   const client = {
     sid: 's1',
     isOpen: true,
-    owe: () => () => (isIn = true),
+    owe: () => (bytes: Buffer) => answers.push(bytes),
     request: () => {},
     ask: async () => ({ code: 200, params: { user: 'usrAAAAAAAAAAE' } }),
     refuse: (_reason: string, code: number) => closed.push(code),
@@ -34,13 +35,16 @@ async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
     tokens: { secret: kimSecret },
     maxPacketBytes: 1_024,
     vouching: { forLogin: async () => ({ token: 'T' }) },
-    topics: { ask: (_name: string, { kind }: { kind: string }) => kind === 'list' && never() },
+    topics: {
+      ask: (_name: string, { kind }: { kind: string }) => kind === 'list' && never(),
+      isSure: () => lease.isSure,
+    },
     accounts: { nameOf },
   } as unknown as KimClientDeps)
   const token = kimToken('ann')
   kim.heard(writePacket({ command: 'login.signin' }, encodeBody(bodies.login, { token })))
-  await eventually(() => isIn)
-  return { kim, sent, closed }
+  await eventually(() => answers.length === 1)
+  return { kim, sent, closed, answers, lease }
 }
 
 function messageOf(seq: number, content: unknown): ParsedMessage {
@@ -93,4 +97,12 @@ test('many formatted messages are pushed some at a time, in their order', async 
   expect(sent.length).toBeLessThan(20)
   await eventually(() => (time.advance(0), sent.length === 40))
   expect(sent.map((bytes, n) => bytes.includes(texts[n]!))).not.toContain(false)
+})
+
+test('nothing is looked up for a client whose lease is over', async () => {
+  const { kim, answers, lease } = await loggedIn()
+  lease.isSure = false
+  kim.heard(writePacket({ command: 'chat.offline.index' }, Buffer.alloc(0)))
+  await eventually(() => answers.length === 2)
+  expect(readPacket(answers[1]!)).toMatchObject({ header: { status: statuses.failed } })
 })

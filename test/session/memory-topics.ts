@@ -81,6 +81,12 @@ export class MemoryTopics implements Topics {
     this.easings.push(sid)
   }
 
+  hasLease = true
+
+  isSure(): boolean {
+    return this.hasLease
+  }
+
   loggedIn(principal: Principal): boolean {
     this.#principals.add(principal)
     return true

@@ -107,3 +107,16 @@ test('a session is forgotten exactly once, however it ends', async () => {
   expect(edge.counts.get('session_users')).toBe(0)
   expect(edge.thrown).toEqual([])
 })
+
+test('scheduled messages are neither listed nor deleted when the lease of the login is over', async () => {
+  await using edge = await TestEdge.open()
+  const client = await edge.client(await edge.user('ann'))
+  const about = { topic: group(1), what: 'scheduled' }
+  const codes = async () => [
+    (await client.ask({ get: about })).code,
+    (await client.ask({ del: about, extra: { scheduled: 'a'.repeat(16) } })).code,
+  ]
+  expect(await codes()).toEqual([200, 404])
+  edge.topics.hasLease = false
+  expect(await codes()).toEqual([503, 503])
+})

@@ -96,7 +96,7 @@ test.each([
       logins.begin(session(`${step} ${i}`, 1, userIdFromHalves(step, i)))
     }
     await pass(100)
-    if (!logins.isSure(here)) refused++
+    if (!logins.isSure(here.sid)) refused++
   }
   expect(refused).toBe(0)
 })
@@ -107,7 +107,7 @@ test('P10: an account that its owner cannot read costs its own sessions, and not
   for (const it of [bad, good]) logins.begin(it)
   serials.set(uid, new Unanswered('internal'))
   for (let i = 0; i < 10; i++) await renew()
-  expect([logins.isSure(good), good.told.length, bad.told.length]).toEqual([true, 0, 1])
+  expect([logins.isSure(good.sid), good.told.length, bad.told.length]).toEqual([true, 0, 1])
   // Nothing was revoked: the same token is good if another replica can read the account.
   expect(logins.begin(session('again', 1))).toBe(true)
 })

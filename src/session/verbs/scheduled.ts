@@ -52,6 +52,7 @@ export async function listScheduled(
   { id, topic: said }: NamedBody,
 ): Promise<Refusal | void> {
   const { topics, clock } = session.deps
+  if (!topics.isSure(session.sid)) return refusal('no-owner')
   const found = await scheduledOf(
     topics,
     uid,
@@ -79,11 +80,9 @@ export async function deleteScheduled(
 ): Promise<Refusal | void> {
   const which = extra?.scheduled ?? ''
   if (which === '') return malformed('say in extra.scheduled which message, by its id')
-  const answer = await session.deps.topics.order(topic, {
-    kind: 'unschedule',
-    uid,
-    id: which,
-  })
+  const { topics } = session.deps
+  if (!topics.isSure(session.sid)) return refusal('no-owner')
+  const answer = await topics.order(topic, { kind: 'unschedule', uid, id: which })
   if (answer instanceof Unanswered) return refusal(answer.why)
   if (answer !== true) return refusal('not-found')
   session.reply(id ?? undefined, said ?? undefined, 200, 'ok')
