@@ -1,3 +1,4 @@
+import type { Op } from '../op.ts'
 import type { Attach, Delivery, TopicLog } from './topic-log.ts'
 
 /** What one subscriber of one topic got over one attach. */
@@ -19,7 +20,8 @@ export function streams(log: TopicLog): Stream[] {
     string,
     Omit<Stream, 'open' | 'subscriber'> & { deliveries: Delivery[] }
   >()
-  const gone = new Set<string>()
+  /** Why each subscriber was last detached. */
+  const gone = new Map<string, unknown>()
   const close = (subscriber: string, open: boolean): void => {
     const stream = current.get(subscriber)
     if (stream) done.push({ subscriber, ...stream, open })
@@ -34,10 +36,21 @@ export function streams(log: TopicLog): Stream[] {
         const late = gone.has(delivery.subscriber)
         current.set(delivery.subscriber, { attach: undefined, late, deliveries: [delivery] })
       }
-    } else {
+    } else if (event.kind === 'attach') {
       close(event.subscriber, false)
-      if (event.kind === 'detach') gone.add(event.subscriber)
-      else current.set(event.subscriber, { attach: event.attach, late: false, deliveries: [] })
+      current.set(event.subscriber, { attach: event.attach, late: false, deliveries: [] })
+    } else {
+      const { subscriber, at, why } = event
+      const stream = current.get(subscriber)
+      // A refusal can overtake the last messages and the eviction. Then these come while the next attach is under way.
+      const isOfEarlier =
+        why === 'evicted' &&
+        gone.get(subscriber) === 'refused' &&
+        at < (stream?.attach?.operation.complete?.index ?? 0)
+      if (stream && isOfEarlier)
+        current.set(subscriber, { ...stream, attach: undefined, late: true })
+      close(subscriber, false)
+      gone.set(subscriber, why)
     }
   }
   for (const subscriber of current.keys()) close(subscriber, true)
@@ -52,7 +65,12 @@ type StreamEvent =
       readonly subscriber: string
       readonly attach: Attach
     }
-  | { readonly kind: 'detach'; readonly at: number; readonly subscriber: string }
+  | {
+      readonly kind: 'detach'
+      readonly at: number
+      readonly subscriber: string
+      readonly why: unknown
+    }
 
 function inOrder(log: TopicLog): StreamEvent[] {
   const events: StreamEvent[] = [
@@ -71,7 +89,12 @@ function inOrder(log: TopicLog): StreamEvent[] {
       kind: 'detach' as const,
       at: op.index,
       subscriber,
+      why: whyOf(op),
     })),
   ]
   return events.sort((a, b) => a.at - b.at)
+}
+
+function whyOf({ value }: Op): unknown {
+  return (value as { why?: unknown }).why
 }

@@ -305,7 +305,25 @@ table(subscriber, [
   ['an unknown message is not due', [...attach(0), ...publish('a.1', 'info')], []],
 ])
 
+const [asks, isIn] = attach(12) as [OpDraft, OpDraft]
+const gone = (why: string): OpDraft => ({ ...detach()[0]!, value: { subscriber: 's', why } })
+
 table(resume, [
+  [
+    'the end of a stream comes behind a refusal, while the next attach is under way',
+    [gone('refused'), asks, ...deliver(11, 'k'), gone('evicted'), isIn],
+    [],
+  ],
+  [
+    'not so if that stream had ended',
+    [gone('evicted'), asks, ...deliver(11, 'k'), gone('evicted'), isIn],
+    ['resumed-too-early'],
+  ],
+  [
+    'nor if the attach was answered before the eviction',
+    [gone('refused'), asks, ...deliver(11, 'k'), isIn, gone('evicted')],
+    ['resumed-too-early'],
+  ],
   ['from the cursor', [...attach(4), ...deliver(5, 'e')], []],
   ['too late', [...attach(4), ...deliver(6, 'f')], ['resumed-too-late']],
   ['too early', [...attach(4), ...deliver(4, 'd')], ['resumed-too-early']],
