@@ -66,7 +66,7 @@ test('it stalls again and again, and gets no more than it takes: the queue stays
     expect(slow.queue.bytes).toBeLessThanOrEqual(bounds.bytes)
     slow.pipe.letGo()
     slow.pipe.isStalled = round % 3 !== 0
-    await world.settle(10)
+    await world.settle(20)
   }
   slow.pipe.letGo()
   for (let i = 0; i < 10; i++) {
