@@ -1,5 +1,6 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { once } from 'node:events'
+import { createRequire } from 'node:module'
 import { connect } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -68,11 +69,10 @@ test('files go up and come down by TLS', async () => {
 })
 
 test('the process of the attackers trusts whom the harness trusts', async () => {
-  // Only what is built can be forked.
-  const built = (file: string) => import(join(import.meta.dirname, '../../dist/jepsen-lite', file))
-  const [{ Attackers }, harness] = await Promise.all(
-    ['hostile/attackers.js', 'client/trust.js'].map(built),
-  )
+  // Only what is built can be forked. Node itself loads it: by `import` of both at once the attackers sometimes had another `trust.js`.
+  const built = createRequire(join(import.meta.dirname, '../../dist/jepsen-lite/main.js'))
+  const { Attackers } = built('./hostile/attackers.js')
+  const harness = built('./client/trust.js')
   harness.trust(pem('ca.pem'))
   const attackers = new Attackers([address], ['guesses'])
   onTestFinished(() => attackers.stop())
