@@ -140,7 +140,8 @@ export function shownTo(s: TopicState, uid: UserId | '', spans: readonly Span[])
 
 /** `spans`, and those edits of their messages that are not hidden from the user; '': from everybody. */
 export function withEdits(s: TopicState, uid: UserId | '', spans: readonly Span[]): Span[] {
-  return s.rare.edits.withEdits(spans, (low, high) => s.hiddenFrom(uid, low, high))
+  const trimmed: Span = [1, s.head.kept]
+  return s.rare.edits.withEdits(spans, [[trimmed], ...s.deletions.listsOf(uid)])
 }
 
 /** Null: the user may delete messages of any age for everybody. */

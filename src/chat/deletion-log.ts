@@ -218,7 +218,12 @@ export class DeletionLog {
 
   /** The highest `limit` numbers of `spans` that `uid` may see. */
   newestShown(uid: UserId, spans: readonly Span[], limit: number): Span[] {
-    return highestOutside(spans, [this.#union(''), this.#union(uid)], limit)
+    return highestOutside(spans, this.listsOf(uid), limit)
+  }
+
+  /** What is hidden from everybody, and what from `uid` alone. These are no copies: they change with the next deletion. */
+  listsOf(uid: UserId | ''): (readonly Span[])[] {
+    return uid === '' ? [this.#union('')] : [this.#union(''), this.#union(uid)]
   }
 
   /** Those of `spans` that `uid` may see. It does not look at what was deleted between them. */

@@ -2,7 +2,7 @@ import type { Row } from './entity.ts'
 import { pageMessages } from './message-pages.ts'
 import type { Write } from './outcome.ts'
 import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
-import { isIn, joinSpans, withoutSpans } from './seq-ranges.ts'
+import { isIn, joinSpans, nextEndingAbove, withoutSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
@@ -71,14 +71,13 @@ export class Edits {
   }
 
   /**
-   * `spans` with the edits of the messages in them, and the edits of those. Edits that `hiddenFrom(low, high)` lists are left out.
+   * `spans` with the edits of the messages in them, and the edits of those. Edits in one of the lists `hidden` are left out.
    * Of more than {@link maxEditSpans} the newest are taken: so what is left still leads to its message, and goes with the next deletion of that.
    */
-  withEdits(spans: readonly Span[], hiddenFrom: (low: number, high: number) => Span[]): Span[] {
+  withEdits(spans: readonly Span[], hidden: readonly (readonly Span[])[]): Span[] {
     const edits = this.#editsOf(spans)
-    if (edits.length === 0) return [...spans]
-    const hidden = hiddenFrom(edits[0]!, edits.at(-1)! + 1)
-    return joinSpans([...spans, ...newestSpans(edits, hidden)])
+    for (const list of hidden) removeThoseIn(list, edits)
+    return edits.length === 0 ? [...spans] : joinSpans([...spans, ...newestSpans(edits)])
   }
 
   /** `spans` without those messages that edit others of them. It looks at every page of `spans`, so they must be short. */
@@ -182,15 +181,23 @@ function includes(seqs: readonly number[], seq: number): boolean {
   return seqs[from] === seq
 }
 
-/** The newest {@link maxEditSpans} spans that ascending `seqs` make without those that are `hidden`. */
-function newestSpans(seqs: readonly number[], hidden: readonly Span[]): Span[] {
+/** `seqs` are ascending. Both lists may be very long, so nothing is copied. */
+function removeThoseIn(spans: readonly Span[], seqs: number[]): void {
+  let at = 0
+  let kept = 0
+  for (const seq of seqs) {
+    if (at < spans.length && spans[at]![1] <= seq) at = nextEndingAbove(spans, seq, at)
+    if (at === spans.length || seq < spans[at]![0]) seqs[kept++] = seq
+  }
+  seqs.length = kept
+}
+
+/** The newest {@link maxEditSpans} spans that ascending `seqs` make. */
+function newestSpans(seqs: readonly number[]): Span[] {
   const spans: [number, number][] = []
   let last: [number, number] | undefined
-  let below = hidden.length - 1
   for (let at = seqs.length - 1; at >= 0; at--) {
     const seq = seqs[at]!
-    while (below >= 0 && hidden[below]![0] > seq) below--
-    if (below >= 0 && seq < hidden[below]![1]) continue
     if (last?.[0] === seq + 1) last[0] = seq
     else if (spans.length === maxEditSpans) break
     else spans.push((last = [seq, seq + 1]))

@@ -5,7 +5,7 @@ import type { Row } from '../../src/chat/entity.ts'
 import { maxErased } from '../../src/chat/erasing.ts'
 import type { Write } from '../../src/chat/outcome.ts'
 import { jsonRow, numberFromKey, numberKey } from '../../src/chat/row-bytes.ts'
-import { clipSpans, isIn, joinSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
+import { isIn, joinSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
@@ -13,7 +13,6 @@ import { anna, limits, people, team } from './world.ts'
 
 const replacing = (seq: number): string => `{"replace":":${seq}"}`
 const alone = (seq: number): Span => [seq, seq + 1]
-const nothingHidden = (): Span[] => []
 
 function reopened(edits: Edits): Edits {
   const writes: Write[] = []
@@ -24,6 +23,7 @@ function reopened(edits: Edits): Edits {
 const someSpans = fc
   .array(fc.tuple(fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 20 })))
   .map((all) => joinSpans(all.map(([low, length]) => [low, low + length])))
+const twoLists = fc.tuple(someSpans, someSpans)
 /** For each message how far it reaches back; 0: it is no edit. */
 const messages = fc.array(fc.oneof(fc.constant(0), fc.nat(4), fc.nat(200)), {
   minLength: 150,
@@ -32,7 +32,7 @@ const messages = fc.array(fc.oneof(fc.constant(0), fc.nat(4), fc.nat(200)), {
 
 test('edits go with their message, as a plain list of them says', () => {
   fc.assert(
-    fc.property(messages, someSpans, someSpans, someSpans, (backs, asked, hidden, removed) => {
+    fc.property(messages, someSpans, twoLists, someSpans, (backs, asked, lists, removed) => {
       const written = new Edits([])
       for (const [at, back] of backs.entries()) written.add(at + 1, replacing(at + 1 - back))
       written.forget(removed)
@@ -45,8 +45,8 @@ test('edits go with their message, as a plain list of them says', () => {
       const inner = list.filter(({ edited }) => isIn(asked, edited)).map(({ seq }) => alone(seq))
 
       for (const edits of [written, reopened(written)]) {
-        expect(edits.withEdits(asked, (low, high) => clipSpans(hidden, low, high))).toEqual(
-          joinSpans([...asked, ...withoutSpans(going, hidden)]),
+        expect(edits.withEdits(asked, lists)).toEqual(
+          joinSpans([...asked, ...withoutSpans(going, joinSpans(lists.flat()))]),
         )
         expect(edits.withoutEdits(asked)).toEqual(withoutSpans(asked, inner))
       }
@@ -69,7 +69,7 @@ test('edits of edits are followed only so far, and those of the message itself a
   const end = 3 + maxEditsFollowed
   for (let seq = 2; seq <= end; seq++) edits.add(seq, replacing(seq - 1))
   edits.add(end + 1, replacing(1))
-  expect(edits.withEdits([alone(1)], nothingHidden)).toEqual([[1, end], alone(end + 1)])
+  expect(edits.withEdits([alone(1)], [])).toEqual([[1, end], alone(end + 1)])
 })
 
 test('the rows about edits go with the rows of their messages, some in each batch', () => {
