@@ -107,6 +107,7 @@ export function deleteUser(t: MeTurn): void {
   if (externalId !== undefined) d.outbox.push(nameFree(uid, account, externalId))
   record.forgetHabits()
   record.credentials.clear()
+  record.devices.revoke('') // also that of the session which asked
   d.events.push({ kind: 'closed' })
 }
 

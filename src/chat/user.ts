@@ -120,8 +120,10 @@ export class User implements Entity {
       case 'proof-add':
         return answerCode(this.name, this.#record, ask, env)
       case 'seen':
-        // Whoever is hidden was last seen when that began.
-        if (account !== null && (account.want & P) !== 0) this.#record.see(ask.when, ask.ua)
+        // Whoever is hidden was last seen when that began. The sessions of a deleted account end after its deletion.
+        if (account !== null && account.state !== 'del' && (account.want & P) !== 0) {
+          this.#record.see(ask.when, ask.ua)
+        }
         return { ...respond(true), events: [{ kind: 'account', what: 'offline' }] }
       case 'device-add':
       case 'device-remove':

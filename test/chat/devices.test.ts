@@ -47,6 +47,10 @@ test.for<[string, (w: World) => void]>([
   ['is suspended', (w) => w.ask(anna, { kind: 'set-state', state: 'susp' })],
   ['deletes the account', (w) => w.run(anna, anna, { kind: 'del', what: 'user', hard: true })],
   [
+    'deletes the account from that device',
+    (w) => w.run(anna, anna, { kind: 'del', what: 'user', hard: true }, { sid: 'one' }),
+  ],
+  [
     'has too many others',
     (w) => {
       for (let n = 0; n < maxDevices; n++) register(w, anna, `other ${n}`)
@@ -59,4 +63,13 @@ test.for<[string, (w: World) => void]>([
   act(w)
   expect(holder(w)).toBeNull()
   expect([...w.rows.get(deviceName('phone'))!.values()]).toEqual([])
+})
+
+test('a deleted account keeps neither its device nor when that went offline', () => {
+  const w = people()
+  register(w, anna)
+  w.run(anna, anna, { kind: 'del', what: 'user', hard: true }, { sid: 'one' })
+  w.ask(anna, { kind: 'seen', when: 5, ua: 'her app' }) // the deletion has ended the session
+  const stored = [...w.rows.get(anna)!.values()].map(({ value }) => Buffer.from(value).toString())
+  expect(stored.filter((row) => /phone|her app/.test(row))).toEqual([])
 })
