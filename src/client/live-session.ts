@@ -88,7 +88,7 @@ export class LiveSession {
   #secrets: readonly Secret[] = []
   #waiting: { readonly id: string; readonly text: string }[] = []
   #cancelRetry: Cancel = () => {}
-  #whenReady: ((outcome: CallOutcome) => void)[] = []
+  readonly #whenReady = new Set<(outcome: CallOutcome) => void>()
   /** Of the last connection that ended or never began, for people. */
   #whyLost = ''
 
@@ -119,12 +119,14 @@ export class LiveSession {
     if (this.#state === 'ready') return readyOutcome
     return await new Promise((resolve) => {
       const cancel = this.#deps.timers.after(timeoutMs, () => {
-        resolve(notSent(`no node could be reached in time${this.#whyLost}`))
+        settle(notSent(`no node could be reached in time${this.#whyLost}`))
       })
-      this.#whenReady.push((outcome) => {
+      const settle = (outcome: CallOutcome): void => {
         cancel()
+        this.#whenReady.delete(settle)
         resolve(outcome)
-      })
+      }
+      this.#whenReady.add(settle)
     })
   }
 
@@ -321,9 +323,7 @@ export class LiveSession {
   }
 
   #settleReady(outcome: CallOutcome): void {
-    const waiting = this.#whenReady
-    this.#whenReady = []
-    for (const settle of waiting) settle(outcome)
+    for (const settle of this.#whenReady) settle(outcome)
   }
 }
 
