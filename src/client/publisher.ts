@@ -9,6 +9,9 @@ import { datedProducer, sendDeadlineMs, untilKnown, type DatedProducer } from '.
  */
 const lasting = ['key retired', 'out of order']
 
+/** Topics with no message under way whose producers are kept. Above: the one that has rested longest gets a new one next time. */
+export const maxRestingTopics = 4_096
+
 /**
  * Publishes so that each message is stored exactly once (P3). Each has an idempotency key, and is
  * sent again with the same key as long as nobody knows whether it was stored. A topic has one
@@ -18,6 +21,8 @@ export class Publisher {
   readonly #client: FlotillaClient
   readonly #deps: ClientDeps
   readonly #topics = new Map<string, Lane>()
+  /** Topics with no message under way. The first has rested longest. */
+  readonly #resting = new Set<string>()
 
   constructor(client: FlotillaClient, deps: ClientDeps = realClientDeps) {
     this.#client = client
@@ -37,9 +42,23 @@ export class Publisher {
   ): Promise<CallOutcome> {
     const lane = this.#topics.get(topic) ?? { ...this.#newProducer(), tail: Promise.resolve() }
     this.#topics.set(topic, lane)
+    this.#resting.delete(topic)
     const turn = lane.tail.then(() => this.#until(lane, topic, content, options, deadlineMs))
-    lane.tail = turn.catch(() => {}) // the caller hears of it
+    const tail: Promise<void> = turn
+      .catch(() => {}) // the caller hears of it
+      .then(() => {
+        if (lane.tail === tail) this.#rest(topic)
+      })
+    lane.tail = tail
     return await turn
+  }
+
+  #rest(topic: string): void {
+    this.#resting.add(topic)
+    if (this.#resting.size <= maxRestingTopics) return
+    const [longest = topic] = this.#resting
+    this.#resting.delete(longest)
+    this.#topics.delete(longest)
   }
 
   async #until(

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { Publisher } from '../../src/client/client.ts'
 import type { FlotillaClient, PublishOptions } from '../../src/client/client.ts'
+import { maxRestingTopics } from '../../src/client/publisher.ts'
 import { errors } from '../../src/errors.ts'
 
 test.each([
@@ -32,4 +33,27 @@ test('a message that is no JSON does not take the next ones with it', async () =
   const publisher = new Publisher(client as unknown as FlotillaClient)
   await expect(publisher.publish('slf', 1n)).rejects.toThrow(TypeError)
   expect(await publisher.publish('slf', 'two')).toMatchObject({ kind: 'ok' })
+})
+
+test('of the topics in which nothing is under way, the one that has rested longest is forgotten', async () => {
+  const keys = new Map<string, PublishOptions['key']>()
+  let answer = (): void => {}
+  const client = {
+    clusterTime: Date.now(),
+    publish: async (topic: string, content: unknown, { key }: PublishOptions) => {
+      keys.set(topic, key)
+      if (content === 'slow') await new Promise<void>((resolve) => (answer = resolve))
+      return { kind: 'ok', text: 'accepted' }
+    },
+  }
+  const publisher = new Publisher(client as unknown as FlotillaClient)
+  const first = publisher.publish('busy', 'x')
+  void publisher.publish('busy', 'slow')
+  await first
+  for (const topic of ['often', 'once', 'often']) await publisher.publish(topic, 'x')
+  for (let n = 1; n < maxRestingTopics; n++) await publisher.publish(`other ${n}`, 'x')
+  for (const topic of ['often', 'once']) await publisher.publish(topic, 'x')
+  answer()
+  await publisher.publish('busy', 'x')
+  expect(['busy', 'often', 'once'].map((topic) => keys.get(topic)?.n)).toEqual([3, 3, 1])
 })
