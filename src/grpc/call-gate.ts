@@ -141,3 +141,12 @@ function unfinishedBytes(call: ServerInterceptingCallInterface): number {
 export function refuseCompressed(call: ServerInterceptingCallInterface): void {
   Object.assign(call, { incomingEncoding: 'any: turn compression off' })
 }
+
+/**
+ * The library keeps 32 bits of a deadline, so one of 30 days would end its call at once. Clients cancel their calls at the
+ * deadline themselves, and the bounds of a call do not depend on it. The timer is private, and the same test watches it.
+ */
+export function ignoreDeadline(call: ServerInterceptingCallInterface): void {
+  const { deadlineTimer } = call as unknown as { readonly deadlineTimer: NodeJS.Timeout | null }
+  clearTimeout(deadlineTimer ?? undefined)
+}

@@ -17,7 +17,7 @@ import type { MethodDefinition, PackageDefinition } from '@grpc/proto-loader'
 import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
-import { CallGate, refuseCompressed } from './call-gate.ts'
+import { CallGate, ignoreDeadline, refuseCompressed } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
@@ -80,6 +80,7 @@ export class GrpcServer implements ConnectionServer {
     const messages = messagesOf(counting(MessageLoop, types, 'ClientMsg'), maxMessageBytes)
     const gate: ServerInterceptor = ({ path }, call) => {
       refuseCompressed(call)
+      ignoreDeadline(call)
       const addressOf = (metadata: Metadata): string =>
         this.#callerOf({ getPeer: () => call.getPeer(), metadata })?.address ?? ''
       if (path === MessageLoop.path) return this.#gate.ofSession(call, addressOf)

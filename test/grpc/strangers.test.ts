@@ -109,12 +109,18 @@ test('many addresses together have a bound, too', async () => {
 test.for(['LargeFileServe', 'MessageLoop'])(
   'a call of %s that has ended does not keep its stream',
   async (method) => {
-    const ended = call(method, unfinished, { 'grpc-timeout': '20m' })
+    const ended = call(method, framed(Buffer.alloc(10), 2 ** 24))
     await eventually(() => ended.status !== null)
     time.advance(1_000)
     await eventually(() => ended.stream.closed)
   },
 )
+
+test('a deadline that is more than 2^31 ms away does not end a call', async () => {
+  const made = call('LargeFileReceive', claim('y'), { 'grpc-timeout': '720H' })
+  for (let n = 0; n < 30; n++) await seen()
+  expect(made.status).toBe(null)
+})
 
 test('unfinished messages of sessions share a bound, and the address that holds most loses calls', async () => {
   refusal = null
