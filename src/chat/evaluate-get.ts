@@ -5,6 +5,7 @@ import { soughtOf } from './find-text.ts'
 import { getDesc, getStrangersDesc } from './get-desc.ts'
 import { getRows, getOwnRow } from './get-rows.ts'
 import { isEmpty, isObject } from './json-merge.ts'
+import { firstDraft } from './last-seq.ts'
 import type { Member } from './member.ts'
 import { getReactions, reactionsIn } from './react.ts'
 import { memberOrVisitor } from './open-group.ts'
@@ -22,12 +23,6 @@ const subOrder: readonly GetWord[] = ['desc', 'sub', 'tags', 'cred', 'aux', 'dat
 
 /** Ranges in one request. Above: malformed. */
 const maxRanges = 1_024
-
-/**
- * From here on the JavaScript SDK numbers messages that it could not send yet. If it has one, it asks for messages
- * after that number, and means those that it missed.
- */
-const firstDraft = 0xfffffff
 
 /** `{get}` changes nothing. */
 export function evaluateGet(t: Turn, command: GetCommand): void {
@@ -89,11 +84,13 @@ function getData(t: Turn, member: Member, query: GetQuery): void {
   // Readers of channels are not told who wrote.
   if (from !== undefined && member.reader) return void d.parts.push(replies.denied)
   const top = s.head.seq + 1
+  // If the JavaScript SDK has an unsent message, it asks for those after its number, and means those that it missed.
+  const isDraft = since !== undefined && since >= firstDraft && since > top
   const spans: Span[] =
     ranges === undefined
       ? [
           [
-            since === undefined || since >= firstDraft ? 1 : Math.max(since, 1),
+            since === undefined || isDraft ? 1 : Math.max(since, 1),
             Math.min(before === undefined || before === 0 ? top : before, top),
           ],
         ]

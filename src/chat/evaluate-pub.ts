@@ -8,6 +8,7 @@ import { beginCall, invitesToCall, refuseCall } from './media-call.ts'
 import { beginImport, refuseImport } from './imported.ts'
 import { visitorOf } from './open-group.ts'
 import { introduce } from './large-group.ts'
+import { isUsedUp, maxSeq } from './last-seq.ts'
 import type { Outcome } from './outcome.ts'
 import type { Verdict } from './producer-window.ts'
 import { maxProducerLength } from './producers.ts'
@@ -103,6 +104,9 @@ function refuseMessage(
   isCall: boolean,
   env: Env,
 ): CtrlPart | null {
+  if (isUsedUp(s.head.seq)) {
+    return policy(`a topic takes ${maxSeq} messages in its life; go on in a new group`)
+  }
   const edited = editedBy(command.head)
   if (edited > 0 && s.goneFor('', edited, edited + 1, env.now).length > 0) {
     return policy(`message ${edited} is gone, and cannot be edited; leave head.replace out`)

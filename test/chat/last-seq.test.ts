@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest'
+import { tables } from '../../src/chat/tables.ts'
+import { decodeHead, encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
+import { anna, ben, chat, codes, people, pub } from './world.ts'
+import type { World } from './world.ts'
+
+/** A chat that has had `seq` messages, of which retention has left the last `kept`. */
+function oldChat(seq: number, kept = 0): World {
+  const w = people()
+  for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'sub' })
+  const rows = w.rows.get(chat)!
+  const [id, row] = [...rows].find(
+    ([, { table, key }]) => table === tables.self && String(key) === String(selfKeys.head),
+  )!
+  rows.set(id, {
+    ...row,
+    value: encodeHead({ ...decodeHead(row.value), seq, kept: seq + 1 - kept }),
+  })
+  w.open(chat)
+  return w
+}
+
+test('a topic refuses messages before their numbers outgrow stock clients', () => {
+  const w = oldChat(267_999_999)
+  const send = (n: number) => w.run(anna, chat, pub('1', { producer: 'p', n })).parts
+  const last = [{ code: 202, params: { seq: 268_000_000 } }]
+  expect(send(1)).toMatchObject(last)
+  const reason = expect.stringContaining('268000000 messages')
+  expect(send(2)).toMatchObject([{ code: 422, params: { reason } }])
+  expect(send(1)).toMatchObject(last)
+})
+
+test.for([2 ** 28, 2 ** 32])(
+  'a topic that 0.3.1 let grow to %d goes on, and is read from a cursor',
+  (seq) => {
+    const w = oldChat(seq, 10)
+    const read = (since: number) =>
+      w.run(ben, chat, { kind: 'get', query: { what: ['data'], data: { since } } })
+    expect(read(seq - 1).parts).toMatchObject([{ ranges: [[seq - 1, seq + 1]] }])
+    expect(codes(read(seq + 1))).toEqual([204])
+    expect(codes(w.run(anna, chat, pub('1')))).toEqual([202])
+  },
+)
