@@ -86,7 +86,7 @@ export function bringBackTopic(
   // What was published since then must not be taken twice, so these rows stay as they are now.
   const staying: readonly number[] = isNew ? [] : [tables.producer, tables.sentKey]
   for (const row of rows) if (!staying.includes(row.table)) kept.set(keyOf(row), row)
-  for (const { table, key, value } of leapRows(name, rows, { by, now: env.now })) {
+  for (const { table, key, value } of leapRows(name, rows, { by, isExact: true, now: env.now })) {
     if (value === null) kept.delete(keyOf({ table, key }))
     else kept.set(keyOf({ table, key }), { table, key, value })
   }

@@ -11,3 +11,8 @@ export const maxSeq = 268_000_000
 export function isUsedUp(seq: number): boolean {
   return seq >= maxSeq && seq < firstDraft
 }
+
+/** How many numbers a restore may leave out behind `seq`: half of those that are left. */
+export function longestLeap(seq: number): number {
+  return seq >= firstDraft ? Infinity : Math.max(1, Math.floor((maxSeq - seq) / 2))
+}

@@ -2,6 +2,7 @@ import { parseUserId } from '../ids/user-id.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { Row } from './entity.ts'
+import { longestLeap } from './last-seq.ts'
 import type { Write } from './outcome.ts'
 import { ifReadable } from './row-bytes.ts'
 import type { Span } from './seq-ranges.ts'
@@ -9,8 +10,10 @@ import { TopicState } from './topic-state.ts'
 import { UserRecord } from './user-record.ts'
 
 export interface Leap {
-  /** So many numbers are left out, of messages and of delete transactions. */
+  /** So many numbers are left out, of messages and of delete transactions; at most {@link longestLeap}. */
   readonly by: number
+  /** The topic is known to have used that many, so all of them are left out. */
+  readonly isExact?: true
   /** Wall time, ms. */
   readonly now: number
 }
@@ -36,11 +39,13 @@ function userRows(rows: readonly Row[], { now }: Leap): readonly Write[] {
   return record.takeWrites()
 }
 
-function topicRows(name: TopicName, rows: readonly Row[], { by, now }: Leap): readonly Write[] {
+function topicRows(name: TopicName, rows: readonly Row[], leap: Leap): readonly Write[] {
   const s = ifReadable(() => new TopicState(name, rows))
   if (s === undefined) return []
   const { head } = s
   if (head.state === 'none') return []
+  const { now, isExact } = leap
+  const by = isExact ? leap.by : Math.min(leap.by, longestLeap(head.seq))
   const gap: Span = [head.seq + 1, head.seq + by + 1]
   head.seq += by
   head.deletions += by

@@ -129,9 +129,10 @@ describe('a restore', () => {
   })
 })
 
-test('the leap covers 100 messages a second since the backup', () => {
+test('the leap covers 100 messages a second for a week since the backup, and one after that', () => {
   const day = 86_400_000
   expect(leapAfter(0, 0)).toBe(1_000_000)
   expect(leapAfter(0, day)).toBe(1_000_000 + 8_640_000)
+  expect(leapAfter(0, 365 * day)).toBe(1_000_000 + 7 * 8_640_000 + 358 * 86_400)
   expect(leapAfter(day, 0)).toBe(1_000_000)
 })

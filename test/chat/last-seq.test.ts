@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import { bringBackTopic } from '../../src/chat/bring-back.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { decodeHead, encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
+import { TopicState } from '../../src/chat/topic-state.ts'
 import { anna, ben, chat, codes, people, pub } from './world.ts'
 import type { World } from './world.ts'
 
@@ -28,6 +30,14 @@ test('a topic refuses messages before their numbers outgrow stock clients', () =
   const reason = expect.stringContaining('268000000 messages')
   expect(send(2)).toMatchObject([{ code: 422, params: { reason } }])
   expect(send(1)).toMatchObject(last)
+})
+
+test('a deleted topic comes back behind all its numbers, however few are left', () => {
+  const rowsOf = (w: World) => [...w.rows.get(chat)!.values()]
+  const w = oldChat(200_000_000)
+  const order = { kind: 'restore-topic', rows: rowsOf(oldChat(5)), claimed: [], admin: '' } as const
+  const { state } = bringBackTopic(new TopicState(chat, rowsOf(w)), order, w.env(chat))
+  expect(state.head.seq).toBe(200_000_001)
 })
 
 test.for([2 ** 28, 2 ** 32])(

@@ -5,10 +5,10 @@ import { tables } from '../../src/chat/tables.ts'
 import { withoutSpans } from '../../src/chat/seq-ranges.ts'
 import { anna, ben, limits, people, pub, team, World } from './world.ts'
 
-const by = 1_000_000
+const usual = 1_000_000
 
 /** Ten messages, of which Ben has read eight, in a cluster that was restored since. */
-function restored(keepMessages = 0): World {
+function restored(keepMessages = 0, by = usual): World {
   const before = people()
   before.run(anna, team, { kind: 'sub', create: 'grp' })
   before.run(ben, team, { kind: 'sub' })
@@ -42,12 +42,22 @@ const seqs = (w: World) =>
 test('numbers go on behind the leap, and a reader learns that there is nothing in between', () => {
   const w = restored()
   w.run(anna, team, pub('after'))
-  expect(seqs(w).slice(-2)).toEqual([10, by + 11])
+  expect(seqs(w).slice(-2)).toEqual([10, usual + 11])
   const { parts } = w.run(ben, team, { kind: 'get', query: { what: ['data', 'del'] } })
   expect(parts).toMatchObject([
-    { kind: 'history', hidden: [[11, by + 11]] },
-    { kind: 'meta', part: 'del', value: { clear: by + 1, delseq: [{ low: 11, hi: by + 11 }] } },
+    { kind: 'history', hidden: [[11, usual + 11]] },
+    {
+      kind: 'meta',
+      part: 'del',
+      value: { clear: usual + 1, delseq: [{ low: 11, hi: usual + 11 }] },
+    },
   ])
+})
+
+test('a leap takes at most half of the numbers that a topic has left', () => {
+  const w = restored(0, 2 ** 31)
+  w.run(anna, team, pub('after'))
+  expect(seqs(w).slice(-2)).toEqual([10, 134_000_006])
 })
 
 test('what was unread stays unread, and nothing else is', () => {

@@ -59,7 +59,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
         'leap',
         wholeNumber(
           '--leap',
-          'message numbers that each topic leaves out, because clients may have seen them (default: 1,000,000 and 100 for each second since the backup)',
+          'message numbers that each topic leaves out, because clients may have seen them (default: 1,000,000, and for each second since the backup 100 in the first week and 1 after that)',
           [1, anyNumber],
         ),
       ) as never,
