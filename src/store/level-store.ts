@@ -7,6 +7,7 @@ import { noteDamage } from './damage.ts'
 import { droppedRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
+import { LevelRows } from './level-rows.ts'
 import { RowCursor, isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
 import { PlainLevel, flush, viewsOnly } from './plain-level.ts'
 import { RemovedRanges } from './removed-ranges.ts'
@@ -299,7 +300,14 @@ export class LevelStore implements Store {
 
 /** Resolves with the rest of the range, if there may be one. */
 async function clearPiece(db: Db, { gte, lt }: KeyRange): Promise<KeyRange | undefined> {
-  const keys = await db.keys({ gte, lt, limit: maxClearedRows }).all()
+  const rows = new LevelRows(db, { gte, lt, values: false, highWaterMarkBytes: 2 ** 30 }) // in one read
+  let keys: Uint8Array[]
+  try {
+    keys = (await rows.next(maxClearedRows)).map(([key]) => key)
+    await rows.confirm()
+  } finally {
+    await rows.close()
+  }
   if (keys.length > 0) await db.batchAsIs(keys.map((key) => ({ key, value: null })))
   const last = keys[maxClearedRows - 1]
   return last === undefined ? undefined : { gte: keyAfter(last), lt }
@@ -310,8 +318,8 @@ type View = ReturnType<Db['snapshot']>
 /** Reads a range in `snapshot`, about `chunkBytes` at a time. Close the iterator. */
 function cursorOn(db: Db, snapshot: View, query: RangeQuery, chunkBytes: number) {
   const { gte, lt, reverse = false } = query
-  const iterator = db.iterator({ gte, lt, reverse, snapshot, highWaterMarkBytes: chunkBytes })
-  const next = (count: number) => iterator.nextv(count)
+  const iterator = new LevelRows(db, { gte, lt, reverse, snapshot, highWaterMarkBytes: chunkBytes })
+  const next = (count: number) => iterator.next(count)
   const getMany = (keys: Uint8Array[]) => db.getMany(keys, { snapshot })
   return { iterator, cursor: new RowCursor({ next, getMany }, query) }
 }
@@ -333,6 +341,7 @@ async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
         bytes += pair[1].length
       }
     }
+    if (isDone()) await iterator.confirm()
   } finally {
     await iterator.close()
     await snapshot.close()
@@ -362,8 +371,10 @@ class LevelSnapshot implements StoreSnapshot {
       for (;;) {
         // Ends by number of pairs, or in LevelDB's binding when enough bytes have gathered.
         const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
-        if (pairs === null || (pairs.length > 0 && !(await chunk(pairs)))) return
+        if (pairs === null) return
+        if (pairs.length > 0 && !(await chunk(pairs))) break
       }
+      await iterator.confirm().catch(this.#unreadable)
     } finally {
       await iterator.close()
     }

@@ -117,7 +117,8 @@ export interface Store {
 export interface StoreSnapshot {
   /**
    * Hands over the pairs of `range` in the order of keys, in chunks of about `chunkBytes`. The next
-   * chunk is read when the promise of `chunk` has resolved. Return false to end early.
+   * chunk is read when the promise of `chunk` has resolved. Return false to end early. Only when this
+   * resolves is it certain that the chunks lack nothing.
    */
   iterate(
     range: KeyRange,
