@@ -143,5 +143,5 @@ function route(
   methods: readonly string[],
   handle: (call: HttpCall) => Promise<void>,
 ): HttpRoute {
-  return { path, methods, needsKey: false, handle }
+  return { path, methods, needsKey: false, holdsFile: true, handle }
 }

@@ -8,7 +8,7 @@ import type { ConnectionServerDeps } from '../session/client-protocol.ts'
 import { isRefusal, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import type { Person } from '../session/check-secret.ts'
-import type { ClientFiles, FileAbout } from '../session/sent-file.ts'
+import type { ClientFiles, FileAbout, SentFile } from '../session/sent-file.ts'
 
 /** Downloads of this node by gRPC at the same time, half of them from one address. Above: 503. */
 const maxDownloads = 128
@@ -85,13 +85,15 @@ export class FileCalls {
     if (isRefusal(who)) return refused(id, who.error)
     const body = new ArrivingFile(first, parts)
     call.once('cancelled', () => body.destroy())
-    const kept = await this.#files.uploads.takeFor(who, {
+    const sent: SentFile = {
       body,
       size: meta?.size ?? 0,
       address,
       type: meta?.mime_type ?? '',
       pays: (ms) => this.#deps.pays(address, ms),
-    })
+    }
+    const take = () => this.#files.uploads.takeFor(who, sent)
+    const kept = (await this.#deps.withFile(address, take)) ?? 'queue-full'
     if (body.errored instanceof TooSlow) throw body.errored
     if (typeof kept === 'string') return refused(id, kept)
     return { id, ...ok, meta: metaOf(kept.url, kept) }
@@ -102,10 +104,21 @@ export class FileCalls {
     call: ServerWritableStream<DownloadRequest, FileAnswer>,
     caller: Caller,
   ): Promise<void> {
+    const { address } = caller
+    const hasPlace = this.#downloads.admits(address, maxDownloads - this.#count)
+    const sent = hasPlace
+      ? await this.#deps.withFile(address, () => this.#send(call, caller))
+      : null
+    if (sent !== null) return
+    call.write(refused(call.request.id ?? '', 'queue-full')) // `end` would take it for metadata
+    call.end()
+  }
+
+  async #send(
+    call: ServerWritableStream<DownloadRequest, FileAnswer>,
+    caller: Caller,
+  ): Promise<void> {
     const { address, socket } = caller
-    if (!this.#downloads.admits(address, maxDownloads - this.#count)) {
-      return void call.end(refused(call.request.id ?? '', 'queue-full'))
-    }
     this.#count++
     this.#downloads.take(address)
     try {

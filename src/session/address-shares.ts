@@ -30,14 +30,16 @@ export class RequestMemory {
 export interface ConnectionSharesDeps {
   /** Connections of all servers together. */
   readonly most: number
+  /** So many more descriptors are there for files alone. */
+  readonly spareFiles: number
   /** The client at the other end. Null: a proxy, which may bring any number. */
   readonly addressOf: (socket: Socket) => string | null
   readonly refused: () => void
 }
 
 /**
- * The connections that clients have to the servers of a node, whether they say anything on them or not. Together they are
- * bounded, because each takes a file, and one address cannot take them all.
+ * The connections that clients have to the servers of a node, whether they say anything on them or not, and the files that
+ * their requests hold open. Together they are bounded, because each takes a descriptor, and one address cannot take them all.
  */
 export class ConnectionShares {
   readonly #deps: ConnectionSharesDeps
@@ -56,6 +58,23 @@ export class ConnectionShares {
       if (!this.#takes(socket)) return
       for (const listener of served) listener.call(server, socket)
     })
+  }
+
+  /** Counts a file for the address while `use` runs. Null: there is no place for it, and `use` is not called. */
+  async withFile<T>(address: string, use: () => T | Promise<T>): Promise<T | null> {
+    const { most, spareFiles } = this.#deps
+    if (!this.#places.admits(address, most + spareFiles - this.#open)) {
+      this.#deps.refused()
+      return null
+    }
+    this.#open++
+    this.#places.take(address)
+    try {
+      return await use()
+    } finally {
+      this.#open--
+      this.#places.leave(address)
+    }
   }
 
   #takes(socket: Socket): boolean {

@@ -70,6 +70,8 @@ export interface ConnectionServerDeps {
   who(claim: Claim, address: string): Promise<Person | Refusal>
   /** As in HttpCall. */
   pays(address: string, ms: number): Promise<void> | undefined
+  /** As in ConnectionShares. */
+  withFile<T>(address: string, use: () => Promise<T>): Promise<T | null>
   /** Counts the messages of which only a part has come, together with those of all other clients. */
   readonly unfinished: Pick<UnfinishedMessages, 'holds'>
   /** Begins a session for the client, and gives its id. Null: it cannot now. */

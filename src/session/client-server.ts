@@ -300,6 +300,7 @@ export class ClientServer {
       addressBehind: (socket) => this.#http.addressBehind(socket),
       who: (claim, address) => whoClaims(deps, claim, address),
       pays: (address, ms) => this.#http.pays(address, ms),
+      withFile: (address, use) => this.#http.shares.withFile(address, use),
       unfinished: this.#unfinished,
       begin: (connection, address) => this.#begin(connection, address, deps),
     }

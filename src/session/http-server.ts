@@ -76,13 +76,13 @@ export interface HttpServerDeps {
  * HTTP status, because stock clients only back off after that.
  */
 export class HttpServer {
+  readonly shares: ConnectionShares
   readonly #deps: HttpServerDeps
   readonly #server: Server
   readonly #websockets: WebSocketServer
   readonly #gate: AddressGate
   readonly #proxies: TrustedProxies
   readonly #proxyProtocol: ProxyProtocol
-  readonly #shares: ConnectionShares
   readonly #routes: HttpRoutes
   readonly #open = new Set<ClientSocket>()
 
@@ -94,8 +94,9 @@ export class HttpServer {
     this.#proxyProtocol = new ProxyProtocol(this.#proxies, deps.timers, options.handshakeMs, () =>
       deps.metrics.badProxyHeaders.add(),
     )
-    this.#shares = new ConnectionShares({
+    this.shares = new ConnectionShares({
       most: options.maxConnections + options.spareConnections,
+      spareFiles: options.spareConnections,
       addressOf: ({ remoteAddress = '' }) =>
         this.#proxies.has(remoteAddress) ? null : networkOf(canonicalAddress(remoteAddress)),
       refused: () => deps.metrics.refusedUpgrades.add(),
@@ -121,7 +122,7 @@ export class HttpServer {
    */
   guard(server: TcpServer): void {
     if (this.#deps.options.proxyProtocol) this.#proxyProtocol.guard(server)
-    this.#shares.guard(server)
+    this.shares.guard(server)
   }
 
   /** The number of open WebSockets. */
@@ -193,13 +194,14 @@ export class HttpServer {
       if (call.response.headersSent) call.response.destroy()
       else this.#answer(call.response, 500)
     }
-    try {
+    const serve = async (): Promise<void> => {
       const isPaid = call.pays(work.httpRequest)
-      const done = isPaid === undefined ? route.handle(call) : isPaid.then(() => route.handle(call))
-      void Promise.resolve(done).catch(failed)
-    } catch (error) {
-      failed(error)
+      if (isPaid !== undefined) await isPaid
+      if (route.holdsFile !== true) return route.handle(call)
+      const done = await this.shares.withFile(call.address, () => route.handle(call))
+      if (done === null) this.#answer(call.response, 503)
     }
+    serve().catch(failed)
   }
 
   #answer(response: ServerResponse, status: number, allow: readonly string[] = []): void {

@@ -28,7 +28,7 @@ export interface SessionOptions {
   readonly maxHeartbeatS: number
   /** Open client connections of this node. Above: HTTP 503 before the upgrade. */
   readonly maxConnections: number
-  /** TCP connections for plain requests and handshakes, on top of those. Above: not accepted. */
+  /** TCP connections for plain requests and handshakes, on top of those. Above: not accepted. As many descriptors again are kept for files. */
   readonly spareConnections: number
   /**
    * New connections from one address per second, with a burst of the same number. Above: HTTP 429.

@@ -49,7 +49,13 @@ export function webAppRoutes(deps: WebAppDeps): HttpRoute[] {
   const files = fileServer(deps.folder)
   const methods = ['GET', 'HEAD']
   return [
-    { path: '/', methods, needsKey: false, handle: (call) => servePage(call, files, deps) },
+    {
+      path: '/',
+      methods,
+      needsKey: false,
+      holdsFile: true,
+      handle: (call) => servePage(call, files, deps),
+    },
     {
       path: '/cluster.js',
       methods,
@@ -78,10 +84,16 @@ function fileServer(folder: string): Serve {
   })
 }
 
-function servePage({ request, response }: HttpCall, files: Serve, deps: WebAppDeps): void {
+/** Resolves when the response has ended, and with it the reading of its file. */
+async function servePage(
+  { request, response }: HttpCall,
+  files: Serve,
+  deps: WebAppDeps,
+): Promise<void> {
   protect(response, nodesFor(request, deps))
   response.once('pipe', (file) => tie(file, response))
   files(request, response)
+  if (!response.closed) await new Promise((ended) => response.once('close', ended))
 }
 
 /** The library neither closes a file when its client has gone, nor listens for its errors, which would end the process. */

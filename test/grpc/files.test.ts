@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { grpcProtocol } from '../../src/grpc/grpc-protocol.ts'
 import { fileLimits, FileWorld } from '../files/file-world.ts'
 import { eventually } from '../session/edge-fixture.ts'
@@ -15,7 +15,7 @@ let auth: object
 beforeAll(async () => {
   files = await FileWorld.of(1)
   const options = { listen: ['127.0.0.1:0'], definition, maxMessageBytes: 32 * 1024 }
-  live = await LiveWorld.open(1, {}, () => [
+  live = await LiveWorld.open(1, { maxConnections: 8, spareConnections: 0 }, () => [
     grpcProtocol({ ...options, files: files.nodes.get(1)!.files }),
   ])
   client = new StockGrpcClient(`127.0.0.1:${live.edges[0]!.otherPorts[0]}`)
@@ -81,4 +81,17 @@ test('an upload that breaks off leaves nothing', async () => {
   await expect(client.upload(parts, false)).rejects.toMatchObject({ code: 1 })
   await eventually(() => files.unfinished().length === 0, 15_000)
   expect((await client.upload(partsOf(Buffer.from('x'), {}))).code).toBe(200)
+})
+
+test('the files of one connection take no more descriptors than are left for clients', async () => {
+  let full: () => void = () => {}
+  const isFull = new Promise<void>((resolve) => (full = resolve))
+  const { uploads } = files.nodes.get(1)!.files
+  vi.spyOn(uploads, 'takeFor').mockImplementation(() => isFull.then(() => 'too-large'))
+  const sent = Array.from({ length: 8 }, () => client.upload(partsOf(Buffer.from('x'), {})))
+  expect(await Promise.race(sent)).toMatchObject({ code: 503 })
+  expect(await client.download({ auth, uri: 'x' })).toMatchObject([{ code: 503 }])
+  full()
+  await Promise.all(sent)
+  expect(await client.download({ auth, uri: 'x' })).toMatchObject([{ code: 404 }])
 })
