@@ -51,6 +51,8 @@ export interface ApiServerDeps {
   readonly api: Api
   readonly version: string
   readonly maxBodyBytes: number
+  /** Above: closed at once. */
+  readonly maxConnections: number
   /** If given, the API is served by TLS only. */
   readonly certificate?: CertificateSource | undefined
   readonly clock: Clock
@@ -71,8 +73,6 @@ export interface ApiTools {
   admit(authorization: string | undefined, scope: AppScope): Promise<AppKey>
 }
 
-/** Connections to the API. Above: closed at once. */
-const maxConnections = 1_024
 /** How long the headers of a call may take, ms. */
 const headersTimeoutMs = 30_000
 /** How long headers and body may take, ms: the body may be a large file. */
@@ -340,7 +340,7 @@ function objectOf(properties: Readonly<Record<string, object>>): object {
 
 function serverFor(
   handler: Parameters<typeof createServer>[1] & {},
-  { certificate }: ApiServerDeps,
+  { certificate, maxConnections }: ApiServerDeps,
 ): Server {
   const common = {
     headersTimeout: headersTimeoutMs,

@@ -19,6 +19,8 @@ export interface NodeShares {
   readonly connections: number
   /** Client connections for plain requests and handshakes. */
   readonly spareConnections: number
+  /** Connections to the server's API. */
+  readonly apiConnections: number
   /** Table files that the store keeps open. */
   readonly storeFiles: number
   /** Connections of other nodes that have not proved who they are. */
@@ -49,6 +51,7 @@ const minStoreFiles = 74
 const maxStoreFiles = 1_000
 const maxConnections = 100_000
 const maxSpareConnections = 1_024
+const maxApiConnections = 1_024
 /** Memory of one idle client, bytes. */
 const connectionBytes = 10 * 1024
 const mebibyte = 1024 * 1024
@@ -78,8 +81,12 @@ export function edgeHeapBytes(
   return Math.floor(Math.min(Math.max(share, minEdgeHeapBytes), heapBytes))
 }
 
-/** Throws if the machine gives too little. `logBytes`: the bound that was configured. */
-export function divideMachine({ openFiles, heapBytes }: Machine, logBytes: number): NodeShares {
+/** Throws if the machine gives too little. `logBytes`: the bound that was configured. `hasApi`: the node serves the API. */
+export function divideMachine(
+  { openFiles, heapBytes }: Machine,
+  logBytes: number,
+  hasApi = false,
+): NodeShares {
   if (openFiles < minOpenFiles) {
     throw new Error(
       `this process may open ${openFiles} files and needs ${minOpenFiles}: raise the limit (ulimit -n 65536, or LimitNOFILE of the service)`,
@@ -90,14 +97,16 @@ export function divideMachine({ openFiles, heapBytes }: Machine, logBytes: numbe
   const storeFiles = clamp(openFiles / 8, minStoreFiles, maxStoreFiles)
   // Segments of the log, links and files of clients grow with the size of the cluster.
   const reserve = ownFiles + storeFiles + clamp(openFiles / 16, 0, 4_096)
-  const forClients = openFiles - reserve
-  // A plain request may hold a file besides its socket.
+  // A call of the API or a plain request may hold a file besides its socket.
+  const apiConnections = hasApi ? clamp(openFiles / 32, 1, maxApiConnections) : 0
+  const forClients = openFiles - reserve - 2 * apiConnections
   const spareConnections = clamp(forClients / 10, 8, maxSpareConnections)
   const byFiles = forClients - 2 * spareConnections
   const byMemory = heapBytes / 4 / connectionBytes
   return {
     connections: clamp(Math.min(byFiles, byMemory), 1, maxConnections),
     spareConnections,
+    apiConnections,
     storeFiles,
     unprovenPeers: clamp(openFiles / 32, 8, 64),
     entityBytes: Math.floor(heapBytes / 4),

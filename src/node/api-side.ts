@@ -42,6 +42,7 @@ export function apiServerOf(
     },
     version,
     maxBodyBytes: options.maxMessageBytes + envelopeBytes,
+    maxConnections: deps.node.shares.apiConnections,
     certificate: certificates.client,
     clock,
     logger: logger.child({ room: 'api' }),

@@ -197,7 +197,8 @@ export class NodeRun {
     takeDataFormat(data)
     const machine = readMachine()
     for (const warning of machineWarnings(data, machine)) this.#log.warn({}, warning)
-    this.#shares = divideMachine(machine, this.config.options['log-memory-bytes'])
+    const hasApi = this.config.self.api !== undefined
+    this.#shares = divideMachine(machine, this.config.options['log-memory-bytes'], hasApi)
   }
 
   /**

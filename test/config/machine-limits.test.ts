@@ -19,11 +19,11 @@ test.each([
   [Infinity, 4],
 ])('with %d files and %d GiB clients leave the node what it needs', (openFiles, heap) => {
   const heapBytes = heap * gibibyte
-  const shares = divideMachine({ openFiles, heapBytes }, configured)
-  const { connections, spareConnections, storeFiles, unprovenPeers } = shares
+  const shares = divideMachine({ openFiles, heapBytes }, configured, true)
+  const { connections, spareConnections, apiConnections, storeFiles, unprovenPeers } = shares
   expect(connections).toBeGreaterThanOrEqual(1)
   // A plain request may hold a file besides its socket. 60 are what an idle node has open.
-  const taken = connections + 2 * spareConnections + storeFiles + unprovenPeers
+  const taken = connections + 2 * (spareConnections + apiConnections) + storeFiles + unprovenPeers
   expect(taken + 60).toBeLessThanOrEqual(openFiles)
   const bytes = shares.entityBytes + shares.uncommittedBytes + shares.requestBytes
   const others = shares.sendQueueBytes + shares.logBytes + connections * 10_240
