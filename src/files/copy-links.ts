@@ -18,10 +18,16 @@ import { Places } from './places.ts'
 const answerMs = 2_000
 /** How long a promised stream may take to begin, ms. */
 const beginMs = 4_000
+/** How long a part waits for its turn, ms. Then it is dropped: it would come too late, and hold up those behind it. */
+const partWaitMs = beginMs - 1_000
 /** Copies and parts of copies that this node sends at the same time. Others wait for their turn. */
 const maxStreams = 16
 /** Of these, parts: they go at the pace of the clients that download them, and uploads must not wait for that. */
 const maxParts = 12
+/** Parts that wait for their turn. Above: the node that asks is told to ask another one. */
+const maxWaitingParts = 4_096
+/** Copies that are open at the same time to tell other nodes that they are here. Other questions wait for their turn. */
+const maxLooks = 8
 /** Uploads that are sent on while they arrive. Others are sent when they are complete. */
 const maxEarly = 4
 
@@ -57,6 +63,7 @@ export class CopyLinks {
   readonly #requests: PeerRequests
   readonly #streams = new Places(maxStreams)
   readonly #parts = new Places(maxParts)
+  readonly #looks = new Places(maxLooks)
   readonly #awaited = new Map<number, Awaited>()
   #early = 0
   #lastNumber = 0
@@ -148,16 +155,25 @@ export class CopyLinks {
   }
 
   async #serve(from: NodeIndex, [file, n, low, high]: Question): Promise<boolean> {
-    const reader = await this.#deps.copies.reader(file)
-    if (reader === null) return false
-    if (n === 0) {
-      await reader.close()
+    const { clock, copies } = this.#deps
+    const until = clock.monotonic() + partWaitMs
+    const withCopy = async (use: (reader: CopyReader) => unknown): Promise<boolean> => {
+      const reader = await copies.reader(file)
+      if (reader === null) return false
+      try {
+        await use(reader)
+      } finally {
+        await reader.close()
+      }
       return true
     }
-    const header: PartHeader = ['part', n]
+    if (!(await this.#looks.run(() => withCopy(() => {})))) return false
+    if (n === 0) return true
+    if (this.#parts.waiting >= maxWaitingParts) return false
+    // A part that waits holds no file.
+    const send = (reader: CopyReader) => this.#send(from, ['part', n], reader.read(low, high))
     this.#parts
-      .run(() => this.#send(from, header, reader.read(low, high)))
-      .then(() => reader.close())
+      .run(async () => clock.monotonic() < until && withCopy(send))
       .catch((error: unknown) => this.#warn(error))
     return true
   }

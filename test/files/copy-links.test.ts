@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { CopyLinks } from '../../src/files/copy-links.ts'
 import type { CopyLinkDeps } from '../../src/files/copy-links.ts'
@@ -11,6 +12,7 @@ test('P10: slow downloads through other nodes leave places for the copies of upl
   const opened: string[] = []
   const reader = {
     foot: { size: 1, hash: '', sums: new Uint32Array(1) },
+    close: async () => {},
     read: async function* () {
       yield Buffer.of(1)
     },
@@ -27,4 +29,26 @@ test('P10: slow downloads through other nodes leave places for the copies of upl
   await expect.poll(() => opened.length).toBeGreaterThanOrEqual(12)
   void links.push(2, file, reader as never)
   await expect.poll(() => opened).toContain('copy')
+})
+
+test('P10: parts that wait for their turn hold no file, and are dropped when nobody awaits them', async () => {
+  const time = new VirtualTime()
+  const files = { open: 0, most: 0 }
+  const reader = async () => {
+    files.most = Math.max(files.most, ++files.open)
+    return { read: () => [Buffer.of(1)], close: async () => void files.open-- }
+  }
+  const begun: (() => void)[] = []
+  const openBulk = () => ({ write: () => new Promise<void>((go) => begun.push(go)), end: () => {} })
+  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+  const rest = { copies: { reader }, bulk: { openBulk }, post: () => true }
+  const links = new CopyLinks({ ...system, ...rest } as unknown as CopyLinkDeps)
+  for (let n = 1; n <= 500; n++) links.receive(2, [peerKinds.fileQuestion, 1, n, ['a', n, 0, 1]])
+  await setImmediate()
+  expect(files.open).toBe(12)
+  expect(files.most).toBeLessThanOrEqual(20)
+  await time.advance(3_000)
+  for (const go of begun.splice(0)) go()
+  await setImmediate()
+  expect([files.open, begun.length]).toEqual([0, 0])
 })
