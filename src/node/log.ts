@@ -4,7 +4,7 @@ import type { Logger } from '../ports.ts'
 
 /**
  * Writes lines of JSON to stdout. Writing is synchronous: there are few lines, and the last one
- * before a crash matters most. Send stdout to a file, or to a reader that keeps up.
+ * before a crash matters most.
  */
 export interface LogOptions {
   readonly level: 'debug' | 'info' | 'warn' | 'error'
@@ -18,12 +18,17 @@ export interface LogOptions {
 const maxWaitingBytes = 1_048_576
 
 /**
- * Writes lines to an open file. The log is often on the disk that is full, and a node lives on there: lines
- * wait, and come with the first one that can be written again.
+ * Writes lines to an open file. The log is often on the disk that is full, or a pipe whose reader hangs, and a node lives on
+ * then: lines wait, and come with the first one that can be written again.
  */
 export function linesTo(fd: number): { write(line: string): void } {
-  const lines = pino.destination({ fd, sync: true, maxLength: maxWaitingBytes })
+  let isBehind = false
+  // The library stops the process for 100 ms before it tries again. A reader gets that time once, until it has caught up.
+  const retryEAGAIN = (): boolean => !isBehind && (isBehind = true)
+  const lines = pino.destination({ fd, sync: true, maxLength: maxWaitingBytes, retryEAGAIN })
+  lines.on('drain', () => (isBehind = false))
   lines.on('error', () => {}) // with nobody who listens, each failed write would end the process
+  lines.on('drop', () => lines.write('')) // only a write that fits tries those that wait
   return lines
 }
 

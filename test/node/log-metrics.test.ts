@@ -1,5 +1,8 @@
-import { closeSync, openSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { execFileSync } from 'node:child_process'
+import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { linesTo, openLog } from '../../src/node/log.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 
@@ -47,6 +50,27 @@ test('a log on a full disk ends no node', () => {
   } finally {
     closeSync(full)
   }
+})
+
+test('a reader that hangs stops no node, and gets lines again when it reads', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'flotilla-pipe-'))
+  execFileSync('mkfifo', [join(dir, 'pipe')])
+  const pipe = openSync(join(dir, 'pipe'), constants.O_RDWR | constants.O_NONBLOCK)
+  onTestFinished(() => {
+    closeSync(pipe)
+    rmSync(dir, { recursive: true })
+  })
+  const lines = linesTo(pipe)
+  const line = (letter: string): string => `${letter.repeat(9_999)}\n`
+  for (let n = 0; n < 200; n++) lines.write(line('a')) // more than may wait
+  const bytes = Buffer.alloc(2 ** 20)
+  let read = ''
+  while (!read.includes('b')) {
+    read += bytes.toString('latin1', 0, readSync(pipe, bytes))
+    lines.write(line('b'))
+  }
+  expect(read.indexOf('b')).toBeGreaterThan(2 ** 20)
+  expect(read.indexOf('b') % 10_000).toBe(0) // no line is torn
 })
 
 test('the text of the registry has every kind, process figures and the lag of the event loop', async () => {
