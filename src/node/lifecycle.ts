@@ -1,7 +1,7 @@
 import { BrokenInvariant } from '../assert.ts'
 import { NewerFormat } from '../errors.ts'
 import { ConfigRefused } from '../config/cluster-file.ts'
-import { withCure } from '../config/machine-cure.ts'
+import { cureOf, withCure } from '../config/machine-cure.ts'
 import { SeedMismatch } from '../meta/seed.ts'
 import type { Logger } from '../ports.ts'
 import { Expelled } from './expelled.ts'
@@ -146,7 +146,7 @@ export class Lifecycle {
     const { code, says } =
       fault === null ? { code: exitFatal, says: 'its state is in doubt' } : lastingFaults[fault]
     this.#log.error(
-      { fatal: true, ...broken, error: textOf(error), stack },
+      { fatal: true, ...broken, error: textOf(error), cure: cureOf(error), stack },
       `this node stops: ${says}`,
     )
     this.#end(code)

@@ -79,7 +79,7 @@ export function damagedPart(error: unknown): 'log' | 'store' | null {
 }
 
 /** True if LevelDB found a file missing, cut short, or with other bytes than it has written. */
-function isUnreadable(error: unknown): boolean {
+export function isUnreadable(error: unknown): boolean {
   const { code } = (error ?? {}) as { code?: unknown }
   if (code === 'LEVEL_CORRUPTION') return true
   return code === 'LEVEL_IO_ERROR' && /No such file|Invalid argument/.test(String(error))

@@ -134,6 +134,18 @@ test('what an error was caused by is written with it', () => {
   expect(lines[0]!.fields['error']).toBe('the log cannot be written: EIO: i/o error, fdatasync')
 })
 
+test.for([
+  ['EMFILE', 'EMFILE: too many open files', 'ulimit -n'],
+  ['LEVEL_IO_ERROR', 'IO error: data/000007.ldb: Too many open files', 'ulimit -n'],
+  ['LEVEL_IO_ERROR', 'IO error: data/000007.ldb: Too many open files in system', 'fs.file-max'],
+  ['LEVEL_IO_ERROR', 'IO error: data/000008.log: Read-only file system', 'dmesg'],
+])('a node that stops for %s (%s) names the cure', ([code, message, cure]) => {
+  const { log, lines } = recorded()
+  const cause = Object.assign(new Error(message), { code })
+  new Lifecycle(new FakeProcess(), log).fatal(new Error('it cannot be written', { cause }))
+  expect(lines[0]!.fields['cure']).toContain(cure)
+})
+
 test('a stop that fails is fatal', async () => {
   const door = new FakeProcess()
   const life = new Lifecycle(door, silentLogger)

@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
-import { StoreBroken } from '../../src/store/store.ts'
 
 const key = (n: number): Uint8Array => Uint8Array.of(0, 1, n >> 8, n & 0xff)
 const all = { gte: key(0), lt: key(9_999) }
@@ -22,7 +21,10 @@ async function withRefusedTable(): Promise<{ store: LevelStore; dir: string }> {
   await first.reclaim(all, Infinity)
   await first.close()
   const store = await LevelStore.open(dir, options)
-  onTestFinished(() => store.close().finally(() => rm(dir, { recursive: true })))
+  onTestFinished(async () => {
+    await store.close()
+    await rm(dir, { recursive: true })
+  })
   const [table = ''] = (await readdir(dir)).filter((name) => name.endsWith('.ldb')).sort()
   await rm(join(dir, table))
   await symlink(table, join(dir, table)) // a link to itself, which not even root can open
@@ -33,15 +35,12 @@ async function withRefusedTable(): Promise<{ store: LevelStore; dir: string }> {
 const earlyEnds: Record<string, (store: LevelStore) => Promise<unknown>> = {
   'a range with a limit': (store) => store.range({ ...all, limit: 2 }),
   'a range with a bound in bytes': (store) => store.range({ ...all, maxBytes: 8 }),
-  'a page of a view': (store) => {
-    const view = store.snapshot()
-    return view.iterate(all, 8, async () => false).finally(() => view.close())
-  },
+  'a page of a view': (store) => store.snapshot().iterate(all, 8, async () => false),
   'the removal of a range': (store) => store.deleteRange({ ...all, lt: key(10 + 1_023) }),
 }
 
 test.for(Object.keys(earlyEnds))('%s leaves out no table that cannot be opened', async (name) => {
   const { store, dir } = await withRefusedTable()
-  await expect(earlyEnds[name]!(store)).rejects.toThrow(StoreBroken)
+  await expect(earlyEnds[name]!(store)).rejects.toThrow(/^(?!.*damaged).*the store/)
   expect(existsSync(join(dir, 'DAMAGED'))).toBe(false)
 })
