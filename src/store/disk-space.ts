@@ -71,6 +71,8 @@ export class DiskSpace implements FreeSpace {
   #isClosed = false
   #looking: Promise<void> | null = null
   #looks = 0
+  /** Why the last look failed, so that it is logged once. */
+  #failure = ''
 
   /** Gives up the whole reserve if the disk is full: a node needs some space to start. */
   static async open(deps: DiskSpaceDeps): Promise<DiskSpace> {
@@ -93,9 +95,14 @@ export class DiskSpace implements FreeSpace {
     }
     this.#watching = timers.every(lookEveryMs, () => {
       if (this.#looks++ % 4 !== 0 && this.#hasPlenty) return
-      this.#look().catch((error: unknown) => {
-        logger.error({ error: String(error) }, 'the free space of the disk is not known')
-      })
+      this.#look().then(
+        () => (this.#failure = ''),
+        (error: unknown) => {
+          if (String(error) === this.#failure) return
+          this.#failure = String(error)
+          logger.error({ error: this.#failure }, 'the free space of the disk is not known')
+        },
+      )
     })
   }
 
@@ -110,9 +117,13 @@ export class DiskSpace implements FreeSpace {
   /** Why nothing that grows is taken; null: the disk has space. */
   get reason(): string | null {
     if (!this.#isFull) return null
-    const needed = mebibytes(roomyAbove * this.#deps.reserveBytes + this.#missing)
+    const needed = roomyAbove * this.#deps.reserveBytes + this.#missing
+    const lack =
+      this.#free < needed
+        ? `${mebibytes(needed)} needed`
+        : 'but it refuses writes (a quota, or no inodes left: df -i)'
     const waits = this.#waiting.length > 0 ? ', and writes wait' : ''
-    return `the disk is full: ${mebibytes(this.#free)} free, ${needed} needed${waits}`
+    return `the disk is full: ${mebibytes(this.#free)} free, ${lack}${waits}`
   }
 
   freed(): Promise<boolean> {

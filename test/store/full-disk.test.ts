@@ -36,10 +36,10 @@ class FakeVolume implements Volume {
 }
 
 /** A node's view of that disk, whose time is moved by the test. */
-async function watch(volume: FakeVolume) {
+async function watch(volume: FakeVolume, logger = silentLogger) {
   const time = new VirtualTime()
   const deps = { volume, reserveBytes, clock: time, timers: time }
-  const space = await DiskSpace.open({ ...deps, logger: silentLogger, metrics: noMetrics })
+  const space = await DiskSpace.open({ ...deps, logger, metrics: noMetrics })
   const pass = async (ms: number): Promise<void> => {
     for (let at = 0; at < ms; at += 250) {
       time.advance(250)
@@ -119,10 +119,23 @@ describe('the space of a disk', () => {
     expect([space.isFull, volume.size]).toEqual([true, reserveBytes / 2])
     volume.quota = reserveBytes / 2
     await pass(60_000)
-    expect(space.isFull).toBe(true)
+    expect(space.reason).toMatch(/^the disk is full: \d+ MiB free, but .*quota.*inodes/)
     volume.quota = Infinity
     await pass(60_000)
     expect([space.isFull, volume.size]).toEqual([false, reserveBytes])
+  })
+
+  test('a reserve that cannot be opened is told of once, and taken later', async () => {
+    const volume = new FakeVolume()
+    const lines: string[] = []
+    const { pass } = await watch(volume, { ...silentLogger, error: (_, says) => lines.push(says) })
+    const reserve = volume.reserve.bind(volume)
+    volume.reserve = () => Promise.reject(new Error('EMFILE: too many open files'))
+    await pass(20_000)
+    expect(lines).toEqual(['the free space of the disk is not known'])
+    volume.reserve = reserve
+    await pass(20_000)
+    expect(volume.size).toBe(reserveBytes)
   })
 
   test('a node that has space again says so soon', async () => {
