@@ -128,10 +128,21 @@ export class ClusterQuestions {
       requests: metrics.distribution('session_request_seconds'),
       syncs: metrics.distribution('disk_sync_seconds'),
       cpuMs: Math.round((user + system) / 1_000),
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: memoryBytes(),
       diskFreeBytes: metrics.value('disk_free_bytes'),
       clockAheadMs: metrics.value('clock_ahead_seconds') * 1_000,
       busiest: deps.busy.busiest(),
     }
+  }
+}
+
+/** Linux tells it in a file. A process that may open none right now says the most that it has had. */
+function memoryBytes(): number {
+  try {
+    return process.memoryUsage.rss()
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code !== 'EMFILE' && code !== 'ENFILE') throw error
+    return process.resourceUsage().maxRSS * 1024
   }
 }
