@@ -42,6 +42,8 @@ export class OpenIdLogin {
   readonly routes: readonly HttpRoute[]
   readonly #settings: OpenIdSettings
   readonly #deps: OpenIdDeps
+  /** Loaded at the start: a package that Node once could not open, for lack of descriptors, stays missing. */
+  readonly #library = import('openid-client')
   #found: Promise<Configuration> | undefined
 
   constructor(settings: OpenIdSettings, deps: OpenIdDeps) {
@@ -60,7 +62,7 @@ export class OpenIdLogin {
   }
 
   async #begin({ response }: HttpCall): Promise<void> {
-    const openid = await import('openid-client') // loaded with the first login
+    const openid = await this.#library
     const begun: Begun = {
       verifier: openid.randomPKCECodeVerifier(),
       state: openid.randomState(),
@@ -87,7 +89,7 @@ export class OpenIdLogin {
     const begun = begunIn(request)
     if (begun === null)
       return refuse(response, 400, 'This login was not begun here, or took too long.')
-    const openid = await import('openid-client')
+    const openid = await this.#library
     const here = new URL(request.url ?? '', this.#settings.page)
     const tokens = await openid.authorizationCodeGrant(await this.#configuration(), here, {
       pkceCodeVerifier: begun.verifier,
@@ -122,7 +124,7 @@ export class OpenIdLogin {
   /** Asked for again after a failure. */
   #configuration(): Promise<Configuration> {
     const { issuer, clientId, clientSecret } = this.#settings
-    this.#found ??= import('openid-client').then((openid) => {
+    this.#found ??= this.#library.then((openid) => {
       const url = new URL(issuer)
       const options = url.protocol === 'http:' ? { execute: [openid.allowInsecureRequests] } : {}
       return openid.discovery(url, clientId, clientSecret, undefined, options)

@@ -1,5 +1,4 @@
 import { createHash, ECDH } from 'node:crypto'
-import type * as Library from 'web-push'
 import type { Device } from '../chat/devices.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { HttpSender } from '../hooks/http-sender.ts'
@@ -27,9 +26,8 @@ export class WebPush implements PushWay {
   readonly #sender: HttpSender
   /** By origin, so that not each notice needs a signature. */
   readonly #tokens = lruCache<string, string>(tokens.most, tokens.keptMs)
-  /** Loaded with the first notice. */
-  #library: Promise<Pick<typeof Library, 'generateRequestDetails' | 'getVapidHeaders'>> | null =
-    null
+  /** Loaded at the start: a package that Node once could not open, for lack of descriptors, stays missing. */
+  readonly #library = import('web-push')
 
   constructor(options: {
     readonly contact: string
@@ -51,7 +49,6 @@ export class WebPush implements PushWay {
 
   async send(uid: UserId, { id: endpoint, keys }: Device, notice: Notice): Promise<Sent> {
     if (keys === undefined || !isKey(keys.p256dh)) return { kind: 'gone' }
-    this.#library ??= import('web-push')
     const { generateRequestDetails, getVapidHeaders } = await this.#library
     // The push service learns which notices replace each other, and not whose or where they are.
     const topic = createHash('sha256').update(`${uid} ${notice.topic}`).digest('base64url')

@@ -2,7 +2,20 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import { ClusterQuestions } from '../../src/node/cluster-questions.ts'
 import type { ClusterQuestionsDeps } from '../../src/node/cluster-questions.ts'
+import { OpenIdLogin } from '../../src/providers/openid-login.ts'
+import { WebPush } from '../../src/push/web-push.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+
+const loaded = vi.hoisted(() => new Set<string>())
+vi.mock('web-push', () => ({ default: loaded.add('web-push') }))
+vi.mock('openid-client', () => ({ default: loaded.add('openid-client') }))
+
+test('packages that a node will need are loaded at its start, when it has descriptors', async () => {
+  void new WebPush({ contact: '', keys: {} as never, allowsPrivate: false })
+  void new OpenIdLogin({} as never, {} as never)
+  await vi.dynamicImportSettled()
+  expect(loaded).toEqual(new Set(['web-push', 'openid-client']))
+})
 
 test('a node that may open no file still says how it is doing', async () => {
   const rss = vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => {
