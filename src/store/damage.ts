@@ -79,10 +79,16 @@ export function damagedPart(error: unknown): 'log' | 'store' | null {
 }
 
 /** True if LevelDB found a file missing, cut short, or with other bytes than it has written. */
-export function isUnreadable(error: unknown): boolean {
+function isUnreadable(error: unknown): boolean {
   const { code } = (error ?? {}) as { code?: unknown }
   if (code === 'LEVEL_CORRUPTION') return true
   return code === 'LEVEL_IO_ERROR' && /No such file|Invalid argument/.test(String(error))
+}
+
+/** True if the machine did not let LevelDB open or read a file, which may well be whole. */
+export function isRefused(error: unknown): boolean {
+  const { code } = (error ?? {}) as { code?: unknown }
+  return code === 'LEVEL_IO_ERROR' && !isUnreadable(error)
 }
 
 /** Where damaged files go that are found in a start at `now`. */

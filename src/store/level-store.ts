@@ -3,7 +3,7 @@ import type { Logger, Metrics, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
-import { isUnreadable, noteDamage } from './damage.ts'
+import { isRefused, noteDamage } from './damage.ts'
 import { droppedRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
@@ -275,7 +275,7 @@ export class LevelStore implements Store {
   }
 
   #fail(cause: unknown): StoreBroken {
-    if (!isUnreadable(cause)) return this.#queue.fail('the store cannot be read', cause)
+    if (isRefused(cause)) return this.#queue.fail('the store cannot be read', cause)
     noteDamage(this.#dir, cause)
     const says =
       'the store cannot be read, its files are damaged: start the node again, and the others refill ' +
