@@ -29,6 +29,7 @@ beforeEach(async () => {
     timers: time,
     logger: silentLogger,
     guard: () => {},
+    withFile: (_: string, use: () => unknown) => use(),
     takesClients: () => true,
     admits: () => refusal,
     addressOf: ({ headers }: { headers: { from?: string } }) => headers.from ?? 'here',
