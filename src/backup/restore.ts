@@ -26,8 +26,8 @@ export interface RestoreTarget {
 
 export interface RestoreOptions {
   readonly places: Pick<NewPlaces, 'of' | 'mail'>
-  /** {@link leapAfter} */
-  readonly leap: number
+  /** Numbers that each topic leaves out. If none is given: {@link leapAfter}, or fewer in a topic that has few left. */
+  readonly leap?: number | undefined
   /** Wall time, ms. */
   readonly now: number
 }
@@ -71,9 +71,10 @@ export async function restoreBackup(
   const mark = (text: string) => [{ key: restoringKey, value: Buffer.from(text) }]
   await inLanes(all, (partition) => writeRows(to, partition, mark(id)))
   await to.prepare(id) // somebody else may have begun another restore at the same moment
+  const gap = { by: leap ?? leapAfter(manifest.at, now), isExact: leap !== undefined, now }
   let done = 0
   await inLanes(partitions.entries(), async ([i, chunks]) => {
-    const restored = new ChangedRows((name, rows) => leapRows(name, rows, { by: leap, now }))
+    const restored = new ChangedRows((name, rows) => leapRows(name, rows, gap))
     const writer = new RowWriter(to, (row) => places.of(i + 1, row))
     for (const chunk of chunks) {
       const rows = rowsIn(await from.get(chunk))

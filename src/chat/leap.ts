@@ -12,8 +12,8 @@ import { UserRecord } from './user-record.ts'
 export interface Leap {
   /** So many numbers are left out, of messages and of delete transactions; at most {@link longestLeap}. */
   readonly by: number
-  /** The topic is known to have used that many, so all of them are left out. */
-  readonly isExact?: true
+  /** True: `by` is known or was asked for, and no guess. All of them are left out. */
+  readonly isExact?: boolean
   /** Wall time, ms. */
   readonly now: number
 }

@@ -22,12 +22,12 @@ function oldChat(seq: number, kept = 0): World {
   return w
 }
 
-test('a topic refuses messages before their numbers outgrow stock clients', () => {
-  const w = oldChat(267_999_999)
+test('a topic refuses messages before their numbers outgrow the protocol', () => {
+  const w = oldChat(2_146_999_999)
   const send = (n: number) => w.run(anna, chat, pub('1', { producer: 'p', n })).parts
-  const last = [{ code: 202, params: { seq: 268_000_000 } }]
+  const last = [{ code: 202, params: { seq: 2_147_000_000 } }]
   expect(send(1)).toMatchObject(last)
-  const reason = expect.stringContaining('268000000 messages')
+  const reason = expect.stringContaining('2147000000 messages')
   expect(send(2)).toMatchObject([{ code: 422, params: { reason } }])
   expect(send(1)).toMatchObject(last)
 })
@@ -41,7 +41,7 @@ test('a deleted topic comes back behind all its numbers, however few are left', 
 })
 
 test.for([2 ** 28, 2 ** 32])(
-  'a topic that 0.3.1 let grow to %d goes on, and is read from a cursor',
+  'a topic that has grown to %d goes on, and is read from a cursor',
   (seq) => {
     const w = oldChat(seq, 10)
     const read = (since: number) =>

@@ -8,7 +8,7 @@ import { anna, ben, limits, people, pub, team, World } from './world.ts'
 const usual = 1_000_000
 
 /** Ten messages, of which Ben has read eight, in a cluster that was restored since. */
-function restored(keepMessages = 0, by = usual): World {
+function restored(keepMessages = 0, by = usual, isExact = false): World {
   const before = people()
   before.run(anna, team, { kind: 'sub', create: 'grp' })
   before.run(ben, team, { kind: 'sub' })
@@ -20,7 +20,9 @@ function restored(keepMessages = 0, by = usual): World {
   for (const [name, rows] of before.rows) {
     const copy = new Map(rows)
     const small = [...rows.values()].filter((row) => row.table < tables.messages)
-    const changed = /^(usr|grp)/.test(name) ? leapRows(name, small, { by, now: w.now }) : []
+    const changed = /^(usr|grp)/.test(name)
+      ? leapRows(name, small, { by, isExact, now: w.now })
+      : []
     for (const { table, key, value } of changed) {
       const id = `${table}:${Buffer.from(key).toString('hex')}`
       if (value === null) copy.delete(id)
@@ -57,7 +59,13 @@ test('numbers go on behind the leap, and a reader learns that there is nothing i
 test('a leap takes at most half of the numbers that a topic has left', () => {
   const w = restored(0, 2 ** 31)
   w.run(anna, team, pub('after'))
-  expect(seqs(w).slice(-2)).toEqual([10, 134_000_006])
+  expect(seqs(w).slice(-2)).toEqual([10, 134_217_734])
+})
+
+test('a leap that the operator has named is taken whole', () => {
+  const w = restored(0, 200_000_000, true)
+  w.run(anna, team, pub('after'))
+  expect(seqs(w).slice(-2)).toEqual([10, 200_000_011])
 })
 
 test('what was unread stays unread, and nothing else is', () => {

@@ -5,7 +5,7 @@ import type { BackupProgress } from '../../backup/create.ts'
 import type { Counts, BackupManifest } from '../../backup/manifest.ts'
 import { NewPlaces } from '../../backup/new-places.ts'
 import type { Repository } from '../../backup/repository.ts'
-import { leapAfter, restoreBackup } from '../../backup/restore.ts'
+import { restoreBackup } from '../../backup/restore.ts'
 import { verifyBackup, verifyRows } from '../../backup/verify.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { ClusterCut, EmptyCluster } from './backup-client.ts'
@@ -72,8 +72,7 @@ async function compared(
   const prepared = await to.prepare(manifest.id)
   const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now)
   const backup = await verifyBackup(manifest, from, listener, places)
-  const options = { places, leap: leapAfter(manifest.at, now), now }
-  await restoreBackup(manifest, from, to, options, listener)
+  await restoreBackup(manifest, from, to, { places, now }, listener)
   const restoreMs = Date.now() - now
   const cut = await ClusterCut.take(node.admin)
   const restored = await verifyRows(cut, listener)

@@ -1,6 +1,6 @@
 import type { CommandModule } from 'yargs'
 import { NewPlaces } from '../../backup/new-places.ts'
-import { leapAfter, restoreBackup } from '../../backup/restore.ts'
+import { restoreBackup } from '../../backup/restore.ts'
 import { SingleRestore } from '../../backup/single.ts'
 import type { SingleRestored } from '../../backup/single.ts'
 import { verifyBackup } from '../../backup/verify.ts'
@@ -79,7 +79,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       const places = new NewPlaces(found.partitions.length, partitions, began)
       // First all of it, because nobody can use half a cluster.
       refuseFaults(found, (await verifyBackup(found, from, shownOn(line), places)).faults)
-      const options = { places, leap: leap ?? leapAfter(found.at, began), now: began }
+      const options = { places, leap, now: began }
       const counts = await restoreBackup(found, from, to, options, shownOn(line))
       return { manifest: found, counts }
     })
