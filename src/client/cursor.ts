@@ -21,11 +21,10 @@ export class Cursor<M> {
   #last: number | null
   /** The highest seq that is known to exist. */
   #target = 0
-  /**
-   * Messages that arrived before one that is missing below them. Null: the server says that the
-   * message is deleted.
-   */
-  readonly #held = new Map<number, M | null>()
+  /** Messages that arrived before one that is missing below them. */
+  readonly #held = new Map<number, M>()
+  /** What the server calls deleted, above a message that is missing. A span may have millions of numbers. */
+  readonly #gone = new Set<SeqSpan>()
 
   /** `since`: the first wanted seq; null for everything from the moment of attaching. */
   constructor(since: number | null, deliver: (message: M) => void) {
@@ -52,11 +51,17 @@ export class Cursor<M> {
     this.#last = Math.min(this.place ?? seq, seq)
     this.#target = this.#last
     this.#held.clear()
+    this.#gone.clear()
   }
 
   /** The server says that the messages low to hi - 1 are deleted, or hidden from this reader. */
   deleted(low: number, hi: number): void {
-    for (let seq = low; seq < Math.min(hi, low + maxHeld); seq++) this.#arrived(seq, null)
+    if (hi - 1 <= this.last) return
+    this.#target = Math.max(this.#target, hi - 1)
+    for (const seq of this.#held.keys()) if (seq >= low && seq < hi) this.#held.delete(seq)
+    if (low <= this.last + 1 || this.#gone.size < maxHeld)
+      this.#gone.add({ since: low, before: hi })
+    this.#drain()
   }
 
   /** Takes the topic's seq, as the server gave it after an attach. */
@@ -69,10 +74,6 @@ export class Cursor<M> {
 
   /** Takes a message, whether it comes live or from history. */
   arrived(seq: number, message: M): void {
-    this.#arrived(seq, message)
-  }
-
-  #arrived(seq: number, message: M | null): void {
     if (seq <= this.last) return
     this.#target = Math.max(this.#target, seq)
     // If too many wait already, drop it. `#target` remembers that it exists, so it is fetched
@@ -89,6 +90,7 @@ export class Cursor<M> {
     if (this.#last === null || this.#last >= this.#target) return null
     let before = Math.min(this.#target + 1, this.#last + 1 + pageSeqs)
     for (const seq of this.#held.keys()) if (seq < before) before = seq
+    for (const { since } of this.#gone) if (since < before) before = since
     return { since: this.#last + 1, before }
   }
 
@@ -96,30 +98,41 @@ export class Cursor<M> {
   fetched(span: SeqSpan): void {
     if (this.#last === null) return
     assert(span.since <= this.#last + 1, 'CLIENT-2', { ...span, last: this.#last })
-    while (this.#last < span.before - 1) {
-      this.#last++
-      this.#release(this.#last)
-    }
+    this.#passTo(span.before - 1)
     this.#drain()
   }
 
   #drain(): void {
-    if (this.#last === null) return
-    while (this.#held.has(this.#last + 1)) {
-      this.#last++
-      this.#release(this.#last)
+    while (this.#last !== null) {
+      const next = this.#last + 1
+      if (this.#held.has(next)) {
+        this.#release(next)
+        continue
+      }
+      const gone = [...this.#gone].find(({ since }) => since <= next)
+      if (gone === undefined) return
+      this.#gone.delete(gone)
+      this.#passTo(gone.before - 1)
     }
+  }
+
+  /** Delivers what has arrived up to `last`, and skips the rest. */
+  #passTo(last: number): void {
+    const due = [...this.#held.keys()].filter((seq) => seq <= last)
+    for (const seq of due.toSorted((a, b) => a - b)) this.#release(seq)
+    this.#last = Math.max(this.last, last)
   }
 
   #release(seq: number): void {
     const message = this.#held.get(seq)
     if (message === undefined) return
     this.#held.delete(seq)
-    if (message !== null) this.#deliver(message)
+    this.#last = seq
+    this.#deliver(message)
   }
 }
 
-/** Messages that may wait while a hole below them is filled. */
+/** Messages, and as many deleted spans, that may wait while a hole below them is filled. */
 const maxHeld = 1_024
 
 /** How many messages are asked for at once. A server gives at least as many in one page. */

@@ -56,7 +56,7 @@ interface Pull {
   readonly topic: ProxyTopic
   readonly attachment: Attachment
   readonly visit: number
-  /** The number of messages to ask for next. */
+  /** How many numbers to ask for next. More than a page only while all are gone. */
   size: number
 }
 
@@ -163,7 +163,7 @@ export class Pulls {
       return void this.#timers.after(retryMs, () => this.#next(sid))
     }
     if (page === 'too-large') {
-      pull.size = Math.max(1, pull.size >> 1)
+      pull.size = Math.max(1, Math.floor(pull.size / 2))
       return this.#next(sid)
     }
     if (isCurrent(pull)) this.#pass(pull, high, page === 'denied' ? unreadable : page)
@@ -194,8 +194,12 @@ export class Pulls {
       bytes += event.content.length + (event.head?.length ?? 0)
       if (attachment.takes(event)) subscriber.deliver(dataMessage(name, event, asChan))
     }
+    const passed = high - 1 - attachment.since
     attachment.since = Math.max(attachment.since, high - 1)
     this.#bytes.add(bytes)
+    // Millions may be gone in a row: by retention, or by the leap of a restore.
+    if (messages.length === 0 && hidden.length > 0)
+      return void (pull.size = Math.max(1, 2 * passed))
     const each = bytes / Math.max(messages.length, 1)
     const fits = Math.floor(limits.historyPageBytes / Math.max(each, 1))
     pull.size = Math.max(1, Math.min(fits, 2 * pull.size, limits.maxHistoryPage))

@@ -1,6 +1,7 @@
 import type { Command, GetCommand, GetQuery } from '../chat/command.ts'
 import { soughtOf } from '../chat/find-text.ts'
 import type { HistoryPart, ReplyPart } from '../chat/outcome.ts'
+import { countIds, joinSpans } from '../chat/seq-ranges.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
@@ -124,11 +125,15 @@ export function pullPage(
     const { parts, page } = answer
     const part = parts.find((found) => found.kind === 'history')
     if (part !== undefined && page !== null) {
-      // The page was cut at its old end, and the reader needs the oldest messages first.
-      if (page.cutAt !== null) return took('too-large')
-      return took({ messages: page.messages.map(expandData), hidden: part.hidden })
+      // A page that was cut, or is full, may lack its old end, and the reader needs the oldest messages first.
+      const mayLack = high - low > part.limit && countIds(part.ranges) >= part.limit
+      if (page.cutAt !== null || mayLack) return took('too-large')
+      // The owner says nothing about what lies below the oldest message that it keeps.
+      const kept = Math.min(part.ranges[0]?.[0] ?? high, part.hidden[0]?.[0] ?? high)
+      const hidden = kept > low ? joinSpans([[low, kept], ...part.hidden]) : part.hidden
+      return took({ messages: page.messages.map(expandData), hidden })
     }
-    const first = parts[0]
-    took(first?.kind === 'ctrl' && first.code >= 400 ? 'denied' : { messages: [], hidden: [] })
+    const code = parts[0]?.kind === 'ctrl' ? parts[0].code : 0
+    took(code >= 400 ? 'denied' : { messages: [], hidden: code === 204 ? [[low, high]] : [] })
   })
 }

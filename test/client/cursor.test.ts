@@ -77,6 +77,15 @@ describe('a cursor', () => {
     expect(seen.at(-1)).toBe(9)
   })
 
+  test('spans of millions are passed over at once, also behind a message that is still to come', () => {
+    const { seen, cursor: c, arrive } = cursor(1)
+    c.resumed(2e8)
+    c.deleted(1, 1e8)
+    c.deleted(1e8 + 1, 2e8)
+    arrive(1e8, 2e8)
+    expect([seen, c.missing()]).toEqual([[1e8, 2e8], null])
+  })
+
   test('resumed: what waited behind a hole comes again, and nothing is asked for', () => {
     const { seen, cursor: c, arrive } = cursor(1)
     c.attached(20)

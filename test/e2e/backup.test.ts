@@ -10,6 +10,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { FlotillaClient } from '../../src/client/client.ts'
 import { runProgram, TestCluster, until } from './cluster.ts'
 import { connectStock, stockApiKey } from './stock-client.ts'
 import type { StockClient } from './stock-client.ts'
@@ -161,6 +162,23 @@ test('a cluster of another size takes it, and those who stayed logged in go on',
   expect(fresh.seq).toBeGreaterThan(1_000_000)
   again.close()
   other.close()
+})
+
+test('a program with a cursor gets over the leap in a few steps', async () => {
+  const client = new FlotillaClient({ addresses: [second.nodes[1]!.client], apiKey: stockApiKey })
+  await client.connect()
+  await client.login('ben', 'ben-secret')
+  const seqs: number[] = []
+  let steps = 0
+  await client.subscribe(group, {
+    since: 1,
+    data: ({ seq }) => seqs.push(seq),
+    meta: () => steps++,
+  })
+  await until('the new message', () => seqs.some((seq) => seq > 1_000_000))
+  client.close()
+  expect(seqs.slice(0, -1)).toEqual(Array.from({ length: said - 5 }, (_, i) => i + 1))
+  expect(steps).toBeLessThan(30)
 })
 
 test('a drill restores it into fewer partitions, and compares', async () => {

@@ -236,6 +236,32 @@ test('resume tells deletions from losses: as ranges, before what lies behind the
   expect(at((m) => m.meta?.del?.delseq[0].low === 20)).toBeLessThan(at((m) => m.data?.seq === 21))
 })
 
+test.for([
+  ['deleted', 4],
+  ['no longer kept', 1],
+] as const)('resume leaps over much that is %s, and over nothing else', async ([, low]) => {
+  const { world, clients } = await Scene.make(spread, 2)
+  const [a, b] = [clients[0]!, clients[1]!]
+  for (let n = 0; n < 25; n++) {
+    many(a, 250)
+    await world.settle()
+  }
+  for (const [from, to] of [
+    [low, 6_000],
+    [6_001, 6_010],
+  ] as const)
+    await a.ask(group, remove(from, to))
+  await world.settle()
+  const back = new Client(world, 2, b.uid, 'back')
+  resume(back, 0)
+  await world.settle(1_000)
+  expect(seqs(back)).toEqual([...upTo(low - 1), 6_000, ...upTo(6_250, 6_010)])
+  const gone = back.got.flatMap((m) => m.meta?.del?.delseq ?? [])
+  const told = gone.flatMap((it) => upTo((it.hi ?? it.low + 1) - 1, it.low))
+  expect(told).toEqual([...upTo(5_999, low), ...upTo(6_009, 6_001)])
+  expect(gone.length).toBeLessThan(20)
+})
+
 test('resume of a topic that is no more, or of a stranger', async () => {
   const { world, clients } = await Scene.make(spread, 2)
   const [a, b] = [clients[0]!, clients[1]!]
