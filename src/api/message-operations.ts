@@ -11,7 +11,8 @@ import { bodyHash } from '../session/verbs/pub.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
 import { actAs, isClosed, publishAs } from './acting.ts'
-import type { ActingUser, CommandResult } from './acting.ts'
+import type { CommandResult } from './acting.ts'
+import { cursorAt, cursorBehindGone } from './cursors.ts'
 import { anyJson, JsonText, operation, topicText, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -200,22 +201,12 @@ const list = operation({
     const asked = { what: ['data'], data, withReactions: true } as const
     const command = { kind: 'get', query: asked } as const
     const { messages } = await actAs(api.topics, user, id, topic, command)
+    if (messages.length === 0)
+      return { messages: [], next: await cursorBehindGone(api, topic, next, last), last }
     const rising = messages.toSorted((a, b) => Number(a.get('seq')) - Number(b.get('seq')))
     return new JsonText(`{"messages":${shown(rising)},"next":${next},"last":${last}}`)
   },
 })
-
-/** The number before the first message that was written at `time` (ms) or later. */
-async function cursorAt(
-  api: Api,
-  { user, id, topic }: { user: ActingUser; id: string; topic: TopicName },
-  time: number,
-  last: number,
-): Promise<number> {
-  const query = { what: ['data'], data: { time, limit: 1 } } as const
-  const { params } = await actAs(api.topics, user, id, topic, { kind: 'get', query })
-  return params['seq'] === undefined ? last : Number(params['seq']) - 1
-}
 
 const soughtQuery = {
   text: { type: 'string', minLength: 1, maxLength: maxSearchText },

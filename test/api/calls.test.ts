@@ -102,6 +102,18 @@ test('old reactions are added once, and never take the place of those that are t
   expect((await react(['shop:7', 'x'.repeat(33)])).status).toBe(400)
 })
 
+test('a page without messages leads behind all that is gone', async () => {
+  await api.post('/v1/users', { externalId: 'shop:gone' })
+  const send = () => api.post('/v1/topics/shop:gone/messages', { from: 'shop:9', content: 'x' })
+  for (let n = 0; n < 5; n++) await send()
+  const path = `/v1/topics/${(await send()).body.topic}/messages`
+  for (const seq of [1, 2, 3, 5, 6]) await api.call('DELETE', `${path}/${seq}`)
+  const behind = async (seq: number) => (await api.get(`${path}?after=${seq}&limit=1`)).body
+  expect(await behind(0)).toEqual({ messages: [], next: 3, last: 6 })
+  expect(await behind(3)).toMatchObject({ messages: [{ seq: 4 }], next: 4 })
+  expect(await behind(4)).toEqual({ messages: [], next: 6, last: 6 })
+})
+
 test('a message with sendAt waits, can be deleted, and is sent once', async () => {
   const path = '/v1/topics/shop:7/messages'
   const waiting = async () => (await api.get('/v1/users/shop:9/scheduled')).body.messages
