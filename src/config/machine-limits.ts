@@ -37,8 +37,8 @@ export interface NodeShares {
   readonly logBytes: number
 }
 
-/** With fewer descriptors a node cannot start: they would not be enough for itself. */
-export const minOpenFiles = 256
+/** With fewer descriptors a node cannot start: they would not be enough for itself and one browser. */
+export const minOpenFiles = 320
 /** With fewer, it has room for few clients, and says so. */
 const goodOpenFiles = 4_096
 /** With less free space the log and its snapshots may not fit. */

@@ -11,7 +11,7 @@ const configured = 64 * 2 ** 20
 
 test.each([
   [minOpenFiles, 0.25],
-  [300, 0.5],
+  [400, 0.5],
   [1_024, 0.5],
   [4_096, 2],
   [65_536, 4],
@@ -37,7 +37,7 @@ test('the recommended limit of 65,536 files is enough for 50,000 clients', () =>
 
 test('too few files are refused with the cure; the configured bound of the log is not exceeded', () => {
   const machine = { openFiles: minOpenFiles - 1, heapBytes: gibibyte }
-  expect(() => divideMachine(machine, configured)).toThrow(/needs 256: raise the limit/)
+  expect(() => divideMachine(machine, configured)).toThrow(/needs 320: raise the limit/)
   expect(divideMachine({ ...machine, openFiles: 4_096 }, 1_000).logBytes).toBe(1_000)
 })
 
