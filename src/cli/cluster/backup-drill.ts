@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,6 +10,7 @@ import { restoreBackup } from '../../backup/restore.ts'
 import { verifyBackup, verifyRows } from '../../backup/verify.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { ClusterCut, EmptyCluster } from './backup-client.ts'
+import { freeBlock } from './cluster-folder.ts'
 import { findCluster } from './find-cluster.ts'
 import { LocalCluster } from './local-cluster.ts'
 
@@ -33,7 +35,8 @@ export async function drill(
     {
       dir: join(dir, 'cluster'),
       nodes,
-      basePort: undefined,
+      // Neither the ports of a node of this machine that starts again just now, nor those of another drill.
+      basePort: await freeBlock(4 * nodes, 7_000 + 32 * randomInt(90)),
       name: 'drill',
       partitions: partitions ?? manifest.partitions.length,
       options: {},
