@@ -27,9 +27,9 @@ export type EntityRequest =
   | { readonly kind: 'card' }
   /**
    * p2p, grp, slf: the row for the `me` list of `uid`; user: their rights on `me`. → MeRow | null
-   * (not a member any more)
+   * (not a member any more). `maxMissed`: asks for {@link MeRow.missedAfter}.
    */
-  | { readonly kind: 'row'; readonly uid: UserId }
+  | { readonly kind: 'row'; readonly uid: UserId; readonly maxMissed?: number }
   /** p2p, grp, slf, user: when it last changed, as far as `uid` may see. → RowTimes | null */
   | { readonly kind: 'row-times'; readonly uid: UserId }
   /** p2p: does `uid` want nothing of the other one any more? → boolean */
@@ -283,8 +283,11 @@ export interface MeRow extends Readonly<ShownColumns & OwnColumns> {
   readonly acs: { readonly want: number; readonly given: number }
   readonly seq: number
   readonly clear: number
+  /** These two are for counting, and are no cursors: they rise by all that is gone behind them. */
   readonly read: number
   readonly recv: number
+  /** The cursor before the newest `maxMissed` messages that no device of the user has had. Owners up to 0.3.2 do not say it. */
+  readonly missedAfter?: number
   /**
    * p2p: the other user is online. Group: somebody is attached. False if the member lacks the right
    * P.

@@ -44,7 +44,7 @@ import {
   evaluateUnsub,
   sweepMembers,
 } from './unsubscribe.ts'
-import { ownReadOf, ownRecvOf } from './read-marks.ts'
+import { missedAfter, ownReadOf, ownRecvOf } from './read-marks.ts'
 
 /** A p2p topic, a group or channel, the saved messages of a user, or `sys`. */
 export class Conversation implements Entity {
@@ -115,7 +115,7 @@ export class Conversation implements Entity {
     switch (ask.kind) {
       case 'row':
         // A new owner learns of a call by it, because nodes report to it who listens.
-        return { ...respond(this.#row(ask.uid, env)), events: this.#calls(env) }
+        return { ...respond(this.#row(ask.uid, env, ask.maxMissed)), events: this.#calls(env) }
       case 'row-times':
         return respond(this.#rowTimes(ask.uid, env))
       case 'found-row':
@@ -278,7 +278,7 @@ export class Conversation implements Entity {
     }
   }
 
-  #row(uid: UserId, env: Env): MeRow | null {
+  #row(uid: UserId, env: Env, maxMissed?: number): MeRow | null {
     const s = this.#state
     const member = s.live ? memberOrVisitor(s, uid) : undefined
     if (member === undefined) return null
@@ -291,6 +291,7 @@ export class Conversation implements Entity {
       clear: Math.max(head.clear, member.clear),
       read: ownReadOf(s, member),
       recv: ownRecvOf(s, member),
+      ...(maxMissed === undefined ? {} : { missedAfter: missedAfter(s, member, maxMissed) }),
       online: this.#isOnlineFor(member, env),
       ...(kind === 'grp' ? { subcnt: s.members.count } : {}),
       ...(kind === 'p2p' ? unseen(s, member) : {}),

@@ -48,3 +48,11 @@ export function ownReadOf(s: TopicState, member: Member): number {
 export function ownRecvOf(s: TopicState, member: Member): number {
   return Math.max(recvOf(s, member), ownReadOf(s, member))
 }
+
+/** The cursor before the newest `most` messages that none of the member's devices has had. The last number if there are none. */
+export function missedAfter(s: TopicState, member: Member, most: number): number {
+  const { seq } = s.head
+  if ((member.mode & R) === 0) return seq
+  const [first] = s.deletions.newestShown(member.uid, [[recvOf(s, member) + 1, seq + 1]], most)
+  return first === undefined ? seq : first[0] - 1
+}

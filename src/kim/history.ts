@@ -155,17 +155,16 @@ export class KimHistory {
     if (!Array.isArray(list)) return undefined
     const topics = (list as TopicName[]).filter((topic) => ['p2p', 'grp'].includes(kindOf(topic)))
     const since = id > 0n ? timeIn(id) : this.#services.clock.now() - firstMs
+    const ask = { kind: 'row', uid, maxMissed: maxOfChat } as const
     let found: FoundMessage[] = []
     for (let at = 0; at < topics.length; at += rowsAtOnce) {
       const some = topics.slice(at, at + rowsAtOnce)
-      const rows = await Promise.all(
-        some.map((topic) => this.#services.topics.ask(topic, { kind: 'row', uid })),
-      )
+      const rows = await Promise.all(some.map((topic) => this.#services.topics.ask(topic, ask)))
       for (const [i, answer] of rows.entries()) {
         if (answer === undefined) return undefined
         const row = answer as MeRow | null
         if (row === null || row.touched < since) continue
-        const low = id > 0n ? 1 : row.recv + 1
+        const low = id > 0n ? 1 : (row.missedAfter ?? row.recv) + 1
         const topic = clientTopicName(some[i] as TopicName, uid, row.chan === true)
         const later = await this.#since(topic, low, row.seq, since)
         if (later === undefined) return undefined

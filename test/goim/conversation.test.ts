@@ -182,6 +182,18 @@ test('what came while the user was away comes when they are back, once, and coun
   expect(second.pushed).toEqual(['5 three'])
 })
 
+test('what was missed comes also if numbers behind it have no messages', async () => {
+  const [wes, xia] = [await person('wes'), await person('xia')]
+  const chat = (await xia.client.subscribe(wes.client.user!)).subscription!.topic
+  for (let n = 1; n <= 103; n++) await xia.client.publish(chat, `m${n}`)
+  const delseq = [{ low: 3, hi: 103 }]
+  await xia.client.request('del', { topic: chat, what: 'msg', hard: true, delseq })
+  const goim = await connect('tcp')
+  await goim.ask(7, `{"mid":${wes.mid},"accepts":[5],"token":"${wes.token}"}`)
+  await goim.holds('the last', () => goim.pushed.includes('5 m103'))
+  expect(goim.pushed).toEqual(['5 m1', '5 m2', '5 m103'])
+})
+
 test('a client whose room does not answer is closed, and would otherwise wait for ever', async () => {
   const { goim } = await entered('tcp', 'pia', 'live://first')
   const { hub } = live.world.node(1)

@@ -118,6 +118,15 @@ test('what came while a client was away stands in its index, each message once',
   expect((await other.index(early)).map(({ messageId }) => messageId).slice(0, 2)).toEqual(ids)
 })
 
+test('an index has what was missed also if numbers behind it have no messages', async () => {
+  ;(await enter('ivy')).close()
+  const uwe = await live.client('uwe')
+  const chat = (await uwe.subscribe(await uidOf('ivy'))).subscription!.topic
+  for (const text of ['one', 'two', 'three', 'four']) await uwe.publish(chat, text)
+  await uwe.request('del', { topic: chat, what: 'msg', hard: true, delseq: [{ low: 3, hi: 5 }] })
+  expect(await (await enter('ivy')).index()).toHaveLength(2)
+})
+
 test('a later login replaces the earlier one on any node, which is told so', async () => {
   const first = await enter('eve', 0)
   const second = await enter('eve', 1)
