@@ -34,6 +34,12 @@ export type AccountOrder =
       Forcible & { readonly kind: 'close'; readonly admin: string; readonly forget?: true })
   /**
    * User: somebody else wants the login name. The account is removed if its user should have proved an address
-   * long ago. → boolean: it was removed
+   * long ago, and has never got in. `required`: the methods that count now; nodes up to 0.3.2 do not say them.
+   * → boolean: it was removed
    */
-  | { readonly kind: 'expire'; readonly admin?: undefined; readonly key?: undefined }
+  | {
+      readonly kind: 'expire'
+      readonly required?: readonly string[]
+      readonly admin?: undefined
+      readonly key?: undefined
+    }

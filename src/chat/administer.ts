@@ -81,7 +81,10 @@ function carryOut(
       return { ...respond(true, outbox), revoked: revoke(uid, record, account, '') }
     }
     case 'expire': {
-      const isOver = account.created + maxUnprovedMs <= env.now && unproved(record).length > 0
+      // What is required may have changed since the sign-up, also back and forth.
+      const isLockedOut = unproved(record).some((meth) => order.required?.includes(meth) ?? true)
+      const isUsed = record.seen !== null || record.list.size > 0 || env.active()
+      const isOver = isLockedOut && !isUsed && account.created + maxUnprovedMs <= env.now
       return isOver ? close(uid, record, account, env, []) : respond(false)
     }
     case 'close': {

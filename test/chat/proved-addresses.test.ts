@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { ProvedAddresses } from '../../src/chat/proved-addresses.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
-import { codes, people } from './world.ts'
+import { anna, codes, people } from './world.ts'
 import type { World } from './world.ts'
 
 const dora = userIdFromHalves(0, 77)
@@ -71,6 +72,21 @@ test('who never proves a required address does not keep the login name for ever'
   proved.ask(dora, { kind: 'proof-add', meth: 'email', val: 'd@example.org', epoch: 0 })
   proved.now += 1_000 * hour
   expect(proved.ask(dora, { kind: 'expire' })).toBe(false)
+})
+
+test('an account stays if its address is required no more, or was not for a while', () => {
+  const afterDays = (world: World, required: string) => {
+    world.now += 100 * hour
+    return world.ask(dora, { kind: 'expire', required: [required] })
+  }
+  expect(afterDays(newcomer(), 'email')).toBe(true)
+  expect(afterDays(newcomer(), 'tel')).toBe(false)
+  const online = newcomer()
+  online.ask(dora, { kind: 'seen', when: online.now, ua: 'app' })
+  expect(afterDays(online, 'email')).toBe(false)
+  const chatting = newcomer()
+  chatting.run(dora, p2pName(anna, dora), { kind: 'sub' })
+  expect(afterDays(chatting, 'email')).toBe(false)
 })
 
 test('who asks for another code for a proved address sees it once', () => {

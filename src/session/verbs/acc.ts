@@ -266,8 +266,9 @@ function isDoubtful(answer: EntityResponse | Unanswered): boolean {
 
 /** Whoever never proved the address that is required here does not keep a login name for ever. */
 async function isFreed({ deps }: Session, holder: UserId): Promise<boolean> {
-  if (deps.codes === null || deps.codes.required.length === 0) return false
-  return (await deps.topics.order(holder, { kind: 'expire' })) === true
+  const required = deps.codes?.required ?? []
+  if (required.length === 0) return false
+  return (await deps.topics.order(holder, { kind: 'expire', required })) === true
 }
 
 /** Hashing is expensive and many names are taken, so look first ({@link madeBefore}). This decides. */
