@@ -47,11 +47,13 @@ export async function isDeviceOf(
 export function tellDevice(session: Session, before = ''): Promise<void> | null {
   const { deps, uid, device: id, lang, sid } = session
   const { topics, options, clock, logger } = deps
-  if (!options.takesDevices || (before === '' && id === '')) return null
+  // A log-out counts without push, too: other nodes may have it, or this one later.
+  const isClaimed = options.takesDevices && id !== ''
+  if (before === '' && !isClaimed) return null
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
     if (before !== '') await topics.order(uid, { kind: 'device-remove', id: before })
-    if (id !== '') await claimDevice(topics, session, device)
+    if (isClaimed) await claimDevice(topics, session, device)
   }
   // In order: whoever logs out right after the login must not be registered afterwards.
   const done = (underWay.get(session) ?? Promise.resolve()).then(tell).catch((error: unknown) => {

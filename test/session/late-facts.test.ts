@@ -124,3 +124,19 @@ test.each([
     { devices },
   )
 })
+
+test('a log-out at a node without push ends the notices of that device', async () => {
+  const w = await annasWorld()
+  const session = nodeOf(w, () => {}).session as unknown as Session
+  const tell = (takesDevices: boolean, device: string, before?: string) => {
+    const deps = { ...session.deps, options: { takesDevices } }
+    return tellDevice(Object.assign(session, { deps, device, lang: '', platform: 'web' }), before)
+  }
+  await tell(true, 'phone')
+  await tell(true, 'tablet')
+  await tell(false, 'laptop')
+  await tell(false, '', 'phone')
+  expect(w.ask(anna, { kind: 'notice', topic: 'grpAAAAAAAAAAE' as never, seen: [] })).toMatchObject(
+    { devices: [{ id: 'tablet' }] },
+  )
+})
