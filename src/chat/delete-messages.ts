@@ -45,7 +45,9 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   if (member === undefined || (member.mode & R) === 0) return void d.parts.push(replies.denied)
   const asked = deleteSpans(command.delseq, s.head.seq)
   if (asked === null) return void d.parts.push(malformedReply(badSpans))
-  const hasRight = command.hard && (member.mode & D) !== 0
+  // A chat of two may have got its D before the operator took `p2p-delete` away.
+  const isAllowed = s.kind !== 'p2p' || env.limits.p2pDelete
+  const hasRight = command.hard && (member.mode & D) !== 0 && isAllowed
   if (!hasRight && s.deletions.spans >= maxSpansOfMembers) {
     return void d.parts.push(policy(onlyModerators))
   }

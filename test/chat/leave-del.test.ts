@@ -291,6 +291,17 @@ describe('deleting messages', () => {
     expect([seqs(w), seqs(w, chat)]).toEqual([[1], [1]])
   })
 
+  test('without p2p-delete nobody deletes for both, also in a chat from before', () => {
+    const w = group(1)
+    w.run(anna, chat, { kind: 'sub' })
+    w.run(ben, chat, { kind: 'sub' })
+    for (const n of [1, 2]) publish(w, ben, chat, n)
+    w.run(ben, chat, del({ delseq: [{ low: 1 }], hard: true }))
+    w.limits = { ...w.limits, p2pDelete: false }
+    w.run(ben, chat, del({ delseq: [{ low: 2 }], hard: true }))
+    expect(seqs(w, chat)).toEqual([2])
+  })
+
   test('a message goes with its edits, and with the edits of those', () => {
     const edit = (w: World, n: number, replaced: string): void =>
       void w.run(ben, team, pub(`${n}`, { head: JSON.stringify({ replace: replaced }) }))
