@@ -56,7 +56,7 @@ interface Pull {
   readonly topic: ProxyTopic
   readonly attachment: Attachment
   readonly visit: number
-  /** How many numbers to ask for next. More than a page only while all are gone. */
+  /** How many numbers to ask for next. More than a page only while pages are empty. */
   size: number
 }
 
@@ -197,9 +197,8 @@ export class Pulls {
     const passed = high - 1 - attachment.since
     attachment.since = Math.max(attachment.since, high - 1)
     this.#bytes.add(bytes)
-    // Millions may be gone in a row: by retention, or by the leap of a restore.
-    if (messages.length === 0 && hidden.length > 0)
-      return void (pull.size = Math.max(1, 2 * passed))
+    // Millions may be gone in a row: by retention, or by the leap of a restore. Or the reader may see none.
+    if (messages.length === 0) return void (pull.size = Math.max(1, 2 * passed))
     const each = bytes / Math.max(messages.length, 1)
     const fits = Math.floor(limits.historyPageBytes / Math.max(each, 1))
     pull.size = Math.max(1, Math.min(fits, 2 * pull.size, limits.maxHistoryPage))

@@ -262,6 +262,28 @@ test.for([
   expect(gone.length).toBeLessThan(20)
 })
 
+test('resume without the right to read does not ask for every page', async () => {
+  const { world, clients } = await Scene.make(spread, 2)
+  const [a, b] = [clients[0]!, clients[1]!]
+  for (let n = 0; n < 25; n++) {
+    many(a, 250)
+    await world.settle()
+  }
+  await a.ask(group, { kind: 'set', sub: { user: b.uid, mode: 'JWP' } })
+  await world.settle()
+  const post = world.post.bind(world)
+  let sent = 0
+  world.post = (from, to, message) => (sent++, post(from, to, message))
+  const back = new Client(world, 2, b.uid, 'back')
+  resume(back, 0)
+  await world.settle(1_000)
+  expect(sent).toBeLessThan(50)
+  await a.ask(group, { kind: 'set', sub: { user: b.uid, mode: 'JRWP' } })
+  many(a, 1)
+  await world.settle()
+  expect(seqs(back)).toEqual([6_251])
+})
+
 test('resume of a topic that is no more, or of a stranger', async () => {
   const { world, clients } = await Scene.make(spread, 2)
   const [a, b] = [clients[0]!, clients[1]!]
