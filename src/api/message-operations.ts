@@ -12,7 +12,7 @@ import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
 import { actAs, isClosed, publishAs } from './acting.ts'
 import type { CommandResult } from './acting.ts'
-import { cursorAt, cursorBehindGone } from './cursors.ts'
+import { cursorAt } from './cursors.ts'
 import { anyJson, JsonText, operation, topicText, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -191,18 +191,17 @@ const list = operation({
     const user = await api.accounts.acting(app, reader)
     const { seq: last } = await topicFactsOf(api, topic)
     const time = query['since'] === undefined ? undefined : Date.parse(String(query['since']))
-    const after =
-      time === undefined
-        ? Number(query['after'])
-        : await cursorAt(api, { user, id, topic }, time, last)
+    const view = { user, id, topic, last }
+    const after = time === undefined ? Number(query['after']) : await cursorAt(api, view, time, 0)
     const next = Math.min(after + Number(query['limit']), last)
     if (next <= after) return { messages: [], next: after, last }
     const data = { since: after + 1, before: next + 1, limit: limits.maxHistoryPage }
     const asked = { what: ['data'], data, withReactions: true } as const
     const command = { kind: 'get', query: asked } as const
     const { messages } = await actAs(api.topics, user, id, topic, command)
+    // Millions may be gone in a row: by retention, or by the leap of a restore.
     if (messages.length === 0)
-      return { messages: [], next: await cursorBehindGone(api, topic, next, last), last }
+      return { messages: [], next: await cursorAt(api, view, 0, next), last }
     const rising = messages.toSorted((a, b) => Number(a.get('seq')) - Number(b.get('seq')))
     return new JsonText(`{"messages":${shown(rising)},"next":${next},"last":${last}}`)
   },

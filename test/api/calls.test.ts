@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
 import { ApiClient } from '../e2e/api-client.ts'
+import { RawClient } from '../e2e/raw-client.ts'
 import { stockApiKey } from '../e2e/stock-client.ts'
 
 /** What a developer tries first, against one node. What needs several is in test/e2e/api.test.ts. */
@@ -112,6 +113,14 @@ test('a page without messages leads behind all that is gone', async () => {
   expect(await behind(0)).toEqual({ messages: [], next: 3, last: 6 })
   expect(await behind(3)).toMatchObject({ messages: [{ seq: 4 }], next: 4 })
   expect(await behind(4)).toEqual({ messages: [], next: 6, last: 6 })
+  const { token } = (await api.post('/v1/users/shop:gone/tokens')).body
+  const reader = await RawClient.logIn(node.client, token)
+  const topic = (await api.get('/v1/users/shop:9')).body.user
+  await reader.must({ sub: { topic } })
+  await reader.must({ del: { topic, what: 'msg', delseq: [{ low: 4 }] } })
+  reader.close()
+  const own = await api.get(`${path}?limit=1&as=shop:gone`)
+  expect(own.body).toEqual({ messages: [], next: 6, last: 6 })
 })
 
 test('a message with sendAt waits, can be deleted, and is sent once', async () => {
