@@ -21,6 +21,7 @@ export const chatOptions = {
     min: 2,
     max: 100_000,
     section: 'chat',
+    isShared: true,
     says: 'Members of a group topic. Above: joining is refused with code 422.',
   },
   'max-channel-readers': {
@@ -30,6 +31,7 @@ export const chatOptions = {
     min: 1,
     max: 100_000,
     section: 'chat',
+    isShared: true,
     says: 'Readers of a channel, besides its members. The node that owns the channel holds them in memory. Above: joining is refused with code 422.',
   },
   'max-tag-count': {
@@ -63,6 +65,7 @@ export const chatOptions = {
     type: 'boolean',
     default: true,
     section: 'chat',
+    isShared: true,
     says: 'A participant of a p2p topic may delete messages for both.',
   },
   'message-delete-age-s': {
@@ -72,6 +75,7 @@ export const chatOptions = {
     min: 0,
     max: 1_000_000_000,
     section: 'chat',
+    isShared: true,
     says: 'How long a sender may delete an own message for everybody. 0: for ever.',
   },
   'keep-messages-per-topic': {

@@ -160,10 +160,14 @@ test('an option that differs is named with what each node has', () => {
   ])
 })
 
-test('during an upgrade each node says its version', () => {
-  const second = node('n2', { status: status({ node: { name: 'n2', version: '1.1.0' } }) })
-  const [found] = worse(diagnose([node('n1'), second], now))
-  expect(found).toEqual({ what: 'versions', grade: 'care', says: 'n1: 1.0.0\nn2: 1.1.0' })
+test('during an upgrade each node says its version, and options that only one tells of do not differ', () => {
+  const first = node('n1', {
+    status: status({ node: { name: 'n1', version: '1.0.0' }, settings: {} }),
+  })
+  const newer = { node: { name: 'n2', version: '1.1.0' }, settings: { 'p2p-delete': 'false' } }
+  expect(worse(diagnose([first, node('n2', { status: status(newer) })], now))).toEqual([
+    { what: 'versions', grade: 'care', says: 'n1: 1.0.0\nn2: 1.1.0' },
+  ])
 })
 
 test('a cluster that has shrunk below its number of replicas says so', () => {

@@ -204,11 +204,11 @@ function versionOf(heard: readonly Facts[]): (node: Facts) => string {
   return ({ version }) => (isMixed ? version : '')
 }
 
-/** What a node has where others have something else. */
-function ownSettings({ settings }: NodeStatus, found: readonly Said[]): string {
+/** What a node has where others of its version have something else. Other versions may tell of other options. */
+function ownSettings({ settings, node }: NodeStatus, found: readonly Said[]): string {
   if (settings === undefined) return ''
   const all = found.flatMap(({ status }) =>
-    status.settings === undefined ? [] : [status.settings],
+    status.settings === undefined || status.node.version !== node.version ? [] : [status.settings],
   )
   const names = new Set(all.flatMap((one) => Object.keys(one)))
   return [...names]
