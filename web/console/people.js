@@ -47,7 +47,7 @@ const views = {
       date(it.touched),
       act('Delete', 'DELETE', `topics/${it.topic}`, `Delete ${it.name || it.topic} for everybody?`),
     ])
-    const heads = ['Name', 'Id', 'Kind', 'Messages', 'Last change', '']
+    const heads = ['Name', 'Id', 'Kind', 'Last number', 'Last change', '']
     return { heads, body, remark: more(page) }
   },
   async reports() {

@@ -63,7 +63,7 @@ const findCommand: CommandModule<object, PeopleArguments & { text: string }> = {
     const topics = await findAll<FoundGroup>(where, 'topics', text)
     if (json) return printJson({ topics })
     printList(
-      ['topic', 'name', 'owner', 'messages', 'last'],
+      ['topic', 'name', 'owner', 'last number', 'last change'],
       topics.map((it) => [it.topic, it.name, it.owner, it.seq, day(it.touched)]),
       text === ''
         ? 'this cluster has no groups or channels yet'
