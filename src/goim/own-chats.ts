@@ -73,7 +73,9 @@ export class OwnChats {
     const row = answer as MeRow | null
     const first = this.#firsts.get(chat) ?? heard // another one may have come meanwhile
     const isOld = row === null || row.touched < this.#services.clock.now() - missedForMs
-    const missedAfter = isOld ? Infinity : (row.missedAfter ?? Math.max(row.recv, row.seq - maxMissed))
+    const missedAfter = isOld
+      ? Infinity
+      : (row.missedAfter ?? Math.max(row.recv, row.seq - maxMissed))
     const cursor = Math.min(missedAfter, first - 1)
     const isNothingNew = first === Infinity && cursor >= (row?.seq ?? 0)
     if (isNothingNew) return this.left(chat)
