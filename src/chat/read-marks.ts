@@ -15,7 +15,7 @@ export function wroteLast(s: TopicState, member: Member, isAway = false): void {
     member.read = seq
     member.recv = seq
     members.rose(member)
-  } else if (isAway && readOf(s, member) < seq - 1) return
+  } else if (isAway && ownReadOf(s, member) < seq - 1) return
   else member.wrote = seq
   members.touch(member)
 }

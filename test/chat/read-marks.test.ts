@@ -39,3 +39,12 @@ test('what is written in the name of somebody who has nothing unread is not unre
   expect(w.ask(chat, { kind: 'send-scheduled' })).toMatchObject({ sent: 1 })
   expect(unread(w)).toBe(0)
 })
+
+test('nor if all that they have not read is deleted, as after a restore', () => {
+  const w = calling()
+  w.run(ben, chat, pub('never mind'))
+  w.run(anna, chat, { kind: 'note', what: 'read', seq: 3 })
+  w.run(ben, chat, { kind: 'del', what: 'msg', delseq: [{ low: 4 }], hard: true })
+  w.ask(chat, { kind: 'call-end', seq: 2, isLate: false })
+  expect(unread(w)).toBe(0)
+})
