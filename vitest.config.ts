@@ -8,8 +8,11 @@ const withMutants = 'test/**/mutants.test.ts'
  * Rooms whose tests start no processes and change nothing global. They load the source once for each worker, and
  * not once for each file, which takes half as long.
  */
-const inMemory =
-  'test/{admin,chat,client,config,group,hooks,ids,meta,partition,peer,placement,providers,push,raft,ring,simulation,store,topic,validators,wire}/**/*.test.ts'
+const inMemory = [
+  'test/{admin,api,chat,client,config,goim,group,grpc,hooks,ids,meta,partition,peer,placement,providers,push,raft,ring,simulation,store,topic,validators,wire}/**/*.test.ts',
+  // A thread that has lowered its priority cannot raise it again.
+  'test/session/**/!(password-floods).test.ts',
+]
 
 /** The source as the faulty build has it (jepsen-lite/planted). */
 const patchedSource = {
@@ -31,12 +34,12 @@ export default defineConfig({
         test: {
           name: 'product',
           include: ['test/**/*.test.ts'],
-          exclude: [withMutants, inMemory],
+          exclude: [withMutants, ...inMemory],
         },
       },
       {
         extends: true,
-        test: { name: 'in memory', include: [inMemory], exclude: [withMutants], isolate: false },
+        test: { name: 'in memory', include: inMemory, exclude: [withMutants], isolate: false },
       },
       {
         extends: true,
