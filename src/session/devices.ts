@@ -47,13 +47,14 @@ export async function isDeviceOf(
 export function tellDevice(session: Session, before = ''): Promise<void> | null {
   const { deps, uid, device: id, lang, sid } = session
   const { topics, options, clock, logger } = deps
-  // A log-out counts without push, too: other nodes may have it, or this one later.
-  const isClaimed = options.takesDevices && id !== ''
-  if (before === '' && !isClaimed) return null
+  if (before === '' && id === '') return null
   const device: Device = { id, platform: platformOf(session), lang, at: clock.now(), sid }
   const tell = async (): Promise<void> => {
+    // A device is lost without push, too: other nodes may have it, or this one later.
     if (before !== '') await topics.order(uid, { kind: 'device-remove', id: before })
-    if (isClaimed) await claimDevice(topics, session, device)
+    if (id === '') return
+    if (options.takesDevices) await claimDevice(topics, session, device)
+    else await takeFromOther(topics, uid, id)
   }
   // In order: whoever logs out right after the login must not be registered afterwards.
   const done = (underWay.get(session) ?? Promise.resolve()).then(tell).catch((error: unknown) => {
@@ -61,6 +62,13 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
   })
   underWay.set(session, done)
   return done
+}
+
+/** Whoever else had the device loses it. Nothing is stored for `uid`. */
+async function takeFromOther(topics: Topics, uid: UserId, id: string): Promise<void> {
+  const holder = await topics.ask(deviceName(id), { kind: 'name-find' })
+  if (typeof holder !== 'string' || holder === uid) return
+  await topics.order(holder, { kind: 'device-remove', id })
 }
 
 function platformOf({ platform, userAgent }: Session): string {

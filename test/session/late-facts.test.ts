@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { tellDevice } from '../../src/session/devices.ts'
 import type { Session } from '../../src/session/session.ts'
-import { anna } from '../chat/world.ts'
+import { anna, ben } from '../chat/world.ts'
 import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
 
 const ways = ['code', 'administrator'] as const
@@ -136,6 +136,22 @@ test('a log-out at a node without push ends the notices of that device', async (
   await tell(true, 'tablet')
   await tell(false, 'laptop')
   await tell(false, '', 'phone')
+  expect(w.ask(anna, { kind: 'notice', topic: 'grpAAAAAAAAAAE' as never, seen: [] })).toMatchObject(
+    { devices: [{ id: 'tablet' }] },
+  )
+})
+
+test('a login at a node without push ends the notices that others got on that device', async () => {
+  const w = await annasWorld()
+  const session = nodeOf(w, () => {}).session as unknown as Session
+  const tell = (takesDevices: boolean, uid: string, device: string) => {
+    const deps = { ...session.deps, options: { takesDevices } }
+    return tellDevice(Object.assign(session, { deps, uid, device, lang: '', platform: 'web' }))
+  }
+  await tell(true, anna, 'phone')
+  await tell(true, anna, 'tablet')
+  await tell(false, anna, 'tablet')
+  await tell(false, ben, 'phone')
   expect(w.ask(anna, { kind: 'notice', topic: 'grpAAAAAAAAAAE' as never, seen: [] })).toMatchObject(
     { devices: [{ id: 'tablet' }] },
   )
