@@ -102,6 +102,7 @@ export const optionTable = {
     min: 60,
     max: 315_360_000,
     section: 'sessions',
+    isShared: true,
     says: 'A login token is good for this long.',
   },
   'login-lease-s': {
@@ -124,6 +125,7 @@ export const optionTable = {
     type: 'path',
     default: '',
     section: 'sessions',
+    isShared: true,
     says: 'JSON that says who else tells this cluster who somebody is: signed tokens, a service of yours, OpenID Connect (docs/operating/own-logins.md). Empty: nobody else.',
   },
   'required-credentials': {
@@ -156,6 +158,7 @@ export const optionTable = {
     default: 'development',
     choices: ['development', 'yes', 'no'],
     section: 'sessions',
+    isShared: true,
     says: 'Accounts without a login name may be made, where sign-up is open. Development: only in a development cluster.',
   },
   'handshake-timeout-ms': {

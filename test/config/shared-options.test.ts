@@ -16,3 +16,13 @@ test('only what must be the same on every node is told, and of a path only that 
     'allowed-reactions': '+,-',
   })
 })
+
+test('nodes compare who gets in, and for how long', () => {
+  const ways = {
+    'login-providers': '/a.json',
+    'anonymous-sign-up': 'yes',
+    'token-lifetime-s': 60,
+  } as const
+  const told = sharedSettings({ ...defaultOptions(), ...ways })
+  expect(Object.keys(told).toSorted()).toEqual(Object.keys(ways).toSorted())
+})
