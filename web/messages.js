@@ -101,14 +101,28 @@
     return { messages, params: ctrl?.params ?? {} }
   }
 
-  /** The messages of a chat in [since, before), at most 100. @param {string} topic @param {number} since @param {number} before */
-  const loadMessages = async (topic, since, before) => {
-    const data = { since, before, limit: before - since }
+  /**
+   * The newest `limit` messages of a chat in [since, before). The server sends 100 at most.
+   * @param {string} topic @param {number} since @param {number} before
+   */
+  const loadMessages = async (topic, since, before, limit = before - since) => {
+    const data = { since, before, limit }
     const isAsked = (/** @type {Message} */ { seq }) => seq >= since && seq < before
     const { ctrl, messages } = await ask({ topic, data }, undefined, isAsked)
     if (ctrl === undefined || ctrl.code >= 300) throw new Error(problemOf(topic, ctrl))
     return messages
   }
 
-  Object.assign(flotilla, { findMessages, loadMessages })
+  /**
+   * The number of the first message of a chat in [since, before), or `before` if there is none.
+   * @param {string} topic @param {number} since @param {number} before @returns {Promise<number>}
+   */
+  const firstNumber = async (topic, since, before) => {
+    const anyTime = { time: new Date(1) }
+    const { ctrl } = await ask({ topic, data: { since, before } }, anyTime, () => false)
+    if (ctrl === undefined || ctrl.code >= 300) throw new Error(problemOf(topic, ctrl))
+    return ctrl.params?.seq ?? before
+  }
+
+  Object.assign(flotilla, { findMessages, firstNumber, loadMessages })
 })()

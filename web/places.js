@@ -3,13 +3,13 @@
 // them. So while somebody reads at a place far back, it gets only those around that place, and more as they scroll.
 ;(() => {
   'use strict'
-  /** @typedef {{ topic: string, seq: number, ts: string }} Message */
+  /** @typedef {{ topic: string, seq: number, ts: string, _deleted?: boolean }} Message */
   const flotilla = /** @type {any} */ (window).flotilla
-  const { loadMessages, say } = flotilla
+  const { firstNumber, loadMessages, say } = flotilla
 
   /** How long a chat may take to open, ms. */
   const openMs = 10_000
-  /** Messages that are loaded at once, and how many of the first ones stand before the one that was looked for. */
+  /** Messages that are loaded at once, and how many stand before the one that was looked for, and at least behind it. */
   const page = 100
   const lead = 50
   /** More is loaded when the end is so near, px. */
@@ -17,10 +17,11 @@
 
   /**
    * Where somebody reads: the messages in [since, before) of a chat. `last`: the first of those behind them that the app
-   * had already. @type {{ topic: any, since: number, before: number, last: number } | null}
+   * had already.
+   * @typedef {{ topic: any, since: number, before: number, last: number, isLoading?: boolean }} Place
    */
+  /** @type {Place | null} */
   let place = null
-  let isLoading = false
 
   /** @param {number} ms */
   const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
@@ -72,21 +73,45 @@
     topic._maybeUpdateMessageVersionsCache(one)
   }
 
-  /** Loads [since, before), which lies at one end of the place. @param {number} since @param {number} before */
-  const load = async (since, before) => {
-    const at = place
-    if (at === null || isLoading || since >= before) return
-    isLoading = true
-    try {
-      const { topic } = at
-      const messages = await loadMessages(topic.name, since, before)
-      if (place !== at) return // somebody has gone elsewhere
+  /** Adds so many messages before a place, however far back they are. @param {Place} at @param {number} count */
+  const addEarlier = async (at, count) => {
+    if (at.since <= 1) return
+    /** @type {Message[]} */
+    const messages = await loadMessages(at.topic.name, 1, at.since, count)
+    if (place !== at) return // somebody has gone elsewhere
+    for (const message of messages) keep(at.topic, message)
+    // A pinned message that the app has asked for meanwhile may be among them, from further back.
+    at.since = messages.sort((a, b) => a.seq - b.seq).slice(-count)[0]?.seq ?? 1
+  }
+
+  /**
+   * Adds messages behind a place, enough to scroll on. The server sends the newest of a range first, so this asks for a page of
+   * numbers. Millions may be gone in a row: by a deletion, or by the leap of a restore. @param {Place} at
+   */
+  const addLater = async (at) => {
+    const { topic, last } = at
+    for (let added = 0; added < lead && at.before < last;) {
+      let before = Math.min(at.before + page, last)
+      const messages = await loadMessages(topic.name, at.before, before)
+      if (messages.length === 0 && before < last)
+        before = await firstNumber(topic.name, before, last)
+      if (place !== at) return
       for (const message of messages) keep(topic, message)
-      at.since = Math.min(at.since, since)
-      at.before = Math.max(at.before, before)
-      if (at.before === at.last) end() // nothing is missing any more
+      added += messages.length
+      at.before = before
+    }
+  }
+
+  /** Lets the place grow, at one end at a time. @param {(at: Place) => Promise<void>} add */
+  const load = async (add) => {
+    const at = place
+    if (at === null || at.isLoading) return
+    at.isLoading = true
+    try {
+      await add(at)
+      if (place === at && at.before === at.last) end() // nothing is missing any more
     } finally {
-      isLoading = false
+      at.isLoading = false
     }
   }
 
@@ -94,14 +119,14 @@
     if (place === null) return
     const scroller = flotilla.chat.messagesScroller
     const below = scroller.scrollHeight - scroller.scrollTop
-    await load(Math.max(place.since - page, 1), place.since)
+    await load((at) => addEarlier(at, page))
     await draw()
     scroller.scrollTop = scroller.scrollHeight - below
   }
 
   const loadLater = async () => {
     if (place === null) return
-    await load(place.before, Math.min(place.before + page, place.last))
+    await load(addLater)
     await draw()
   }
 
@@ -109,7 +134,9 @@
   const enter = async (topic, seq, version) => {
     leave()
     const pins = pinsOf(topic)
-    const isBehind = (/** @type {Message} */ it) => it.seq > seq && !pins.includes(it.seq)
+    // The SDK keeps a marker for each range that was deleted, however far back.
+    const isBehind = (/** @type {Message} */ it) =>
+      it.seq > seq && !it._deleted && !pins.includes(it.seq)
     const last = topic._messages.buffer.find(isBehind)?.seq ?? topic.seq + 1
     place = { topic, since: seq, before: seq, last }
     const { messages } = topic
@@ -120,8 +147,7 @@
       messages.call(topic, each, ...part, context)
     }
     topic.getMessagesPage = loadEarlier
-    const since = Math.max(seq - lead, 1)
-    await load(since, Math.min(since + page, last))
+    await load((at) => addEarlier(at, lead).then(() => addLater(at)))
     if (place === null || version < place.before) return
     for (const edit of await loadMessages(topic.name, version, version + 1)) keep(topic, edit)
   }
