@@ -121,6 +121,12 @@ const patienceChange = ['(new Date).getTime()-5e3', '(new Date).getTime()-3e4']
 /** After an hour without the internet the SDK waited half an hour more: now 42 s at most. `[of the SDK, ours]`. */
 const returnSoonChange = ['this.#i>=10?', 'this.#i>=4?']
 
+/** The SDK visited each number of a deleted range. A restore leaves out millions, and the page stood still: `[of the SDK, ours]`. */
+const rangeChange = [
+  'for(let s=e;s<t;s++)delete this._messageVersions[s];',
+  'for(const s of Object.keys(this._messageVersions))s>=e&&s<t&&delete this._messageVersions[s];',
+]
+
 /** The app made a new message of each that it sent again: `[of the app, ours]`. */
 const againChange = [
   'retrySend(e){this.props.sendMessage(e.content,void 0,void 0,e.head).then(t=>{this.props.tinode.getTopic(this.state.topic).delMessagesList([e.seq],!0)})}',
@@ -259,6 +265,7 @@ export function changedScript(file, original, version) {
       goneChange,
       patienceChange,
       returnSoonChange,
+      rangeChange,
     ])
       text = replaced(text, old, by)
   if (text.includes('"message_delete_hard")')) text = replaced(text, ...ownMessageChange)
