@@ -40,6 +40,8 @@ const heard = new Map()
 const replies = new Map()
 /** What is being done in each chat. */
 const turns = new Map()
+/** The server sends so many messages at once, at most. */
+const page = 100
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 
 bot.onDataMessage = (message) => {
@@ -73,23 +75,35 @@ function look(chat) {
 async function answerNew(chat) {
   const topic = bot.getTopic(chat)
   await topic.subscribe()
-  for (;;) {
+  for (let width = page; ;) {
     const since = (answered.get(chat) ?? 0) + 1
     const last = Math.max(topic.seq ?? 0, topic.maxMsgSeq())
     if (since > last) return
     // History comes with the newest first, so wait until a part of it is there.
-    const before = Math.min(since + 100, last + 1)
-    await topic.getMeta(topic.startMetaQuery().withData(since, before).build())
+    const before = Math.min(since + width, last + 1)
+    await topic.getMeta(topic.startMetaQuery().withData(since, before, page).build())
     await pause(0) // the SDK hands messages out a moment after the answer
-    for (let seq = since; seq < before; seq++) await answer(chat, seq)
-    topic.flushMessageRange(since, before)
+    const part = [...heard.values()]
+      .filter((it) => it.topic === chat && it.seq >= since && it.seq < before)
+      .sort((a, b) => a.seq - b.seq)
+    // Millions of numbers may be gone in a row, as after a restore. So the part behind an empty one is twice as wide.
+    // A wide part that comes back full may lack its first messages: ask for half of it.
+    if (width > page && part.length >= page) {
+      width /= 2
+      continue
+    }
+    if (part.length === 0) width *= 2
+    for (const message of part) {
+      await answer(chat, message)
+      topic.flushMessage(message.seq) // `flushMessageRange` would visit each number
+    }
+    answered.set(chat, before - 1)
   }
 }
 
-async function answer(chat, seq) {
-  const place = `${chat} ${seq}`
-  const message = heard.get(place) // none: it was deleted
-  if (message !== undefined && !bot.isMe(message.from)) {
+async function answer(chat, message) {
+  const place = `${chat} ${message.seq}`
+  if (!bot.isMe(message.from)) {
     // Until it has arrived the same object goes again, under the same id, so it is stored once. `topic.publish` would hide
     // a failure.
     const reply =
@@ -99,7 +113,7 @@ async function answer(chat, seq) {
     replies.delete(place)
   }
   heard.delete(place)
-  answered.set(chat, seq)
+  answered.set(chat, message.seq)
 }
 
 if (node === null) await bot.connect()

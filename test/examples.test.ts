@@ -1,12 +1,15 @@
 import { spawn, spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { FlotillaClient } from '../src/client/client.ts'
 import { hasBrowser, openBrowser } from './e2e/browser.ts'
 import { deliveryTo, subscribingAt } from './e2e/browser-push.ts'
-import { until } from './e2e/cluster.ts'
+import { TestCluster, until } from './e2e/cluster.ts'
 import { Firefox, hasFirefox } from './e2e/firefox.ts'
+import { stockApiKey } from './e2e/stock-client.ts'
 import { PushService } from './push/push-endpoints.ts'
 import type { Subscription } from './push/push-endpoints.ts'
 import { root } from './tidy-scan.ts'
@@ -36,6 +39,49 @@ test.for(Object.entries(says))('%s', { timeout: 90_000 }, ([name, expected]) => 
   const said = typeof expected === 'string' ? expected : expect.stringMatching(expected)
   expect({ stderr, stdout, status }).toEqual({ stderr: '', stdout: said, status: 0 })
 })
+
+test(
+  'stock-bot.mjs answers on both sides of the leap of a restore',
+  { timeout: 90_000 },
+  async () => {
+    const password = 'correct horse'
+    const connect = async ({ nodes }: TestCluster) => {
+      const client = new FlotillaClient({ addresses: [nodes[0]!.client], apiKey: stockApiKey })
+      onTestFinished(() => client.close())
+      await client.connect()
+      return client
+    }
+    const place = mkdtempSync(join(tmpdir(), 'flotilla-backup-'))
+    onTestFinished(() => rmSync(place, { recursive: true }))
+    await using lost = await TestCluster.start(1, {}, 1)
+    const [echo, earlier] = [await connect(lost), await connect(lost)]
+    await echo.createAccount({ login: 'echo', password })
+    await earlier.createAccount({ login: 'anna', password })
+    const name = echo.user!
+    await earlier.subscribe(name)
+    await earlier.publish(name, '0')
+    expect((await lost.flotilla('backup', 'create', place)).code).toBe(0)
+    const secret = readFileSync(join(lost.dir, 'secret'))
+    await using cluster = await TestCluster.start(1, {}, 1, 1, async (_nodes, dir) =>
+      writeFileSync(join(dir, 'secret'), secret, { mode: 0o600 }),
+    )
+    expect((await cluster.flotilla('backup', 'restore', place, '--leap', '30000000')).code).toBe(0)
+
+    const anna = await connect(cluster)
+    await anna.login('anna', password)
+    const heard: unknown[] = []
+    await anna.subscribe(name, {
+      data: ({ from, content }) => void (from === name && heard.push(content)),
+    })
+    // More wait behind the gap than one answer of the server holds.
+    for (let n = 1; n <= 110; n++) await anna.publish(name, `${n}`)
+    const words = ['examples/stock-bot.mjs', cluster.nodes[0]!.client, 'echo', password]
+    const bot = spawn(process.execPath, words, { cwd: root, stdio: 'inherit' })
+    onTestFinished(() => void bot.kill())
+    await until('all answers', () => heard.length >= 111, 30_000)
+    expect(heard).toEqual(Array.from({ length: 111 }, (_, n) => `You said: ${n}`))
+  },
+)
 
 test('a program ends when it has closed its node and its client', () => {
   const program = `
