@@ -65,7 +65,9 @@ function mark(t: Turn, member: Member, what: 'recv' | 'read', seq: number): void
   })
   const own = what === 'read' ? ownReadOf(s, member) : seq
   if (what === 'read' && own === before) return
-  d.events.push(pres('watchers', what, { seq: own, onlyUser: uid, skipSid: sid, needs: R | P }))
+  // The app that has read knows `seq`, but not that what is deleted behind it counts as read, too.
+  const whom = own > seq ? { evenAttached: true } : { skipSid: sid }
+  d.events.push(pres('watchers', what, { seq: own, onlyUser: uid, ...whom, needs: R | P }))
 }
 
 function typing(t: Turn, member: Member, { what, seq }: NoteCommand): void {

@@ -48,3 +48,14 @@ test('nor if all that they have not read is deleted, as after a restore', () => 
   w.ask(chat, { kind: 'call-end', seq: 2, isLate: false })
   expect(unread(w)).toBe(0)
 })
+
+test('the app that reads is told if deleted messages take its mark further', () => {
+  const w = calling()
+  for (const text of ['a', 'b', 'c']) w.run(ben, chat, pub(text))
+  const told = (seq: number) => w.run(anna, chat, { kind: 'note', what: 'read', seq }).events.at(-1)
+  expect(told(4)).toMatchObject({ seq: 4, skipSid: expect.stringMatching(/./) })
+  w.run(ben, chat, { kind: 'del', what: 'msg', delseq: [{ low: 6 }], hard: true })
+  const last = told(5)
+  expect(last).toMatchObject({ what: 'read', seq: 6, evenAttached: true })
+  expect(last).not.toMatchObject({ skipSid: expect.stringMatching(/./) })
+})
