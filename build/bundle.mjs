@@ -5,6 +5,7 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
+import { hoistConstants } from './hoist-constants.mjs'
 import { sourceHash } from './source-hash.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
@@ -21,6 +22,7 @@ const levelBinding = {
 
 await build({
   entryPoints: [join(root, 'src/cli/bundle.ts')],
+  absWorkingDir: root,
   outfile: bundle,
   bundle: true,
   platform: 'node',
@@ -56,6 +58,8 @@ await build({
   define: { 'import.meta.url': 'bundleUrl' },
   banner: {
     js: [
+      // That of esbuild comes behind the banner, where it does not count.
+      '"use strict";',
       'const bundleUrl = require("node:url").pathToFileURL(__filename).href;',
       // Node has these as getters of the global object, which each use would call.
       'const { Buffer, performance, process } = globalThis;',
@@ -64,6 +68,10 @@ await build({
   legalComments: 'linked',
   logLevel: 'warning',
 })
+
+/** What each publish runs through. */
+const busyModules = /^src\/(?:(?:ids|raft|chat|wire|tcp|store|peer|group|partition|owner|edge|session|node)\/|limits)/
+writeFileSync(bundle, hoistConstants(readFileSync(bundle, 'utf8'), busyModules))
 
 rmSync(`${bundle}.cache`, { force: true })
 const { load } = createRequire(import.meta.url)(join(root, 'dist/src/cli/flotilla.cjs'))

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 /** What a build is made of. Runs of the harness leave other files in its folder. */
-const folders = { src: /\.ts$/, 'jepsen-lite': /\.ts$/, web: /./, build: /./ }
+const folders = { src: /\.c?ts$/, 'jepsen-lite': /\.ts$/, web: /./, build: /./ }
 const files = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json']
 
 export function sourceHash() {

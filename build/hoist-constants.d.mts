@@ -1,0 +1,1 @@
+export function hoistConstants(bundle: string, chosen: RegExp): string
