@@ -35,13 +35,13 @@ export function align(offset: number): number {
 }
 
 export function writeFrameHead(head: FrameHead, to: Buffer, at: number): void {
-  frameMagic.copy(to, at)
+  to.set(frameMagic, at)
   to.writeUInt32LE(head.segment, at + 8)
   to.writeUInt32LE(head.bodyBytes, at + 12)
   to.writeDoubleLE(head.sequence, at + 16)
   to.writeUInt32LE(head.offset, at + 24)
   to.writeUInt32LE(head.durable, at + 28)
-  head.incarnation.copy(to, at + 32)
+  to.set(head.incarnation, at + 32)
   to.writeUInt32LE(crc32(to.subarray(at + 8, at + frameHeadBytes)), at + 4)
 }
 

@@ -42,6 +42,8 @@ const maxFrameBytes = 8 * 1024 * 1024
 const maxRidingBytes = 256 * 1024
 /** The buffer of a frame is used again if it is at most this large, bytes. */
 const keptBufferBytes = 1024 * 1024
+/** For microtasks. `queueMicrotask` of Node makes an AsyncResource for each. */
+const resolved = Promise.resolve()
 
 /**
  * Writes the log. One write and sync runs at a time; everything that arrives meanwhile goes into
@@ -116,7 +118,7 @@ export class LogWriter {
     const queued: Queued = { record, sync, settled, done, bytes, number, offset: 0 }
     if (sync) this.#outstanding++
     else if (this.#outstanding === 0 && done !== null) {
-      queueMicrotask(done)
+      void resolved.then(done)
       queued.done = null
     }
     this.#queue.push(queued)
@@ -137,10 +139,12 @@ export class LogWriter {
   #kick(): void {
     if (this.#busy || this.#scheduled) return
     this.#scheduled = true
-    queueMicrotask(() => {
-      this.#scheduled = false
-      if (!this.#busy) this.#start()
-    })
+    void resolved.then(this.#kicked)
+  }
+
+  readonly #kicked = (): void => {
+    this.#scheduled = false
+    if (!this.#busy) this.#start()
   }
 
   #start(): void {

@@ -52,7 +52,12 @@ export class Reclaim {
     this.#segments = deps.metrics.gauge('log_segments', 'Segments on disk')
   }
 
-  /** Something was written to disk that may have freed a segment. */
+  /** There are too many segments, so each write is a reason to try again. */
+  get isCrowded(): boolean {
+    return this.#chain.length > this.#maxSegments
+  }
+
+  /** Something has happened that may have freed a segment. */
   consider(): void {
     if (this.#chain.length <= 1 || this.#ended) return
     this.#asked = true
@@ -82,8 +87,7 @@ export class Reclaim {
       }
       this.#segments.set(this.#chain.length)
       const oldest = this.#chain.oldest.number
-      if (this.#chain.length > this.#maxSegments && this.#unpinning !== oldest)
-        await this.#unpin(oldest)
+      if (this.isCrowded && this.#unpinning !== oldest) await this.#unpin(oldest)
     }
   }
 

@@ -124,8 +124,12 @@ export function writeFiller(to: Buffer, at: number, end: number): void {
   if (at === end) return
   to.fill(0, at, end)
   to.writeUInt32LE(end - at, at)
-  to.writeUInt32LE(crc32(to.subarray(at + crcFrom, end)), at + 4)
+  const sum = (fillerSums[end - at] ||= crc32(to.subarray(at + crcFrom, end)))
+  to.writeUInt32LE(sum, at + 4)
 }
+
+/** The checksums of fillers by their size, for sectors of up to 4 KiB. 0: not known yet. */
+const fillerSums = new Uint32Array(4_096 + headBytes)
 
 /**
  * Reads the record at `at`, which must end by `end`, and its size. Null if there is no whole

@@ -220,7 +220,7 @@ export class SegmentedLog implements Log {
       if (replaces) replacing.shift()
       if (snapshot !== null) positions.clear()
       if (first !== undefined && last !== undefined) positions.add(first.index, last.index, at)
-      this.#reclaim.consider()
+      if (replaces || this.#reclaim.isCrowded) this.#reclaim.consider()
     }
     this.#writer.enqueue({ record, sync, settled: moves ? settled : null, done })
     if (this.#memoryBytes > this.#bound.maxBytes) this.#forget()
@@ -277,6 +277,8 @@ export class SegmentedLog implements Log {
       if (lo < slot.log.firstIndex() || this.#slots.get(group) !== slot) return
       this.#fatal(broken(cause))
       throw broken(cause)
+    } finally {
+      this.#reclaim.consider() // a segment stays while it is read
     }
   }
 

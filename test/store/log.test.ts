@@ -349,7 +349,33 @@ test.for([
   },
 )
 
-test('a segment is deleted if the second of two records in one write frees it', async () => {
+test('a segment that was cut while it was read is deleted when the read ends', async () => {
+  const disk = new GatedDisk()
+  const log = await SegmentedLog.openOn(disk, { ...options, segmentBytes: 2_048 })
+  let last = 0
+  while (!(await disk.list()).includes(segmentName(2))) {
+    last++
+    await store(log, 1, {
+      hardState: state(1, 1, last),
+      entries: run(last, last, 1, 'x'.repeat(300)),
+    })
+  }
+  const open = disk.hold()
+  const loading = log.load(1, 1, 2)
+  disk.gate = null
+  log.compact(1, last)
+  await store(log, 1, { hardState: state(2, 0, last) })
+  expect(await disk.list()).toContain(segmentName(1))
+  open()
+  await loading
+  await expect.poll(() => disk.list()).not.toContain(segmentName(1))
+  await log.close()
+})
+
+test.each<[string, (log: SegmentedLog) => Promise<void>]>([
+  ['a removal', (log) => remove(log, 1)],
+  ['a new entry', (log) => store(log, 1, { hardState: state(2, 0, 0), entries: run(1, 1, 2) })],
+])('a segment is deleted if %s, the second record of a write, frees it', async (_, free) => {
   const disk = new FaultyDisk()
   const before = await SegmentedLog.openOn(disk, options)
   await store(before, 1, { hardState: state(1, 1, 0), entries: run(1, 1, 1) })
@@ -357,7 +383,7 @@ test('a segment is deleted if the second of two records in one write frees it', 
   const log = await SegmentedLog.openOn(disk, options)
   await Promise.all([
     store(log, 2, { hardState: state(1, 1, 0), entries: run(1, 1, 1) }),
-    remove(log, 1),
+    free(log),
   ])
   await expect.poll(() => disk.list()).not.toContain(segmentName(1))
   await log.close()
