@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { crc32 } from 'node:zlib'
 import { readChunks } from '../tcp/read-chunks.ts'
+import { writeBytes } from '../tcp/write-bytes.ts'
 import { FrameReader } from '../wire/frame-reader.ts'
 import { FrameWriter } from '../wire/frame-writer.ts'
 import { frameLimits, type PeerMessage } from '../wire/peer-frames.ts'
@@ -84,7 +85,7 @@ export class FrameSocket {
     if (this.#isClosed) return
     const frames = this.#writer.take()
     if (frames.length === 1) {
-      this.#socket.write(frames[0] as Buffer)
+      writeBytes(this.#socket, frames[0] as Buffer)
     } else if (frames.length > 1) {
       this.#socket.cork()
       for (const frame of frames) this.#socket.write(frame)

@@ -1,6 +1,8 @@
+import { Socket } from 'node:net'
 import { sometimes } from '../assert.ts'
 import { MemoryShare } from '../limits.ts'
 import type { Timers } from '../ports.ts'
+import { writeBytes } from '../tcp/write-bytes.ts'
 import type { FrameRun } from '../edge/server-message.ts'
 
 /**
@@ -245,14 +247,19 @@ export class SendQueue {
   }
 
   #writeAll(frames: Buffer[], bytes: number): boolean {
-    if (frames.length === 1) return this.#outlet.write(frames[0] as Buffer)
+    if (frames.length === 1) return this.#writeOne(frames[0] as Buffer)
     if (bytes <= maxJoinedBytes && this.#outlet.takesFrames !== true)
-      return this.#outlet.write(this.#flusher.joined(frames, bytes))
+      return this.#writeOne(this.#flusher.joined(frames, bytes))
     this.#outlet.cork()
     let roomy = true
     for (const frame of frames) roomy = this.#outlet.write(frame)
     this.#outlet.uncork()
     return roomy
+  }
+
+  #writeOne(bytes: Buffer): boolean {
+    const outlet = this.#outlet
+    return outlet instanceof Socket ? writeBytes(outlet, bytes) : outlet.write(bytes)
   }
 
   /**

@@ -1,25 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { connect, createServer } from 'node:net'
-import type { AddressInfo, Socket } from 'node:net'
-import { afterEach, expect, test, vi } from 'vitest'
+import type { Socket } from 'node:net'
+import { expect, test, vi } from 'vitest'
 import { keptCopy, readChunks } from '../../src/tcp/read-chunks.ts'
-
-const sockets: Socket[] = []
-
-afterEach(() => {
-  for (const socket of sockets.splice(0)) socket.destroy()
-})
-
-async function pair(): Promise<{ client: Socket; accepted: Socket }> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const client = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay(true)
-  const [accepted] = (await once(server, 'connection')) as [Socket]
-  server.close()
-  sockets.push(client, accepted)
-  return { client, accepted }
-}
+import { pair } from './socket-pair.ts'
 
 /** Sends each text when the one before has been heard. */
 async function sendInTurn(client: Socket, heard: unknown[], texts: string[]): Promise<void> {
