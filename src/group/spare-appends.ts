@@ -7,10 +7,12 @@ import { message } from '../raft/message.ts'
 import type { Message } from '../raft/message.ts'
 import type { PeerPort } from './peer-port.ts'
 
-/** A node that no quorum needs gets appends at most once in this time, ms. */
+/** An append for a node that no quorum needs begins to wait if that node got its last one within this time, ms. */
 const gapMs = 4
-/** If no later append takes them along, those that wait leave after this time, ms. */
-const maxWaitMs = 5
+/** Those that wait leave after this time, ms, unless their group has gone on committing without them. */
+const waitMs = 5
+/** Even then they leave with the first append that comes so long after the last that left, ms. */
+const maxGapMs = 20
 /** Bytes of entries that wait for one node. Above: they leave at once. */
 const maxWaitingBytes = 128 * 1024
 
@@ -20,6 +22,8 @@ interface Follower {
   bytes: number
   /** When it got its last append, monotonic ms. */
   sentAt: number
+  /** The group of those that wait has committed more since the timer was set. */
+  hasCommitted: boolean
   cancel: Cancel | null
 }
 
@@ -53,17 +57,18 @@ export class SpareAppends {
     const follower = this.#follower(to)
     const last = follower.waiting.at(-1)
     if (last?.group === group && follows(append, last.append)) {
+      follower.hasCommitted ||= append.commit > last.append.commit
       last.append = joined(last.append, append)
     } else follower.waiting.push({ group, append })
     follower.bytes += payloadBytes(append.entries)
     const now = this.#deps.clock.monotonic()
-    const mayWait = isSpare && now - follower.sentAt < gapMs && follower.bytes <= maxWaitingBytes
-    if (!mayWait) return this.#send(to, follower, now)
+    const isSoon =
+      now - follower.sentAt <
+      (last !== undefined && follower.waiting.length === 1 ? maxGapMs : gapMs)
+    if (!isSpare || !isSoon || follower.bytes > maxWaitingBytes)
+      return this.#send(to, follower, now)
     this.#waited.add()
-    follower.cancel ??= this.#deps.timers.after(maxWaitMs, () => {
-      sometimes(true, 'group: appends for a spare follower left by themselves')
-      this.#send(to, follower, this.#deps.clock.monotonic())
-    })
+    if (follower.cancel === null) this.#wait(to, follower)
   }
 
   /** Drops what waits. */
@@ -72,10 +77,19 @@ export class SpareAppends {
     this.#followers.clear()
   }
 
+  #wait(to: RaftId, follower: Follower): void {
+    follower.hasCommitted = false
+    follower.cancel = this.#deps.timers.after(waitMs, () => {
+      if (follower.hasCommitted && follower.waiting.length === 1) return this.#wait(to, follower)
+      sometimes(true, 'group: appends for a spare follower left by themselves')
+      this.#send(to, follower, this.#deps.clock.monotonic())
+    })
+  }
+
   #follower(node: RaftId): Follower {
     let follower = this.#followers.get(node)
     if (follower === undefined) {
-      follower = { waiting: [], bytes: 0, sentAt: -Infinity, cancel: null }
+      follower = { waiting: [], bytes: 0, sentAt: -Infinity, hasCommitted: false, cancel: null }
       this.#followers.set(node, follower)
     }
     return follower

@@ -46,10 +46,10 @@ test.each([3, 5])(
     const { appendsTo, longestMs } = await writeMany(leader, 200, 1)
     const counts = followers.map(appendsTo).sort((a, b) => a - b)
     const spare = (nodes - 1) / 2
-    expect(Math.max(...counts.slice(0, spare))).toBeLessThan(60)
+    expect(Math.max(...counts.slice(0, spare))).toBeLessThan(20)
     expect(Math.min(...counts.slice(spare))).toBeGreaterThanOrEqual(200)
     expect(longestMs).toBeLessThanOrEqual(3)
-    await cluster.time.advance(10)
+    await cluster.time.advance(12)
     const ends = [leader, ...followers].map((id) => cluster.group(id).log.lastIndex())
     expect(new Set(ends).size).toBe(1)
   },
@@ -79,5 +79,31 @@ test.each([1, 200])(
     const { appendsTo, longestMs } = await writeMany(leader, count, 1)
     expect(longestMs).toBeLessThanOrEqual(8)
     expect(appendsTo(spare)).toBeGreaterThanOrEqual(Math.max(1, count - 10))
+  },
+)
+
+test('a spare follower is never more than 20 ms of entries behind', async () => {
+  const { leader, followers } = await started(3)
+  const group = cluster.group(leader)
+  for (let ms = 0; ms < 100; ms++) {
+    group.propose(Buffer.from('fast'), group.term)
+    await cluster.time.advance(1)
+    for (const id of followers)
+      expect(group.log.lastIndex() - cluster.group(id).log.lastIndex()).toBeLessThanOrEqual(20)
+  }
+})
+
+test.each([22, 24, 26, 28, 30])(
+  'P9: the follower that is needed falls silent while appends wait, after %i entries',
+  async (count) => {
+    const { leader, followers } = await started(3)
+    const group = cluster.group(leader)
+    for (let ms = 0; ms < count; ms++) {
+      group.propose(Buffer.from('fast'), group.term)
+      await cluster.time.advance(1)
+    }
+    const end = (id: RaftId) => cluster.group(id).log.lastIndex()
+    cluster.isolate(followers.toSorted((a, b) => end(b) - end(a))[0]!)
+    expect((await writeMany(leader, 50, 1)).longestMs).toBeLessThanOrEqual(13)
   },
 )
