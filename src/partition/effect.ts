@@ -111,13 +111,24 @@ export class EffectReader {
     return key
   }
 
+  /** True if the key begins with the same `bytes`, four or more, as the key at `otherAt` in this payload. */
+  beginsAs(otherAt: number, bytes: number): boolean {
+    const { keyAt } = this
+    const view = this.#view
+    const last = bytes - 4
+    for (let i = 0; i < last; i += 4)
+      if (view.getInt32(keyAt + i) !== view.getInt32(otherAt + i)) return false
+    return view.getInt32(keyAt + last) === view.getInt32(otherAt + last)
+  }
+
   /** 30 bits, which V8 keeps without an object. */
   keyHash(): number {
-    const { data, keyAt, keyBytes } = this
+    const end = this.keyAt + this.keyBytes
     let hash = 0
-    for (let i = 0; i < keyBytes; i++)
-      hash = (Math.imul(hash, 257) + (data[keyAt + i] as number)) | 0
-    return hash & 0x3fff_ffff
+    let at = this.keyAt
+    for (; at + 4 <= end; at += 4) hash = mixed(hash, this.#view.getInt32(at))
+    for (; at < end; at++) hash = mixed(hash, this.#view.getUint8(at))
+    return hash >>> 2
   }
 
   /** The number in the last eight bytes of the key. */
@@ -130,4 +141,9 @@ export class EffectReader {
     const at = this.keyAt + this.keyBytes
     return this.isRemoval ? null : new Uint8Array(this.#buffer, this.#offset + at, this.#end - at)
   }
+}
+
+/** One step of FxHash. */
+function mixed(hash: number, word: number): number {
+  return Math.imul(((hash << 5) | (hash >>> 27)) ^ word, 0x9e37_79b9)
 }

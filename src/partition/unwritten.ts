@@ -52,6 +52,8 @@ class Writes {
   readonly #rows: Map<number, { readonly key: Uint8Array; value: Uint8Array | null }> | null
   /** The latest new messages, which the next one may follow. */
   #messages: { readonly key: Uint8Array; readonly values: Uint8Array[] } | null = null
+  /** That of their topic. It is the same object in all entries. */
+  #head: Op | null = null
   #nextSeq = 0
 
   constructor(prefix: Uint8Array, onRemoved: (key: Uint8Array) => void, mayRepeat: boolean) {
@@ -70,6 +72,8 @@ class Writes {
     let head: Op | null = null
     /** The last message that the head counts. -1: not read yet. */
     let last = -1
+    /** Where the key of the head begins. */
+    let headAt = 0
     while (effect.next()) {
       const { keyAt, keyBytes } = effect
       const table = isEntityRow(data, keyAt) ? data[keyAt + rowKeyOffset - 1] : undefined
@@ -77,10 +81,11 @@ class Writes {
         const row = this.#row(effect)
         if (table !== tables.self || keyBytes !== rowKeyOffset) continue
         head = row
+        headAt = keyAt
         last = -1
-      } else if (head?.value && !effect.isRemoval && this.#begins(head.key, effect)) {
+      } else if (head?.value && !effect.isRemoval && effect.beginsAs(headAt, rowKeyOffset - 1)) {
         if (last < 0) last = lastOfLive(head.value)
-        if (effect.lastNumber <= last) this.#newMessage(effect)
+        if (effect.lastNumber <= last) this.#newMessage(effect, head)
         else this.#otherMessage(effect)
       } else this.#otherMessage(effect)
     }
@@ -92,7 +97,7 @@ class Writes {
     const known = this.#rows?.get(hash)
     const { keyBytes } = effect
     const isSame = known?.key.length === this.#prefix.length + keyBytes
-    if (isSame && this.#begins(known.key, effect, keyBytes)) {
+    if (isSame && this.#begins(known.key, effect)) {
       known.value = value
       return known
     }
@@ -102,14 +107,15 @@ class Writes {
     return row
   }
 
-  #newMessage(effect: EffectReader): void {
+  #newMessage(effect: EffectReader, head: Op): void {
     const seq = effect.lastNumber
     const value = effect.value() as Uint8Array
     const messages = this.#messages
-    if (messages !== null && seq === this.#nextSeq && this.#begins(messages.key, effect)) {
+    if (messages !== null && seq === this.#nextSeq && head === this.#head) {
       messages.values.push(value)
     } else {
       this.#messages = { key: effect.key(this.#prefix), values: [value] }
+      this.#head = head
       this.all.push(this.#messages)
     }
     this.#nextSeq = seq + 1
@@ -122,10 +128,10 @@ class Writes {
     if (op.value === null) this.#onRemoved(op.key)
   }
 
-  /** True if the effect's key begins as `key` does behind the prefix; by default, if both are of one entity. */
-  #begins(key: Uint8Array, { data, keyAt }: EffectReader, bytes = rowKeyOffset - 1): boolean {
+  /** True if `key` begins with that of the effect, behind the prefix. */
+  #begins(key: Uint8Array, { data, keyAt, keyBytes }: EffectReader): boolean {
     const from = this.#prefix.length
-    for (let i = 0; i < bytes; i++) if (key[from + i] !== data[keyAt + i]) return false
+    for (let i = 0; i < keyBytes; i++) if (key[from + i] !== data[keyAt + i]) return false
     return true
   }
 }
