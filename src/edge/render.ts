@@ -83,12 +83,27 @@ export function acceptedMessage(
   ts: number,
   repeated = false,
 ): ServerMessage {
-  const params = repeated ? `{"seq":${seq},"repeated":true}` : `{"seq":${seq}}`
-  const id = to.id === undefined ? '' : `"id":${quoted(to.id)},`
+  const topic = to.topic ?? ''
+  if (topic !== accepted.topic) {
+    accepted.topic = topic
+    accepted.middle = [
+      '"topic":',
+      quoted(topic),
+      ',"code":202,"text":"accepted","params":{"seq":',
+    ].join('')
+  }
+  if (ts !== accepted.ts) {
+    accepted.ts = ts
+    accepted.end = ['},"ts":"', timeText(ts), '"}}'].join('')
+  }
+  const start = to.id === undefined ? '{"ctrl":{' : `{"ctrl":{"id":${quoted(to.id)},`
   return new ServerMessage(
-    `{"ctrl":{${id}"topic":${quoted(to.topic ?? '')},"code":202,"text":"accepted","params":${params},"ts":"${timeText(ts)}"}}`,
+    `${start}${accepted.middle}${seq}${repeated ? ',"repeated":true' : ''}${accepted.end}`,
   )
 }
+
+/** The parts of the last such answer, which the others of its commit share. `join` makes each one piece, where `+` makes a tree. */
+const accepted = { topic: null as string | null, middle: '', ts: Number.NaN, end: '' }
 
 /** As JSON.stringify, which takes long to begin. */
 function quoted(text: string): string {

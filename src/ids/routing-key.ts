@@ -9,8 +9,15 @@ import type { GroupId } from './group-id.ts'
  */
 export function partitionOf(key: string, partitions: number): GroupId {
   assert(isPartitionCount(partitions), 'IDS-8', { partitions })
-  return (murmur3(key, 0) & (partitions - 1)) + 1
+  if (key !== latest.key) {
+    latest.key = key
+    latest.hash = murmur3(key, 0) | 0
+  }
+  return (latest.hash & (partitions - 1)) + 1
 }
+
+/** Each room on the way of a request asks for the same key. */
+const latest = { key: '', hash: 0 }
 
 /**
  * The routing key of a unique name, such as `basic:alice`. Its partition decides who holds the
