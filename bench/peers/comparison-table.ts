@@ -49,6 +49,7 @@ export function printComparison<F extends LoadFigures>(
         ratio === undefined ? null : rounded(ratio),
         remarksOn({
           clientCpuPercent: load.clientCpuPercent.median,
+          stealPercent: load.stealPercent.max,
           errors: load.errors.max,
           ...words.worst?.(figures),
         }),

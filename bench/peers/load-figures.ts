@@ -9,6 +9,7 @@ export interface LoadFigures {
   readonly serverCpuUs: number
   readonly clientCpuPercent: number
   readonly flushesPerS: number
+  readonly stealPercent: number
   readonly errors: number
 }
 
@@ -23,6 +24,7 @@ export function loadFigures(
     serverCpuUs: (usage.serverCpuSeconds * 1e6) / latencies.count,
     clientCpuPercent: usage.clientCpuPercent,
     flushesPerS: usage.flushesPerS,
+    stealPercent: usage.stealPercent,
     errors,
   }
 }

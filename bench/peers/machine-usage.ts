@@ -10,6 +10,8 @@ export interface MachineSample {
   readonly client: number
   /** Cache flushes that the disks have done: durable writes show here, whatever a server claims. */
   readonly flushes: number
+  /** Seconds for which a core of this virtual machine had work, and its host did not run it: the mean of all cores. */
+  readonly steal: number
 }
 
 export interface MachineUsage {
@@ -17,6 +19,7 @@ export interface MachineUsage {
   readonly serverCpuSeconds: number
   readonly clientCpuPercent: number
   readonly flushesPerS: number
+  readonly stealPercent: number
 }
 
 export function sampleMachine(pids: readonly number[]): MachineSample {
@@ -28,6 +31,7 @@ export function sampleMachine(pids: readonly number[]): MachineSample {
     servers,
     client: (user + system) / 1e6,
     flushes: flushesIn(readOr('/proc/diskstats', '')),
+    steal: stealIn(readOr('/proc/stat', '')),
   }
 }
 
@@ -41,6 +45,7 @@ export function usageBetween(before: MachineSample, after: MachineSample): Machi
     serverCpuSeconds,
     clientCpuPercent: ((after.client - before.client) / seconds) * 100,
     flushesPerS: (after.flushes - before.flushes) / seconds,
+    stealPercent: ((after.steal - before.steal) / seconds) * 100,
   }
 }
 
@@ -80,6 +85,16 @@ export function flushesIn(diskstats: string): number {
     .filter((fields) => wholeDisk.test(fields[2] ?? ''))
     .map((fields) => Number(fields[flushField]))
   return counts.length === 0 ? Number.NaN : counts.reduce((sum, count) => sum + count, 0)
+}
+
+/** Place of the steal time in a line of /proc/stat (proc_stat(5)). It counts hundredths of a second. */
+const stealField = 8
+
+/** Steal time in the text of /proc/stat, seconds for each core. NaN: it names no core. */
+export function stealIn(stat: string): number {
+  const cores = stat.split('\n').filter((line) => /^cpu\d/.test(line))
+  const ticks = cores.reduce((sum, line) => sum + Number(line.split(/\s+/)[stealField]), 0)
+  return ticks / 100 / cores.length
 }
 
 function parentsOfAll(): Map<number, number> {

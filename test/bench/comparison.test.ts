@@ -69,3 +69,11 @@ test.for([
 ] as const)('remarks on %j', ([row, remarks]) => {
   expect(remarksOn(row)).toBe(remarks)
 })
+
+test.each([
+  [4.9, ''],
+  [Number.NaN, ''],
+  [29.6, 'the host took up to 30 % of the time'],
+])('steal time of %d percent is remarked as "%s"', (stealPercent, remarks) => {
+  expect(remarksOn({ clientCpuPercent: 10, errors: 0, stealPercent })).toBe(remarks)
+})

@@ -3,6 +3,7 @@ import {
   flushesIn,
   parentIn,
   sampleMachine,
+  stealIn,
   usageBetween,
   withDescendants,
 } from '../../bench/peers/machine-usage.ts'
@@ -57,6 +58,7 @@ describe('usage', () => {
     servers: new Map(servers),
     client,
     flushes,
+    steal: atMs / 4_000,
   })
 
   test('is what was added between two samples', () => {
@@ -67,6 +69,7 @@ describe('usage', () => {
       serverCpuSeconds: 1.5,
       clientCpuPercent: 50,
       flushesPerS: 25,
+      stealPercent: 25,
     })
   })
 
@@ -99,4 +102,11 @@ describe('the number of a body', () => {
       expect(numberIn(Buffer.from(text))).toBe(-1)
     },
   )
+})
+
+test('steal time is the mean of the cores, and unknown without them', () => {
+  const stat =
+    'cpu  2 4 6 8 10 12 14 600 0 0\ncpu0 1 2 3 4 5 6 7 200 0 0\ncpu1 1 2 3 4 5 6 7 400 0 0\nintr 9\n'
+  expect(stealIn(stat)).toBe(3)
+  expect(stealIn('')).toBeNaN()
 })
