@@ -21,15 +21,19 @@ export function hoistConstants(bundle, chosen) {
   const writes = countWrites(program)
   const constants = declarators.filter(({ id, init }) => init === null && writes.get(id.name) === 2)
   const declaredAt = new Map(constants.map(({ id }) => [id.name, id.end]))
+  // In the order in which they will run, so that none is used before it has its value.
+  const assignments = modules
+    .flatMap(({ value }) => value.body.body.map(({ expression }) => expression))
+    .filter((it) => it?.operator === '=' && declaredAt.has(it.left.name))
+    .sort((a, b) => declaredAt.get(a.left.name) - declaredAt.get(b.left.name))
   const text = new MagicString(bundle)
   /** Constants that were hoisted and are no objects. */
   const primitives = new Set()
-  for (const { expression } of modules.flatMap(({ value }) => value.body.body)) {
-    if (expression?.operator !== '=') continue
-    const { left, right } = expression
-    if (!declaredAt.has(left.name) || !isInert(right, primitives)) continue
+  for (const assignment of assignments) {
+    const { left, right } = assignment
+    if (!isInert(right, primitives)) continue
     text.appendLeft(declaredAt.get(left.name), `=${bundle.slice(right.start, right.end)}`)
-    text.remove(expression.start, expression.end)
+    text.remove(assignment.start, assignment.end)
     if (isPrimitive(right, primitives)) primitives.add(left.name)
   }
   return text.toString()

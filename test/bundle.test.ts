@@ -34,6 +34,7 @@ test.each([
   ['const a = Math.abs(-1); class b { static x = a }; export const result = b.x', []],
   ['const a = String("x"); const b = { [a]: 1 }; export const result = b.x', []],
   ['const a = Map; class b extends a {}; export const result = new b().size', []],
+  ['export let b; const a = 2 ** 3; b = a + 1; export const result = String(b)', ['a']],
   ['let a = 1; a = 2; const b = a; export const result = String(b)', []],
   ['let a = 1; function f() { a++ }; f(); const b = a; export const result = String(b)', []],
   ['let a = 1; [a] = [2]; const b = a; export const result = String(b)', []],
