@@ -9,7 +9,14 @@ const words = process.argv.slice(2)
 const versions = words.filter((word) => /^\d+$/.test(word))
 const paths = words.filter((word) => !/^\d+$/.test(word))
 /** What touches native code, the disk and sockets, and whole clusters. */
-const usual = ['test/store', 'test/peer', 'test/e2e/chat', 'test/e2e/failover', 'test/e2e/power']
+const usual = [
+  'test/store',
+  'test/tcp',
+  'test/peer',
+  'test/e2e/chat',
+  'test/e2e/failover',
+  'test/e2e/power',
+]
 
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-runtimes-'))
 const failed = []

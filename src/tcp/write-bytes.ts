@@ -1,6 +1,9 @@
 import { writeSync } from 'node:fs'
 import { Socket } from 'node:net'
 
+/** Errors after which the stream may succeed: the kernel has no room now, or was interrupted. */
+const passing = new Set<unknown>(['EAGAIN', 'ENOBUFS', 'EINTR'])
+
 interface Inside {
   readonly _handle?: { readonly fd?: number } | null
 }
@@ -22,12 +25,12 @@ export function writeBytes(socket: Socket, bytes: Buffer): boolean {
   // Windows has no descriptors for sockets.
   const fd = isFree ? ((socket as Inside)._handle?.fd ?? -1) : -1
   if (fd < 0) return socket.write(bytes)
-  let taken: number
+  let taken = 0
   try {
     taken = writeSync(fd, bytes, 0, bytes.length)
-  } catch {
-    // The kernel has no room, or the connection is broken. The stream finds that, too, and waits or reports it.
-    taken = 0
+  } catch (error) {
+    // The kernel tells only once why a connection broke.
+    if (!passing.has((error as NodeJS.ErrnoException).code)) socket.destroy(error as Error)
   }
   return taken === bytes.length || socket.write(bytes.subarray(taken))
 }

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { writeSync } from 'node:fs'
 import { buffer, text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { writeBytes } from '../../src/tcp/write-bytes.ts'
@@ -49,8 +50,7 @@ test('a broken connection is an error of the socket, and nothing is thrown', asy
   const failed = once(accepted, 'error')
   client.resetAndDestroy()
   writeBytes(accepted, Buffer.from('too late'))
-  const [{ code }] = (await failed) as [NodeJS.ErrnoException]
-  expect(['EPIPE', 'ECONNRESET']).toContain(code)
+  expect(await failed).toMatchObject([{ code: 'ECONNRESET' }])
   expect(writeBytes(accepted, Buffer.from('later still'))).toBe(false)
 })
 
@@ -61,4 +61,17 @@ test('nothing is written behind the end', async () => {
   writeBytes(accepted, Buffer.from('more'))
   expect(await failed).toMatchObject([{ code: 'ERR_STREAM_WRITE_AFTER_END' }])
   expect(await text(client)).toBe('last')
+})
+
+test('if the kernel has no room at all, the bytes wait in the stream', async () => {
+  const { client, accepted } = await pair()
+  const { fd } = (accepted as unknown as { _handle: { fd: number } })._handle
+  const piece = Buffer.alloc(64 * 1024)
+  let sent = piece.length
+  expect(() => {
+    for (;;) sent += writeSync(fd, piece)
+  }).toThrow('EAGAIN')
+  writeBytes(accepted, piece)
+  accepted.end()
+  expect((await buffer(client)).length).toBe(sent)
 })
