@@ -144,7 +144,11 @@ export class LogWriter {
 
   readonly #kicked = (): void => {
     this.#scheduled = false
-    if (!this.#busy) this.#start()
+    try {
+      if (!this.#busy) this.#start()
+    } catch (error) {
+      this.#poison(error)
+    }
   }
 
   #start(): void {

@@ -6,7 +6,7 @@ import { HighWater } from '../../src/store/high-water.ts'
 import type { Log, Step } from '../../src/store/log.ts'
 import { MemoryLog } from '../../src/store/memory-log.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
-import { conf, nothing, run, state, tell } from '../conformance/log.ts'
+import { conf, nothing, run, state, store, tell } from '../conformance/log.ts'
 import { FaultyDisk } from './faulty-disk.ts'
 
 /*
@@ -284,4 +284,19 @@ test('the log on disk and the one in memory tell the same', async () => {
     }),
     { numRuns: 40 },
   )
+})
+
+test('STORE-6: a frame that cannot be made ends the log, as a failed write does', async () => {
+  const fatal: Error[] = []
+  const log = await SegmentedLog.openOn(new FaultyDisk(), {
+    onFatal: (error) => fatal.push(error),
+    metrics: noMetrics,
+  })
+  const data = new Uint8Array(100)
+  const entries = [{ index: 1, term: 1, kind: 'normal', data }] as const
+  await store(log, 1, { hardState: state(1, 1, 0) })
+  void store(log, 1, { entries })
+  structuredClone(data, { transfer: [data.buffer] }) // now it cannot be read
+  await expect.poll(() => fatal).toMatchObject([{ name: 'LogBroken' }])
+  await log.close()
 })
