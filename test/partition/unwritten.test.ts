@@ -296,3 +296,12 @@ test('whatever is joined, split or left out, reads find what single effects woul
   })
   await fc.assert(property, { numRuns: 100 })
 }, 120_000)
+
+test('messages of two topics stay apart, although their numbers follow each other', () => {
+  const unwritten = new Unwritten(prefix, () => {})
+  unwritten.add([encodeEffects([...published(0, 1, 2), ...published(1, 3, 1)])], 1)
+  expect(unwritten.take().filter((write) => 'values' in write)).toMatchObject([
+    { key: inStore(message(0, 1)), values: { length: 2 } },
+    { key: inStore(message(1, 3)), values: { length: 1 } },
+  ])
+})
