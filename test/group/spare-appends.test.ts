@@ -49,7 +49,7 @@ test.each([3, 5])(
     expect(Math.max(...counts.slice(0, spare))).toBeLessThan(20)
     expect(Math.min(...counts.slice(spare))).toBeGreaterThanOrEqual(200)
     expect(longestMs).toBeLessThanOrEqual(3)
-    await cluster.time.advance(12)
+    await cluster.time.advance(10)
     const ends = [leader, ...followers].map((id) => cluster.group(id).log.lastIndex())
     expect(new Set(ends).size).toBe(1)
   },
