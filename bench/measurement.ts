@@ -89,6 +89,21 @@ export function number(standard: number, describe: string) {
   return { type: 'number', default: standard, requiresArg: true, describe } as const
 }
 
+/** The option `--inflight`, where it takes several numbers. */
+export function inflights(standard: string) {
+  return {
+    type: 'string',
+    default: standard,
+    describe: 'publishes outstanding, several by comma',
+  } as const
+}
+
+export function inflightOf(argv: Arguments): number[] {
+  return String(argv['inflight'])
+    .split(',')
+    .map((text) => check('inflight', Number(text)))
+}
+
 export const timing = {
   seconds: number(5, 'length of a run'),
   warmup: number(2, 'seconds before the first run'),
@@ -147,7 +162,7 @@ export function value(argv: Arguments, name: keyof typeof bounds): number {
   return check(name, Number(argv[name]))
 }
 
-export function check(name: keyof typeof bounds, n: number): number {
+function check(name: keyof typeof bounds, n: number): number {
   const [min, max] = bounds[name]
   if (Number.isInteger(n) && n >= min && n <= max) return n
   throw new CommandFailed('usage', `--${name} takes ${min}..${max}`)

@@ -92,7 +92,6 @@ export class BenchSession {
     })
   }
 
-  /** Attaches once. If the server ended an attachment, the next call attaches again. */
   /** Makes a group, and attaches to it. `desc`: JSON. Returns its name. */
   async newTopic(desc = '{}'): Promise<string> {
     const set = `{"desc":${desc}}`
@@ -109,6 +108,7 @@ export class BenchSession {
     return this.attach(topic, defaultDeadlineMs, 'JW')
   }
 
+  /** Attaches once. If the server ended an attachment, the next call attaches again. */
   attach(topic: string, deadlineMs = defaultDeadlineMs, mode?: string): Promise<void> {
     const known = this.attached.get(topic)
     if (known !== undefined) return known.done

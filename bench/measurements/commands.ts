@@ -12,7 +12,8 @@ import { benchFanout } from './fanout.ts'
 import { filesCommand } from './files.ts'
 import { benchIdle } from './idle.ts'
 import {
-  check,
+  inflightOf,
+  inflights,
   measurement,
   number,
   showMap,
@@ -33,17 +34,15 @@ const publishCommand = measurement(
   'durable publishes a second, and how long an acknowledgement takes',
   (y) =>
     y
-      .option('inflight', {
-        type: 'string',
-        default: '1,64,512',
-        describe: 'publishes outstanding, several by comma',
-      })
+      .option('inflight', inflights('1,64,512'))
       .option('topics', number(1, 'topics to spread them over'))
       .options(timing),
   async (target, argv) => {
-    const inflight = String(argv['inflight']).split(',').map(Number)
-    for (const n of inflight) check('inflight', n)
-    const settings = { inflight, topics: value(argv, 'topics'), ...timingOf(argv) }
+    const settings = {
+      inflight: inflightOf(argv),
+      topics: value(argv, 'topics'),
+      ...timingOf(argv),
+    }
     const result = await benchPublish(target, settings, say)
     return {
       result,

@@ -8,7 +8,15 @@ import type { BenchSession } from '../load/bench-session.ts'
 import { BenchUsers } from '../load/bench-users.ts'
 import { median, rounded } from '../load/latencies.ts'
 import { someAtOnce } from '../load/some-at-once.ts'
-import { measurement, number, timing, timingOf, value } from '../measurement.ts'
+import {
+  inflightOf,
+  inflights,
+  measurement,
+  number,
+  timing,
+  timingOf,
+  value,
+} from '../measurement.ts'
 import { publishLoad } from '../peers/publish-load.ts'
 import type { PublishFigures } from '../peers/publish-load.ts'
 import type { Connection } from '../peers/system.ts'
@@ -19,7 +27,7 @@ export interface ScaleSettings {
   /** How many topics are many, and how many members. */
   readonly topics: number
   readonly members: number
-  readonly inflight: number
+  readonly inflight: readonly number[]
   readonly seconds: number
   readonly warmup: number
   readonly runs: number
@@ -29,6 +37,7 @@ export interface ScaleSettings {
 /** Of one kind of load; medians of the rounds. */
 export interface ScaleRow {
   readonly load: string
+  readonly inflight: number
   readonly acksPerS: number | null
   readonly p50Ms: number | null
   readonly p99Ms: number | null
@@ -68,42 +77,59 @@ export async function benchScale(
   const sessions: BenchSession[] = []
   await users.connectMany(sessionCount, (session, i) => void (sessions[i] = session))
   const { loads, talkers } = await loadsOf(target, users, sessions, settings)
-  const rounds = new Map<string, PublishFigures[]>(loads.map(({ name }) => [name, []]))
-  const failed = new Map<string, number>()
-  const round = async ({ name, publishers }: Load, seconds: number): Promise<PublishFigures> => {
-    const load = { ...settings, seconds, mostPublishes: Infinity }
-    const figures = await publishLoad(target, publishers, load)
-    failed.set(name, (failed.get(name) ?? 0) + figures.errors)
-    return figures
-  }
-  for (const load of loads) await round(load, settings.warmup)
-  for (let run = 1; run <= settings.runs; run++) {
-    for (const load of loads) {
-      await pause(settleMs)
-      const figures = await round(load, settings.seconds)
-      rounds.get(load.name)?.push(figures)
-      say(`  ${run}: ${load.name}: ${rounded(figures.acksPerS, 0)} acks/s`)
-    }
-  }
+  const rows: ScaleRow[] = []
+  for (const inflight of settings.inflight)
+    rows.push(...(await inTurns(target, loads, inflight, settings)))
   await pause(settleMs)
   const nodes = target.urls.length
   const staying = talkers.filter(({ topics }, i) => i % nodes !== nodes - 1 && topics.length > 0)
   if (nodes >= 3) say('  killing a node')
   const failover = nodes >= 3 ? await failOverAtScale(target, staying) : null
   for (const session of sessions) session.destroy()
-  const rows = loads.map(({ name }) => {
+  return { rows, failover }
+}
+
+async function inTurns(
+  target: BenchTarget,
+  loads: readonly Load[],
+  inflight: number,
+  settings: ScaleSettings,
+): Promise<ScaleRow[]> {
+  const rounds = new Map<Load, PublishFigures[]>(loads.map((load) => [load, []]))
+  const round = async (load: Load, seconds: number): Promise<PublishFigures> => {
+    // Otherwise few publishes in flight would reach only the topics of the first sessions.
+    const publishers = inflight < sessionCount ? [roundRobin(load.publishers)] : load.publishers
+    const figures = await publishLoad(target, publishers, {
+      ...settings,
+      inflight,
+      seconds,
+      mostPublishes: Infinity,
+    })
+    rounds.get(load)!.push(figures)
+    return figures
+  }
+  for (const load of loads) await round(load, settings.warmup)
+  for (let run = 1; run <= settings.runs; run++) {
+    for (const load of loads) {
+      await pause(settleMs)
+      const { acksPerS } = await round(load, settings.seconds)
+      say(`  ${run}: ${load.name}, ${inflight} in flight: ${rounded(acksPerS, 0)} acks/s`)
+    }
+  }
+  return [...rounds].map(([{ name }, all]) => {
+    const [, ...warm] = all
     const of = (key: keyof PublishFigures, digits: number) =>
-      rounded(median((rounds.get(name) ?? []).map((one) => one[key])), digits)
+      rounded(median(warm.map((one) => one[key])), digits)
     return {
       load: name,
+      inflight,
       acksPerS: of('acksPerS', 0),
       p50Ms: of('p50Ms', 2),
       p99Ms: of('p99Ms', 2),
       serverCpuUs: of('serverCpuUs', 1),
-      failed: failed.get(name) ?? 0,
+      failed: all.reduce((sum, { errors }) => sum + errors, 0),
     }
   })
-  return { rows, failover }
 }
 
 async function loadsOf(
@@ -171,6 +197,11 @@ function publisherIn(session: BenchSession, topics: readonly string[]): Publishe
   }
 }
 
+function roundRobin(publishers: readonly Publisher[]): Publisher {
+  let next = 0
+  return { publish: (body) => publishers[next++ % publishers.length]!.publish(body) }
+}
+
 export const scaleCommand = measurement(
   'scale',
   'what a publish costs with many topics, and with many members, and what the death of a node does then; on a cluster of its own',
@@ -178,13 +209,13 @@ export const scaleCommand = measurement(
     y
       .option('many', number(100_000, 'topics'))
       .option('members', number(10_000, 'members of one topic'))
-      .option('inflight', number(512, 'publishes outstanding'))
+      .option('inflight', inflights('512,1'))
       .options(timing),
   async (target, argv) => {
     const { rows, failover } = await benchScale(target, {
       topics: value(argv, 'many'),
       members: value(argv, 'members'),
-      inflight: value(argv, 'inflight'),
+      inflight: inflightOf(argv),
       ...timingOf(argv),
     })
     return {
@@ -192,8 +223,16 @@ export const scaleCommand = measurement(
       clean: [...rows, failover].every((it) => (it?.failed ?? 0) === 0),
       show: () => {
         printTable(
-          ['', 'acks/s', 'p50 ms', 'p99 ms', 'server µs/publish', 'failed'],
-          rows.map((r) => [r.load, r.acksPerS, r.p50Ms, r.p99Ms, r.serverCpuUs, r.failed]),
+          ['', 'in flight', 'acks/s', 'p50 ms', 'p99 ms', 'server µs/publish', 'failed'],
+          rows.map((r) => [
+            r.load,
+            r.inflight,
+            r.acksPerS,
+            r.p50Ms,
+            r.p99Ms,
+            r.serverCpuUs,
+            r.failed,
+          ]),
         )
         if (failover === null) return
         const { published, failed, p50Ms, p99Ms, longestMs, byTimeout } = failover
