@@ -92,7 +92,7 @@ export class LocalNode {
       },
       logFile,
       isAllowed: () => this.#words()?.test(this.lastWords()) === true,
-      isSupervised: () => this.#supervised.some((words) => words.test(this.lastWords())),
+      isSupervised: () => this.#isSupervised(),
     })
   }
 
@@ -178,6 +178,14 @@ export class LocalNode {
     await this.process.close()
     this.disk?.close()
     await this.clientProxy.close()
+  }
+
+  /** A fault that expects this end must see it, and starts the node again by itself. */
+  #isSupervised(): boolean {
+    const said = this.lastWords()
+    return (
+      this.#meanwhile?.test(said) !== true && this.#supervised.some((words) => words.test(said))
+    )
   }
 
   #words(): RegExp | undefined {

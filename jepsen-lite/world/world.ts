@@ -50,7 +50,7 @@ export interface World {
   /**
    * From now on the node may end by itself, if its words match; undefined: no longer. Everything else
    * stays a finding. `out`: for the rest of the run, and a node that ends so is out. `again`: for the
-   * rest of the run, and it is started again, as a supervisor does it.
+   * rest of the run, and it is started again, as a supervisor does it, unless the fault in force allows that end, too.
    */
   allowEnd(node: string, words: RegExp | undefined, then?: AfterEnd): void
   /** The node is out from now on. */

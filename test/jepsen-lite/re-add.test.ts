@@ -188,3 +188,15 @@ test('another node of the same name and log has another life, and answers only f
   await one.close()
   await two.close()
 })
+
+test('a node that was damaged before is started again, unless a fault waits for its end', async () => {
+  const node = await nodeAt('console.log("EIO"); process.exit(70)', '127.0.0.1:9')
+  const log = join(folder, 'n1.log')
+  writeFileSync(log, '')
+  node.allowEnd(/EIO/, 'again')
+  node.process.start()
+  await expect.poll(() => readFileSync(log, 'utf8'), { timeout: 15_000 }).toMatch('EIO\nEIO')
+  node.allowEnd(/EIO/, 'restart')
+  await expect.poll(() => node.end?.how, { timeout: 15_000 }).toBe('exit code 70')
+  await node.close()
+})
