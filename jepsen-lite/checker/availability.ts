@@ -152,6 +152,8 @@ function availabilityWindows(history: History, options: CheckOptions): Window[] 
   return windows
 }
 
+/** The right answer to all but one of those who want a unique name. It takes the owner of the name and its majority. */
+const nameTaken = '409 duplicate'
 const slicesPerWindow = 5
 /** Operations named per slice. */
 const maxOpsPerSlice = 4
@@ -178,7 +180,7 @@ function sliced(
   for (const { invoke, complete, outcome } of operations) {
     if (!complete) continue
     const slice = at(complete.time)
-    if (outcome === 'ok') slice.ok = true
+    if (outcome === 'ok' || complete.error?.startsWith(nameTaken) === true) slice.ok = true
     else if (slice.ops.length < maxOpsPerSlice) slice.ops.push(invoke.index)
     for (let time = invoke.time; time < complete.time; time += length) at(time)
   }

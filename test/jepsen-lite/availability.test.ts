@@ -16,10 +16,14 @@ const strict = { minAvailability: 0.95, availabilityWindow: 10_000_000 }
 const half = Array.from({ length: 10 }, (_, i) =>
   publish(`a.${i}`, i % 2 === 0 ? i : 'info'),
 ).flat()
+const halfRefused = (error: string): Line[] =>
+  half.map((line) => (line.type === 'info' ? { ...line, type: 'fail', error } : line))
 const two = ['unavailable', 'unavailable']
 table(availability, [
   ['all is well', Array.from({ length: 10 }, (_, i) => publish(`a.${i}`, i)).flat(), [], strict],
   ['half fails', half, two, strict],
+  ['half want a name that is taken', halfRefused('409 duplicate credential'), [], strict],
+  ['half are refused otherwise', halfRefused('409 must attach first'), two, strict],
   ['a majority is hit', [nemesis('start', 'x', { scope: 'all' }), ...half], [], strict],
   ['a minority is hit', [nemesis('start', 'x', { scope: 'minority' }), ...half], two, strict],
   ['only clients are hit', [nemesis('start', 'x', { scope: 'client' }), ...half], two, strict],
