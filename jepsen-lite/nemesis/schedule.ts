@@ -107,7 +107,10 @@ export class Schedule {
     this.#inForce = `${name} ${targets.join(', ')}`
     await fault.carryOut?.()
     const end = Math.min(until, performance.now() + prng.between(...faultMs))
-    await this.#watch(name, fault, end)
+    // Some faults hit by chance, or only when clients do the right thing. One that has hit nothing yet stays for longer.
+    const latest = optional === true ? end : Math.min(until, end + faultMs[1])
+    await this.#watch(name, fault, latest)
+    await sleep(end - performance.now())
     const complaint = await fault.complaint?.()
     if (complaint) recordComplaint(this.#options.history, name, complaint)
     await fault.stop()
@@ -143,6 +146,7 @@ export class Schedule {
     return Math.round(performance.now() - from)
   }
 
+  /** Waits for the effect of a fault, until `end` at most. */
   async #watch(name: string, fault: Fault, end: number): Promise<void> {
     let what = await fault.effect()
     while (what === undefined && performance.now() < end) {
@@ -150,7 +154,6 @@ export class Schedule {
       what = await fault.effect()
     }
     if (what !== undefined) this.#log('effect', name, { what })
-    await sleep(end - performance.now())
   }
 
   #log(f: string, key: string, value: object = {}): void {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { faultBands } from '../../jepsen-lite/checker/fault-bands.ts'
 import { HistoryWriter } from '../../jepsen-lite/history.ts'
 import type { Complaint, Fault, Nemesis } from '../../jepsen-lite/nemesis/nemesis.ts'
@@ -146,7 +146,7 @@ function bare(name: string, more: Partial<Nemesis> = {}, fault: Partial<Fault> =
 
 async function played(chosen: readonly Nemesis[], ms: number): Promise<HistoryWriter> {
   const history = new HistoryWriter()
-  const pace = { quietMs: 1, faultMs: [5, 6], restMs: [1, 2], stepMs: 1 } as const
+  const pace = { quietMs: 1, faultMs: [6, 6], restMs: [1, 1], stepMs: 1 } as const
   const [world, prng] = [new ToyWorld(3), new Prng(7)]
   await new Schedule({ world, nemeses: chosen, history, prng, ...pace }).run(performance.now() + ms)
   return history
@@ -210,3 +210,19 @@ test('that holds for the last fault of a run, too', async () => {
     ['start', 'effect', 'stop', 'recovered', 'heal'],
   ])
 })
+
+test.for([
+  { optional: false, facts: ['start', 'effect', 'stop'] },
+  { optional: true, facts: ['start', 'stop', 'recovered'] },
+])(
+  'a fault stays until it has hit, unless it is optional: $optional',
+  async ({ optional, facts }) => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+    const hitsAt = performance.now() + 10 // its length is 6 ms
+    const effect = async () => (performance.now() >= hitsAt ? 'hit' : undefined)
+    const playing = played([bare('late', {}, { effect, optional })], 50)
+    await vi.runAllTimersAsync()
+    expect((await playing).ops.slice(0, 3).map(({ f }) => f)).toEqual(facts)
+  },
+)
