@@ -312,6 +312,11 @@ export function refuseNewer(what: string, found: number | undefined, reads: numb
   if (found !== undefined && found > reads) throw new NewerFormat(what, found, reads)
 }
 
+/** True if the disk has failed a write or a sync. Nobody knows what it holds then, so the node must stop (P11). */
+export function isDiskFailure(error: unknown): boolean {
+  return error instanceof Error && (error as NodeJS.ErrnoException).code === 'EIO'
+}
+
 /** True if a write failed because the disk is full. LevelDB says so only in the text of a cause. */
 export function isNoSpace(error: unknown): boolean {
   for (let at = error; at instanceof Error; at = at.cause) {

@@ -1,5 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import { isDiskFailure } from '../errors.ts'
 import type { Cancel } from '../ports.ts'
 import { readIfThere, writeDurably } from './durable-file.ts'
 import { accessKeys } from './secrets.ts'
@@ -139,15 +140,17 @@ export class ClusterSecrets {
   readonly #first: Uint8Array
   readonly #path: string
   readonly #clusterName: string
+  readonly #fatal: (error: Error) => void
   readonly #keys = new Map<string, AccessKeys>()
   readonly #endListeners = new Set<() => void>()
   #versions: readonly SecretVersion[]
 
-  /** `first`: the secret that the cluster was founded with. `data`: the data folder. */
-  constructor(first: Uint8Array, data: string, clusterName: string) {
+  /** `first`: the secret that the cluster was founded with. `data`: the data folder. `fatal` ends the node. */
+  constructor(first: Uint8Array, data: string, clusterName: string, fatal: (error: Error) => void) {
     this.#first = first
     this.#path = join(data, secretsFile)
     this.#clusterName = clusterName
+    this.#fatal = fatal
     this.#versions = storedVersions(data) ?? [firstVersion(first)]
   }
 
@@ -229,7 +232,14 @@ export class ClusterSecrets {
   #save(versions: readonly SecretVersion[]): void {
     const text = writeBundle({ first: this.#first, versions })
     if (Buffer.compare(text, this.bundle()) === 0) return
-    writeDurably(this.#path, text)
+    try {
+      writeDurably(this.#path, text)
+    } catch (cause) {
+      // The file may hold the new secrets already, while this node would go on with the old ones.
+      if (isDiskFailure(cause))
+        this.#fatal(new Error('the disk has failed to save the secrets', { cause }))
+      throw cause
+    }
     const before = this.accepted.map(secretId)
     this.#versions = versions
     const accepted = this.accepted.map(secretId)

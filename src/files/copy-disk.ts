@@ -1,3 +1,4 @@
+import { isDiskFailure } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import { Places } from './places.ts'
@@ -167,7 +168,7 @@ export class CopyDisk {
     try {
       return await work()
     } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).code === 'EIO')
+      if (isDiskFailure(cause))
         this.#deps?.fatal(new Error('EIO: the disk has failed to write a file', { cause }))
       throw cause
     }

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { isDiskFailure } from '../errors.ts'
 import { IdCipher } from '../ids/cipher.ts'
 import { IdMint, isMintRefusal } from '../ids/id-mint.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -14,6 +15,13 @@ import {
   writeDurably,
 } from '../config/durable-file.ts'
 
+export interface MintDeps {
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Ends the node. */
+  readonly fatal: (error: Error) => void
+}
+
 /**
  * Mints the ids of this node. Their ceiling is on disk before they are used (P7). Only the first id of a run waits
  * for that. Later ceilings are saved in the background, and meanwhile the time in ids stays behind the clock.
@@ -23,6 +31,7 @@ export class Mint {
   readonly #ids: IdMint
   readonly #clock: Clock
   readonly #logger: Logger
+  readonly #fatal: MintDeps['fatal']
   readonly #path: string
   /** The last one that this run has saved. 0: none. */
   #ceiling = 0
@@ -35,11 +44,12 @@ export class Mint {
     folder: string,
     machine: NodeIndex,
     idKey: Uint8Array,
-    { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+    { clock, logger, fatal }: MintDeps,
   ) {
     this.#path = join(folder, 'snowflake-ceiling')
     this.#clock = clock
     this.#logger = logger
+    this.#fatal = fatal
     const saved = readIfThere(this.#path)
     // As long as a ceiling will be, so that there is space for one when the disk is full.
     if (saved === undefined) writeDurably(this.#path, '0'.repeat(String(clock.now()).length))
@@ -88,17 +98,24 @@ export class Mint {
   #renew(nowMs: number): void {
     const ceiling = this.#snowflake.ceilingToSave(nowMs)
     if (ceiling === null) return // there is enough room
-    if (this.#ceiling === 0) {
-      // The first id must follow the clock: a folder that was restored knows no earlier ceiling.
-      overwriteDurably(this.#path, String(ceiling))
-      return this.#reserve(ceiling)
-    }
+    if (this.#ceiling === 0) return this.#saveFirst(ceiling)
     this.#saving = overwriteInBackground(this.#path, String(ceiling))
       .then(
         () => this.#reserve(ceiling),
         (error: unknown) => this.#failed(error),
       )
       .finally(() => (this.#saving = null))
+  }
+
+  /** The first id must follow the clock: a folder that was restored knows no earlier ceiling. */
+  #saveFirst(ceiling: number): void {
+    try {
+      overwriteDurably(this.#path, String(ceiling))
+    } catch (error) {
+      this.#failed(error)
+      throw error
+    }
+    this.#reserve(ceiling)
   }
 
   #reserve(ceiling: number): void {
@@ -108,6 +125,10 @@ export class Mint {
   }
 
   #failed(error: unknown): void {
+    if (isDiskFailure(error))
+      return this.#fatal(
+        new Error('the disk has failed to save the ceiling of ids', { cause: error }),
+      )
     const says = 'the ceiling of ids cannot be saved: it is tried again with the next id'
     if (!this.#hasFailed) this.#logger.warn({ error: String(error) }, says)
     this.#hasFailed = true

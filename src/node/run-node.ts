@@ -216,7 +216,9 @@ export class NodeRun {
     const first = readSecret(secret)
     checkSettingsFiles(this.config.options)
     this.#keys = lastingKeys(first, name, profile)
-    this.#secrets = new ClusterSecrets(first, this.config.self.data, name)
+    this.#secrets = new ClusterSecrets(first, this.config.self.data, name, (error) =>
+      this.#fatal(error),
+    )
     this.#certificates = certificatesOf(this.config.options, {
       ...this.#system,
       logger: this.#log,

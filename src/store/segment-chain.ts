@@ -1,4 +1,5 @@
 import { assert } from '../assert.ts'
+import { isDiskFailure } from '../errors.ts'
 import type { Disk, DiskFile, Done } from './disk.ts'
 import { writeSynced } from './disk.ts'
 import { fillerBytes } from './record.ts'
@@ -28,6 +29,8 @@ export class SegmentChain {
   readonly #segmentBytes: number
   readonly #segments: Segment[]
   #next: Promise<DiskFile> | null = null
+  /** The disk has failed to allocate `#next`. */
+  #failure: Error | null = null
   /** Somebody waits for `#next`. */
   #hurry = new AbortController()
   /** Size of the segment that is written to, bytes. 0 before the first `roll`. */
@@ -86,7 +89,7 @@ export class SegmentChain {
       file.sync((failed) => {
         if (failed === null) this.#offset += bytes.length
         if (this.#offset > this.#size / 2) this.#prepare()
-        done(failed)
+        done(failed ?? this.#failure)
       })
     })
   }
@@ -135,13 +138,16 @@ export class SegmentChain {
     for (const { file } of this.#segments) await file.close()
   }
 
-  /** Allocates the next segment before it is needed. If that fails, `roll` reports the error. */
+  /**
+   * Allocates the next segment before it is needed. If that fails, `roll` reports the error. That may be days
+   * later, so a failure of the disk itself is reported by the next `append` (P11).
+   */
   #prepare(): void {
     if (this.#next !== null) return
     this.#hurry = new AbortController()
     this.#next = this.#allocate(this.current.number + 1)
-    this.#next.catch(() => {
-      // The error is not lost: `roll` waits for the same promise, and nothing else needs it.
+    this.#next.catch((error: Error) => {
+      if (isDiskFailure(error)) this.#failure = error
     })
   }
 

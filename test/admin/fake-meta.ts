@@ -75,7 +75,7 @@ export function administrationOf(
     meta,
     config: { cluster, options: { ...defaultOptions(), ...options } },
     clusterId: 'c1',
-    secrets: new ClusterSecrets(secret, '/nowhere', 'c'),
+    secrets: new ClusterSecrets(secret, '/nowhere', 'c', () => {}),
     missing: () => [],
     reports: () => settledReports(meta.state()),
     clock: { now: () => Date.now(), monotonic: () => performance.now() },

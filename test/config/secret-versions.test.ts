@@ -21,7 +21,7 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true }))
 
 const first = new Uint8Array(32).fill(1)
-const open = () => new ClusterSecrets(first, dir, 'c')
+const open = () => new ClusterSecrets(first, dir, 'c', () => {})
 const peerKey = (secret: Uint8Array) => accessKeys(secret, 'c').peerKey
 
 const someVersions = fc.array(
@@ -82,7 +82,7 @@ test('a change is on disk, and the old secret opens less and less', () => {
 
 test('listeners hear once of a secret that ends, here or at another node', () => {
   const secrets = open()
-  const other = new ClusterSecrets(first, mkdtempSync(join(dir, 'other')), 'c')
+  const other = new ClusterSecrets(first, mkdtempSync(join(dir, 'other')), 'c', () => {})
   const heard: number[] = []
   const cancel = secrets.onEnd(() => heard.push(secrets.peerKeys().length))
   secrets.rotate(0, 0)

@@ -16,7 +16,8 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true }))
 
 const clock = { now: () => now, monotonic: () => 0 }
-const open = (logger = silentLogger) => new Mint(dir, 1, new Uint8Array(16), { clock, logger })
+const open = (logger = silentLogger) =>
+  new Mint(dir, 1, new Uint8Array(16), { clock, logger, fatal: () => {} })
 const saved = (): number => Number(readFileSync(join(dir, 'snowflake-ceiling'), 'utf8'))
 const timeOf = (session: string): number => {
   const id = session.split('').reduce((sum, digit) => sum * 36n + BigInt(parseInt(digit, 36)), 0n)

@@ -25,7 +25,7 @@ class Scene {
     for (const node of all) {
       this.up.add(node)
       const data = mkdtempSync(join(dir, 'n'))
-      const secrets = new ClusterSecrets(first, data, 'c')
+      const secrets = new ClusterSecrets(first, data, 'c', () => {})
       const linked = () => all.filter((it) => it !== node && this.#isLinked(node, it))
       const spread = new SecretSpread({
         secrets,
