@@ -209,7 +209,7 @@ export const scaleCommand = measurement(
     y
       .option('many', number(100_000, 'topics'))
       .option('members', number(10_000, 'members of one topic'))
-      .option('inflight', inflights('512,1'))
+      .option('inflight', inflights('1,512'))
       .options(timing),
   async (target, argv) => {
     const { rows, failover } = await benchScale(target, {
