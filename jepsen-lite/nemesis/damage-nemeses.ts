@@ -84,7 +84,8 @@ async function damaged(
 }
 
 async function servesBy(world: World, node: string, deadline: number): Promise<boolean> {
-  while (performance.now() < deadline) {
+  // Another fault may have ended it, and starts it again only when that fault is over.
+  while (performance.now() < deadline && world.endOf(node) === undefined) {
     if (await world.isReady(node)) return true
     await sleep(100)
   }

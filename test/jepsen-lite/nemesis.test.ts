@@ -222,7 +222,7 @@ test.for([
     const hitsAt = performance.now() + 10 // its length is 6 ms
     const effect = async () => (performance.now() >= hitsAt ? 'hit' : undefined)
     const playing = played([bare('late', {}, { effect, optional })], 50)
-    await vi.runAllTimersAsync()
+    await vi.advanceTimersByTimeAsync(100)
     expect((await playing).ops.slice(0, 3).map(({ f }) => f)).toEqual(facts)
   },
 )
