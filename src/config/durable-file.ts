@@ -23,7 +23,7 @@ export function writeDurably(path: string, content: string | Uint8Array): void {
     writeFileSync(file, content)
     fsyncSync(file)
   } catch (error) {
-    rmSync(draft, { force: true }) // it may hold a secret, or the last room on a disk
+    removeDraft(draft)
     throw error
   } finally {
     closeSync(file)
@@ -64,9 +64,18 @@ export async function overwriteInBackground(path: string, content: string): Prom
     await rename(draft, path)
     await syncFile(dirname(path), 'r')
   } catch (error) {
-    await rm(draft, { force: true })
+    await rm(draft, { force: true }).catch(() => undefined) // as in removeDraft
     if (!isNoSpace(error) || (await readFile(path, 'utf8')).length !== content.length) throw error
     await syncFile(path, 'r+', content)
+  }
+}
+
+/** It may hold a secret, or the last room on a disk. */
+function removeDraft(draft: string): void {
+  try {
+    rmSync(draft, { force: true })
+  } catch {
+    // A disk that has failed is often read-only afterwards. The caller must get that first error (P11).
   }
 }
 

@@ -59,8 +59,8 @@ export class Copies {
    */
   async place(path: string, file: FileId): Promise<void> {
     const folder = this.#folder(file)
-    const made = await mkdir(folder, { recursive: true, mode: 0o700 })
-    await rename(path, this.#path(file))
+    const made = await this.disk.orStop(() => mkdir(folder, { recursive: true, mode: 0o700 }))
+    await this.disk.orStop(() => rename(path, this.#path(file)))
     this.#partitions.add(this.#partitionOf(file))
     this.#placed++
     for (const changed of [this.#path(file), folder, ...(made === undefined ? [] : [this.#root])]) {

@@ -160,11 +160,11 @@ export class CopyDisk {
 
   /** Does some writing or syncing when there is a place. */
   run<T>(work: () => Promise<T>): Promise<T> {
-    return this.#turns.run(() => this.#orStop(work))
+    return this.#turns.run(() => this.orStop(work))
   }
 
   /** After a failed write or sync a copy may look whole although the disk lacks it (P11). A full disk costs only that copy. */
-  async #orStop<T>(work: () => Promise<T>): Promise<T> {
+  async orStop<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work()
     } catch (cause) {
@@ -183,7 +183,7 @@ export class CopyDisk {
       const wait = waitForTurn(self, clock.now())
       if (wait > 0) await rested(wait)
       const began = clock.monotonic()
-      await this.#orStop(work)
+      await this.orStop(work)
       const took = clock.monotonic() - began
       if (bytes === this.#sharedPieceBytes) this.#sharedPieceBytes = sizeAfter(bytes, took)
       const rest = restAfter(bytes, took, this.#pieces.waiting)

@@ -47,7 +47,7 @@ export class CopyWriter {
    * which then need not be computed here.
    */
   static async create(path: string, disk: CopyDisk, known: Known): Promise<CopyWriter> {
-    return new CopyWriter(path, await open(path, 'wx', 0o600), disk, known)
+    return new CopyWriter(path, await disk.orStop(() => open(path, 'wx', 0o600)), disk, known)
   }
 
   /** Never change `chunk` afterwards: it is written later. */
@@ -72,7 +72,7 @@ export class CopyWriter {
     this.#waiting.push(encodeFoot(foot))
     await this.#flush()
     await this.#sync
-    await this.#handle.close()
+    await this.#disk.orStop(() => this.#handle.close()) // NFS reports failed writes only now
     return foot
   }
 

@@ -129,8 +129,8 @@ export class NodeDisk implements Disk {
       }
       await handle.sync()
     } catch (error) {
-      await handle.close()
-      await this.remove(name) // others may need the space that it took
+      // Others may need the space that it took. On a disk that has failed this may fail too, and the first error counts (P11).
+      await Promise.allSettled([handle.close(), this.remove(name)])
       throw error
     }
     await handle.close()
