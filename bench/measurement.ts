@@ -27,7 +27,7 @@ const bounds = {
   messages: [1_000, 10_000_000],
   'aged-messages': [1, 100_000],
   'per-topic': [1, 1_000_000],
-  many: [99, 200_000],
+  many: [99, 200_000], // each session of `scale` needs a topic
   members: [1, 50_000],
   every: [1_000, 10_000_000],
   rest: [0, 600],

@@ -82,7 +82,7 @@ export async function benchScale(
     rows.push(...(await inTurns(target, loads, inflight, settings)))
   await pause(settleMs)
   const nodes = target.urls.length
-  const staying = talkers.filter(({ topics }, i) => i % nodes !== nodes - 1 && topics.length > 0)
+  const staying = talkers.filter((_, i) => i % nodes !== nodes - 1)
   if (nodes >= 3) say('  killing a node')
   const failover = nodes >= 3 ? await failOverAtScale(target, staying) : null
   for (const session of sessions) session.destroy()
