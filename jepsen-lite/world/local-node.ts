@@ -56,7 +56,8 @@ export class LocalNode {
   readonly #supervised: RegExp[] = []
   /** While a fault lasts it may end with these, too. */
   #meanwhile: RegExp | undefined
-  #isForGood = false
+  /** With one of these it stays out. */
+  readonly #forGood: RegExp[] = []
   readonly #life: number
 
   constructor(options: LocalNodeOptions) {
@@ -125,13 +126,14 @@ export class LocalNode {
 
   /** It ended as it was allowed to, for good. */
   get isLost(): boolean {
-    return this.#isForGood && this.process.lastEnd !== undefined && !this.process.isRunning
+    if (this.process.lastEnd === undefined || this.process.isRunning) return false
+    return this.#forGood.some((words) => new RegExp(words, 'i').test(this.lastWords()))
   }
 
   /** See `World.allowEnd`. */
   allowEnd(words: RegExp | undefined, then: AfterEnd): void {
     if (words && then !== 'restart') {
-      if (then === 'out') this.#isForGood = true
+      if (then === 'out') this.#forGood.push(words)
       else this.#supervised.push(words)
       this.#always.push(words)
     } else this.#meanwhile = words

@@ -200,3 +200,16 @@ test('a node that was damaged before is started again, unless a fault waits for 
   await expect.poll(() => node.end?.how, { timeout: 15_000 }).toBe('exit code 70')
   await node.close()
 })
+
+test.for([
+  { says: 'Damaged', isLost: true },
+  { says: 'EIO', isLost: false },
+])('a node that was damaged is out only if it ends for that: $says', async ({ says, isLost }) => {
+  const node = await nodeAt(`console.log('${says}'); process.exit(1)`, '127.0.0.1:9')
+  node.allowEnd(/damaged/, 'out')
+  node.allowEnd(/EIO/, 'restart')
+  await comeBack(node)
+  expect(node.isLost).toBe(isLost)
+  await node.close()
+  rmSync(join(folder, 'n1.log'))
+})
