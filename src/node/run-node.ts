@@ -1,4 +1,5 @@
 import { dirname, join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { openAdminHttp } from '../admin/admin-http.ts'
 import type { AdminHttp } from '../admin/admin-http.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -29,6 +30,10 @@ import type { RealSystem } from './system.ts'
 import type { Logger } from '../ports.ts'
 import { packageFolder, packageVersion } from './version.ts'
 
+/** How long a node without much data may take until it is ready, ms, and how often that is looked at. */
+export const readyDeadlineMs = 60_000
+const readyLookMs = 15
+
 /**
  * One process with one node. It runs the start plan, waits for a signal, and runs the stop plan.
  * Only the lifecycle ends the process.
@@ -54,6 +59,7 @@ export class NodeRun {
   #spans: PublishSpans | null = null
   #memory: IdleMemory | undefined
   #beside: DataNodeBeside | undefined
+  #isClosed = false
 
   /** `isBeside`: a data node on this machine has started this edge, and stops it. */
   constructor(
@@ -96,6 +102,16 @@ export class NodeRun {
       throw error
     }
     this.#summary(Math.round(performance.now() - began))
+  }
+
+  /** Call it after `start`. False: the node has closed, or is not ready after `deadlineMs`. */
+  async untilReady(deadlineMs = readyDeadlineMs): Promise<boolean> {
+    const end = performance.now() + deadlineMs
+    while (!this.#isClosed && performance.now() < end) {
+      if (this.#node!.facts.ready().ready) return true
+      await pause(readyLookMs)
+    }
+    return false
   }
 
   /** Closes what is open, without a drain. It is for a node that has failed in a process that goes on. */
@@ -152,6 +168,7 @@ export class NodeRun {
         says: 'sessions, links and stores closed, the log flushed',
         deadlineMs: 10_000,
         run: async () => {
+          this.#isClosed = true
           this.#space?.close() // from here on no write waits for space
           this.#memory?.close()
           await this.#node?.close()

@@ -6,7 +6,7 @@ import { nodeConfig, noOverrides, resolveCluster } from '../config/config.ts'
 import { freePorts } from './free-ports.ts'
 import { exitForced } from './lifecycle.ts'
 import { FlotillaNode } from './node.ts'
-import { NodeRun } from './run-node.ts'
+import { NodeRun, readyDeadlineMs } from './run-node.ts'
 import type { RunningNode } from './running-node.ts'
 
 /** Everything may be left out. Addresses are `host:port`. */
@@ -37,9 +37,7 @@ export interface EmbeddedNode {
   close(): Promise<void>
 }
 
-/** How long a node without much data may take until it is ready, ms, and how often that is looked at. */
-const readyMs = 60_000
-const lookMs = 10
+const maxPortTries = 5
 
 /**
  * Starts a node for a test, or inside another program. It is of the profile `development`: anybody who reaches its
@@ -55,12 +53,34 @@ export async function startNode(options: EmbeddedOptions = {}): Promise<Embedded
   })
 }
 
+/** Another program may take a free port before the node listens there. Then it tries others. */
 async function startIn(
   data: string,
   options: EmbeddedOptions,
   remove: () => void,
 ): Promise<EmbeddedNode> {
-  const ports = await freePorts(4, '127.0.0.1')
+  for (let tries = 1; ; tries++) {
+    const ports = await freePorts(4, '127.0.0.1')
+    try {
+      return await startOn(ports, data, options, remove)
+    } catch (error) {
+      if (tries === maxPortTries || !isTaken(ports, error)) throw error
+    }
+  }
+}
+
+function isTaken(ports: readonly number[], error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  const { code, port = 0 } = error as { code?: string; port?: number }
+  return code === 'EADDRINUSE' ? ports.includes(port) : isTaken(ports, error.cause)
+}
+
+async function startOn(
+  ports: readonly number[],
+  data: string,
+  options: EmbeddedOptions,
+  remove: () => void,
+): Promise<EmbeddedNode> {
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
   const [client, api, admin, peer] = addresses as [string, string, string, string]
   const seed = { name: 'n1', data: resolve(data), client, api, admin, peer }
@@ -94,14 +114,12 @@ async function startIn(
   )
   const started: Promise<void> = run.start()
   await started
-  const isReady = await comesTrue(
-    () => exitCode !== undefined || node?.facts.ready().ready === true,
-  )
+  const isReady = await run.untilReady()
   if (exitCode !== undefined)
     throw new Error(`the node ended with code ${await ended} as it started`)
   if (!isReady) {
     await run.close()
-    throw new Error(`the node was not ready within ${readyMs} ms`)
+    throw new Error(`the node was not ready within ${readyDeadlineMs} ms`)
   }
   let closing: Promise<void> | undefined
   const close = async (): Promise<void> => {
@@ -137,14 +155,4 @@ async function appKeyOf({ people }: RunningNode, as: string): Promise<string> {
   const made = await people.apps.create(request, 'operator')
   if (made.ok) return made.value.key
   throw new Error(made.says)
-}
-
-/** False if it does not within `readyMs`. */
-async function comesTrue(check: () => boolean): Promise<boolean> {
-  const until = performance.now() + readyMs
-  while (!check()) {
-    if (performance.now() > until) return false
-    await new Promise((done) => setTimeout(done, lookMs))
-  }
-  return true
 }

@@ -1,4 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
@@ -276,4 +278,30 @@ test('a node that does not get ready is closed', async () => {
   })
   await expect(startNode({ data }).finally(() => vi.restoreAllMocks())).rejects.toThrow('not ready')
   await startsAgain(data)
+})
+
+test.for(['client', 'api', 'admin', 'peer'] as const)(
+  'if its free %s port is taken meanwhile, it finds another',
+  async (kind) => {
+    const other = createServer()
+    const start = vi.spyOn(NodeRun.prototype, 'start').mockImplementationOnce(async function (
+      this: NodeRun,
+    ) {
+      await once(
+        other.listen(Number(this.config.self[kind]!.split(':')[1]), '127.0.0.1'),
+        'listening',
+      )
+      start.mockRestore()
+      return this.start()
+    })
+    const node = await startNode().finally(() => other.close())
+    expect((await fetch(`http://${node.client}/route`)).status).toBe(200)
+    await node.close()
+  },
+)
+
+test('a port that was asked for is not exchanged for another', async () => {
+  const first = await startNode()
+  await expect(startNode({ client: first.client })).rejects.toThrow('EADDRINUSE')
+  await first.close()
 })
