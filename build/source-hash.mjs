@@ -1,6 +1,6 @@
 // Names the source by its content, so that a build that is older than the source can be told.
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -11,12 +11,24 @@ const files = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.b
 
 export function sourceHash() {
   const paths = Object.entries(folders).flatMap(([folder, pattern]) =>
-    readdirSync(join(root, folder), { recursive: true })
-      .map((name) => `${folder}/${name}`)
-      .filter((path) => pattern.test(path) && statSync(join(root, path)).isFile()),
+    filesIn(folder).filter((path) => pattern.test(path)),
   )
   const hash = createHash('sha256')
   for (const path of [...files, ...paths.toSorted()])
-    hash.update(`${path}\n`).update(readFileSync(join(root, path)))
+    hash.update(`${path}\n`).update(readFileSync(`${root}/${path}`))
   return hash.digest('hex')
+}
+
+/** True if dist/ was built from this source. */
+export function isBuilt() {
+  const path = join(root, 'dist/source-hash')
+  return existsSync(path) && readFileSync(path, 'utf8') === sourceHash()
+}
+
+function filesIn(folder) {
+  return readdirSync(`${root}/${folder}`, { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`
+    if (entry.isDirectory()) return filesIn(path)
+    return entry.isFile() ? [path] : []
+  })
 }

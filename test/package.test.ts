@@ -12,12 +12,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'esbuild'
 import { afterAll, describe, expect, test } from 'vitest'
+import { isBuilt } from '../build/source-hash.mjs'
 import { faultPoints, plantedBugs } from '../jepsen-lite/planted/fault-points.ts'
 import { TestCluster, until } from './e2e/cluster.ts'
 import { root } from './tidy-scan.ts'
 
-if (spawnSync(process.execPath, [join(root, 'build/is-built.mjs')]).status !== 0)
-  throw new Error('dist/ was not built from this source. First: npm run build')
+if (!isBuilt()) throw new Error('dist/ was not built from this source. First: npm run build')
 
 /** The package as `npm publish` would send it, unpacked beside the installed dependencies. */
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-package-'))

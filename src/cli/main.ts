@@ -1,3 +1,4 @@
+import type { CommandModule } from 'yargs'
 import { hideBin } from 'yargs/helpers'
 import { BrokenInvariant } from '../assert.ts'
 import { ConfigRefused } from '../config/cluster-file.ts'
@@ -6,7 +7,7 @@ import { lastingFault, StepFailed } from '../node/lifecycle.ts'
 import { CommandFailed, exitCodes } from './exit-codes.ts'
 import type { ExitName } from './exit-codes.ts'
 import { endWithReader, say } from './output.ts'
-import { program } from './program.ts'
+import { commandLine } from './command-line.ts'
 
 const bugs = [TypeError, ReferenceError, RangeError, BrokenInvariant]
 
@@ -15,7 +16,7 @@ async function main(): Promise<void> {
   const words = hideBin(process.argv)
   endWithReader(words[0] === 'serve' || words[0] === 'up')
   try {
-    await program(words).parseAsync()
+    await commandLine(words, await commandsFor(words[0])).parseAsync()
   } catch (error) {
     say(`flotilla: ${withCure(error)}`)
     const exit = exitOf(error)
@@ -25,6 +26,13 @@ async function main(): Promise<void> {
     // A pipe takes long output in parts, and the rest would be lost.
     process.stdout.write('', () => process.exit())
   }
+}
+
+/** People wait for a start, so it loads no other commands. */
+async function commandsFor(word: string | undefined): Promise<readonly CommandModule[]> {
+  if (word === 'up') return [(await import('./commands/up.ts')).upCommand as CommandModule]
+  if (word === 'serve') return [(await import('./commands/serve.ts')).serveCommand as CommandModule]
+  return (await import('./program.ts')).commands
 }
 
 function exitOf(error: unknown): ExitName {

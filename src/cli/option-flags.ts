@@ -4,9 +4,9 @@ import { optionNames, optionRow } from '../config/options.ts'
 
 /**
  * All options of the table as flags. Their values stay text, because the table checks the values of
- * all sources.
+ * all sources. `hidden`: the help does not list them.
  */
-export function optionFlags(): Record<string, YargsOptions> {
+export function optionFlags({ hidden = false } = {}): Record<string, YargsOptions> {
   return Object.fromEntries(
     optionNames.map((name) => {
       const row = optionRow(name)
@@ -19,6 +19,7 @@ export function optionFlags(): Record<string, YargsOptions> {
         {
           type: row.type === 'boolean' ? 'boolean' : 'string',
           describe: `${row.says}${unit}${choices}${list} [${String(row.default)}]`,
+          hidden,
           group: 'Options of the node (docs/config.md):',
           ...(row.type === 'boolean' ? {} : { requiresArg: true }),
         } satisfies YargsOptions,

@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { FlotillaClient } from '../client/client.ts'
 import { parseClusterFile } from '../config/cluster-file.ts'
 import { nodeConfig, noOverrides, resolveCluster } from '../config/config.ts'
@@ -11,7 +10,7 @@ import { freePorts } from '../node/free-ports.ts'
 import { withDeadline } from '../node/lifecycle.ts'
 import { FlotillaNode } from '../node/node.ts'
 import { NodeRun } from '../node/run-node.ts'
-import { silentLogger } from '../ports.ts'
+import { openLog } from '../node/log.ts'
 import { AdminClient } from './cluster/admin-client.ts'
 import { endSignals } from './exit-codes.ts'
 import { program } from './program.ts'
@@ -19,11 +18,10 @@ import { program } from './program.ts'
 const names = ['n1', 'n2', 'n3']
 /** With less free space, in sizes of its reserve, a new node takes no message (store/disk-space.ts). */
 const neededReserves = 3
-const lookMs = 20
 
 /**
- * Does in this process what nodes do from their start to the first message: three of them run on free ports of
- * 127.0.0.1, in a temporary folder. Rejects if they cannot, at the latest after `deadlineMs`. Leaves nothing behind
+ * Does in this process what nodes do from their start to the first message, and when a node is lost: three of them run on
+ * free ports of 127.0.0.1, in a temporary folder. Rejects if they cannot, at the latest after `deadlineMs`. Leaves nothing behind
  * in either case, nor if a signal ends the process.
  */
 export async function rehearseStart(deadlineMs = 30_000): Promise<void> {
@@ -58,8 +56,26 @@ function checkSpace(dir: string, reserveBytes: number): void {
 
 async function play(runs: readonly NodeRun[], readyMs: number): Promise<void> {
   for (const run of runs) await run.start()
-  for (const run of runs) await untilReady(run.config.self.admin, readyMs)
-  await sendMessage(runs[0]!.config.self.client)
+  for (const run of runs) {
+    if (!(await run.untilReady(readyMs)))
+      throw new Error(`a node was not ready within ${readyMs} ms`)
+  }
+  const addresses = [runs[0]!.config.self.client]
+  const client = new FlotillaClient({ addresses, apiKey: stockApiKey })
+  try {
+    await client.connect()
+    await client.createAccount({ login: 'rehearsal', password: randomUUID() })
+    const { subscription } = await client.createGroup({ fn: 'Rehearsal' })
+    if (subscription === null) throw new Error('the nodes made no group')
+    const { topic } = subscription
+    await sendMessage(client, topic)
+    const { actual } = await new AdminClient(runs[0]!.config.self.admin).locate(topic)
+    // Not the first node, to which the client is connected.
+    await runs[Math.max(1, names.indexOf(actual ?? ''))]!.close()
+    await sendMessage(client, topic)
+  } finally {
+    client.close()
+  }
 }
 
 async function nodesIn(dir: string): Promise<NodeRun[]> {
@@ -78,29 +94,12 @@ async function nodesIn(dir: string): Promise<NodeRun[]> {
         nodeConfig(cluster, name, path),
         (config, deps) => FlotillaNode.start(config, deps),
         noProcess,
-        silentLogger,
+        openLog({ level: 'info', fields: { name }, to: { write: () => undefined } }),
       ),
   )
 }
 
-async function untilReady(address: string, readyMs: number): Promise<void> {
-  const admin = new AdminClient(address, readyMs)
-  const end = performance.now() + readyMs
-  while (!(await admin.ready()).ready) {
-    if (performance.now() > end) throw new Error(`a node was not ready within ${readyMs} ms`)
-    await pause(lookMs)
-  }
-}
-
-async function sendMessage(address: string): Promise<void> {
-  const client = new FlotillaClient({ addresses: [address], apiKey: stockApiKey })
-  try {
-    await client.connect()
-    await client.createAccount({ login: 'rehearsal', password: randomUUID() })
-    const { subscription } = await client.createGroup({ fn: 'Rehearsal' })
-    const sent = subscription === null ? null : await client.publish(subscription.topic, 'hello')
-    if (sent?.kind !== 'ok') throw new Error('the nodes took no message')
-  } finally {
-    client.close()
-  }
+async function sendMessage(client: FlotillaClient, topic: string): Promise<void> {
+  const sent = await client.publish(topic, 'hello')
+  if (sent.kind !== 'ok') throw new Error('the nodes took no message')
 }

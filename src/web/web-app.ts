@@ -46,7 +46,7 @@ export interface SignIn {
 /** Serves the chat page at `/` of the client address. No routes if the page was not built. */
 export function webAppRoutes(deps: WebAppDeps): HttpRoute[] {
   if (!existsSync(deps.folder)) return []
-  const files = fileServer(deps.folder)
+  let files: Serve | undefined // it lists the folder, for which no start should wait
   const methods = ['GET', 'HEAD']
   return [
     {
@@ -54,7 +54,7 @@ export function webAppRoutes(deps: WebAppDeps): HttpRoute[] {
       methods,
       needsKey: false,
       holdsFile: true,
-      handle: (call) => servePage(call, files, deps),
+      handle: (call) => servePage(call, (files ??= fileServer(deps.folder)), deps),
     },
     {
       path: '/cluster.js',

@@ -19,7 +19,8 @@ export interface Exit {
 /** The program with which `serve` is started. */
 export const ownProgram = join(packageFolder(), 'dist/src/cli/flotilla.cjs')
 
-const pollMs = 50
+/** Where a node says that it is ready. To ask it again and again would slow its start. */
+const readyFd = 3
 const tailBytes = 4_096
 
 /** One node of a cluster on this machine. `serve` runs it in a process of its own. */
@@ -34,6 +35,8 @@ export class NodeProcess {
   readonly #edges: number
   readonly #pidFile: string
   #child: ChildProcess | undefined
+  /** Resolves when the latest process has become ready, or has ended. */
+  #started: Promise<unknown> = Promise.resolve()
   #exit: Promise<Exit> = Promise.resolve({ code: 0, signal: null })
 
   /** `place`: among the nodes, from 0. `edges`: processes that take its clients. 0: as the cluster file says. */
@@ -76,9 +79,16 @@ export class NodeProcess {
     const log = openSync(this.logFile, 'a')
     const child = spawn(
       process.execPath,
-      [...process.execArgv, ownProgram, 'serve', ...this.#which(), '--until-stdin-ends'],
+      [
+        ...process.execArgv,
+        ownProgram,
+        'serve',
+        ...this.#which(),
+        '--until-stdin-ends',
+        `--ready-fd=${readyFd}`,
+      ],
       {
-        stdio: ['pipe', log, log],
+        stdio: ['pipe', log, log, 'pipe'],
         detached: true,
         env: { UV_THREADPOOL_SIZE: '8', ...this.#environment, ...environmentOf(this.listeners) },
       },
@@ -96,6 +106,8 @@ export class NodeProcess {
       child.once('exit', gone)
       child.once('error', () => gone(null, null))
     })
+    const said = new Promise((resolve) => child.stdio?.[readyFd]?.once('data', resolve))
+    this.#started = Promise.race([said, this.#exit])
   }
 
   #which(): string[] {
@@ -110,24 +122,20 @@ export class NodeProcess {
   }
 
   /**
-   * Asks until the node is ready. Rejects with its reasons when time is up or the process has
+   * Waits until the node is ready. Rejects with its reasons when time is up or the process has
    * ended.
    */
   async ready(timeoutMs: number): Promise<void> {
-    const end = performance.now() + timeoutMs
-    let reason = 'no answer yet'
-    while (this.alive) {
-      try {
-        const answer = await this.admin.ready()
-        if (answer.ready) return
-        reason = answer.reasons.join(', ')
-      } catch (error) {
-        reason = reasonOf(error)
-      }
-      if (performance.now() > end) throw new Error(`${this.seed.name} is not ready: ${reason}`)
-      await new Promise((resolve) => setTimeout(resolve, pollMs))
-    }
-    throw new Error(`${this.seed.name} ended while it started`)
+    let timer: NodeJS.Timeout | undefined
+    const late = new Promise((resolve) => (timer = setTimeout(resolve, timeoutMs, 'late')))
+    const isLate = (await Promise.race([this.#started, late])) === 'late'
+    clearTimeout(timer)
+    if (!this.alive) throw new Error(`${this.seed.name} ended while it started`)
+    if (!isLate) return
+    const { ready, reasons } = await this.admin
+      .ready()
+      .catch((error: unknown) => ({ ready: false, reasons: [reasonOf(error)] }))
+    if (!ready) throw new Error(`${this.seed.name} is not ready: ${reasons.join(', ')}`)
   }
 
   /** The last lines that the node wrote. */

@@ -1,3 +1,4 @@
+import { write } from 'node:fs'
 import type { CommandModule } from 'yargs'
 import type { Addresses } from '../../config/cluster-file.ts'
 import { loadCluster, nodeConfig } from '../../config/config.ts'
@@ -27,6 +28,7 @@ interface ServeArguments {
   readonly 'listen-client': string | undefined
   readonly 'listen-admin': string | undefined
   readonly explain: boolean
+  readonly 'ready-fd': number | undefined
   readonly 'until-stdin-ends': boolean
   readonly 'beside-data-node': boolean
 }
@@ -34,7 +36,8 @@ interface ServeArguments {
 export const serveCommand: CommandModule<object, ServeArguments> = {
   command: 'serve',
   describe: 'run one node of a cluster in this process, until SIGTERM or SIGINT',
-  builder: (y) =>
+  // yargs lays out the help of every command that runs, which takes long with all options.
+  builder: (y, isHelp?: boolean) =>
     y
       .option('config', {
         type: 'string',
@@ -53,9 +56,10 @@ export const serveCommand: CommandModule<object, ServeArguments> = {
         default: false,
         describe: 'check the configuration, print the start and the stop plan, start nothing',
       })
+      .option('ready-fd', { type: 'number', hidden: true })
       .option('until-stdin-ends', { type: 'boolean', default: false, hidden: true })
       .option('beside-data-node', { type: 'boolean', default: false, hidden: true })
-      .options(optionFlags()) as never,
+      .options(optionFlags({ hidden: !isHelp })) as never,
   handler: async (argv) => {
     const config = await configOf(argv)
     const { NodeRun } = await import('../../node/run-node.ts') // loaded only here, so that other commands start faster
@@ -75,6 +79,7 @@ export const serveCommand: CommandModule<object, ServeArguments> = {
     await run.start()
     tuneHeap()
     rememberAddresses(config)
+    if (argv['ready-fd'] !== undefined && (await run.untilReady())) tellParent(argv['ready-fd'])
   },
 }
 
@@ -224,4 +229,11 @@ function stopWithParent(run: NodeRun): void {
   process.stdin.resume()
   process.stdin.on('error', () => run.lifecycle.signal('parent gone'))
   process.stdin.on('end', () => run.lifecycle.signal('parent gone'))
+}
+
+/** Tells the parent process by an empty line that the node is ready. */
+function tellParent(fd: number): void {
+  write(fd, '\n', () => {
+    // It fails only if the parent has ended, and then the node stops.
+  })
 }

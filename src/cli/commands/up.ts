@@ -26,11 +26,6 @@ const tailLines = 12
  */
 const upOptions = { 'ice-servers': ['stun:127.0.0.1:3478'] } as const
 
-/** Options of the nodes, as `serve` takes them. There are too many to list here. */
-const nodeFlags = Object.fromEntries(
-  Object.entries(optionFlags()).map(([name, flag]) => [name, { ...flag, hidden: true }]),
-)
-
 export const upCommand: CommandModule<object, UpArguments> = {
   command: 'up',
   describe: 'start a whole cluster on this machine, three processes if not told otherwise',
@@ -57,7 +52,7 @@ export const upCommand: CommandModule<object, UpArguments> = {
         default: false,
         describe: 'print one line of JSON when ready',
       })
-      .options(nodeFlags)
+      .options(optionFlags({ hidden: true })) // too many to list here
       .epilogue(
         'All options of nodes count for each of them, such as --hooks FILE (docs/config.md).',
       ) as never,
