@@ -61,8 +61,7 @@ export interface FoundConversation {
 }
 
 /**
- * The latest messages that are read first when a topic is opened. While all were recent, three times as many more are read: most
- * topics are not that busy.
+ * The latest messages that are read first when a topic is opened. Most topics have fewer recent ones.
  */
 const firstLatest = 6
 /** Bytes of all of them; the last one may pass them. */
@@ -209,7 +208,7 @@ export class PartitionRows {
     let before = join(this.prefix, lt)
     const latest: Row[] = []
     let maxBytes = latestBytes
-    for (let step = firstLatest; latest.length < rereadMessages; step *= 3) {
+    for (let step = firstLatest; latest.length < rereadMessages;) {
       const limit = Math.min(step, rereadMessages - latest.length)
       const found = await this.#store.range({
         gte: from,
@@ -221,7 +220,11 @@ export class PartitionRows {
       latest.push(...found.map((row) => this.#row(row)))
       const oldest = found.at(-1)
       if (oldest === undefined || found.length < limit) break
-      if (messageFacts(oldest[1]).ts <= since) break
+      const { ts } = messageFacts(oldest[1])
+      if (ts <= since) break
+      // Clients wait for each step, and one costs as much as dozens of rows. So take what the pace of these suggests.
+      const msEach = Math.max(1, messageFacts(latest[0]!.value).ts - ts) / latest.length
+      step = Math.max(3 * step, Math.ceil((ts - since) / msEach))
       before = oldest[0]
       maxBytes -= found.reduce((sum, [, value]) => sum + value.length, 0)
       if (maxBytes <= 0) break

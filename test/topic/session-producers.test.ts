@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { maxProducers } from '../../src/chat/producers.ts'
 import { rereadMessages } from '../../src/chat/repeats.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -8,6 +8,7 @@ import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { entityKey } from '../../src/partition/rows.ts'
 import { noMetrics } from '../../src/ports.ts'
+import { MemoryStore } from '../../src/store/memory-store.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { account, Client, World } from './world.ts'
@@ -110,15 +111,19 @@ test('the next owner knows a message that its client sends again, although all p
 })
 
 test.each([3, 6, 7, 900])(
-  'for that it reads %i recent messages, up to its bound',
+  'for that it reads %i recent messages, up to its bound, in two steps at most',
   async (count) => {
     const { world, reader } = await scene()
     for (let i = 1; i <= count; i++) reader.send(group, withRequestId(i))
     await world.settle()
+    const range = vi.spyOn(MemoryStore.prototype, 'range')
     const rows = await world
       .node(3)
       .partition(1)
       .rows.readEntity(entityKey(group), world.time.now())
+    const steps = range.mock.calls.filter(([query]) => query.reverse === true)
+    range.mockRestore()
+    expect(steps).toHaveLength(count < 6 ? 1 : 2)
     const messages = rows.filter(({ table }) => table === tables.messages)
     expect(messages).toHaveLength(Math.min(count, rereadMessages))
   },
