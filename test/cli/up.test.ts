@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { LocalCluster } from '../../src/cli/cluster/local-cluster.ts'
 import { packageFolder } from '../../src/node/version.ts'
 
 /** Real processes: `up`, and the nodes that it starts. */
@@ -186,4 +187,27 @@ test('a second signal forces, and no node stays behind', { timeout: 60_000 }, as
   expect([0, 1]).toContain(await it.ended) // one node drains quickly: both ends are right
   await until('the end of the node', () => !isAlive(nodes[0]!.pid))
   expect(existsSync(join(dir, 'up.pid'))).toBe(false)
+})
+
+test('a node without the others does not say that it is ready, and is asked why', async () => {
+  const options = {
+    dir,
+    nodes: 3,
+    basePort: Number(basePort),
+    name: 'local',
+    options: {},
+    environment: process.env,
+  }
+  const cluster = await LocalCluster.open(options, { nodeReady() {}, nodeDied() {} })
+  const node = cluster.nodes[0]!
+  try {
+    cluster.startNode(node)
+    await until('its start', () => readFileSync(node.logFile, 'utf8').includes('"msg":"started"'))
+    await expect(node.ready(200)).rejects.toThrow(/n1 is not ready: .*a minority/)
+    const ready = node.ready(600_000)
+    node.signal('SIGKILL')
+    await expect(ready).rejects.toThrow('n1 ended while it started')
+  } finally {
+    await cluster.stop()
+  }
 })

@@ -10,6 +10,7 @@ import type { StartNode } from '../../node/running-node.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { optionFlags, overridesOf } from '../option-flags.ts'
 import { print, printTable, strong } from '../output.ts'
+import { wholeNumber } from '../whole-number.ts'
 
 interface ServeArguments {
   readonly config: string | undefined
@@ -56,7 +57,14 @@ export const serveCommand: CommandModule<object, ServeArguments> = {
         default: false,
         describe: 'check the configuration, print the start and the stop plan, start nothing',
       })
-      .option('ready-fd', { type: 'number', hidden: true })
+      .option('ready-fd', {
+        ...wholeNumber(
+          '--ready-fd',
+          'descriptor that gets a line when the node is ready',
+          [3, 1_023],
+        ),
+        hidden: true,
+      })
       .option('until-stdin-ends', { type: 'boolean', default: false, hidden: true })
       .option('beside-data-node', { type: 'boolean', default: false, hidden: true })
       .options(optionFlags({ hidden: !isHelp })) as never,
