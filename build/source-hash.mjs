@@ -1,6 +1,6 @@
 // Names the source by its content, so that a build that is older than the source can be told.
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -29,6 +29,7 @@ function filesIn(folder) {
   return readdirSync(`${root}/${folder}`, { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`
     if (entry.isDirectory()) return filesIn(path)
-    return entry.isFile() ? [path] : []
+    const target = entry.isSymbolicLink() ? statSync(`${root}/${path}`, { throwIfNoEntry: false }) : entry
+    return target?.isFile() ? [path] : []
   })
 }

@@ -64,6 +64,9 @@ export interface FoundConversation {
  * The latest messages that are read first when a topic is opened. Most topics have fewer recent ones.
  */
 const firstLatest = 6
+/** How many times as many each further step reads. Not more, because a short burst looks like a busy topic at first. */
+const minGrowth = 3
+const maxGrowth = 16
 /** Bytes of all of them; the last one may pass them. */
 const latestBytes = 256 * 1024
 
@@ -224,7 +227,8 @@ export class PartitionRows {
       if (ts <= since) break
       // Clients wait for each step, and one costs as much as dozens of rows. So take what the pace of these suggests.
       const msEach = Math.max(1, messageFacts(latest[0]!.value).ts - ts) / latest.length
-      step = Math.max(3 * step, Math.ceil((ts - since) / msEach))
+      const expected = Math.ceil((ts - since) / msEach)
+      step = Math.min(Math.max(expected, minGrowth * step), maxGrowth * step)
       before = oldest[0]
       maxBytes -= found.reduce((sum, [, value]) => sum + value.length, 0)
       if (maxBytes <= 0) break

@@ -110,9 +110,15 @@ test('the next owner knows a message that its client sends again, although all p
   expect([answer.params.seq, texts()]).toEqual([1, ['once']])
 })
 
-test.each([3, 6, 7, 900])(
-  'for that it reads %i recent messages, up to its bound, in two steps at most',
-  async (count) => {
+test.each([
+  [3, 1],
+  [6, 2],
+  [7, 2],
+  [90, 2],
+  [900, 3],
+])(
+  'for that it reads %i recent messages, up to its bound, in %i steps',
+  async (count, expectedSteps) => {
     const { world, reader } = await scene()
     for (let i = 1; i <= count; i++) reader.send(group, withRequestId(i))
     await world.settle()
@@ -123,7 +129,7 @@ test.each([3, 6, 7, 900])(
       .rows.readEntity(entityKey(group), world.time.now())
     const steps = range.mock.calls.filter(([query]) => query.reverse === true)
     range.mockRestore()
-    expect(steps).toHaveLength(count < 6 ? 1 : 2)
+    expect(steps).toHaveLength(expectedSteps)
     const messages = rows.filter(({ table }) => table === tables.messages)
     expect(messages).toHaveLength(Math.min(count, rereadMessages))
   },

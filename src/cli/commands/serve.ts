@@ -87,7 +87,8 @@ export const serveCommand: CommandModule<object, ServeArguments> = {
     await run.start()
     tuneHeap()
     rememberAddresses(config)
-    if (argv['ready-fd'] !== undefined && (await run.untilReady())) tellParent(argv['ready-fd'])
+    const readyFd = argv['ready-fd'] // the parent has the deadline
+    if (readyFd !== undefined && (await run.untilReady(Infinity))) tellParent(readyFd)
   },
 }
 
