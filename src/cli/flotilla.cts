@@ -4,7 +4,6 @@
  * which runs with the code that V8 compiled for it at the build. Another version of Node than that of
  * the build does not take this code and compiles the file itself.
  */
-const { isAscii } = require('node:buffer') as typeof import('node:buffer')
 const { existsSync, readFileSync } = require('node:fs') as typeof import('node:fs')
 const { createRequire } = require('node:module') as typeof import('node:module')
 const path = require('node:path') as typeof import('node:path')
@@ -12,17 +11,15 @@ const { constants, Script } = require('node:vm') as typeof import('node:vm')
 
 function load(file: string) {
   const cache = `${file}.cache`
-  const bytes = Buffer.concat([
-    Buffer.from('(function (exports, require, module, __filename, __dirname) {'),
-    readFileSync(file),
-    Buffer.from('\n})'),
-  ])
-  // A long text in Latin-1 is not decoded, and stays outside V8's heap.
-  const script = new Script(bytes.toString(isAscii(bytes) ? 'latin1' : 'utf8'), {
-    filename: file,
-    ...(existsSync(cache) ? { cachedData: readFileSync(cache) } : {}),
-    importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
-  })
+  const text = readFileSync(file, 'utf8')
+  const script = new Script(
+    `(function (exports, require, module, __filename, __dirname) {${text}\n})`,
+    {
+      filename: file,
+      ...(existsSync(cache) ? { cachedData: readFileSync(cache) } : {}),
+      importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
+    },
+  )
   const module = { exports: {} as typeof import('./bundle.ts') }
   const run = script.runInThisContext() as (...parts: unknown[]) => void
   run(module.exports, createRequire(file), module, file, path.dirname(file))

@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readSync, fstatSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeSeed } from '../../config/cluster-file.ts'
+import { withDeadline } from '../../node/lifecycle.ts'
 import { packageFolder } from '../../node/version.ts'
 import { environmentName } from '../../config/options.ts'
 import { AdminClient } from './admin-client.ts'
@@ -36,7 +37,7 @@ export class NodeProcess {
   readonly #pidFile: string
   #child: ChildProcess | undefined
   /** Resolves when the latest process has become ready, or has ended. */
-  #started: Promise<unknown> = Promise.resolve()
+  #started: Promise<void> = Promise.resolve()
   #exit: Promise<Exit> = Promise.resolve({ code: 0, signal: null })
 
   /** `place`: among the nodes, from 0. `edges`: processes that take its clients. 0: as the cluster file says. */
@@ -107,7 +108,7 @@ export class NodeProcess {
       child.once('error', () => gone(null, null))
     })
     const said = new Promise((resolve) => child.stdio?.[readyFd]?.once('data', resolve))
-    this.#started = Promise.race([said, this.#exit])
+    this.#started = Promise.race([said, this.#exit]).then(() => undefined)
   }
 
   #which(): string[] {
@@ -126,10 +127,10 @@ export class NodeProcess {
    * ended.
    */
   async ready(timeoutMs: number): Promise<void> {
-    let timer: NodeJS.Timeout | undefined
-    const late = new Promise((resolve) => (timer = setTimeout(resolve, timeoutMs, 'late')))
-    const isLate = (await Promise.race([this.#started, late])) === 'late'
-    clearTimeout(timer)
+    const isLate = await withDeadline({ deadlineMs: timeoutMs, run: () => this.#started }).then(
+      () => false,
+      () => true,
+    )
     if (!this.alive) throw new Error(`${this.seed.name} ended while it started`)
     if (!isLate) return
     const { ready, reasons } = await this.admin
