@@ -31,6 +31,7 @@ export interface CorePlan {
   readonly heartbeatTick: number
   readonly maxInflightMsgs: number
   readonly maxInflightBytes: number
+  readonly catchUpBytes: number
   readonly maxSizePerMsg: number
   readonly maxCommittedSizePerReady: number
   readonly maxApplyingBytes: number
@@ -163,6 +164,7 @@ function drawCore(random: Prng): CorePlan {
     checkQuorum: !random.chance(0.12),
     stepDownOnRemoval: !random.chance(0.1),
     promptCommit: random.chance(0.5),
+    catchUpBytes: random.pick([1, 200, 1 << 20, 1 << 20]),
   }
 }
 

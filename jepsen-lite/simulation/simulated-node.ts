@@ -79,6 +79,7 @@ export class SimulatedNode {
     this.shelf.recover()
     const config: RaftConfig = {
       ...plan.core,
+      catchUpBytes: () => plan.core.catchUpBytes,
       id: this.id,
       applied: this.store.live.applied,
       random: this.#random,

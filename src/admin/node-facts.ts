@@ -39,6 +39,8 @@ import type { LedBy } from './nodes-report.ts'
 
 /** A group that lags behind its leader by fewer entries counts as caught up. */
 const maxLagEntries = 1_000
+/** Heartbeats come before the append that tells a node what it has missed. After its start it waits so long for that, ms. */
+const unknownLagMs = 1_000
 
 /**
  * How long a group may have no leader before the node calls itself not ready, ms. An election takes
@@ -91,8 +93,8 @@ export class NodeFactsReader implements NodeFacts {
   readonly #leaderless = new Map<GroupId, number>()
   /** Until then nobody looks again, monotonic ms. */
   #readyUntil = -Infinity
-  /** True once all groups had a leader at the same time. */
-  #settled = false
+  /** When all groups first had a leader at the same time, monotonic ms. Infinity: not yet. */
+  #settledAt = Infinity
 
   constructor(sources: NodeFactsDeps) {
     this.#of = sources
@@ -142,9 +144,10 @@ export class NodeFactsReader implements NodeFacts {
       reasons.push(`${leaderless.length} ${have} no leader that this node knows of`)
     }
     const statuses = groups.statuses('active')
+    const unknownLag = this.#settled && now < this.#settledAt + unknownLagMs ? Infinity : 0
     // Nobody depends on a learner, and while partitions move here there always is one.
     const behind = statuses.filter(
-      (it) => it.applied + maxLagEntries < it.commit && it.voters.includes(identity.index),
+      (it) => (it.lag ?? unknownLag) > maxLagEntries && it.voters.includes(identity.index),
     )
     if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
     const { refilling } = groups
@@ -288,6 +291,10 @@ export class NodeFactsReader implements NodeFacts {
     return this.#of.drain()
   }
 
+  get #settled(): boolean {
+    return this.#settledAt < Infinity
+  }
+
   #look(): void {
     // Quiescent groups have a leader.
     const isWell = this.#settled && this.#leaderless.size === 0
@@ -301,7 +308,7 @@ export class NodeFactsReader implements NodeFacts {
       if (lead !== 0 || this.#isMoving(group)) this.#leaderless.delete(group)
       else if (!this.#leaderless.has(group)) this.#leaderless.set(group, now)
     }
-    if (this.#leaderless.size === 0 && leaders.size > 0) this.#settled = true
+    if (this.#leaderless.size === 0 && leaders.size > 0 && !this.#settled) this.#settledAt = now
   }
 
   /**

@@ -23,6 +23,8 @@ export interface NodeShares {
   readonly apiConnections: number
   /** Table files that the store keeps open. */
   readonly storeFiles: number
+  /** Segments of the log that may stay for followers that lag. Each is an open file. */
+  readonly logFiles: number
   /** Connections of other nodes that have not proved who they are. */
   readonly unprovenPeers: number
   /** Topics, users and other entities that this node holds as owner. */
@@ -108,6 +110,7 @@ export function divideMachine(
     spareConnections,
     apiConnections,
     storeFiles,
+    logFiles: clamp(openFiles / 32, 32, 128),
     unprovenPeers: clamp(openFiles / 32, 8, 64),
     entityBytes: Math.floor(heapBytes / 4),
     uncommittedBytes: clamp(heapBytes / 16, 16 * mebibyte, Infinity),

@@ -44,11 +44,11 @@ export const optionTable = {
   'log-segment-bytes': {
     type: 'number',
     unit: 'bytes',
-    default: 64 * mib,
+    default: 16 * mib,
     min: 1 * mib,
     max: 1_024 * mib,
     section: 'storage',
-    says: 'Size of a segment of the log, preallocated. A segment is deleted as a whole.',
+    says: 'Size of a segment of the log, preallocated. A node keeps about four, more for a follower that lags, and reads all at its start.',
   },
   'log-memory-bytes': {
     type: 'number',

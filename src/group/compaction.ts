@@ -19,8 +19,9 @@ const calmGapMs = 5_000
  * does not wait for it.
  */
 const patience = 4
-/** With more segments, or on a full disk, the log does not wait for a follower that needs the oldest one. */
-const maxSegmentsForFollowers = 32
+/** While a follower lags, no group is cut for the sake of so few segments: this node may come to lead the others that it lags in. */
+const sparedSegments = 16
+
 /** A follower that gets no further behind its snapshot for so long counts like any other, ms. */
 const stalledMs = 30_000
 /** With more bytes of entries in memory a group lets go of those that all members have, and that are applied here. */
@@ -49,6 +50,7 @@ export class Compaction {
   readonly #sync: () => Promise<void>
   readonly #clock: Clock
   readonly #every: number
+  readonly #maxSegments: number
   /** Without snapshots the log waits for every follower. A gauge shows how long it gets. */
   readonly #canSnapshot: boolean
   readonly #onError: (error: unknown) => void
@@ -69,6 +71,8 @@ export class Compaction {
     sync: () => Promise<void>
     clock: Clock
     every: number
+    /** As `maxSegmentsForFollowers`. */
+    maxSegments: number
     canSnapshot: boolean
     onError: (error: unknown) => void
     metrics: Metrics
@@ -78,6 +82,7 @@ export class Compaction {
     this.#sync = deps.sync
     this.#clock = deps.clock
     this.#every = deps.every
+    this.#maxSegments = deps.maxSegments
     this.#canSnapshot = deps.canSnapshot
     this.#onError = deps.onError
     this.#cuts = deps.metrics.counter('group_log_cuts_total', 'Times a log was cut')
@@ -96,7 +101,7 @@ export class Compaction {
   consider(group: Group): void {
     this.#hasGrown = true
     if (heldBy(group) >= this.#every) this.#due.add(group)
-    if (group.log.bytes > releaseAboveBytes) this.#log.release?.(group.id, this.#neededFrom(group))
+    this.#release(group)
   }
 
   forget(group: Group): void {
@@ -111,6 +116,8 @@ export class Compaction {
     if (this.#isSyncing || this.#clock.monotonic() - this.#lastLook < gapMs) return
     this.#lastLook = this.#clock.monotonic()
     this.#hasGrown = false
+    // Those that apply nothing may hold what was read at the start, or what a follower has needed.
+    for (const group of this.#known) this.#release(group)
     const pinned = this.#press()
     if (this.#due.size === 0) return
     const cuts = [...this.#due].map((group) => ({
@@ -132,20 +139,39 @@ export class Compaction {
     )
   }
 
+  /** For a follower that does not answer nothing stays in memory: the disk has it. */
+  #release(group: Group): void {
+    const { bytes, hasReadBack } = group.log
+    if (bytes <= releaseAboveBytes && !hasReadBack) return
+    const { progress, applied } = group.status()
+    let upTo = Math.min(group.appliedIndex, applied)
+    for (const { state, match } of Object.values(progress)) {
+      if (state === 'replicate') upTo = Math.min(upTo, match)
+    }
+    this.#log.release?.(group.id, upTo)
+  }
+
   /**
    * One entry may be a thousand times larger than another, so counting them does not bound the
-   * disk. Groups that have entries in the oldest segment are due as well. Returns for each of them
+   * disk. Groups that have entries in the oldest segments are due as well. Returns for each of them
    * the last entry to cut.
    */
   #press(): ReadonlyMap<GroupId, Index> {
     const pinned = this.#log.pinned?.() ?? nothingPinned
-    if (pinned.size === 0) return pinned
+    if (pinned.size === 0 || this.#isSpared(pinned)) return nothingPinned
     for (const group of this.#known) {
       const to = pinned.get(group.id)
       // If a follower still needs these entries, they would stay, and the sync would be wasted.
       if (to !== undefined && this.#point(group, to) >= group.log.firstIndex()) this.#due.add(group)
     }
     return pinned
+  }
+
+  #isSpared(pinned: ReadonlyMap<GroupId, Index>): boolean {
+    if (this.#space.isFull || this.#log.stats().segments > sparedSegments) return false
+    const isNeeded = (group: Group): boolean =>
+      this.#neededFrom(group) < Math.min(pinned.get(group.id) ?? 0, group.status().applied)
+    return [...this.#known].some(isNeeded)
   }
 
   /**
@@ -157,7 +183,7 @@ export class Compaction {
     const half = isLong ? group.appliedIndex - Math.floor(this.#every / 2) : 0
     const target = Math.max(half, Math.min(pinnedTo, group.appliedIndex))
     const isCrowded =
-      pinnedTo > 0 && (this.#space.isFull || this.#log.stats().segments > maxSegmentsForFollowers)
+      pinnedTo > 0 && (this.#space.isFull || this.#log.stats().segments > this.#maxSegments)
     const needed = this.#neededFrom(group, isCrowded ? pinnedTo : 0)
     this.#held.set(Math.max(0, target - needed))
     return Math.min(target, needed)
@@ -182,7 +208,11 @@ export class Compaction {
     for (const [key, peer] of Object.entries(progress)) {
       if (Number(key) === id) continue
       const refilled = this.#refilledTo(group, Number(key), peer)
-      const isFar = peer.match < atLeast || group.appliedIndex - peer.match > patience * this.#every
+      // A follower that has not answered this leader yet, as the last leader that died, may have all that is before `next`.
+      const holds = peer.match === 0 ? peer.next - 1 : peer.match
+      const isCut = holds < group.log.marker.index
+      const isFar =
+        isCut || peer.match < atLeast || group.appliedIndex - holds > patience * this.#every
       if (isFar && refilled === null && this.#canSnapshot) continue
       needed = Math.min(needed, refilled ?? peer.match)
     }

@@ -1,13 +1,13 @@
 import { assert } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Clock, Logger, Metrics, Random, Timers } from '../ports.ts'
-import type { RaftEvent } from '../raft/config.ts'
 import type { ConfState, Index, RaftId } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import type { NodeHeartbeat } from '../wire/node-heartbeat.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import { Beats } from './beats.ts'
+import { CatchUpWindow } from './catch-up.ts'
 import { Compaction } from './compaction.ts'
 import { Group } from './group.ts'
 import type { GroupDeps } from './group-deps.ts'
@@ -15,7 +15,7 @@ import { groupStatusOf } from './group-status.ts'
 import type { GroupStatus } from './group-status.ts'
 import type { GroupOptions } from './group-options.ts'
 import type { HostMeters } from './host-meters.ts'
-import { countGroups, hostMeters } from './host-meters.ts'
+import { countGroups, hostMeters, noteEvent } from './host-meters.ts'
 import { isBehindFence, stopNode } from './lost-tail.ts'
 import { GroupLeaving, checkFits, prepareLog } from './opening.ts'
 import { defaultGroupOptions } from './group-options.ts'
@@ -64,6 +64,7 @@ export class GroupHost {
   readonly #groupDeps: GroupDeps
   readonly #beats: Beats
   readonly #appends: SpareAppends
+  readonly #catchUp: CatchUpWindow
   readonly #quiescence: Quiescence
   readonly #compaction: Compaction
   readonly #source: SnapshotSource
@@ -89,6 +90,7 @@ export class GroupHost {
     this.#ticker = new Ticker(deps, options.tickMs, () => this.#tick())
     this.#beats = new Beats(deps.peers)
     this.#appends = new SpareAppends(deps)
+    this.#catchUp = new CatchUpWindow(deps.clock)
     this.#quiescence = new Quiescence({
       ...deps,
       options,
@@ -107,6 +109,7 @@ export class GroupHost {
       ...deps,
       sync: () => store.sync(),
       every: options.compactEvery,
+      maxSegments: options.maxSegmentsForFollowers,
       canSnapshot: deps.bulk !== undefined,
       // The store has called its own onFatal. Here the log is merely not cut.
       onError: (error) => logger.error({ error: String(error) }, 'the store could not be synced'),
@@ -147,7 +150,8 @@ export class GroupHost {
       stepDownOnRemoval: true,
       promptCommit,
       random: this.#deps.random,
-      trace: (event) => this.#trace(id, event),
+      catchUpBytes: (follower) => this.#catchUp.share(id, follower),
+      trace: (event) => noteEvent(id, event, this.#meters, this.#deps.logger),
     })
     this.#groups.set(id, group)
     group.opened = ++this.#opened
@@ -324,16 +328,6 @@ export class GroupHost {
     for (const group of groups) if (group.turn()) this.#mark(group)
     this.#beats.flush()
     this.#meters.turn.observe(groups.length)
-  }
-
-  /** Called by Raft in the middle of its work, so this only counts and logs. */
-  #trace(group: GroupId, event: RaftEvent): void {
-    if (event.kind === 'role' && event.role === 'candidate') {
-      this.#meters.elections.add()
-      this.#meters.electionsBy[event.cause].add()
-    } else if (event.kind === 'quorum-lost') {
-      this.#deps.logger.warn({ group, term: event.term }, 'this leader has lost its quorum')
-    }
   }
 
   /** If Raft throws, its state cannot be trusted any more (P11). `to`: the group that gets a message. */

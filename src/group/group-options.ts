@@ -10,6 +10,8 @@ export interface GroupOptions {
   readonly heartbeatTick: number
   /** When the log of a group has grown by this many entries, its older half is cut. At least 10. */
   readonly compactEvery: number
+  /** With more segments, or on a full disk, the log does not wait for a follower that needs the oldest. */
+  readonly maxSegmentsForFollowers: number
   /** How many appends may be on their way to one follower, and how many bytes. */
   readonly maxInflightMsgs: number
   readonly maxInflightBytes: number
@@ -39,6 +41,7 @@ export const defaultGroupOptions: GroupOptions = {
   electionTick: 12,
   heartbeatTick: 2,
   compactEvery: 20_000,
+  maxSegmentsForFollowers: 32,
   maxInflightMsgs: 256,
   maxInflightBytes: 16 * mebibyte,
   maxSizePerMsg: mebibyte,

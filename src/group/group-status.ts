@@ -8,6 +8,8 @@ export interface GroupStatus extends RaftStatus {
   readonly group: GroupId
   readonly first: Index
   readonly last: Index
+  /** Committed entries that are not applied here, with those that its leader is still sending. Null: no leader has said yet. */
+  readonly lag: number | null
   /** In a joint phase, the new voters. */
   readonly voters: readonly RaftId[]
   /** True while this node may not vote in the group, until its copy is refilled (P11). */
@@ -23,5 +25,7 @@ export function groupStatusOf(group: Group): GroupStatus {
   const [first, last] = [group.log.firstIndex(), group.log.lastIndex()]
   const { id, isMuted, opened, stuck } = group
   const { voters } = status.config
-  return Object.assign(status, { group: id, first, last, voters, isMuted, opened, stuck })
+  const isKnown = group.isLeader || group.leaderCommit > 0
+  const lag = isKnown ? Math.max(status.commit, group.leaderCommit) - status.applied : null
+  return Object.assign(status, { group: id, first, last, lag, voters, isMuted, opened, stuck })
 }

@@ -37,6 +37,8 @@ export class Group {
   opened = 0
   /** Set by Quiescence: nothing happens in the group, so it needs no ticks. */
   isQuiescent = false
+  /** The commit index of the last append that went on with this log. It may lie far beyond its end. 0: none came yet. */
+  leaderCommit: Index = 0
   readonly #deps: GroupDeps
   readonly #machine: StateMachine
   readonly #raft: Raft
@@ -233,6 +235,7 @@ export class Group {
 
   receive(m: Message): void {
     if (this.isMuted && wakesOrVotes(m)) return
+    if (m.kind === 'append' && m.index <= this.#log.lastIndex()) this.leaderCommit = m.commit
     this.#raft.step(m)
     this.#deps.dirty(this)
   }
@@ -353,17 +356,13 @@ export class Group {
   }
 
   #changeMembers(entry: Entry): void {
-    const change = decodeConfChange(entry.data)
-    assert(change !== null, 'GROUP-4', { group: this.id, index: entry.index })
+    const { index, data } = entry
+    const change = decodeConfChange(data)
+    assert(change !== null, 'GROUP-4', { group: this.id, index })
     const conf: ConfState = this.#raft.applyConfChange(change)
-    this.#deps.logger.info({ group: this.id, index: entry.index, conf }, 'members changed')
+    this.#deps.logger.info({ group: this.id, index, conf }, 'members changed')
     const ready = this.#delivery.addChange(entry)
-    const step = {
-      hardState: null,
-      entries: [],
-      snapshot: null,
-      conf: { index: entry.index, conf },
-    }
+    const step = { hardState: null, entries: [], snapshot: null, conf: { index, conf } }
     this.#deps.log.append(this.id, step, true, () => this.#deps.guard(ready))
   }
 

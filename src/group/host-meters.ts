@@ -1,5 +1,6 @@
-import type { Counter, Gauge, Metrics } from '../ports.ts'
-import type { CampaignCause } from '../raft/config.ts'
+import type { GroupId } from '../ids/group-id.ts'
+import type { Counter, Gauge, Logger, Metrics } from '../ports.ts'
+import type { CampaignCause, RaftEvent } from '../raft/config.ts'
 import { none } from '../raft/entry.ts'
 import type { Group } from './group.ts'
 
@@ -88,4 +89,19 @@ export function countGroups(groups: Iterable<Group>, meters: HostMeters): number
   meters.stuck.set(stuck)
   meters.leaderless.set(leaderless)
   return quiescent
+}
+
+/** Called by Raft in the middle of its work, so this only counts and logs. */
+export function noteEvent(
+  group: GroupId,
+  event: RaftEvent,
+  meters: HostMeters,
+  logger: Logger,
+): void {
+  if (event.kind === 'role' && event.role === 'candidate') {
+    meters.elections.add()
+    meters.electionsBy[event.cause].add()
+  } else if (event.kind === 'quorum-lost') {
+    logger.warn({ group, term: event.term }, 'this leader has lost its quorum')
+  }
 }

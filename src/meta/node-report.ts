@@ -19,6 +19,8 @@ export interface NodeReport {
   readonly files?: readonly GroupId[]
   /** The disk of the node is full. Missing: it is not. */
   readonly full?: boolean
+  /** The node has much to catch up on (group/catch-up.ts). Missing: it has not. */
+  readonly behind?: boolean
   /** Missing: it may hold partitions. */
   readonly role?: 'edge'
   /** Which secrets the node accepts from others, newest first (config/secret-versions.ts). */

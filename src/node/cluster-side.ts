@@ -93,6 +93,7 @@ export class ClusterSide {
     this.handover = new Handover({
       ...leading,
       isFull: (node) => this.full.has(node),
+      isBehind: (node) => this.placement.reports().get(node)?.behind === true,
       writers: deps.writers,
       clock,
       logger,

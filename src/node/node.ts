@@ -220,7 +220,7 @@ export class FlotillaNode implements RunningNode {
       peers: new RaftLinks(() => this.#peers),
       bulk: this.#peers,
       space: this.#deps.space,
-      options: raftOptions(this.#config),
+      options: raftOptions(this.#config, this.#deps),
       onFatal: (error: Error) => this.#deps.fatal(error),
     })
   }

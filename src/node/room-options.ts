@@ -59,13 +59,18 @@ export function storeOptions(
   return { onFatal, metrics, timers, space, openFiles: shares.storeFiles, upgrade }
 }
 
-export function raftOptions({ options }: NodeConfig): GroupOptions {
+/** So much of the log stays for a follower that lags, bytes, but 32 segments at least. */
+const followerBytes = 2 * 1024 ** 3
+
+export function raftOptions({ options }: NodeConfig, { shares }: NodeDeps): GroupOptions {
+  const segments = Math.min(shares.logFiles, followerBytes / options['log-segment-bytes'])
   return {
     ...defaultGroupOptions,
     tickMs: options['tick-ms'],
     electionTick: options['election-ticks'],
     heartbeatTick: options['heartbeat-ticks'],
     compactEvery: options['compact-every-entries'],
+    maxSegmentsForFollowers: Math.max(segments, defaultGroupOptions.maxSegmentsForFollowers),
     snapshotBytesPerSecond: options['move-bytes-per-second'],
   }
 }

@@ -31,6 +31,8 @@ export interface HandoverDeps {
   isUp(node: NodeIndex): boolean
   /** The disk of the node is full. */
   isFull(node: NodeIndex): boolean
+  /** The node has much to apply. All its groups share one store, so even one that has caught up would wait for that. */
+  isBehind(node: NodeIndex): boolean
   readonly writers: MainWriters
   readonly clock: Clock
   readonly timers: Timers
@@ -177,14 +179,15 @@ export class Handover {
     return true
   }
 
-  /** To the next in the table that has space. Returns false if no other voter can lead. */
+  /** To the next in the table that has space and is not behind. Returns false if no other voter can lead. */
   #giveAway(group: Group): boolean {
     const { voters } = group.status().config
     const stays = (node: NodeIndex): boolean =>
       voters.includes(node) && this.#deps.isUp(node) && !this.#draining.has(node)
     const others = [...new Set([...leadOrder(group, this.#deps.table()), ...voters])].filter(stays)
     const heirs = others.filter((node) => this.#isCaughtUp(group, node))
-    const to = heirs.find((node) => !this.#deps.isFull(node)) ?? heirs[0]
+    const roomy = heirs.filter((node) => !this.#deps.isFull(node))
+    const to = roomy.find((node) => !this.#deps.isBehind(node)) ?? roomy[0] ?? heirs[0]
     if (to !== undefined) this.#transfer(group, to)
     return others.length > 0
   }
@@ -192,6 +195,7 @@ export class Handover {
   #isFit(group: Group, node: NodeIndex): boolean {
     const since = this.#upSince.get(node)
     if (since === undefined || this.#clock.monotonic() - since < settleMs) return false
+    if (this.#deps.isBehind(node) && !this.#deps.isFull(this.#deps.self)) return false
     return this.#isCaughtUp(group, node)
   }
 

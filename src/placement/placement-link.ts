@@ -1,6 +1,7 @@
 import { Packr } from 'msgpackr'
 import { secretId } from '../config/secret-versions.ts'
 import type { ClusterSecrets } from '../config/secret-versions.ts'
+import { isBehind } from '../group/catch-up.ts'
 import type { Group } from '../group/group.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -217,12 +218,13 @@ export class PlacementLink {
 
   #facts(): Omit<NodeReport, 'leads'> {
     const { self, bootId, replicas } = this.#deps
-    const { tableVersion, held } = replicas
+    const { tableVersion, held: holds } = replicas
     const muted = [...replicas.groups()].filter((it) => it.isMuted).map((it) => it.id)
     const files = this.#deps.leftFiles()
     const full = this.#deps.space.isFull
     const secrets = this.#deps.secrets.accepted.map(secretId)
-    const facts = { node: self, bootId, tableVersion, holds: held, muted, files, full, secrets }
+    const behind = isBehind(replicas.groups())
+    const facts = { node: self, bootId, tableVersion, holds, muted, files, full, behind, secrets }
     return this.#deps.role === undefined ? facts : { ...facts, role: this.#deps.role }
   }
 

@@ -18,6 +18,11 @@ export interface RaftConfig {
   readonly maxInflightMsgs: number
   /** The same in bytes. One message may go above it. */
   readonly maxInflightBytes: number
+  /**
+   * The same for a follower that catches up: the next entry for it is committed already. It is asked for before each such
+   * append, so that a host can divide one bound among many groups. Above 0. Missing: `maxInflightBytes`.
+   */
+  readonly catchUpBytes?: (follower: RaftId) => number
   /** Bytes of entries in one append. A single entry may be larger. */
   readonly maxSizePerMsg: number
   /** Bytes of committed entries in one Ready. A single entry may be larger. */

@@ -33,7 +33,9 @@ function sendAppendsTo(core: Core, leader: LeaderState, peer: Progress): void {
   const { log } = core
   try {
     while (peer.next <= log.lastIndex && !peer.isPaused) {
-      const entries = log.slice(peer.next, log.lastIndex + 1, core.config.maxSizePerMsg)
+      const room = roomFor(core, peer)
+      if (room <= 0) break
+      const entries = log.slice(peer.next, log.lastIndex + 1, room)
       sendAppend(core, peer, entries)
     }
     if (owesEmptyAppend(core, leader, peer)) sendAppend(core, peer, noEntries)
@@ -42,6 +44,15 @@ function sendAppendsTo(core: Core, leader: LeaderState, peer: Progress): void {
     else if (error instanceof Unavailable) core.awaitsRead = true
     else throw error
   }
+}
+
+/** Bytes of entries that the next append may have. */
+function roomFor({ config, log }: Core, peer: Progress): number {
+  const { catchUpBytes, maxSizePerMsg } = config
+  if (peer.next > log.committed || catchUpBytes === undefined) return maxSizePerMsg
+  const window = catchUpBytes(peer.id)
+  // In halves, so that the follower stores one while the other is on its way.
+  return peer.inflights.bytes < window ? Math.min(window / 2, maxSizePerMsg) : 0
 }
 
 /**

@@ -206,6 +206,10 @@ export class GroupLog implements StorageView {
     return this.#heldBytes
   }
 
+  get hasReadBack(): boolean {
+    return this.#back.length > 0
+  }
+
   get heldFrom(): Index {
     return this.#heldFrom
   }
@@ -254,8 +258,7 @@ export class GroupLog implements StorageView {
     this.#marker = { index: upTo, term: this.#runs.at(upTo) }
     this.#runs.cutBelow(upTo)
     if (upTo >= this.#heldFrom) this.evict(upTo)
-    const read = this.#back[this.#back.length - 1]
-    if (read !== undefined && read.index <= upTo) this.#back = noEntries
+    this.forgetReadBack(upTo)
     this.#confs = confsFrom(this.#confs, upTo)
   }
 
@@ -288,6 +291,11 @@ export class GroupLog implements StorageView {
     this.#back = end < 0 ? entries : entries.slice(0, end)
   }
 
+  /** Drops what was read back, if it ends by `upTo`. */
+  forgetReadBack(upTo: Index): void {
+    if ((this.#back.at(-1)?.index ?? 0) <= upTo) this.#back = noEntries
+  }
+
   /** Recovery: takes over term, vote and members as they were at this point of the log. */
   restore(state: GroupState): void {
     this.#hardState = state.hardState
@@ -315,6 +323,11 @@ export class GroupLog implements StorageView {
     assert(this.#marker.index === marker.index, 'STORE-2', { marker, found: this.#marker })
     this.#marker = marker
     this.#runs = this.#runs.behind(marker, [])
+  }
+
+  /** Recovery: the entries in memory get bytes of their own. */
+  copyHeld(): void {
+    this.#held = this.#held.map((entry) => ({ ...entry, data: Buffer.from(entry.data) }))
   }
 
   setCommit(commit: Index): void {

@@ -71,8 +71,8 @@ export interface Log {
    */
   release?(group: GroupId, upTo: Index): void
   /**
-   * If there are many segments: the groups that have entries in the oldest one, each with the last
-   * of these. The segment can go once these groups are cut up to there. A log without segments
+   * If there are many segments: the groups that have entries in the oldest ones, each with the last
+   * of these. Those segments can go once these groups are cut up to there. A log without segments
    * returns nothing.
    */
   pinned?(): ReadonlyMap<GroupId, Index>

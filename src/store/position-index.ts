@@ -99,12 +99,13 @@ export class PositionIndex {
       const from = this.#firsts[at] as Index
       if (from >= hi) return
       const to = (this.#firsts[at + 1] ?? this.#last + 1) - 1
-      if (to >= lo) yield { ...(this.#position(at) as Position), from, to }
+      const { segment, offset, bytes } = this.#position(at) as Position
+      if (to >= lo) yield { segment, offset, bytes, from, to }
     }
   }
 
   /**
-   * `segment` is the oldest one. Returns the last entry that is in it, and the bytes of all entries
+   * Returns the last entry that is in `segment` or an older one, and the bytes of all entries
    * up to there. Null if it has none. It does not look further once these are above `enoughBytes`.
    */
   pinned(
@@ -112,12 +113,12 @@ export class PositionIndex {
     enoughBytes = Infinity,
   ): { readonly to: Index; readonly bytes: number } | null {
     const first = this.#oldest
-    if (this.#position(first)?.segment !== segment) return null
+    if ((this.#position(first)?.segment ?? Infinity) > segment) return null
     let bytes = 0
     let end = 0
     for (; end < this.#firsts.length && bytes <= enoughBytes; end++) {
       const from = placeNumbers * end
-      if (end > first && this.#places[from] !== segment) break
+      if (end > first && this.#places[from]! > segment) break
       bytes += this.#places[from + 2]!
     }
     return { to: (this.#firsts[end] ?? this.#last + 1) - 1, bytes }

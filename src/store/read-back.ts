@@ -1,102 +1,134 @@
+import type { GroupId } from '../ids/group-id.ts'
 import type { Entry, Index } from '../raft/entry.ts'
-import { storedEntryBytes } from './group-log.ts'
 import { LogBroken } from './log.ts'
 import type { LogSlot } from './log-slot.ts'
 import type { Located, Position } from './position-index.ts'
-import { readRecord } from './record.ts'
+import { readRecord, viewOf } from './record.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentChain } from './segment-chain.ts'
 
-/**
- * Entries read back for a group at once, bytes. A single record may be larger. The rest is read
- * when it is asked for again.
- */
+/** Records read back for a group at once, bytes. The last one may pass them. The rest is read when it is asked for again. */
 const maxReadBackBytes = 1024 * 1024
+
 /** Records that lie within so many bytes are read together: each read waits for the disk. */
 const maxSpanBytes = 256 * 1024
-/** But not if more than this lies between two of them, bytes: each group would read those of all others. A frame has 4 KiB at least. */
+/** But not if more than this lies between two of them, bytes. A frame has 4 KiB at least. */
 const maxGapBytes = 32 * 1024
 
-/** A part of a segment that was read. */
-interface Span {
-  readonly segment: number
-  readonly offset: number
-  readonly bytes: Buffer
+/** A record to read. Its entries [from, to] go to `found`. */
+interface Wanted extends Located {
+  readonly group: GroupId
+  readonly found: Entry[]
+}
+
+/** One way through a segment, for all who have asked before it begins. */
+interface Pass {
+  readonly segment: Segment
+  readonly wanted: Wanted[]
+  readonly callers: { resolve(): void; reject(error: unknown): void }[]
 }
 
 /**
- * Reads entries from `lo` on and below `hi`, as far as the bound allows. Throws if the disk returns
- * something else.
+ * Reads entries that have left memory. A node that comes back lacks those of all groups, and they lie between each other.
+ * So groups share a pass through a segment, where each by itself would read what all have written. One pass runs at a time,
+ * which leaves the threads to the writes. The oldest segment is first, so that groups that are behind join the others.
  */
-export async function readEntries(
-  chain: SegmentChain,
-  slot: LogSlot,
-  lo: Index,
-  hi: Index,
-): Promise<readonly Entry[]> {
-  const located = Array.from(slot.positions.locate(lo, hi))
-  if (located.length === 0) return []
-  // Segments are deleted in their order, so the oldest keeps all. It need not be the first that is read.
-  const oldest = located.reduce((least, { segment }) => Math.min(least, segment), Infinity)
-  const kept = segmentOf(chain, oldest)
-  kept.readers++
-  try {
-    return await readLocated(chain, slot, located, { lo, hi })
-  } finally {
-    kept.readers--
+export class ReadBack {
+  readonly #chain: SegmentChain
+  /** By the numbers of their segments. Each group waits for one, and one more while a segment is being freed. */
+  readonly #waiting = new Map<number, Pass>()
+  #isRunning = false
+
+  constructor(chain: SegmentChain) {
+    this.#chain = chain
+  }
+
+  /** Reads entries from `lo` on and below `hi`, as far as the bound and their segment go. Rejects if the disk returns something else. */
+  async entries({ id, positions }: LogSlot, lo: Index, hi: Index): Promise<readonly Entry[]> {
+    const found: Entry[] = []
+    let pass: Pass | undefined
+    let total = 0
+    for (const held of positions.locate(lo, hi)) {
+      const { segment, offset, bytes } = held
+      pass ??= this.#passThrough(segment)
+      if (segment !== pass.segment.number || total > maxReadBackBytes) break
+      const [from, to] = [Math.max(held.from, lo), Math.min(held.to, hi - 1)]
+      pass.wanted.push({ segment, offset, bytes, from, to, group: id, found })
+      total += bytes
+    }
+    if (pass === undefined) return found
+    const { callers } = pass
+    await new Promise<void>((resolve, reject) => callers.push({ resolve, reject }))
+    // What was written again lies behind later entries.
+    return found.sort((a, b) => a.index - b.index)
+  }
+
+  /** The segment stays until the pass has ended. */
+  #passThrough(number: number): Pass {
+    let pass = this.#waiting.get(number)
+    if (pass !== undefined) return pass
+    const segment = this.#chain.find(number)
+    if (segment === undefined) throw new LogBroken(`segment ${number} is gone`)
+    segment.readers++
+    this.#waiting.set(number, (pass = { segment, wanted: [], callers: [] }))
+    // When all groups of this turn have asked.
+    if (!this.#isRunning) queueMicrotask(() => void this.#run())
+    this.#isRunning = true
+    return pass
+  }
+
+  async #run(): Promise<void> {
+    while (this.#waiting.size > 0) {
+      const oldest = Math.min(...this.#waiting.keys())
+      const { segment, wanted, callers } = this.#waiting.get(oldest) as Pass
+      this.#waiting.delete(oldest)
+      try {
+        await readAll(
+          segment,
+          wanted.sort((a, b) => a.offset - b.offset),
+        )
+        for (const caller of callers) caller.resolve()
+      } catch (error) {
+        for (const caller of callers) caller.reject(error)
+      }
+      segment.readers--
+    }
+    this.#isRunning = false
   }
 }
 
-async function readLocated(
-  chain: SegmentChain,
-  slot: LogSlot,
-  located: readonly Located[],
-  { lo, hi }: { lo: Index; hi: Index },
-): Promise<readonly Entry[]> {
-  const found: Entry[] = []
-  let bytes = 0
-  let span: Span = { segment: 0, offset: 0, bytes: Buffer.alloc(0) }
-  for (const [i, at] of located.entries()) {
-    if (!covers(span, at)) {
-      const read = await segmentOf(chain, at.segment).file.read(at.offset, spanBytes(located, i))
-      span = { segment: at.segment, offset: at.offset, bytes: read }
+/** `wanted`: in the order in which they lie there. */
+async function readAll({ file }: Segment, wanted: readonly Wanted[]): Promise<void> {
+  for (let first = 0; first < wanted.length;) {
+    const span = spanFrom(wanted, first)
+    const { offset } = span[0] as Wanted
+    const view = viewOf(await file.read(offset, endOf(span.at(-1) as Wanted) - offset))
+    for (const it of span) {
+      const record = readRecord(view, it.offset - offset, view.byteLength)?.record
+      if (record?.group !== it.group) {
+        throw new LogBroken(`checksum mismatch in segment ${it.segment} at ${it.offset}`)
+      }
+      for (const entry of record.entries) {
+        if (entry.index >= it.from && entry.index <= it.to)
+          it.found.push({ ...entry, data: Buffer.from(entry.data) })
+      }
     }
-    const raw = span.bytes.subarray(at.offset - span.offset, at.offset - span.offset + at.bytes)
-    const record = readRecord(raw, 0, raw.length)?.record
-    if (record === undefined || record.group !== slot.id) {
-      throw new LogBroken(`checksum mismatch in segment ${at.segment} at ${at.offset}`)
-    }
-    for (const entry of record.entries) {
-      if (entry.index < Math.max(at.from, lo) || entry.index > Math.min(at.to, hi - 1)) continue
-      found.push(entry)
-      bytes += storedEntryBytes(entry)
-    }
-    if (bytes > maxReadBackBytes) break
+    first += span.length
   }
-  return found
 }
 
-function segmentOf(chain: SegmentChain, number: number): Segment {
-  const segment = chain.find(number)
-  if (segment === undefined) throw new LogBroken(`segment ${number} is gone`)
-  return segment
-}
-
-function covers({ segment, offset, bytes }: Span, at: Position): boolean {
-  if (segment !== at.segment) return false
-  return at.offset >= offset && at.offset + at.bytes <= offset + bytes.length
-}
-
-/** How much to read for the record at `first`, and those that follow it closely. */
-function spanBytes(positions: readonly Position[], first: number): number {
-  const { segment, offset, bytes } = positions[first] as Position
-  let length = bytes
-  for (let i = first + 1; i < positions.length; i++) {
-    const next = positions[i] as Position
-    const end = next.offset + next.bytes - offset
-    if (next.segment !== segment || end <= length || end > maxSpanBytes) break
-    if (next.offset - offset - length > maxGapBytes) break
-    length = end
+/** The record at `first`, and those that follow it closely. */
+function spanFrom(wanted: readonly Wanted[], first: number): readonly Wanted[] {
+  const { offset } = wanted[first] as Wanted
+  let end = first + 1
+  for (; end < wanted.length; end++) {
+    const next = wanted[end] as Wanted
+    const gap = next.offset - endOf(wanted[end - 1] as Wanted)
+    if (gap > maxGapBytes || endOf(next) - offset > maxSpanBytes) break
   }
-  return length
+  return wanted.slice(first, end)
+}
+
+function endOf({ offset, bytes }: Position): number {
+  return offset + bytes
 }

@@ -6,8 +6,8 @@ import type { LogSlot } from './log-slot.ts'
 import type { SegmentChain } from './segment-chain.ts'
 
 /**
- * If a group has more than this in the oldest segment, bytes, its entries are not written again.
- * They will be cut soon, or followers still need them.
+ * If one group has more than this in the oldest segment, bytes, or all have more that is committed, it is not written again.
+ * Those entries will be cut soon, or followers still need them.
  */
 const maxAgainBytes = 4 * 1024 * 1024
 
@@ -101,15 +101,18 @@ export class Reclaim {
   }
 
   /**
-   * Either all groups that keep the segment are written again, or none: if one large group stays,
+   * Either all groups that keep the segment are written again, or none: if one group stays,
    * writing the others would gain nothing.
    */
   async #unpin(segment: number): Promise<void> {
     const pinning: { slot: LogSlot; to: Index }[] = []
+    let room = maxAgainBytes
     for (const slot of this.#slots.values()) {
       const pinned = slot.positions.pinned(segment, maxAgainBytes)
       if (pinned === null) continue
-      if (pinned.bytes > maxAgainBytes) return
+      // What is not committed cannot be cut, for as long as its group has no majority.
+      if (pinned.to <= slot.log.commit) room -= pinned.bytes
+      if (room < 0 || pinned.bytes > maxAgainBytes) return
       pinning.push({ slot, to: pinned.to })
     }
     this.#unpinning = segment

@@ -133,29 +133,30 @@ const fillerSums = new Uint32Array(4_096 + headBytes)
 
 /**
  * Reads the record at `at`, which must end by `end`, and its size. Null if there is no whole
- * record. The data is copied.
+ * record. Its entries are parts of `view`, and keep all of that in memory until they are copied.
  */
 export function readRecord(
-  from: Buffer,
+  view: DataView,
   at: number,
   end: number,
 ): { record: LogRecord; bytes: number } | null {
   if (at + headBytes > end) return null
-  const bytes = from.readUInt32LE(at)
+  const bytes = view.getUint32(at, true)
   if (bytes < headBytes || bytes > maxRecordBytes || at + bytes > end) return null
-  const isWhole = crc32(from.subarray(at + crcFrom, at + bytes)) === from.readUInt32LE(at + 4)
+  const covered = new Uint8Array(view.buffer, view.byteOffset + at + crcFrom, bytes - crcFrom)
+  const isWhole = crc32(covered) === view.getUint32(at + 4, true)
   if (!isWhole) return null
   // The checksum is right, so writeRecord wrote what follows.
-  return { record: decode(from.subarray(at, at + bytes)), bytes }
+  return { record: decode(view, at), bytes }
 }
 
-function decode(bytes: Buffer): LogRecord {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const kind = recordKinds[bytes[10] as number]
-  if (kind === undefined) throw new RangeError(`record kind ${bytes[10]} is of a newer version`)
-  const parts = bytes[11] as number
-  const count = view.getUint32(12, true)
-  let at = headBytes
+function decode(view: DataView, start: number): LogRecord {
+  const number = view.getUint8(start + 10)
+  const kind = recordKinds[number]
+  if (kind === undefined) throw new RangeError(`record kind ${number} is of a newer version`)
+  const parts = view.getUint8(start + 11)
+  const count = view.getUint32(start + 12, true)
+  let at = start + headBytes
   let hardState: HardState | null = null
   let marker: Marker | null = null
   let owed: Marker | null = null
@@ -174,9 +175,12 @@ function decode(bytes: Buffer): LogRecord {
   }
   const confs: ConfAt[] = []
   if ((parts & part.confs) !== 0) at = readConfs(confs, view, at)
-  // Small copies share their memory, so the copy of a filler would stay as long as the entries beside it.
-  const entries = count > 0 ? readEntries(count, Buffer.from(bytes), view, at) : []
-  return { kind, group: view.getUint16(8, true), hardState, marker, owed, confs, entries }
+  const entries = count > 0 ? readEntries(count, view, at) : []
+  return { kind, group: view.getUint16(start + 8, true), hardState, marker, owed, confs, entries }
+}
+
+export function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
 function writeMarker({ index, term }: Marker, view: DataView, at: number): number {
@@ -202,7 +206,7 @@ function writeEntries(entries: readonly Entry[], to: Buffer, view: DataView, at:
   return at
 }
 
-function readEntries(count: number, own: Buffer, view: DataView, at: number): Entry[] {
+function readEntries(count: number, view: DataView, at: number): Entry[] {
   const entries: Entry[] = []
   const first = view.getFloat64(at, true)
   at += 8
@@ -212,7 +216,8 @@ function readEntries(count: number, own: Buffer, view: DataView, at: number): En
     at += entryHeadBytes
     const length = packed >>> 1
     const kind: EntryKind = (packed & 1) === 1 ? 'conf-change' : 'normal'
-    entries.push({ term, index: first + i, kind, data: own.subarray(at, at + length) })
+    const data = new Uint8Array(view.buffer, view.byteOffset + at, length)
+    entries.push({ term, index: first + i, kind, data })
     at += length
   }
   return entries

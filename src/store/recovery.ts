@@ -7,7 +7,7 @@ import type { Mark } from './high-water.ts'
 import { LogDamaged } from './log.ts'
 import type { LogSlot, MemoryBound } from './log-slot.ts'
 import type { LogRecord } from './record.ts'
-import { readRecord } from './record.ts'
+import { readRecord, viewOf } from './record.ts'
 import { Replay } from './replay.ts'
 import type { Incarnation, SegmentHead } from './segment.ts'
 import {
@@ -35,6 +35,8 @@ export interface Recovered {
 
 interface Scan {
   readonly bytes: Buffer
+  /** Of `bytes`. */
+  readonly view: DataView
   readonly head: SegmentHead
   readonly incarnation: Incarnation
 }
@@ -64,7 +66,9 @@ export async function recover(
     const previousEnd = next?.previousEnd ?? null
     // What is behind the end is only zeroes, mostly many. In the last one the end is found by reading.
     const bytes = await disk.read(segmentName(head.number), previousEnd ?? undefined)
-    const read = readFrames({ bytes, head, incarnation }, replay, sequence, previousEnd)
+    const scan = { bytes, view: viewOf(bytes), head, incarnation }
+    const read = readFrames(scan, replay, sequence, previousEnd)
+    replay.leaveSegment()
     sequence = read.sequence
     end = read.end
     // Of an earlier one, all that counts is there: otherwise it was damage.
@@ -153,7 +157,7 @@ interface FoundRecord {
 
 /** Reads a frame with head and all records. Null if it is not whole. */
 function readFrame(
-  { bytes, head, incarnation }: Scan,
+  { bytes, view, head, incarnation }: Scan,
   at: number,
   sequence: number,
 ): { records: FoundRecord[]; end: number } | null {
@@ -163,7 +167,7 @@ function readFrame(
   const records: FoundRecord[] = []
   let offset = at + frameHeadBytes
   while (offset < end) {
-    const found = readRecord(bytes, offset, Math.min(end, bytes.length))
+    const found = readRecord(view, offset, Math.min(end, bytes.length))
     if (found === null) return null
     records.push({ record: found.record, offset, bytes: found.bytes })
     offset += found.bytes

@@ -1,12 +1,16 @@
 import { assert } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Entry, Index } from '../raft/entry.ts'
+import { storedEntryBytes } from './group-log.ts'
 import type { GroupLog, Marker } from './group-log.ts'
 import { LogDamaged } from './log.ts'
 import type { LogSlot, MemoryBound } from './log-slot.ts'
 import { boundMemory, newSlot } from './log-slot.ts'
 import type { Position } from './position-index.ts'
 import type { LogRecord } from './record.ts'
+
+/** Entries that stay in memory, bytes. Older ones are nearly always applied, and the process would keep the memory that they took. */
+const maxHeldBytes = 4 * 1024 * 1024
 
 interface Replaying {
   /** The end of the log. */
@@ -31,9 +35,11 @@ interface Replaying {
 export class Replay {
   readonly #groups = new Map<GroupId, Replaying>()
   readonly #bound: MemoryBound
+  /** Bytes of entries in memory, or more: what is cut or overwritten is not taken off. */
+  #heldBytes = 0
 
   constructor(bound: MemoryBound) {
-    this.#bound = bound
+    this.#bound = { ...bound, maxBytes: Math.min(bound.maxBytes, maxHeldBytes) }
   }
 
   take(record: LogRecord, at: Position): void {
@@ -48,13 +54,22 @@ export class Replay {
       this.#groups.set(record.group, group)
     }
     apply(group, record, at)
+    for (const entry of record.entries) this.#heldBytes += storedEntryBytes(entry)
   }
 
   /** Called after each frame, so that a log larger than memory can be opened. */
   forget(): void {
+    const { maxBytes } = this.#bound
+    if (this.#heldBytes <= maxBytes) return
+    const floorBytes = Math.min(this.#bound.floorBytes, maxBytes / 2 / this.#groups.size)
     let held = 0
     for (const { log } of this.#slots()) held += log.bytes
-    boundMemory(this.#slots(), held, this.#bound)
+    this.#heldBytes = boundMemory(this.#slots(), held, { maxBytes, floorBytes })
+  }
+
+  /** Called after each segment, so that the few entries that stay do not keep all its bytes. */
+  leaveSegment(): void {
+    for (const { log } of this.#slots()) log.copyHeld()
   }
 
   /** `lost`: a group knows entries as committed that it does not have. */

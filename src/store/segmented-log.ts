@@ -17,7 +17,7 @@ import { LogWriter } from './log-writer.ts'
 import { NodeDisk } from './node-disk.ts'
 import { PatientDisk } from './patient-disk.ts'
 import type { Position } from './position-index.ts'
-import { readEntries } from './read-back.ts'
+import { ReadBack } from './read-back.ts'
 import { Reclaim } from './reclaim.ts'
 import type { LogRecord } from './record.ts'
 import { recover } from './recovery.ts'
@@ -32,7 +32,7 @@ export interface SegmentedLogOptions {
   readonly hasBegun?: boolean
   /** Where writes wait while the disk is full. Missing: a full disk is an error like any other. */
   readonly space?: FreeSpace
-  /** Size of a segment, bytes. 64 MiB if missing. */
+  /** Size of a segment, bytes. 16 MiB if missing. */
   readonly segmentBytes?: number
   /**
    * Bytes of entries in memory, of all groups together. 128 MiB if missing. Above: old entries are
@@ -49,15 +49,16 @@ export interface SegmentedLogOptions {
 }
 
 const mebibyte = 1024 * 1024
-const defaultSegmentBytes = 64 * mebibyte
+const defaultSegmentBytes = 16 * mebibyte
 const defaultMemoryBytes = 128 * mebibyte
 const defaultGroupFloorBytes = 256 * 1024
 const defaultMaxSegments = 8
-/**
- * With more segments than this, `pinned` names the groups that have entries in the oldest one, so
- * that they are cut.
- */
+/** With more segments than this, `pinned` names the groups that must be cut: a start reads them all. */
 const manySegments = 4
+/** So many stay then. Each cut costs a sync of the store, so it frees two. */
+const keptSegments = 3
+/** Segments that are looked through for one cut. */
+const maxCutSegments = 8
 /** The mark is written after this many bytes of log, with each new segment, and at the end. */
 const markEveryBytes = 8 * mebibyte
 
@@ -68,6 +69,7 @@ export class SegmentedLog implements Log {
   readonly #writer: LogWriter
   readonly #highWater: HighWater
   readonly #reclaim: Reclaim
+  readonly #readBack: ReadBack
   readonly #slots: Map<GroupId, LogSlot>
   /** Groups whose removal is not on disk yet. Their entries still keep segments. */
   readonly #leaving = new Set<LogSlot>()
@@ -142,6 +144,7 @@ export class SegmentedLog implements Log {
     const { chain, found, options } = deps
     this.#disk = deps.disk
     this.#chain = chain
+    this.#readBack = new ReadBack(chain)
     this.#highWater = deps.highWater
     this.#bound = deps.bound
     this.#segmentBytes = deps.segmentBytes
@@ -246,6 +249,7 @@ export class SegmentedLog implements Log {
   release(group: GroupId, upTo: Index): void {
     const slot = this.#slots.get(group)
     if (slot === undefined) return
+    slot.log.forgetReadBack(upTo)
     this.#memoryBytes -= evict(slot, Infinity, upTo)
     this.#meters.memory.set(this.#memoryBytes)
   }
@@ -270,12 +274,12 @@ export class SegmentedLog implements Log {
     if (slot === undefined) return
     this.#meters.readBack.add()
     try {
-      const entries = await readEntries(this.#chain, slot, lo, hi)
+      const entries = await this.#readBack.entries(slot, lo, hi)
       if (this.#slots.get(group) === slot && lo >= slot.log.firstIndex()) slot.log.readBack(entries)
     } catch (cause) {
       // It was cut meanwhile, together with its segment: nobody needs it.
       if (lo < slot.log.firstIndex() || this.#slots.get(group) !== slot) return
-      this.#fatal(broken(cause))
+      if (this.#closing === null) this.#fatal(broken(cause)) // otherwise its file was closed
       throw broken(cause)
     } finally {
       this.#reclaim.consider() // a segment stays while it is read
@@ -290,9 +294,10 @@ export class SegmentedLog implements Log {
   pinned(): ReadonlyMap<GroupId, Index> {
     const pinned = new Map<GroupId, Index>()
     if (this.#chain.length <= manySegments) return pinned
-    const oldest = this.#chain.oldest.number
+    const count = Math.min(this.#chain.length - keptSegments, maxCutSegments)
+    const upTo = this.#chain.oldest.number + count - 1
     for (const { id, positions } of this.#slots.values()) {
-      const found = positions.pinned(oldest)
+      const found = positions.pinned(upTo)
       if (found !== null) pinned.set(id, found.to)
     }
     return pinned

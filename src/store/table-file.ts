@@ -1,5 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import crc32c from 'crc-32/crc32c.js'
 import { Varints } from './varints.ts'
 
 /**
@@ -53,7 +54,7 @@ function placeAt(reader: Varints): Place {
 function faultIn(file: Buffer, { offset, size }: Place): string | null {
   const end = offset + size + 1
   if (end + 4 > file.length) return `a block at ${offset} is beyond the end`
-  const crc = crc32c(file.subarray(offset, end))
+  const crc = crc32c.buf(file.subarray(offset, end))
   const masked = (((crc >>> 15) | (crc << 17)) + maskDelta) >>> 0
   return masked === file.readUInt32LE(end)
     ? null
@@ -102,20 +103,4 @@ function unsnap(packed: Buffer): Buffer {
     for (let i = 0; i < length; i++, to++) out[to] = out[to - back] ?? 0
   }
   return out
-}
-
-const table = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) * 0x82f63b78)
-  return crc
-})
-
-/** CRC-32 with the polynomial of Castagnoli. That of zlib has another one. */
-function crc32c(bytes: Uint8Array): number {
-  let crc = 0xffffffff
-  // An index, because for…of takes twice as long here.
-  for (let i = 0; i < bytes.length; i++) {
-    crc = (crc >>> 8) ^ (table[(crc ^ (bytes[i] ?? 0)) & 0xff] ?? 0)
-  }
-  return (crc ^ 0xffffffff) >>> 0
 }

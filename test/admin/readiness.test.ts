@@ -8,13 +8,13 @@ const disk = 'a'.repeat(32)
 const well = {
   refilling: 0,
   leaders: () => new Map([[0, 1]]),
-  statuses: () => [{ group: 0, lead: 1, applied: 7, commit: 7, stuck: null }],
+  statuses: () => [{ group: 0, lead: 1, lag: 0, stuck: null }],
 }
 
 const stuck = {
   refilling: 0,
   leaders: () => new Map([[3, 1]]),
-  statuses: () => [{ group: 3, lead: 1, applied: 7, commit: 7, stuck: 'node 2 is away' }],
+  statuses: () => [{ group: 3, lead: 1, lag: 0, stuck: 'node 2 is away' }],
 } as unknown as NodeFactsDeps['groups']
 
 /** A node alone in its cluster, in good health but for what the test says. */
@@ -101,9 +101,19 @@ test.each([
   ['votes', [1, 2, 3], false],
   ['only learns', [2, 3, 4], true],
 ])('P8: a group is catching up in which the node %s', (_, voters, ready) => {
-  const statuses = () => [{ group: 1, lead: 2, applied: 7, commit: 7_000, stuck: null, voters }]
+  const statuses = () => [{ group: 1, lead: 2, lag: 7_000, stuck: null, voters }]
   const sources = { groups: { ...well, statuses } } as unknown as NodeFactsDeps
   expect(readiness({}, sources).ready).toBe(ready)
+})
+
+test('a node that has started waits a moment to hear what it has missed', () => {
+  let now = 10_000
+  const statuses = () => [{ group: 1, lead: 2, lag: null, stuck: null, voters: [1, 2, 3] }]
+  const sources = { clock: { monotonic: () => now }, groups: { ...well, statuses } }
+  const facts = reader({}, sources as unknown as NodeFactsDeps)
+  expect(facts.ready().reasons).toEqual(['1 groups are catching up'])
+  now += 1_000
+  expect(facts.ready().ready).toBe(true)
 })
 
 test('a node with a full disk is ready, and says so', () => {

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { Cluster } from './cluster.ts'
-import { leaveBehind, writeTo } from './left-behind.ts'
+import { catchUp, leaveBehind, writeTo } from './left-behind.ts'
 
 let cluster: Cluster
 
@@ -88,4 +88,28 @@ test('a follower that dies behind its snapshot does not keep any number of segme
   await cluster.time.advance(60_000)
   expect(leader.isLeader).toBe(true)
   expect(leader.log.firstIndex()).toBe(last + 1)
+})
+
+test('a new leader of an old group keeps the log for the leader that died', async () => {
+  cluster = await Cluster.start({ group: { compactEvery: 10 } })
+  await writeTo(cluster, 0, 60)
+  const { id } = await cluster.elected()
+  const left = cluster.kill(id)
+  await writeTo(cluster, 60, 85)
+  await cluster.time.advance(2_000)
+  await cluster.boot(id, left)
+  await catchUp(cluster, id)
+  expect(cluster.bulksOpened).toBe(0)
+})
+
+test('nothing is kept for a follower whose next entry is gone already', async () => {
+  cluster = await Cluster.start({ group: { compactEvery: 20 } })
+  await cluster.write('first')
+  const { id, log } = await cluster.elected()
+  cluster.kill(id === 1 ? 2 : 1)
+  await writeTo(cluster, 0, 5)
+  log.compact(1, cluster.group(id).appliedIndex) // as when there were too many segments
+  await writeTo(cluster, 5, 40)
+  await cluster.time.advance(2_000)
+  expect(log.group(1).firstIndex()).toBeGreaterThan(15)
 })

@@ -82,3 +82,50 @@ test.for([
   expect(cluster.fatal).toEqual([])
   cluster.stop()
 })
+
+test('a node that has started does not keep in memory what it had applied before', async () => {
+  const disks = [new FaultyDisk(), new FaultyDisk(), new FaultyDisk()]
+  const open = (id: number): Promise<SegmentedLog> =>
+    SegmentedLog.openOn(disks[id - 1] as FaultyDisk, options)
+  const cluster = await Cluster.start({ openLog: open })
+  await cluster.write('x'.repeat(50_000))
+  const id = (await cluster.elected()).id === 1 ? 2 : 1
+  const { store } = cluster.kill(id)
+  disks[id - 1] = (disks[id - 1] as FaultyDisk).kill()
+  const { log } = await cluster.boot(id, { log: await open(id), store })
+  await cluster.time.advance(1_000)
+  expect(log.stats().memoryBytes).toBe(0)
+  cluster.stop()
+})
+
+test('the log stays short while several segments are filled between two cuts', async () => {
+  const cluster = await Cluster.start({
+    openLog: () => SegmentedLog.openOn(new FaultyDisk(), options),
+  })
+  for (let n = 0; n < 100; n++) {
+    await cluster.write('x'.repeat(60_000))
+    await cluster.time.advance(50)
+  }
+  for (const node of cluster.up) expect(node.log.stats().segments).toBeLessThanOrEqual(12)
+  cluster.stop()
+})
+
+test('a node that waits for a follower keeps the entries of other groups, too, and none in memory', async () => {
+  const openLog = () => SegmentedLog.openOn(new FaultyDisk(), options)
+  const cluster = await Cluster.start({ openLog, groups: [1, 2] })
+  for (const id of [1, 2]) {
+    cluster.group((await cluster.elected(id)).id, id).transferLeader(id)
+    await cluster.time.until(() => cluster.leader(id)?.id === id, `node ${id} leads its group`)
+  }
+  cluster.kill(3)
+  await cluster.linkDown(3)
+  for (let n = 0; n < 20; n++) {
+    await cluster.write('x'.repeat(30_000), 1 + (n % 2))
+    await cluster.time.advance(600)
+  }
+  for (const { log } of cluster.up) {
+    expect([1, 2].map((id) => log.group(id).isFromStart)).toEqual([true, true])
+    expect(log.stats().memoryBytes).toBe(0)
+  }
+  cluster.stop()
+})

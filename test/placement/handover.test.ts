@@ -13,6 +13,7 @@ const atStart: Table = { version: 1, partitions: groups.map(() => ({ replicas: n
 let cluster: Cluster
 let table: Table
 let full: number[]
+let behind: number[]
 let writers: MainWriters[]
 let handovers: Handover[]
 
@@ -20,6 +21,7 @@ beforeEach(async () => {
   cluster = await Cluster.start({ groups })
   table = atStart
   full = []
+  behind = []
   writers = nodes.map(() => new MainWriters())
   handovers = nodes.map((self) => {
     const handover = new Handover({
@@ -28,6 +30,7 @@ beforeEach(async () => {
       table: () => table,
       isUp: () => true,
       isFull: (node) => full.includes(node),
+      isBehind: (node) => behind.includes(node),
       writers: writers[self - 1]!,
       clock: cluster.time,
       timers: cluster.time,
@@ -143,4 +146,24 @@ test('when all nodes stop together, none waits for another', async () => {
   const began = cluster.time.monotonic()
   await cluster.time.passWhile(handovers[0]!.drain(5_000))
   expect(cluster.time.monotonic() - began).toBeLessThan(100)
+})
+
+test('a node that is behind gets no leadership, even where it has caught up, until it is not', async () => {
+  behind = [2]
+  table = { version: 2, partitions: groups.map(() => ({ replicas: [2, 1, 3] })) }
+  await cluster.time.advance(5_000)
+  expect(leaders()).toEqual([1, 1, 1, 1])
+  await cluster.time.passWhile(handovers[0]!.drain(5_000))
+  await cluster.time.advance(1_000)
+  expect(leaders()).toEqual([3, 3, 3, 3])
+  behind = []
+  await cluster.time.advance(1_000)
+  expect(leaders()).toEqual([2, 2, 2, 2])
+})
+
+test('a node that is behind leads rather than one with a full disk', async () => {
+  behind = [2, 3]
+  full = [1]
+  await cluster.time.advance(1_000)
+  expect(leaders()).toEqual([2, 2, 2, 2])
 })

@@ -176,8 +176,8 @@ test('a file that nobody waits for is made slowly, and at once when somebody doe
 
 test('entries that were released leave memory, and come back from the disk, many with each read', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'flotilla-release-'))
-  const log = await SegmentedLog.open(dir, options)
-  const entries = run(1, 300, 1, 'x'.repeat(500))
+  const log = await SegmentedLog.open(dir, { ...options, segmentBytes: 2 ** 21 })
+  const entries = run(1, 200, 1, 'x'.repeat(500))
   for (const entry of entries) {
     await store(log, 1, { hardState: state(1, 1, 0), entries: [entry] })
     await store(log, 2, { hardState: state(1, 1, 0), entries: run(entry.index, entry.index, 1) })
@@ -185,13 +185,13 @@ test('entries that were released leave memory, and come back from the disk, many
   const held = log.stats().memoryBytes
   log.release(1, 100)
   expect(log.group(1).heldFrom).toBe(101)
-  log.release(1, 300)
-  expect(log.group(1).heldFrom).toBe(301)
-  expect(log.stats().memoryBytes).toBeLessThan(held - 290 * 500)
-  await log.load(1, 1, 290)
+  log.release(1, 200)
+  expect(log.group(1).heldFrom).toBe(201)
+  expect(log.stats().memoryBytes).toBeLessThan(held - 190 * 500)
+  await log.load(1, 1, 190)
   const texts = (some: readonly { index: number; data: Uint8Array }[]) =>
     some.map(({ index, data }) => `${index} ${Buffer.from(data).toString()}`)
-  expect(texts(log.group(1).entries(1, 290, Infinity))).toEqual(texts(entries.slice(0, 289)))
+  expect(texts(log.group(1).entries(1, 190, Infinity))).toEqual(texts(entries.slice(0, 189)))
   await log.close()
   await rm(dir, { recursive: true })
 })
@@ -296,7 +296,7 @@ test('entries that are overwritten while they are read back do not return', asyn
   await log.close()
 })
 
-test('a read that goes on in an older segment keeps it, although its entries are written again', async () => {
+test('a read of entries in two segments ends well, although they are written again meanwhile', async () => {
   const disk = new GatedDisk()
   const log = await SegmentedLog.openOn(disk, { ...options, segmentBytes: 2_048, maxSegments: 3 })
   const has = async (segment: number) => (await disk.list()).includes(segmentName(segment))
@@ -312,6 +312,7 @@ test('a read that goes on in an older segment keeps it, although its entries are
   while (await has(1)) await fill() // now entry 1 lies behind entry 2
   const open = disk.hold()
   const loading = log.load(1, 1, 3)
+  await expect.poll(() => disk.waiting).toBe(1)
   disk.gate = null
   for (let i = 0; i < 4; i++) await fill()
   open()
@@ -362,6 +363,7 @@ test('a segment that was cut while it was read is deleted when the read ends', a
   }
   const open = disk.hold()
   const loading = log.load(1, 1, 2)
+  await expect.poll(() => disk.waiting).toBe(1)
   disk.gate = null
   log.compact(1, last)
   await store(log, 1, { hardState: state(2, 0, last) })

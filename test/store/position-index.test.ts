@@ -63,7 +63,9 @@ test('what is written again twice, and less of it the second time, keeps the seg
   // Entries 4 and 5 are nowhere else.
   expect(index.oldestSegment).toBe(1)
   expect(index.pinned(1)).toEqual({ to: 5, bytes: 30 })
-  expect(index.pinned(2)).toBe(null)
+  expect(index.pinned(3)).toEqual({ to: 5, bytes: 30 })
+  expect(index.pinned(4)).toEqual({ to: 9, bytes: 40 })
+  expect(index.pinned(0)).toBe(null)
 })
 
 test('it counts what keeps a segment only until that is more than enough', () => {

@@ -1,0 +1,56 @@
+import type { GroupId } from '../ids/group-id.ts'
+import type { Clock } from '../ports.ts'
+import { none } from '../raft/entry.ts'
+import type { RaftId } from '../raft/entry.ts'
+import type { Group } from './group.ts'
+
+/** Committed entries of all groups that are on their way to one node, bytes. Above: they wait for its answers. */
+const maxBytes = 2 * 1024 * 1024
+/** Each group may send so much, however many there are, bytes. */
+const minBytes = 16 * 1024
+/** A group that has not asked for one such time, or two, has left its share to the others, ms. */
+const periodMs = 250
+/** A node that lacks more committed entries in all its groups together is behind. A busy store lags by half as many. */
+const maxLagEntries = 4_096
+
+/** The groups that have asked about one node. */
+interface Askers {
+  readonly groups: Set<GroupId>
+  /** How many did in the period before. */
+  readonly before: number
+  readonly period: number
+}
+
+/**
+ * Divides one window among the groups in which a node catches up. With a full window of its own each would send
+ * all that the node has missed at once: that holds up both nodes, and may be more than their link takes.
+ */
+export class CatchUpWindow {
+  readonly #clock: Clock
+  readonly #askers = new Map<RaftId, Askers>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Bytes of `group` that may be on their way to `node`. */
+  share(group: GroupId, node: RaftId): number {
+    const period = Math.floor(this.#clock.monotonic() / periodMs)
+    let askers = this.#askers.get(node)
+    if (askers?.period !== period) {
+      const before = askers?.period === period - 1 ? askers.groups.size : 0
+      this.#askers.set(node, (askers = { groups: new Set(), before, period }))
+    }
+    const count = Math.max(askers.groups.add(group).size, askers.before)
+    return Math.max(minBytes, maxBytes / count)
+  }
+}
+
+/** True while this node has so much to apply that the clients of a group would wait if it became the leader. */
+export function isBehind(groups: Iterable<Group>): boolean {
+  let lag = 0
+  for (const group of groups) {
+    if (group.lead !== none) lag += Math.max(0, group.leaderCommit - group.appliedIndex)
+  }
+  return lag > maxLagEntries
+}

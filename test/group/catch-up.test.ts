@@ -1,0 +1,69 @@
+import { afterEach, expect, test } from 'vitest'
+import { CatchUpWindow, isBehind } from '../../src/group/catch-up.ts'
+import { payloadBytes } from '../../src/raft/log.ts'
+import { Cluster } from './cluster.ts'
+
+const mebibyte = 1024 * 1024
+let cluster: Cluster | undefined
+
+afterEach(() => {
+  cluster?.stop()
+  expect(cluster?.fatal ?? []).toEqual([])
+})
+
+/** Node 3 misses `count` entries in each group, and is started again. */
+async function missed(groups: number[], count: number, bytes: number): Promise<Cluster> {
+  const it = (cluster = await Cluster.start({ groups }))
+  for (const id of groups) await it.write('first', id)
+  const left = it.kill(3)
+  await it.linkDown(3)
+  for (const id of groups) {
+    const group = it.group((await it.elected(id)).id, id)
+    for (let n = 0; n < count; n++) group.propose(Buffer.alloc(bytes, 'x'), group.term)
+    await it.write('last', id)
+  }
+  await it.boot(3, left)
+  return it
+}
+
+test('a node that comes back and answers no more is sent only a part of what it has missed', async () => {
+  const groups = [1, 2, 3, 4, 5, 6, 7, 8]
+  const it = await missed(groups, 100, 64 * 1024)
+  let sent = 0
+  it.isLost = (from, to, m) => {
+    if (to === 3) sent += payloadBytes(m.entries)
+    return from === 3 && m.kind === 'append-response' && m.index > 30
+  }
+  await it.time.advance(2_000)
+  const answered = groups.length * 30 * 64 * 1024
+  expect(sent - answered).toBeLessThan(8 * mebibyte) // of 35
+  it.isLost = () => false
+  for (const id of groups) await it.write('afterwards', id)
+})
+
+test('a node knows that it is behind before it has got the entries', async () => {
+  const it = await missed([1, 2], 2_500, 10)
+  const seen = () => ({
+    isBehind: isBehind([it.group(3, 1), it.group(3, 2)]),
+    lags: it
+      .node(3)
+      .host.statuses()
+      .map(({ lag }) => lag && Math.min(lag, 2_500)),
+  })
+  expect(seen()).toEqual({ isBehind: false, lags: [null, null] })
+  it.isLost = (_from, to, m) => to === 3 && m.entries.length > 0
+  await it.time.advance(1_000)
+  expect(seen()).toEqual({ isBehind: true, lags: [2_500, 2_500] })
+  it.isLost = () => false
+  await it.time.advance(2_000)
+  expect(seen()).toEqual({ isBehind: false, lags: [0, 0] })
+})
+
+test('groups share the window of each node, and the last one gets all of it', () => {
+  let now = 0
+  const catchUp = new CatchUpWindow({ now: () => now, monotonic: () => now })
+  for (const group of [1, 2, 3, 4]) catchUp.share(group, 2)
+  expect(catchUp.share(1, 3)).toBe(2 * mebibyte)
+  const shares = [0, 250, 500].map((at) => ((now = at), catchUp.share(1, 2) / mebibyte))
+  expect(shares).toEqual([0.5, 0.5, 2])
+})
