@@ -25,6 +25,7 @@ const bounds = {
   rate: [1, 20_000],
   quiet: [1, 600],
   messages: [1_000, 10_000_000],
+  fill: [0, 10_000_000],
   'aged-messages': [1, 100_000],
   'per-topic': [1, 1_000_000],
   many: [99, 200_000], // each session of `scale` needs a topic

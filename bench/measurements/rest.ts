@@ -6,11 +6,14 @@ import { cpuSeconds, residentKb } from '../cluster/process-usage.ts'
 import { eventually } from '../deadline.ts'
 import { BenchUsers } from '../load/bench-users.ts'
 import { median, rounded } from '../load/latencies.ts'
+import { ManyChats } from '../load/many-chats.ts'
 import { measurement, number, showRow, value } from '../measurement.ts'
 import { say } from '../../src/cli/output.ts'
 
 export interface RestSettings {
   readonly runs: number
+  /** Published in many chats in each run, before the calm. */
+  readonly messages: number
   /** How long each cluster is idle before it is measured, and then meanwhile. */
   readonly settleMs: number
   readonly seconds: number
@@ -34,7 +37,7 @@ const retryMs = 20
 /** Measures a cluster without clients: what it costs, and how fast it starts and comes back. */
 export async function benchRest(
   target: BenchTarget,
-  { runs, settleMs, seconds }: RestSettings,
+  { runs, messages, settleMs, seconds }: RestSettings,
   tell: (line: string) => void,
 ): Promise<RestResult> {
   const cluster = ownCluster(target)
@@ -49,6 +52,7 @@ export async function benchRest(
     }
   }
   await publish(0)
+  const chats = new ManyChats(target.urls)
   const rows = []
   for (let run = 0; run < runs; run++) {
     await Promise.all(cluster.nodes.map(({ process }) => process.terminate()))
@@ -56,6 +60,11 @@ export async function benchRest(
       startAll(cluster)
       await Promise.all(cluster.nodes.map((node) => cluster.ready(node)))
     })
+    if (messages > 0) {
+      await chats.connect(cluster.nodes.length)
+      await chats.fill(messages)
+      chats.close()
+    }
     await pause(settleMs)
     const pids = target.pids()
     const before = cpuSeconds(pids)
@@ -104,6 +113,7 @@ export const restCommand = measurement(
   (y) =>
     y
       .option('runs', number(3, 'runs; the median counts'))
+      .option('fill', number(0, 'messages that are published in each run, before the calm'))
       .option(
         'settle',
         number(
@@ -115,6 +125,7 @@ export const restCommand = measurement(
   async (target, argv) => {
     const settings = {
       runs: value(argv, 'runs'),
+      messages: value(argv, 'fill'),
       settleMs: value(argv, 'settle'),
       seconds: value(argv, 'seconds'),
     }
