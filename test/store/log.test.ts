@@ -174,28 +174,6 @@ test('a file that nobody waits for is made slowly, and at once when somebody doe
   await rm(dir, { recursive: true })
 })
 
-test('entries that were released leave memory, and come back from the disk, many with each read', async () => {
-  const dir = await mkdtemp(join(tmpdir(), 'flotilla-release-'))
-  const log = await SegmentedLog.open(dir, { ...options, segmentBytes: 2 ** 21 })
-  const entries = run(1, 200, 1, 'x'.repeat(500))
-  for (const entry of entries) {
-    await store(log, 1, { hardState: state(1, 1, 0), entries: [entry] })
-    await store(log, 2, { hardState: state(1, 1, 0), entries: run(entry.index, entry.index, 1) })
-  }
-  const held = log.stats().memoryBytes
-  log.release(1, 100)
-  expect(log.group(1).heldFrom).toBe(101)
-  log.release(1, 200)
-  expect(log.group(1).heldFrom).toBe(201)
-  expect(log.stats().memoryBytes).toBeLessThan(held - 190 * 500)
-  await log.load(1, 1, 190)
-  const texts = (some: readonly { index: number; data: Uint8Array }[]) =>
-    some.map(({ index, data }) => `${index} ${Buffer.from(data).toString()}`)
-  expect(texts(log.group(1).entries(1, 190, Infinity))).toEqual(texts(entries.slice(0, 189)))
-  await log.close()
-  await rm(dir, { recursive: true })
-})
-
 test('entries that a start has read keep no fillers in memory', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'flotilla-fillers-'))
   const before = await SegmentedLog.open(dir, options)

@@ -1,3 +1,6 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import type { DiskFile } from '../../src/store/disk.ts'
@@ -119,4 +122,31 @@ test('a start keeps only the last entries of each group in memory, and no segmen
     }
   }
   await again.close()
+})
+
+test('entries that were released leave memory, and come back from the disk, many with each read', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'flotilla-release-'))
+  const onFatal = vi.fn()
+  const log = await SegmentedLog.open(dir, { onFatal, metrics: noMetrics, segmentBytes: 2 ** 21 })
+  const entries = run(1, 300, 1, 'x'.repeat(500))
+  for (const entry of entries) {
+    await store(log, 1, { hardState: state(1, 1, 0), entries: [entry] })
+    await store(log, 2, { hardState: state(1, 1, 0), entries: run(entry.index, entry.index, 1) })
+  }
+  const held = log.stats().memoryBytes
+  log.release(1, 100)
+  expect(log.group(1).heldFrom).toBe(101)
+  log.release(1, 300)
+  expect(log.group(1).heldFrom).toBe(301)
+  expect(log.stats().memoryBytes).toBeLessThan(held - 290 * 500)
+  await log.load(1, 1, 290) // to the end of the first segment
+  const first = log.group(1).entries(1, 290, Infinity)
+  await log.load(1, first.length + 1, 290)
+  const rest = log.group(1).entries(first.length + 1, 290, Infinity)
+  const texts = (some: readonly { index: number; data: Uint8Array }[]) =>
+    some.map(({ index, data }) => `${index} ${Buffer.from(data).toString()}`)
+  expect(texts([...first, ...rest])).toEqual(texts(entries.slice(0, 289)))
+  await log.close()
+  expect(onFatal).not.toHaveBeenCalled()
+  await rm(dir, { recursive: true })
 })
