@@ -208,8 +208,8 @@ export class Compaction {
     for (const [key, peer] of Object.entries(progress)) {
       if (Number(key) === id) continue
       const refilled = this.#refilledTo(group, Number(key), peer)
-      // A follower that has not answered this leader yet, as the last leader that died, may have all that is before `next`.
-      const holds = peer.match === 0 ? peer.next - 1 : peer.match
+      // A follower that is probed may have all that is before `next`: the last leader that died, or one whose snapshot has just arrived.
+      const holds = peer.state === 'probe' ? peer.next - 1 : peer.match
       const isCut = holds < group.log.marker.index
       const isFar =
         isCut || peer.match < atLeast || group.appliedIndex - holds > patience * this.#every
