@@ -11,6 +11,7 @@ import {
   noteStart,
   refuseDamaged,
   setAside,
+  wasStartCutShort,
   StoreDamaged,
 } from '../store/damage.ts'
 import { closeAll } from '../store/close-all.ts'
@@ -53,6 +54,8 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
   for (let round = 0; ; round++) {
     try {
       if (isAlone) return await openBoth(config, deps)
+      if (wasStartCutShort(store))
+        deps.logger.info({}, 'the last start was cut short: all tables are verified first')
       await refuseDamaged(store)
       await noteStart(store)
       const opened = await openBoth(config, deps)

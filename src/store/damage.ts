@@ -49,7 +49,12 @@ export async function noteStart(dir: string): Promise<void> {
   })
 }
 
-/** The node has read the store, and lives. */
+/** True if the last run has ended in its first moments, and not by itself. */
+export function wasStartCutShort(dir: string): boolean {
+  return existsSync(join(dir, startName))
+}
+
+/** The node has read the store and lives, or has closed it. */
 export async function forgetStart(dir: string): Promise<void> {
   await rm(join(dir, startName), { force: true })
 }
@@ -62,7 +67,7 @@ export async function refuseDamaged(dir: string): Promise<void> {
   if (existsSync(join(dir, noteName))) {
     throw new StoreDamaged('the last run could not read the store')
   }
-  const fault = existsSync(join(dir, startName)) ? await damagedTable(dir) : null
+  const fault = wasStartCutShort(dir) ? await damagedTable(dir) : null
   if (fault !== null) throw new StoreDamaged(fault)
   const names: string[] = await readdir(dir).catch(() => [])
   if (names.some((name) => /^MANIFEST-|\.ldb$/.test(name)) && !names.includes('CURRENT')) {
