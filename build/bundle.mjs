@@ -45,6 +45,7 @@ await build({
     'reflect-metadata',
     '@grpc/grpc-js',
     '@grpc/proto-loader',
+    'koffi',
     'msgpackr-extract',
     '@opentelemetry/exporter-trace-otlp-http',
     '@opentelemetry/resources',

@@ -25,12 +25,13 @@ const bannedNames =
   /(^|[-.])(utils?|helpers?|common|misc|base|managers?|temp|tmp|service|processor)([-.]|$)/
 const reminders = /\b(TODO|FIXME|XXX|HACK)\b|Error\(.*not implemented/
 /** Packages that only `npm run` needs; the server must start without them. */
-const { dependencies, peerDependencies } = JSON.parse(
+const { dependencies, peerDependencies, optionalDependencies } = JSON.parse(
   readFileSync(`${root}/package.json`, 'utf8'),
 ) as {
   dependencies: Record<string, string>
   /** Those that only some installations have. */
   peerDependencies: Record<string, string>
+  optionalDependencies: Record<string, string>
 }
 
 const src = sources('src', ['.ts', '.cts'])
@@ -147,7 +148,7 @@ function mayUse(room: string, specifier: string): boolean {
     .join('/')
   if (specifier.startsWith('node:')) return !pureRooms.includes(room) && room !== 'ground'
   if (purePackages[room]?.includes(name)) return true
-  const isOurs = name in dependencies || name in peerDependencies
+  const isOurs = name in { ...dependencies, ...peerDependencies, ...optionalDependencies }
   return isOurs && !pureRooms.includes(room) && room !== 'ground'
 }
 

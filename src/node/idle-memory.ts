@@ -1,6 +1,9 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import type { Cancel, Clock, Timers } from '../ports.ts'
+import type { Cancel, Clock, Logger, Timers } from '../ports.ts'
+import { endIdleHashThreads } from '../session/hash-threads.ts'
+import { loadTrim, type Trim } from './allocator.ts'
+import type { RunningNode } from './running-node.ts'
 
 const lookEveryMs = 10_000
 /** A node that takes less than this share of a core has nothing to do. */
@@ -10,12 +13,15 @@ const idleShare = 0.05
  * as every publish in a pause has. When that was after 10 s, publishes behind a pause took 1.7 times the processor time.
  */
 const idleLooks = 30
-/** V8 makes room smaller only when it collects a second time and little has happened since the first. */
-const rounds = 2
+/** The second round drops the entities that nobody has needed since the first. V8 makes room smaller only when it collects once more. */
+const rounds = 3
 /** A node that stays idle collects again after so many looks. Signs of life leave garbage that V8 by itself would keep for hours. */
 const againLooks = 90
 /** With more in use a collection would hold up the node for too long, bytes. */
 const maxHeapBytes = 100 * 1024 * 1024
+/** What of that is taken by a node without clients, and by a session or an open topic (docs/performance.md), bytes. */
+const emptyBytes = 32 * 1024 * 1024
+const openBytes = 10_000
 
 /**
  * Lets V8's old space triple between two collections of all garbage. In a process that was idle once it may grow by only 30 %,
@@ -39,7 +45,7 @@ export interface IdleMemoryDeps {
   readonly timers: Timers
   /** CPU time that the process has used, ms. */
   readonly cpuMs: () => number
-  readonly collect: () => void
+  readonly shrink: () => void
 }
 
 /**
@@ -71,7 +77,7 @@ export class IdleMemory {
     this.#cpuMs = cpuMs
     this.#idle = share > idleShare ? 0 : this.#idle + 1
     const since = this.#idle - idleLooks
-    if (since >= 0 && (since < rounds || since % againLooks === 0)) this.#deps.collect()
+    if (since >= 0 && (since < rounds || since % againLooks === 0)) this.#deps.shrink()
   }
 }
 
@@ -80,9 +86,38 @@ export function processCpuMs(): number {
   return (user + system) / 1_000
 }
 
-/** Collects all garbage of this process, unless that would take long. */
-export function collectGarbage(): void {
-  if (getHeapStatistics().used_heap_size > maxHeapBytes) return
+/** Returns what an idle node does in each round. Its promise is never rejected. */
+export function shrinker(node: RunningNode, logger: Logger, load = loadTrim): () => Promise<void> {
+  let loading: Promise<Trim> | undefined
+  return async () => {
+    const trim = await (loading ??= load().catch((error: unknown): Trim => {
+      logger.info(
+        { error: String(error) },
+        'malloc keeps what was freed: to trim it takes glibc and the package koffi',
+      )
+      return (freeing) => freeing()
+    }))
+    await trim(() => freeUnused(node)).catch((error: unknown) =>
+      logger.warn({ error: String(error) }, 'memory was not given back'),
+    )
+  }
+}
+
+async function freeUnused(node: RunningNode): Promise<void> {
+  const { sessions, topics } = node.facts.status()
+  // V8 counts garbage as used, so after a busy time only the node can tell how much is alive.
+  const isSmall = (entityBytes: number): boolean =>
+    Math.min(
+      getHeapStatistics().used_heap_size,
+      emptyBytes + (sessions + topics) * openBytes + entityBytes,
+    ) <= maxHeapBytes
+  await endIdleHashThreads()
+  if (!isSmall(0)) return // without a collection it would gain nothing to drop entities
+  const entityBytes = await node.dropUnused()
+  if (isSmall(entityBytes)) collectGarbage()
+}
+
+function collectGarbage(): void {
   collector ??= exposed()
   collector()
 }

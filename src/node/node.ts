@@ -166,6 +166,13 @@ export class FlotillaNode implements RunningNode {
     return this.#backups.backups
   }
 
+  async dropUnused(): Promise<number> {
+    const { entities } = this.#replicas
+    entities.dropUnused()
+    if (!this.#deps.space.isFull && this.#closing === null) await this.#store.sync()
+    return entities.bytes
+  }
+
   /** The node is no longer ready, passes on its leaderships, and tells its sessions to move. */
   drain(): Promise<void> {
     this.#draining ??= this.#drain()

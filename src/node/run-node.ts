@@ -9,7 +9,7 @@ import type { NodeCertificates } from './certificate-watch.ts'
 import { DataNodeBeside } from './data-node-beside.ts'
 import { Lifecycle, runStartPlan, runStopPlan } from './lifecycle.ts'
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
-import { collectGarbage, IdleMemory, processCpuMs } from './idle-memory.ts'
+import { IdleMemory, processCpuMs, shrinker, tuneHeap } from './idle-memory.ts'
 import { openLog } from './log.ts'
 import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
@@ -92,16 +92,23 @@ export class NodeRun {
     this.lifecycle.onStop((why) => this.#stop(why))
     try {
       await runStartPlan(this.startPlan(), this.#log)
-      this.#memory = new IdleMemory({
-        ...this.#system,
-        cpuMs: processCpuMs,
-        collect: collectGarbage,
-      })
     } catch (error) {
       await this.close()
       throw error
     }
     this.#summary(Math.round(performance.now() - began))
+  }
+
+  /** Call it after `start`, in a process that is this node and nothing else: it changes how V8 and `malloc` keep memory. */
+  manageMemory(): void {
+    if (this.#isClosed) return
+    tuneHeap()
+    const shrink = shrinker(this.#node!, this.#log)
+    this.#memory = new IdleMemory({
+      ...this.#system,
+      cpuMs: processCpuMs,
+      shrink: () => void shrink(),
+    })
   }
 
   /** Call it after `start`. False: the node has closed, or is not ready after `deadlineMs`. */

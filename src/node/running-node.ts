@@ -40,6 +40,11 @@ export interface RunningNode {
   readonly administration: Administration
   readonly people: People
   readonly backups: Backups
+  /**
+   * Lets go of the entities that nobody has needed since the last call, and of the rows that the store holds in memory.
+   * Resolves with the bytes of the entities that are left.
+   */
+  dropUnused(): Promise<number>
   /** Passes on leaderships and tells clients to move. A second call waits for the first. */
   drain(): Promise<void>
   /** Closes everything, drained or not. You may call it twice. */

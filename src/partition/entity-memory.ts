@@ -56,6 +56,8 @@ export function partitionMemory(
 
 /** When there is too much in memory, entities are dropped until this share of the bound is left. */
 const keptShare = 0.95
+/** A heavier entity takes so long to read that it is only dropped to make room, bytes. */
+const heavyBytes = 1024 * 1024
 
 /**
  * The memory for entities of one node. Its partitions hold very different numbers of them, so they
@@ -99,6 +101,14 @@ export class EntityMemory {
 
   remove(slot: Slot): void {
     if (this.#slots.delete(slot)) this.add(-slot.weight)
+  }
+
+  /** Drops what was not needed again since the last look, although there is room for it. */
+  dropUnused(): void {
+    for (const slot of this.#slots) {
+      if (!slot.isUsed && slot.weight < heavyBytes) slot.cache.drop(slot)
+      slot.isUsed = false
+    }
   }
 
   /** Drops idle entities if there is too much in memory. */

@@ -82,6 +82,10 @@ export class Replicas {
     return this.#tableVersion
   }
 
+  get entities(): PartitionMemory['entities'] {
+    return this.#memory.entities
+  }
+
   get held(): readonly GroupId[] {
     return [...this.#open.keys()]
   }

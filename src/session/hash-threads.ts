@@ -55,6 +55,13 @@ class HashThread {
     })
   }
 
+  async endIfIdle(): Promise<void> {
+    if (this.#waiting.length > 0) return
+    const worker = this.#worker
+    this.#worker = null
+    await worker?.terminate()
+  }
+
   #start(): Worker {
     // Flags of the program that has started the node could change what `program` means.
     const worker = new Worker(program, { eval: true, execArgv: [], workerData: this.#priority })
@@ -80,4 +87,13 @@ const threads: Readonly<Record<HashPriority, readonly HashThread[]>> = {
 export function deriveKey(derivation: Derivation, priority: HashPriority): Promise<Buffer> {
   const idlest = threads[priority].reduce((a, b) => (b.length < a.length ? b : a))
   return idlest.derive(derivation)
+}
+
+/** A thread has a heap of its own, and keeps the memory of its last derivation. The next derivation starts one again. */
+export async function endIdleHashThreads(): Promise<void> {
+  await Promise.all(
+    Object.values(threads)
+      .flat()
+      .map((thread) => thread.endIfIdle()),
+  )
 }

@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest'
-import { IdleMemory, collectGarbage } from '../../src/node/idle-memory.ts'
+import { expect, test, vi } from 'vitest'
+import type { Trim } from '../../src/node/allocator.ts'
+import type { RunningNode } from '../../src/node/running-node.ts'
+import { silentLogger } from '../../src/ports.ts'
+import { IdleMemory, shrinker } from '../../src/node/idle-memory.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 test('memory is given back long after a busy time, and then four times an hour', () => {
@@ -10,7 +13,7 @@ test('memory is given back long after a busy time, and then four times an hour',
     clock: time,
     timers: time,
     cpuMs: () => cpuMs,
-    collect: () => collected++,
+    shrink: () => collected++,
   })
   const pass = (seconds: number, share: number): number => {
     for (let i = 0; i < seconds; i++) {
@@ -23,20 +26,56 @@ test('memory is given back long after a busy time, and then four times an hour',
   expect(pass(240, 0.01)).toBe(0)
   expect(pass(10, 0.3)).toBe(0)
   expect(pass(240, 0.01)).toBe(0)
-  expect(pass(600, 0.01)).toBe(2)
-  expect(pass(20, 0.3)).toBe(2)
-  expect(pass(600, 0.01)).toBe(4)
-  expect(pass(3_600, 0.01)).toBe(8)
+  expect(pass(600, 0.01)).toBe(3)
+  expect(pass(20, 0.3)).toBe(3)
+  expect(pass(600, 0.01)).toBe(6)
+  expect(pass(3_600, 0.01)).toBe(10)
   memory.close()
 })
 
-test('garbage is collected without a flag of the process', async () => {
-  let isGone = false
-  const registry = new FinalizationRegistry(() => (isGone = true))
-  registry.register({}, 'garbage')
-  for (let i = 0; i < 50 && !isGone; i++) {
-    await new Promise((resolve) => setImmediate(resolve))
-    collectGarbage()
+const noTrim = (): Promise<Trim> => Promise.reject(new Error('no glibc'))
+
+function nodeWith(topics: number, dropUnused: () => Promise<number>): RunningNode {
+  return { facts: { status: () => ({ sessions: 0, topics }) }, dropUnused } as RunningNode
+}
+
+/** Only a collection of all garbage clears a weak reference. */
+async function collects(shrink: () => Promise<void>): Promise<boolean> {
+  const garbage = new WeakRef({})
+  await new Promise((resolve) => setImmediate(resolve))
+  await shrink()
+  return garbage.deref() === undefined
+}
+
+test('garbage is collected without a flag of the process, also where malloc cannot be trimmed, which is said once', async () => {
+  const info = vi.fn()
+  const shrink = shrinker(
+    nodeWith(0, async () => 0),
+    { ...silentLogger, info },
+    noTrim,
+  )
+  expect([await collects(shrink), await collects(shrink)]).toEqual([true, true])
+  expect(info.mock.calls).toEqual([
+    [{ error: 'Error: no glibc' }, expect.stringContaining('koffi')],
+  ])
+})
+
+test('a large heap is collected only if the node holds little of it', async () => {
+  const ballast = Array.from({ length: 120 }, () => Array.from({ length: 2 ** 17 }, () => 1))
+  const round = async (topics: number, entityBytes: number) => {
+    const drop = vi.fn(async () => entityBytes)
+    const isCollected = await collects(shrinker(nodeWith(topics, drop), silentLogger, noTrim))
+    return { drops: drop.mock.calls.length, isCollected }
   }
-  expect(isGone).toBe(true)
+  expect(await round(100, 1e6)).toEqual({ drops: 1, isCollected: true })
+  expect(await round(100, 200e6)).toEqual({ drops: 1, isCollected: false })
+  expect(await round(50_000, 0)).toEqual({ drops: 0, isCollected: false })
+  expect(ballast).toHaveLength(120) // alive until here
+})
+
+test('a round that fails is logged, and does not end the process', async () => {
+  const warn = vi.fn()
+  const node = nodeWith(0, () => Promise.reject(new Error('the store is closed')))
+  await shrinker(node, { ...silentLogger, warn }, noTrim)()
+  expect(warn.mock.calls).toEqual([[{ error: 'Error: the store is closed' }, expect.any(String)]])
 })

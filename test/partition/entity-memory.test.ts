@@ -70,3 +70,17 @@ test('to drop one entity does not look at all others, however many partitions th
   expect(left).toBeLessThanOrEqual(10_000)
   expect(looks).toBe(20_000 - left) // one for each that was dropped
 })
+
+test('an idle node keeps only entities that were needed since its last look, are heavy, or are not stored yet', () => {
+  const memory = new EntityMemory(Infinity, noMetrics)
+  const cache = new EntityCache(memory, () => 3)
+  hold(cache, 'unused', 1)
+  hold(cache, 'used', 20)
+  hold(cache, 'written', 300).lastIndex = 4
+  hold(cache, 'heavy', 4_000_000)
+  cache.touch('tag:used')
+  memory.dropUnused()
+  expect(memory.bytes).toBe(4_000_320)
+  memory.dropUnused()
+  expect(memory.bytes).toBe(4_000_300)
+})

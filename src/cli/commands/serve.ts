@@ -4,7 +4,6 @@ import type { Addresses } from '../../config/cluster-file.ts'
 import { loadCluster, nodeConfig } from '../../config/config.ts'
 import type { NodeConfig } from '../../config/config.ts'
 import { memberConfig, rememberAddresses } from '../../config/membership.ts'
-import { tuneHeap } from '../../node/idle-memory.ts'
 import type { NodeRun } from '../../node/run-node.ts'
 import type { StartNode } from '../../node/running-node.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -85,7 +84,7 @@ export const serveCommand: CommandModule<object, ServeArguments> = {
     }
     if (argv['until-stdin-ends']) stopWithParent(run)
     await run.start()
-    tuneHeap()
+    run.manageMemory()
     rememberAddresses(config)
     const readyFd = argv['ready-fd'] // the parent has the deadline
     if (readyFd !== undefined && (await run.untilReady(Infinity))) tellParent(readyFd)
