@@ -15,6 +15,8 @@ const idleShare = 0.05
 const idleLooks = 30
 /** The second round drops the entities that nobody has needed since the first. V8 makes room smaller only when it collects once more. */
 const rounds = 3
+/** Looks between them: longer than `repeatMs` of chat/repeats.ts, because a topic that is read anew recognises fewer of the messages that clients send again. */
+const roundLooks = 7
 /** A node that stays idle collects again after so many looks. Signs of life leave garbage that V8 by itself would keep for hours. */
 const againLooks = 90
 /** With more in use a collection would hold up the node for too long, bytes. */
@@ -77,7 +79,8 @@ export class IdleMemory {
     this.#cpuMs = cpuMs
     this.#idle = share > idleShare ? 0 : this.#idle + 1
     const since = this.#idle - idleLooks
-    if (since >= 0 && (since < rounds || since % againLooks === 0)) this.#deps.shrink()
+    const every = since < rounds * roundLooks ? roundLooks : againLooks
+    if (since >= 0 && since % every === 0) this.#deps.shrink()
   }
 }
 
@@ -89,6 +92,19 @@ export function processCpuMs(): number {
 /** Returns what an idle node does in each round. Its promise is never rejected. */
 export function shrinker(node: RunningNode, logger: Logger, load = loadTrim): () => Promise<void> {
   let loading: Promise<Trim> | undefined
+  let wasLarge = false
+  // V8 counts garbage as used, so after a busy time only the node can tell how much is alive. It is believed until it was wrong.
+  const mayCollect = (heldBytes: number): boolean =>
+    !isLarge() || (!wasLarge && emptyBytes + heldBytes <= maxHeapBytes)
+  const freeUnused = async (): Promise<void> => {
+    const { sessions, topics } = node.facts.status()
+    const clientBytes = (sessions + topics) * openBytes
+    await endIdleHashThreads()
+    if (!mayCollect(clientBytes)) return // then it would gain nothing to drop entities
+    if (!mayCollect(clientBytes + (await node.dropUnused()))) return
+    collectGarbage()
+    wasLarge = isLarge()
+  }
   return async () => {
     const trim = await (loading ??= load().catch((error: unknown): Trim => {
       logger.info(
@@ -97,24 +113,14 @@ export function shrinker(node: RunningNode, logger: Logger, load = loadTrim): ()
       )
       return (freeing) => freeing()
     }))
-    await trim(() => freeUnused(node)).catch((error: unknown) =>
+    await trim(freeUnused).catch((error: unknown) =>
       logger.warn({ error: String(error) }, 'memory was not given back'),
     )
   }
 }
 
-async function freeUnused(node: RunningNode): Promise<void> {
-  const { sessions, topics } = node.facts.status()
-  // V8 counts garbage as used, so after a busy time only the node can tell how much is alive.
-  const isSmall = (entityBytes: number): boolean =>
-    Math.min(
-      getHeapStatistics().used_heap_size,
-      emptyBytes + (sessions + topics) * openBytes + entityBytes,
-    ) <= maxHeapBytes
-  await endIdleHashThreads()
-  if (!isSmall(0)) return // without a collection it would gain nothing to drop entities
-  const entityBytes = await node.dropUnused()
-  if (isSmall(entityBytes)) collectGarbage()
+function isLarge(): boolean {
+  return getHeapStatistics().used_heap_size > maxHeapBytes
 }
 
 function collectGarbage(): void {

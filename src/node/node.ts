@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { Files } from '../files/files.ts'
 import { checkKeeper, filesOf } from './file-side.ts'
 import { GroupHost } from '../group/group-host.ts'
@@ -7,6 +8,7 @@ import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Expulsion } from '../peer/handshake.ts'
 import type { PeerMembers } from '../peer/identity.ts'
 import { Peers } from '../peer/peers.ts'
+import { forgetStart } from '../store/damage.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import { TopicLayer } from './topic-layer.ts'
@@ -355,6 +357,7 @@ export class FlotillaNode implements RunningNode {
   async #close(): Promise<void> {
     try {
       await this.#closeParts()
+      if (this.#draining !== null) await forgetStart(join(this.#config.self.data, 'data'))
     } finally {
       await closeNodeData({ log: this.#log, store: this.#store })
     }

@@ -21,6 +21,8 @@ export interface Slot {
   touched: boolean
   /** It was needed again since EntityMemory last looked. */
   isUsed: boolean
+  /** It was needed, even if only once, since unused entities were last dropped. */
+  isRecent: boolean
   weight: number
   readonly cache: EntityCache
 }
@@ -64,12 +66,13 @@ export class EntityCache {
         lastIndex: 0,
         touched: false,
         isUsed: false,
+        isRecent: true,
         weight: 0,
         cache: this,
       }
       this.#slots.set(name, slot)
       this.#memory.enter(slot)
-    } else slot.isUsed = true
+    } else slot.isUsed = slot.isRecent = true
     return slot
   }
 

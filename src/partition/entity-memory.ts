@@ -103,11 +103,11 @@ export class EntityMemory {
     if (this.#slots.delete(slot)) this.add(-slot.weight)
   }
 
-  /** Drops what was not needed again since the last look, although there is room for it. */
+  /** Drops what was not needed since the last call, although there is room for it. */
   dropUnused(): void {
     for (const slot of this.#slots) {
-      if (!slot.isUsed && slot.weight < heavyBytes) slot.cache.drop(slot)
-      slot.isUsed = false
+      if (!slot.isRecent && slot.weight < heavyBytes) slot.cache.drop(slot)
+      slot.isRecent = false
     }
   }
 

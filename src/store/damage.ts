@@ -49,12 +49,12 @@ export async function noteStart(dir: string): Promise<void> {
   })
 }
 
-/** True if the last run has ended in its first moments, and not by itself. */
+/** True if the last run has ended in its first moments, and nobody had asked it to. */
 export function wasStartCutShort(dir: string): boolean {
   return existsSync(join(dir, startName))
 }
 
-/** The node has read the store and lives, or has closed it. */
+/** The node has read the store and lives, or stops because it was asked to. */
 export async function forgetStart(dir: string): Promise<void> {
   await rm(join(dir, startName), { force: true })
 }

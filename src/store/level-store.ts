@@ -3,7 +3,7 @@ import type { Logger, Metrics, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
-import { forgetStart, isRefused, noteDamage } from './damage.ts'
+import { isRefused, noteDamage } from './damage.ts'
 import { droppedRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
@@ -295,9 +295,7 @@ export class LevelStore implements Store {
     }
     await this.#queue.end()
     await this.#db.close()
-    if (!flushed || this.#doubtful) return
-    await writeLife(this.#dir, 'closed')
-    await forgetStart(this.#dir)
+    if (flushed && !this.#doubtful) await writeLife(this.#dir, 'closed')
   }
 }
 

@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TestCluster, until } from './cluster.ts'
 import { Ledger, publishAll } from './ledger.ts'
@@ -85,3 +87,16 @@ test('a second signal forces', async () => {
   expect((await again.publish(topics[0]!, 'again 0')).code).toBe(202)
   again.close()
 }, 30_000)
+
+test('a start verifies all tables after an early crash, and not after an early stop', async () => {
+  await using young = await TestCluster.start(3)
+  const verifies = async (at: number, signal: 'SIGKILL' | 'SIGTERM'): Promise<boolean> => {
+    const node = young.nodes[at]!
+    writeFileSync(join(node.data, 'data/STARTING'), '') // also if this machine has needed more than the first moments
+    await young.stop(at, signal)
+    await young.restart(at)
+    return readFileSync(node.logFile, 'utf8').includes('all tables are verified first')
+  }
+  expect(await verifies(0, 'SIGKILL')).toBe(true)
+  expect(await verifies(1, 'SIGTERM')).toBe(false)
+}, 90_000)

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { repeatMs } from '../../src/chat/repeats.ts'
 import type { Trim } from '../../src/node/allocator.ts'
 import type { RunningNode } from '../../src/node/running-node.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -26,7 +27,9 @@ test('memory is given back long after a busy time, and then four times an hour',
   expect(pass(240, 0.01)).toBe(0)
   expect(pass(10, 0.3)).toBe(0)
   expect(pass(240, 0.01)).toBe(0)
-  expect(pass(600, 0.01)).toBe(3)
+  expect(pass(60, 0.01)).toBe(1)
+  expect(pass(repeatMs / 1_000, 0.01), 'topics stay while clients may repeat').toBe(1)
+  expect(pass(480, 0.01)).toBe(3)
   expect(pass(20, 0.3)).toBe(3)
   expect(pass(600, 0.01)).toBe(6)
   expect(pass(3_600, 0.01)).toBe(10)
@@ -70,6 +73,12 @@ test('a large heap is collected only if the node holds little of it', async () =
   expect(await round(100, 1e6)).toEqual({ drops: 1, isCollected: true })
   expect(await round(100, 200e6)).toEqual({ drops: 1, isCollected: false })
   expect(await round(50_000, 0)).toEqual({ drops: 0, isCollected: false })
+  const mistaken = shrinker(
+    nodeWith(0, async () => 0),
+    silentLogger,
+    noTrim,
+  )
+  expect([await collects(mistaken), await collects(mistaken)]).toEqual([true, false])
   expect(ballast).toHaveLength(120) // alive until here
 })
 

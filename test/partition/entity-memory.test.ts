@@ -78,6 +78,8 @@ test('an idle node keeps only entities that were needed since its last look, are
   hold(cache, 'used', 20)
   hold(cache, 'written', 300).lastIndex = 4
   hold(cache, 'heavy', 4_000_000)
+  memory.dropUnused()
+  expect(memory.bytes).toBe(4_000_321)
   cache.touch('tag:used')
   memory.dropUnused()
   expect(memory.bytes).toBe(4_000_320)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import { forgetStart, noteStart, refuseDamaged, wasStartCutShort } from '../../src/store/damage.ts'
+import { forgetStart, noteStart, refuseDamaged } from '../../src/store/damage.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { Scrub } from '../../src/store/scrub.ts'
 import { StoreBroken } from '../../src/store/store.ts'
@@ -131,22 +131,6 @@ test('a start that was cut short has the next one look at the tables', async () 
     await expect(refuseDamaged(folder)).rejects.toThrow('000005.ldb')
     await forgetStart(folder)
     await refuseDamaged(folder)
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-})
-
-test('a run that closes its store was not cut short, however short it was', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'flotilla-start-'))
-  try {
-    await noteStart(folder)
-    const store = await LevelStore.open(folder, {
-      metrics: noMetrics,
-      onFatal: (error) => expect.fail(error.message),
-    })
-    expect(wasStartCutShort(folder)).toBe(true)
-    await store.close()
-    expect(wasStartCutShort(folder)).toBe(false)
   } finally {
     rmSync(folder, { recursive: true })
   }
