@@ -85,10 +85,7 @@ export function fakeNode(
         administration: idleAdministration,
         people: {} as People,
         backups: {} as Backups,
-        dropUnused: async () => {
-          calls.push('drop')
-          return 0
-        },
+        dropUnused: async () => 0,
         drain: async () => {
           calls.push('drain')
           await behaviour.drain?.()

@@ -1,4 +1,6 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TestCluster, until } from './cluster.ts'
@@ -99,4 +101,15 @@ test('a start verifies all tables after an early crash, and not after an early s
   }
   expect(await verifies(0, 'SIGKILL')).toBe(true)
   expect(await verifies(1, 'SIGTERM')).toBe(false)
+}, 90_000)
+
+test('a start that fails counts as cut short, although it closes its store', async () => {
+  await using young = await TestCluster.start(3)
+  const { client, data } = young.nodes[0]!
+  await young.stop(0, 'SIGTERM')
+  await using squatter = createServer().listen(Number(client.split(':')[1]), '127.0.0.1')
+  await once(squatter, 'listening')
+  young.launch(0)
+  expect(await young.exit(0)).not.toBe(0)
+  expect(existsSync(join(data, 'data/STARTING'))).toBe(true)
 }, 90_000)
