@@ -23,6 +23,7 @@ const bounds = {
   edges: [0, 64],
   inflight: [1, 10_000],
   rate: [1, 20_000],
+  rates: [0, 20_000],
   quiet: [1, 600],
   messages: [1_000, 10_000_000],
   fill: [0, 10_000_000],
@@ -99,10 +100,11 @@ export function inflights(standard: string) {
   } as const
 }
 
-export function inflightOf(argv: Arguments): number[] {
-  return String(argv['inflight'])
+/** Of an option that takes several numbers, by comma. */
+export function valuesOf(argv: Arguments, name: keyof typeof bounds): number[] {
+  return String(argv[name])
     .split(',')
-    .map((text) => check('inflight', Number(text)))
+    .map((text) => check(name, Number(text)))
 }
 
 export const timing = {

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
 
 /** Reads /proc. On other systems than Linux there are no figures. */
 const ticksPerSecond = 100
@@ -22,6 +23,19 @@ export function residentKb(pids: readonly number[]): number {
     pages += fields === undefined ? Number.NaN : Number(fields[21])
   }
   return pages * kbPerPage
+}
+
+/** What one of the processes takes on average: of a core during the next `seconds`, and of memory at their end. */
+export async function useOver(
+  seconds: number,
+  pids: readonly number[],
+): Promise<{ cpuPercent: number; residentMb: number }> {
+  const before = cpuSeconds(pids)
+  await pause(seconds * 1_000)
+  return {
+    cpuPercent: ((cpuSeconds(pids) - before) * 100) / seconds / pids.length,
+    residentMb: residentKb(pids) / 1_024 / pids.length,
+  }
 }
 
 /** The fields of /proc/PID/stat behind the name, which may contain blanks and brackets. */

@@ -4,30 +4,32 @@ import { BenchUsers } from './bench-users.ts'
 import { payload } from './payload.ts'
 import { someAtOnce } from './some-at-once.ts'
 
-const people = 30
-const topicsEach = 30
+/** Of all people together, unless they are more. */
+const topics = 900
 const bodyBytes = 200
 const inflight = 256
 const sayEvery = 100_000
 
 /** People who write in topics of their own, in all partitions. So the entries in the log are many and small, as in real use. */
 export class ManyChats {
+  readonly #people: number
   readonly #users: BenchUsers
   readonly #topics: string[][] = []
   readonly #sessions: BenchSession[] = []
   #sent = 0
 
-  constructor(urls: readonly string[]) {
+  constructor(urls: readonly string[], people = 30) {
+    this.#people = people
     this.#users = new BenchUsers(urls, people)
   }
 
   /** To the first so many nodes. */
   async connect(nodes: number): Promise<void> {
-    for (let user = 0; user < people; user++) {
+    for (let user = 0; user < this.#people; user++) {
       const session = await this.#users.connect(user % nodes, user)
       this.#sessions.push(session)
       this.#topics[user] ??= await Promise.all(
-        Array.from({ length: topicsEach }, () => session.newTopic()),
+        Array.from({ length: Math.ceil(topics / this.#people) }, () => session.newTopic()),
       )
     }
   }
@@ -35,8 +37,10 @@ export class ManyChats {
   /** In the next topic. Rejects with Refused. */
   async publish(): Promise<void> {
     const n = this.#sent++
-    const topic = this.#topics[n % people]![Math.floor(n / people) % topicsEach]!
-    await this.#sessions[n % people]!.publish(topic, payload(n, bodyBytes))
+    const user = n % this.#people
+    const own = this.#topics[user]!
+    const topic = own[Math.floor(n / this.#people) % own.length]!
+    await this.#sessions[user]!.publish(topic, payload(n, bodyBytes))
   }
 
   /** Publishes so many messages as fast as they are taken. */

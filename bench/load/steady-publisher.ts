@@ -3,25 +3,26 @@ import { Latencies } from './latencies.ts'
 
 /** Somebody who writes all the time, and how long each message takes to be acknowledged. */
 export class SteadyPublisher {
-  readonly #publish: () => Promise<number>
+  readonly #publish: () => Promise<unknown>
+  readonly #open = new Set<Promise<unknown>>()
   readonly #everyMs: number
   #latencies = new Latencies()
   #timer: NodeJS.Timeout | undefined
   /** Publishes that failed. */
   failed = 0
 
-  private constructor(publish: () => Promise<number>, perSecond: number) {
+  /** Begins at once, unless `perSecond` is 0. */
+  constructor(publish: () => Promise<unknown>, perSecond: number) {
     this.#publish = publish
     this.#everyMs = 1_000 / perSecond
+    if (perSecond > 0) this.#run(performance.now())
   }
 
   /** Connects to the node with that index. */
   static async start(users: BenchUsers, perSecond: number, node: number): Promise<SteadyPublisher> {
     const topic = await users.newTopic(node + 2)
     const session = await users.connect(node)
-    const publisher = new SteadyPublisher(() => session.publish(topic, 'hello'), perSecond)
-    publisher.#run(performance.now())
-    return publisher
+    return new SteadyPublisher(() => session.publish(topic, 'hello'), perSecond)
   }
 
   /** Of the messages that were acknowledged since the last call. */
@@ -31,17 +32,22 @@ export class SteadyPublisher {
     return taken
   }
 
-  stop(): void {
+  /** Resolves when each publish has its answer, or has failed. */
+  async stop(): Promise<void> {
     clearTimeout(this.#timer)
+    await Promise.all(this.#open)
   }
 
   /** Counts from when a message was due, so that a wait of this process counts as well. */
   #run(due: number): void {
     const publish = (): void => {
-      this.#publish().then(
-        () => this.#latencies.add(performance.now() - due),
-        () => this.failed++,
-      )
+      const open: Promise<unknown> = this.#publish()
+        .then(
+          () => this.#latencies.add(performance.now() - due),
+          () => this.failed++,
+        )
+        .finally(() => this.#open.delete(open))
+      this.#open.add(open)
       this.#run(due + this.#everyMs)
     }
     this.#timer = setTimeout(publish, Math.max(0, due - performance.now()))

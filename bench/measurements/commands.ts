@@ -12,7 +12,7 @@ import { benchFanout } from './fanout.ts'
 import { filesCommand } from './files.ts'
 import { benchIdle } from './idle.ts'
 import {
-  inflightOf,
+  valuesOf,
   inflights,
   measurement,
   number,
@@ -39,7 +39,7 @@ const publishCommand = measurement(
       .options(timing),
   async (target, argv) => {
     const settings = {
-      inflight: inflightOf(argv),
+      inflight: valuesOf(argv, 'inflight'),
       topics: value(argv, 'topics'),
       ...timingOf(argv),
     }

@@ -106,7 +106,7 @@ export async function benchFairness(
       await attackers.stop()
     }
   }
-  for (const publisher of publishers) publisher.stop()
+  await Promise.all(publishers.map((it) => it.stop()))
   return { rows: rowsOf(parts), clean: true }
 }
 

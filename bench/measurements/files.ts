@@ -192,7 +192,7 @@ async function measureCost({ target, settings, dir, who }: Work) {
       `  ${settings.largeMib} MiB at ${rate.toFixed(0)} MB/s; p99 before, meanwhile, after: ${ms} ms`,
     )
   }
-  for (const publisher of publishers) publisher.stop()
+  await Promise.all(publishers.map((it) => it.stop()))
   return {
     quietP99Ms: rounded(median(quiet)),
     busyP99Ms: rounded(median(busy)),

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { ownCluster } from '../cluster/bench-target.ts'
 import type { BenchTarget } from '../cluster/bench-target.ts'
 import type { MeasuredCluster } from '../cluster/measured-cluster.ts'
-import { cpuSeconds, residentKb } from '../cluster/process-usage.ts'
+import { useOver } from '../cluster/process-usage.ts'
 import { eventually } from '../deadline.ts'
 import { BenchUsers } from '../load/bench-users.ts'
 import { median, rounded } from '../load/latencies.ts'
@@ -66,11 +66,7 @@ export async function benchRest(
       chats.close()
     }
     await pause(settleMs)
-    const pids = target.pids()
-    const before = cpuSeconds(pids)
-    await pause(seconds * 1_000)
-    const cpuPercent = ((cpuSeconds(pids) - before) * 100) / seconds / pids.length
-    const residentMb = residentKb(pids) / 1_024 / pids.length
+    const { cpuPercent, residentMb } = await useOver(seconds, target.pids())
     await Promise.all(cluster.nodes.map(({ process }) => process.kill()))
     const recoveredMs = await timed(async () => {
       startAll(cluster)

@@ -1,11 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { printTable, say } from '../../src/cli/output.ts'
 import { ownCluster } from '../cluster/bench-target.ts'
 import type { BenchTarget } from '../cluster/bench-target.ts'
 import type { MeasuredCluster, MeasuredNode } from '../cluster/measured-cluster.ts'
 import { eventually } from '../deadline.ts'
-import { Latencies, rounded } from '../load/latencies.ts'
+import { rounded } from '../load/latencies.ts'
 import { ManyChats } from '../load/many-chats.ts'
+import { SteadyPublisher } from '../load/steady-publisher.ts'
 import { measurement, number, value } from '../measurement.ts'
 
 /** Of one return of a node. */
@@ -19,7 +21,7 @@ export interface ReturnRow {
   readonly failed: number
 }
 
-const everyMs = 10
+const perSecond = 100
 const askEveryMs = 250
 const giveUpMs = 600_000
 
@@ -34,27 +36,16 @@ async function benchReturn(
   await away.process.kill()
   await chats.connect(cluster.nodes.length - 1)
   await chats.fill(messages)
-  const latencies = new Latencies()
-  const open: Promise<unknown>[] = []
-  let failed = 0
-  const writing = setInterval(() => {
-    const began = performance.now()
-    open.push(
-      chats.publish().then(
-        () => latencies.add(performance.now() - began),
-        () => failed++,
-      ),
-    )
-  }, everyMs)
-  const caughtUpMs = await bringBack(cluster, away).finally(() => clearInterval(writing))
-  await Promise.all(open)
+  const writer = new SteadyPublisher(() => chats.publish(), perSecond)
+  const caughtUpMs = await bringBack(cluster, away).finally(() => writer.stop())
+  const latencies = writer.take()
   chats.close()
   return {
     caughtUpMs: rounded(caughtUpMs, 0),
     p50Ms: rounded(latencies.quantile(0.5), 0),
     p99Ms: rounded(latencies.quantile(0.99), 0),
     longestMs: rounded(latencies.max, 0),
-    failed,
+    failed: writer.failed,
   }
 }
 
@@ -98,6 +89,8 @@ export const returnCommand = measurement(
       .option('runs', number(3, 'how often the node is down'))
       .option('messages', number(400_000, 'that it misses each time')),
   async (target, argv) => {
+    if (target.urls.length < 3)
+      throw new CommandFailed('usage', 'the others must be a majority: take --nodes 3 or more')
     const chats = new ManyChats(target.urls)
     const rows: ReturnRow[] = []
     for (let run = 1; run <= value(argv, 'runs'); run++) {

@@ -9,7 +9,7 @@ import { BenchUsers } from '../load/bench-users.ts'
 import { median, rounded } from '../load/latencies.ts'
 import { someAtOnce } from '../load/some-at-once.ts'
 import {
-  inflightOf,
+  valuesOf,
   inflights,
   measurement,
   number,
@@ -215,7 +215,7 @@ export const scaleCommand = measurement(
     const { rows, failover } = await benchScale(target, {
       topics: value(argv, 'many'),
       members: value(argv, 'members'),
-      inflight: inflightOf(argv),
+      inflight: valuesOf(argv, 'inflight'),
       ...timingOf(argv),
     })
     return {
