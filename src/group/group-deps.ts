@@ -14,8 +14,11 @@ export interface GroupDeps {
   refilled(id: GroupId): void
   /** `isSpare`: the last entries were committed without the receiver. */
   post(group: Group, message: Message, isSpare?: boolean): void
-  /** The group may have something to do. Call its `turn` at the end of this turn. */
-  dirty(group: Group): void
+  /**
+   * The group may have something to do. Call its `turn` at the end of this turn. `isRead`: only a read of its leader, for which
+   * a quiescent group need not wake.
+   */
+  dirty(group: Group, isRead?: boolean): void
   /** Sends a message of kind `snapshot`, together with the rows. */
   sendSnapshot(group: Group, message: Message): void
   /** Raft wants a snapshot to send. */

@@ -299,9 +299,10 @@ export class GroupHost {
     })
   }
 
-  #mark(group: Group): void {
-    this.#quiescence.wake(group)
-    this.#ticker.pace(1)
+  #mark(group: Group, isRead = false): void {
+    if (isRead) this.#quiescence.reads(group)
+    else this.#quiescence.wake(group)
+    if (!group.isQuiescent) this.#ticker.pace(1)
     if (group.isDirty) return
     group.isDirty = true
     this.#dirty.push(group)
@@ -359,7 +360,7 @@ export class GroupHost {
         if (m.kind === 'append') this.#appends.post(group.id, m, isSpare)
         else if (!this.#beats.take(group.id, m)) peers.post(m.to, group.id, m)
       },
-      dirty: (group) => this.#mark(group),
+      dirty: (group, isRead) => this.#mark(group, isRead),
       sendSnapshot: (group, m) => this.#source.send(group, m),
       makeSnapshot: (group) => this.#source.make(group),
       guard: (task) => this.#guard(task),

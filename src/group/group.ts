@@ -16,7 +16,7 @@ import { CommitWatch } from './commit-watch.ts'
 import { DiskWatch } from './disk-watch.ts'
 import type { GroupDeps } from './group-deps.ts'
 import { bestHeir } from './heir.ts'
-import { wakesOrVotes } from './message-rules.ts'
+import { confirmsRead, wakesOrVotes } from './message-rules.ts'
 import type { ReadDone } from './reads.ts'
 import { Reads } from './reads.ts'
 import type { StateMachine } from './state-machine.ts'
@@ -153,7 +153,7 @@ export class Group {
   readIndex(done: ReadDone): void {
     if (this.#isClosed) return done(null)
     this.#reads.ask(done)
-    this.#deps.dirty(this)
+    this.#deps.dirty(this, this.isLeader)
   }
 
   /** The store of the machine holds everything up to `index`. */
@@ -237,7 +237,7 @@ export class Group {
     if (this.isMuted && wakesOrVotes(m)) return
     if (m.kind === 'append' && m.index <= this.#log.lastIndex()) this.leaderCommit = m.commit
     this.#raft.step(m)
-    this.#deps.dirty(this)
+    this.#deps.dirty(this, confirmsRead(m))
   }
 
   linkLost(id: RaftId): void {

@@ -7,6 +7,11 @@ export function wakesOrVotes({ kind }: Message): boolean {
   return kind === 'vote' || kind === 'pre-vote' || kind === 'timeout-now'
 }
 
+/** True for a heartbeat by which a leader has a read confirmed, and for its answer. */
+export function confirmsRead({ kind, context, reject }: Message): boolean {
+  return (kind === 'heartbeat' || kind === 'heartbeat-response') && context !== 0 && !reject
+}
+
 /**
  * True for kinds that no link may bring: those to a node itself, and snapshots, which come at the
  * head of their rows.

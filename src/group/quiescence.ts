@@ -8,6 +8,7 @@ import type { Message } from '../raft/message.ts'
 import type { LedQuietly, NodeHeartbeat } from '../wire/node-heartbeat.ts'
 import type { Group } from './group.ts'
 import type { GroupOptions } from './group-options.ts'
+import { confirmsRead } from './message-rules.ts'
 import type { PeerPort } from './peer-port.ts'
 
 /** What this node and another one tell each other. */
@@ -42,7 +43,7 @@ export interface QuiescenceDeps {
 /**
  * Groups in which nothing happens are quiescent: their cores get no ticks, and send no heartbeats. Instead
  * each node sends each other one a single heartbeat, which counts as that of every quiescent group that it
- * leads there. Whatever else comes to a group ends that. The core of a follower then first gets the ticks
+ * leads there. Whatever else comes to a group ends that, except a read of its leader. The core of a follower then first gets the ticks
  * since the last heartbeat. So for Raft nothing changes: each core is in a state in which it could be had it
  * got everything in time.
  */
@@ -53,6 +54,8 @@ export class Quiescence {
   readonly #pairs = new Map<RaftId, Pair>()
   /** Quiescent groups that follow, with the tick in which the node of their leader was heard last. */
   readonly #heardAt = new Map<Group, number>()
+  /** Quiescent groups that are led here and were asked for a read, with the tick of the first one. */
+  readonly #readAt = new Map<Group, number>()
   /** Where the log of each group that is led here ended when it was looked at last. */
   readonly #ends = new Map<Group, Index>()
   /** The tick in which groups are looked at next. */
@@ -80,6 +83,7 @@ export class Quiescence {
     for (const [node, pair] of this.#pairs) {
       if (pair.led.size > 0 && pair.confirmedAt <= confirmed) this.#giveUp(node, pair)
     }
+    this.#watchReads(now)
     // Otherwise leaders send heartbeats as seldom.
     if (this.heartbeatTicks <= options.heartbeatTick) return false
     if (now >= this.#lookAt) {
@@ -107,10 +111,19 @@ export class Quiescence {
 
   /** Call it before the group gets a message. False: a quiescent leader need not hear it, as it answers an old heartbeat. */
   admits(group: Group, m: Message): boolean {
-    const isLate = m.kind === 'heartbeat-response' && m.context === 0 && !m.reject
-    if (isLate && group.isQuiescent && m.term === group.term) return false
+    if (group.isQuiescent && m.term === group.term && !m.reject) {
+      if (m.kind === 'heartbeat-response') return confirmsRead(m)
+      if (confirmsRead(m) && m.from === group.lead && m.commit <= group.log.commit) return true
+    }
     this.wake(group)
     return true
+  }
+
+  /** The group takes part in a read of its leader. That changes no log, so it may stay quiescent. */
+  reads(group: Group): void {
+    if (!group.isQuiescent) return
+    if (!group.isLeader) this.#heardAt.set(group, this.#deps.ticks())
+    else if (!this.#readAt.has(group)) this.#readAt.set(group, this.#deps.ticks())
   }
 
   /** Something comes to the group. Call it before, if the order matters. */
@@ -141,6 +154,7 @@ export class Quiescence {
   forget(group: Group): void {
     group.isQuiescent = false
     this.#heardAt.delete(group)
+    this.#readAt.delete(group)
     this.#ends.delete(group)
     this.#withdraw(group)
   }
@@ -160,6 +174,15 @@ export class Quiescence {
       this.#pairs.set(node, pair)
     }
     return pair
+  }
+
+  /** A leader whose reads get no answer needs ticks: to ask again, and at last to give them up. */
+  #watchReads(now: number): void {
+    for (const [group, at] of this.#readAt) {
+      if (group.isBusy && now - at < this.#deps.options.heartbeatTick) continue
+      this.#readAt.delete(group)
+      if (group.isBusy) this.wake(group)
+    }
   }
 
   /** Lists groups whose logs have not grown for an election timeout. */

@@ -5,6 +5,17 @@ import { seeded } from './virtual-time.ts'
 
 const groups = [0, 1, 2]
 
+/** Everybody who believes to lead reads. An answer that misses an earlier commit stops its node. */
+function readEverywhere(cluster: Cluster, truth: Truth): void {
+  for (const { host } of cluster.up) {
+    for (const id of groups) {
+      const [group, commit] = [host.get(id), truth.commit(id)]
+      if (group?.isLeader !== true) continue
+      group.readIndex((index) => expect(index ?? Infinity).toBeGreaterThanOrEqual(commit))
+    }
+  }
+}
+
 async function run(seed: number): Promise<number> {
   const random = seeded(seed)
   const nodes = random.below(2) === 0 ? 3 : 5
@@ -36,6 +47,7 @@ async function run(seed: number): Promise<number> {
     if (random.below(3) === 0) await cluster.time.advance(random.below(2_500))
     if (random.below(4) === 0) cluster.node(id).loop.stall(random.below(1_500))
     for (let n = 0; n < 25; n++) {
+      if (n % 8 === 0) readEverywhere(cluster, truth)
       const node = cluster.node(ids[random.below(ids.length)] as number)
       const group = node.host.get(random.below(3))
       if (group?.isLeader === true) {
@@ -61,7 +73,7 @@ async function run(seed: number): Promise<number> {
 }
 
 test.each([1, 2, 3, 4, 5])(
-  'seed %i: crashes, losses of power, cut links, moved leaders: one list everywhere, nothing committed is lost',
+  'seed %i: crashes, losses of power, cut links, moved leaders: one list everywhere, nothing committed is lost, no read is stale',
   async (seed) => {
     expect(await run(seed)).toBeGreaterThan(50)
   },

@@ -45,6 +45,39 @@ test('a write wakes its group alone, and everybody learns at once that it is com
   expect(terms()).toEqual(before)
 })
 
+/** Asks the node for a read. Resolves with the answer, which must come within `ms`. */
+async function read(node: number, ms: number): Promise<number | null> {
+  const answers: (number | null)[] = []
+  cluster.group(node).readIndex((at) => answers.push(at))
+  await cluster.time.until(() => answers.length > 0, 'the read is answered', ms)
+  return answers[0]!
+}
+
+test.each([1, 3, 5])('reads of a leader wake none of %i members', async (nodes) => {
+  await calm(nodes)
+  const { id } = cluster.leader()!
+  for (let n = 0; n < 20; n++) {
+    expect(await read(id, 20)).toBe(cluster.group(id).log.commit)
+    await cluster.time.advance(17 * n)
+    expect(areQuiescent(1)).not.toContain(false)
+  }
+})
+
+test('a read whose heartbeats are lost is asked again', async () => {
+  await calm()
+  let lost = 0
+  cluster.isLost = (_from, _to, m) => m.kind === 'heartbeat' && ++lost <= 2
+  expect(await read(cluster.leader()!.id, 600)).not.toBeNull()
+  expect(lost).toBeGreaterThan(2)
+})
+
+test('a quiescent leader that is cut off confirms no read', async () => {
+  await calm()
+  const { id } = cluster.leader()!
+  cluster.isolate(id)
+  expect(await read(id, 2_000)).toBeNull()
+})
+
 test('a follower can read', async () => {
   await calm()
   const follower = cluster.up.find(({ id }) => !cluster.group(id).isLeader)!
@@ -122,7 +155,7 @@ test('a node that comes late to all its ticks still says in time that it is ther
   const sent = cluster.frames.length
   for (let at = 0; at < 10_000; at += 250) {
     // One group is busy, so the node needs every tick.
-    cluster.group(1).readIndex(() => {})
+    cluster.group(1).askAgain()
     loop.stall(245)
     await cluster.time.advance(250)
   }

@@ -5,6 +5,7 @@ import type { Node } from './cluster.ts'
 export class Truth {
   readonly #committed = new Map<string, string>()
   readonly #leaders = new Map<string, number>()
+  readonly #commits = new Map<number, number>()
 
   watch(node: Node): void {
     for (const [id, machine] of node.machines) {
@@ -29,6 +30,11 @@ export class Truth {
         if (at?.isLeader === true) this.#leader(group, at.term, id)
       }
     }
+  }
+
+  /** The highest index that any machine of the group has got. */
+  commit(group: number): number {
+    return this.#commits.get(group) ?? 0
   }
 
   list(group: number): string[] {
@@ -56,5 +62,6 @@ export class Truth {
     const before = this.#committed.get(place) ?? says
     if (before !== says) throw new Error(`${place} was ${before} and is ${says}`)
     this.#committed.set(place, says)
+    this.#commits.set(group, Math.max(this.commit(group), entry.index))
   }
 }
