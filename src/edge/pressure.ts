@@ -78,12 +78,12 @@ export class Pressure {
       other.payer = payer
     }
     this.#latest.at = now
-    if (this.#attention.rouse()) this.#lookedAt = now
   }
 
   /** This user causes much work after all, as a large file does: nobody is to wait for the sake of its own request. */
-  heavy(payer: string): void {
+  heavy(payer: string, now: number): void {
     for (const user of [this.#latest, this.#before]) if (user.payer === payer) user.at = -Infinity
+    if (this.#attention.rouse()) this.#lookedAt = now
   }
 
   heard(from: NodeIndex, strain: Strain): void {
@@ -117,7 +117,6 @@ export class Pressure {
     this.#lookedAt = now
     this.#delayMs += (delay - this.#delayMs) * weight
     this.#gauge.set(this.#delayMs / 1_000)
-    if (this.#own().isWaitedFor) return true
     // Nobody needs to know how late this node is while nobody waits.
     return this.all.isWaitedFor && (delay > lateMs || this.#delayMs > lateMs / 2)
   }

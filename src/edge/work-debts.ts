@@ -75,8 +75,8 @@ export interface Waits {
   readonly all: { readonly isLate: boolean; readonly isWaitedFor: boolean }
   /** Somebody who has caused little work so far has sent something, at monotonic ms. */
   light(payer: string, now: number): void
-  /** This user has caused much work. */
-  heavy(payer: string): void
+  /** This user has caused much work, at monotonic ms. */
+  heavy(payer: string, now: number): void
 }
 
 /**
@@ -95,8 +95,6 @@ export class WorkDebts {
   readonly #debts = lruCache<string, Debt>(maxRemembered)
   readonly #debtors = new Map<string, Debtor>()
   readonly #attention: Attention
-  /** Somebody has caused work since the last look. */
-  #isCharged = false
   #paying: Cancel | null = null
   #paidAt = 0
   /** For all users in debt together, ms of work a second. */
@@ -136,8 +134,6 @@ export class WorkDebts {
   /** The user has caused work, ms. `payer` '': a program of the operator, which pays nothing. */
   charge(payer: string, ms: number): void {
     if (ms === 0 || payer === '') return
-    this.#isCharged = true
-    this.#attention.rouse()
     const debtor = this.#debtors.get(payer)
     if (debtor !== undefined) {
       debtor.ms += ms
@@ -150,7 +146,8 @@ export class WorkDebts {
     debt.at = now
     if (debt.ms <= allowanceMs / 2) this.#pressure.light(payer, now)
     if (debt.ms <= allowanceMs) return
-    this.#pressure.heavy(payer)
+    this.#pressure.heavy(payer, now)
+    this.#attention.rouse()
     if (this.#budget >= budget.most) debt.ms = allowanceMs
     else this.#begin(payer, debt)
   }
@@ -211,7 +208,7 @@ export class WorkDebts {
     this.#debtors.get(payer)?.waiting.unshift(...waiting)
   }
 
-  /** Sees whether users wait for others. Returns true while that can change anything. */
+  /** Sees whether users wait for others. Returns true while somebody is in debt. */
   #look(): boolean {
     const now = this.#clock.monotonic()
     const elapsed = now - this.#budgetAt
@@ -226,8 +223,6 @@ export class WorkDebts {
       this.#budget = Math.min(budget.most, this.#budget + (elapsed * growth) / 1_000)
     }
     this.#budgetGauge.set(this.#budget / 1_000)
-    const matters = isWaitedFor || this.#isCharged
-    this.#isCharged = false
-    return matters
+    return this.#debtors.size > 0
   }
 }

@@ -15,14 +15,15 @@ export interface HeartbeatListener {
 
 /**
  * Precision of deadlines, ms, and how often they are checked. Short limits need more precision: a
- * pong must be noticed in the time between ping and limit, a tenth of the limit.
+ * pong must be noticed in the time between ping and limit, a tenth of the limit. The longest is as often as an idle node wakes anyway.
  */
-const maxTickMs = 100
+const maxTickMs = 250
 const minTickMs = 10
-/** A tick that comes late counts as so many at most. For the rest of the time the node stood still. */
+/** A tick that comes late counts as so many at most, and so many ms. For the rest of the time the node stood still. */
 const maxLateTicks = 10
-/** One round of the wheel takes 102 s, so hardly any entry waits for a second round. */
-const slots = 1_024
+const maxLateMs = 1_000
+/** One round of the wheel takes 128 s, so hardly any entry waits for a second round. */
+const slots = 512
 /** Time between pings, ms. Common proxies cut a connection that was silent for 50 to 60 s. */
 const maxPingMs = 25_000
 /**
@@ -162,7 +163,8 @@ export class Heartbeat {
   /** Called at each tick. Public for tests that control the time. */
   tick(): void {
     const now = this.#clock.monotonic()
-    this.#stoodMs += Math.max(0, now - this.#now - maxLateTicks * this.#tickMs)
+    const countedMs = Math.min(maxLateTicks * this.#tickMs, maxLateMs)
+    this.#stoodMs += Math.max(0, now - this.#now - countedMs)
     this.#now = now
     this.#wheel.advance(now)
   }

@@ -21,7 +21,7 @@ class World {
   /** Runs to `ms` after the start, tick by tick. */
   to(ms: number): void {
     while (this.now < 5_000 + ms) {
-      this.now += 100
+      this.now += 250
       this.heart.tick()
     }
   }
@@ -63,7 +63,7 @@ test('no hi in time, and no login in time', () => {
   world.heart.expect(pulse, 40_000)
   world.to(60_000)
   expect(first.seen).toEqual(['late 8'])
-  expect(second.seen).toEqual(['ping 24.8', 'late 43'])
+  expect(second.seen).toEqual(['ping 24.75', 'late 43'])
   expect(world.heart.size).toBe(0)
 })
 
@@ -92,8 +92,8 @@ test('a silent client dies at the limit; any frame moves it', () => {
   world.to(30_000)
   world.heart.heard(pulses[1]!)
   world.to(74_000)
-  expect(dead.seen).toEqual(['ping 24.8', 'ping 49.6', 'silent 55'])
-  expect(alive.seen).toEqual(['ping 24.8', 'ping 49.6'])
+  expect(dead.seen).toEqual(['ping 24.75', 'ping 49.5', 'silent 55'])
+  expect(alive.seen).toEqual(['ping 24.75', 'ping 49.5'])
   world.to(90_000)
   expect(alive.seen.at(-1)).toBe('silent 85')
 })
@@ -137,11 +137,11 @@ test('while the node stands still no limit runs, and its pings go out when it wa
   alive.onPing = () => world.heart.pong(pulse!)
   world.to(20_000)
   world.heart.begin(fresh)
-  world.now += 100_900
+  world.now += 100_750
   world.to(170_000)
   // The stall has counted as one second.
-  expect(alive.seen).toEqual(['ping 121', 'ping 145.8'])
-  expect(dead.seen).toEqual(['ping 121', 'ping 145.8', 'silent 155'])
+  expect(alive.seen).toEqual(['ping 121', 'ping 145.75'])
+  expect(dead.seen).toEqual(['ping 121', 'ping 145.75', 'silent 155'])
   expect(fresh.seen).toEqual(['ping 121', 'late 128'])
 })
 
@@ -170,7 +170,7 @@ test('a heart that ends when it is asked is not asked again', () => {
   world.heart.expect(pulse, Infinity)
   recorder.onPing = () => world.heart.end(pulse)
   world.to(200_000)
-  expect(recorder.seen).toEqual(['ping 24.8'])
+  expect(recorder.seen).toEqual(['ping 24.75'])
   expect(world.heart.size).toBe(0)
 })
 

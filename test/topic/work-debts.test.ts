@@ -143,6 +143,7 @@ test('users wait for others when a node is late and somebody is there who causes
   stall(400)
   expect(isHigh()).toBe(false) // nobody is there
   node.light(anna, time.monotonic())
+  node.heavy(ben, time.monotonic())
   stall(100)
   expect(isHigh()).toBe(true)
   stall(1_100)
@@ -186,6 +187,21 @@ test('a late event loop is looked at closely while somebody waits on any node, a
   looksIn(300) // the other node says nothing any more
   expect(looksIn(2_000)).toBeLessThan(10)
   node.close()
+})
+
+test('users who cause little work do not keep a node awake, but it notices when it is late for them', () => {
+  const time = new VirtualTime()
+  let looks = 0
+  const metrics = { ...noMetrics, gauge: () => ({ set: () => void looks++ }) }
+  const pressure = new Pressure({ clock: time, timers: time, metrics, tell: () => {} })
+  const debts = new WorkDebts({ clock: time, timers: time, metrics, pressure })
+  for (let n = 0; n < 20; n++) {
+    debts.charge(anna, 0.5)
+    time.advance(100)
+  }
+  expect(looks).toBe(2 * 8)
+  for (let passed = 0; passed < 500; passed += 13) time.advance(13, true)
+  expect(pressure.all).toEqual({ isLate: true, isWaitedFor: true })
 })
 
 test('nodes tell each other, and what a dead node said is forgotten', () => {
