@@ -150,6 +150,7 @@ export class NodeFactsReader implements NodeFacts {
       (it) => (it.lag ?? unknownLag) > maxLagEntries && it.voters.includes(identity.index),
     )
     if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
+    if (groups.isCatchingUpBySnapshots) reasons.push('groups are catching up by snapshots')
     const { refilling } = groups
     if (refilling > 0) {
       reasons.push(`other nodes are refilling ${refilling} groups, which were damaged here`)

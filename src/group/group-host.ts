@@ -267,6 +267,11 @@ export class GroupHost {
     return [...this.#groups.values()].filter((group) => group.isMuted).length
   }
 
+  /** Groups in which this node votes have missed so much that they get snapshots. */
+  get isCatchingUpBySnapshots(): boolean {
+    return this.#sink.isCatchingUp
+  }
+
   /** The leader of each group, as far as this node knows. 0: none. */
   leaders(): Map<GroupId, RaftId> {
     return new Map([...this.#groups.values()].map((group) => [group.id, group.lead]))

@@ -1,7 +1,7 @@
 import { assert, sometimes } from '../assert.ts'
 import { refuseNewer } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import type { Counter, Logger, Metrics } from '../ports.ts'
+import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
 import type { Index, RaftId, SnapshotMeta } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import { unwatchedSpace } from '../store/free-space.ts'
@@ -18,6 +18,8 @@ import { adopt, markStaged, stage, swapIn } from './staging.ts'
 
 /** Snapshots that this node receives at a time. Above: refused, and the leader tries again. */
 const maxInstalls = 4
+/** If a leader has more snapshots for this node, it begins the next one within this time, ms. */
+const nextWithinMs = 1_000
 
 /** The stream is not for this node, comes at the wrong time, or is not whole. */
 export class SnapshotRefused extends Error {
@@ -33,10 +35,13 @@ export class SnapshotSink {
   readonly #log: Log
   readonly #store: Store
   readonly #space: { readonly isFull: boolean }
+  readonly #clock: Clock
   readonly #logger: Logger
   readonly #guard: (task: () => void) => void
   readonly #installed: Counter
   readonly #installing = new Set<Group>()
+  /** Snapshots of groups in which this node votes: how many arrive now, and when the last one ended, monotonic ms. */
+  readonly #asVoter = { arriving: 0, endedAt: -Infinity }
   /**
    * Groups whose rows are being exchanged. Each promise resolves when that is done, or when the
    * node is about to stop.
@@ -53,6 +58,7 @@ export class SnapshotSink {
     log: Log
     store: Store
     space?: { readonly isFull: boolean }
+    clock: Clock
     logger: Logger
     metrics: Metrics
     guard: (task: () => void) => void
@@ -61,6 +67,7 @@ export class SnapshotSink {
     this.#log = deps.log
     this.#store = deps.store
     this.#space = deps.space ?? unwatchedSpace
+    this.#clock = deps.clock
     this.#logger = deps.logger
     this.#guard = deps.guard
     this.#installed = deps.metrics.counter(
@@ -87,12 +94,24 @@ export class SnapshotSink {
     }
     if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
     this.#installing.add(group)
+    const votes = m.snapshot.meta.conf.voters.includes(this.#node)
+    if (votes) this.#asVoter.arriving++
     try {
       this.#checkFormat(m.snapshot.data[0])
       await this.#install(group, m, m.snapshot.meta, chunks)
     } finally {
       this.#installing.delete(group)
+      if (votes) {
+        this.#asVoter.arriving--
+        this.#asVoter.endedAt = this.#clock.monotonic()
+      }
     }
+  }
+
+  /** True while this node gets snapshots of groups that count on it for a majority, also between two of them. */
+  get isCatchingUp(): boolean {
+    const { arriving, endedAt } = this.#asVoter
+    return arriving > 0 || this.#clock.monotonic() - endedAt < nextWithinMs
   }
 
   /** True while the rows of a group are being exchanged. It cannot be opened then. */

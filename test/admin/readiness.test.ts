@@ -116,6 +116,11 @@ test('a node that has started waits a moment to hear what it has missed', () => 
   expect(facts.ready().ready).toBe(true)
 })
 
+test('P8: a node is not ready while it gets snapshots of what it has missed', () => {
+  const sources = { groups: { ...well, isCatchingUpBySnapshots: true } } as unknown as NodeFactsDeps
+  expect(readiness({}, sources)).toEqual({ ready: false, reasons: ['groups are catching up by snapshots'] })
+})
+
 test('a node with a full disk is ready, and says so', () => {
   const reason = 'the disk is full: 1 MiB free, 320 MiB needed'
   expect(readiness({}, { space: { reason } })).toEqual({ ready: true, reasons: [reason] })

@@ -37,6 +37,20 @@ test('a snapshot whose term has ended is broken off, so that of the new leader c
   await cluster.time.until(() => cluster.group(id).appliedIndex > 160, 'the second one', 14_000)
 })
 
+test('P8: a voter knows that it is catching up while its snapshot arrives, and a moment longer', async () => {
+  await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
+  const { id, left } = await leftBehind()
+  for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000))
+  const { host } = await cluster.boot(id, left)
+  await cluster.time.until(() => host.isCatchingUpBySnapshots, 'it knows', 1_000)
+  await cluster.time.advance(2_000)
+  expect(host.isCatchingUpBySnapshots).toBe(true)
+  await caughtUp(id)
+  expect(host.isCatchingUpBySnapshots).toBe(true)
+  await cluster.time.advance(1_000)
+  expect(host.isCatchingUpBySnapshots).toBe(false)
+})
+
 describe('cutting', () => {
   test('GROUP-5: a log is cut behind what is applied, and not before the store is synced', async () => {
     await start()
@@ -276,6 +290,7 @@ describe('members', () => {
     await cluster.boot(4)
     await change(step({ kind: 'add-learner', id: 4 }))
     await caughtUp(4)
+    expect(cluster.node(4).host.isCatchingUpBySnapshots).toBe(false) // no majority counts on a learner
     await change(step({ kind: 'add-voter', id: 4 }))
     const first = await cluster.elected()
     const gone = first.id === 1 ? 2 : 1
