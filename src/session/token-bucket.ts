@@ -45,6 +45,7 @@ export class TokenBucket {
   #refill(perSecond: number, nowMs: number): void {
     const refill = ((nowMs - this.#at) * perSecond) / 1_000
     this.#tokens = Math.min(Math.max(perSecond, 1), this.#tokens + Math.max(refill, 0))
-    this.#at = nowMs
+    // Some callers know the time only as of the last tick. No time may count twice.
+    this.#at = Math.max(this.#at, nowMs)
   }
 }
