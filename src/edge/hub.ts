@@ -66,8 +66,9 @@ export class Hub implements Topics {
     this.#self = deps.self
     this.#count = deps.partitions
     this.#clock = deps.clock
-    const tell = ({ isLate, isWaitedFor }: Strain): void => {
-      for (const node of deps.nodes()) deps.post(node, [topicKinds.strain, isLate, isWaitedFor])
+    const tell = ({ isLate, isWaitedFor }: Strain, isHeavy: boolean): void => {
+      for (const node of deps.nodes())
+        deps.post(node, [topicKinds.strain, isLate, isWaitedFor, isHeavy])
     }
     this.#pressure = new Pressure({ ...deps, tell })
     const debts = new WorkDebts({ ...deps, pressure: this.#pressure })
@@ -275,7 +276,7 @@ export class Hub implements Topics {
         break
       }
       case topicKinds.strain:
-        this.#pressure.heard(from, { isLate: m[1], isWaitedFor: m[2] })
+        this.#pressure.heard(from, { isLate: m[1], isWaitedFor: m[2] }, m[3] ?? true)
         break
       case topicKinds.leads:
         for (const [partition, term] of m[1]) this.#owner(partition, from, term)

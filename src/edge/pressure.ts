@@ -34,7 +34,7 @@ interface LightUser {
  */
 export class Pressure {
   readonly #clock: Clock
-  readonly #tell: (strain: Strain) => void
+  readonly #tell: (strain: Strain, isHeavy: boolean) => void
   readonly #gauge: Gauge
   readonly #attention: Attention
   readonly #telling: Cancel
@@ -45,13 +45,15 @@ export class Pressure {
   #latest: LightUser = { payer: '', at: -Infinity }
   #before: LightUser = { payer: '', at: -Infinity }
   #hadNews = false
+  /** A user has caused much work since the others were told last. */
+  #wasHeavy = false
 
-  /** `tell` sends this to all other nodes. */
+  /** `tell` sends this to all other nodes. `isHeavy`: a user of this node has just caused much work. */
   constructor(deps: {
     clock: Clock
     timers: Timers
     metrics: Metrics
-    tell: (strain: Strain) => void
+    tell: (strain: Strain, isHeavy: boolean) => void
   }) {
     this.#clock = deps.clock
     this.#tell = deps.tell
@@ -83,11 +85,15 @@ export class Pressure {
   /** This user causes much work after all, as a large file does: nobody is to wait for the sake of its own request. */
   heavy(payer: string, now: number): void {
     for (const user of [this.#latest, this.#before]) if (user.payer === payer) user.at = -Infinity
-    if (this.#attention.rouse()) this.#lookedAt = now
+    this.#wasHeavy = true
+    this.#rouse(now)
   }
 
-  heard(from: NodeIndex, strain: Strain): void {
-    this.#others.set(from, { ...strain, at: this.#clock.monotonic() })
+  /** `isHeavy`: a user there has just caused much work, which may fall to this node. */
+  heard(from: NodeIndex, strain: Strain, isHeavy = false): void {
+    const at = this.#clock.monotonic()
+    this.#others.set(from, { ...strain, at })
+    if (isHeavy && this.all.isWaitedFor) this.#rouse(at)
   }
 
   /** What all nodes say together. */
@@ -100,6 +106,10 @@ export class Pressure {
       isWaitedFor ||= other.isWaitedFor
     }
     return { isLate, isWaitedFor }
+  }
+
+  #rouse(now: number): void {
+    if (this.#attention.rouse()) this.#lookedAt = now
   }
 
   #own(): Strain {
@@ -125,7 +135,8 @@ export class Pressure {
   #tellOthers(): void {
     const strain = this.#own()
     const isNews = strain.isLate || strain.isWaitedFor
-    if (isNews || this.#hadNews) this.#tell(strain)
+    if (isNews || this.#hadNews || this.#wasHeavy) this.#tell(strain, this.#wasHeavy)
+    this.#wasHeavy = false
     this.#hadNews = isNews
   }
 }

@@ -223,6 +223,9 @@ export class WorkDebts {
       this.#budget = Math.min(budget.most, this.#budget + (elapsed * growth) / 1_000)
     }
     this.#budgetGauge.set(this.#budget / 1_000)
-    return this.#debtors.size > 0
+    // A large debt takes long to pay, and its work to do.
+    const [debtor] = this.#debtors.keys()
+    if (debtor !== undefined) this.#pressure.heavy(debtor, now)
+    return debtor !== undefined
   }
 }

@@ -298,8 +298,8 @@ export type Leads = readonly [37, readonly (readonly [partition: GroupId, term: 
  */
 export type Revoked = readonly [38, uid: UserId, serial: number, by: SessionId, closed: boolean]
 
-/** Sent to every node (edge/pressure.ts). Nodes of version 0.1.0 ignore it. */
-export type StrainMessage = readonly [41, isLate: boolean, isWaitedFor: boolean]
+/** Sent to every node (edge/pressure.ts). Nodes of version 0.1.0 ignore it; those up to 0.3.3 know no `isHeavy`. */
+export type StrainMessage = readonly [41, isLate: boolean, isWaitedFor: boolean, isHeavy?: boolean]
 
 /**
  * edge → owner: users or groups of a partition behind `after`, in the order of their keys; '': from the

@@ -204,6 +204,25 @@ test('users who cause little work do not keep a node awake, but it notices when 
   expect(pressure.all).toEqual({ isLate: true, isWaitedFor: true })
 })
 
+test('a node notices short stalls while a user of another one is in debt', () => {
+  const time = new VirtualTime()
+  const deps = { clock: time, timers: time, metrics: noMetrics }
+  const owner: Pressure = new Pressure({ ...deps, tell: (...told) => pressure.heard(1, ...told) })
+  const pressure = new Pressure({ ...deps, tell: (...told) => owner.heard(2, ...told) })
+  const debts = new WorkDebts({ ...deps, pressure })
+  const noticed: boolean[] = []
+  for (let round = 0; round < 20; round++) {
+    owner.light(anna, time.monotonic())
+    if (!debts.isInDebt(ben)) debts.charge(ben, 100_000)
+    time.advance(100)
+    time.advance(70, true) // between two looks of a calm node
+    noticed.push(owner.all.isLate)
+    time.advance(round < 4 ? 80 : 580)
+  }
+  expect(debts.isInDebt(ben)).toBe(true)
+  expect(noticed.slice(2)).not.toContain(false)
+})
+
 test('nodes tell each other, and what a dead node said is forgotten', () => {
   const time = new VirtualTime()
   const told: Strain[] = []
