@@ -13,8 +13,8 @@ const idleShare = 0.05
  * as every publish in a pause has. When that was after 10 s, publishes behind a pause took 1.7 times the processor time.
  */
 const idleLooks = 30
-/** The second round drops the entities that nobody has needed since the first. V8 makes room smaller only when it collects once more. */
-const rounds = 3
+/** The second round drops the entities that nobody has needed since the first. V8 makes room smaller only when it collects twice more. */
+const rounds = 4
 /** Looks between them: longer than `repeatMs` of chat/repeats.ts, because a topic that is read anew recognises fewer of the messages that clients send again. */
 const roundLooks = 7
 /** A node that stays idle collects again after so many looks. Signs of life leave garbage that V8 by itself would keep for hours. */
