@@ -37,7 +37,12 @@ async function benchReturn(
   await chats.connect(cluster.nodes.length - 1)
   await chats.fill(messages)
   const writer = new SteadyPublisher(() => chats.publish(), perSecond)
-  const caughtUpMs = await bringBack(cluster, away).finally(() => writer.stop())
+  let caughtUpMs: number
+  try {
+    caughtUpMs = await bringBack(cluster, away)
+  } finally {
+    await writer.stop()
+  }
   const latencies = writer.take()
   chats.close()
   return {
