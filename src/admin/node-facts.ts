@@ -95,6 +95,7 @@ export class NodeFactsReader implements NodeFacts {
   #readyUntil = -Infinity
   /** When all groups first had a leader at the same time, monotonic ms. Infinity: not yet. */
   #settledAt = Infinity
+  #wasReady = false
 
   constructor(sources: NodeFactsDeps) {
     this.#of = sources
@@ -150,7 +151,10 @@ export class NodeFactsReader implements NodeFacts {
       (it) => (it.lag ?? unknownLag) > maxLagEntries && it.voters.includes(identity.index),
     )
     if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
-    if (groups.isCatchingUpBySnapshots) reasons.push('groups are catching up by snapshots')
+    // Snapshots can take long. A rolling restart must wait for them, but a node that serves clients goes on.
+    if (!this.#wasReady && groups.isCatchingUpBySnapshots) {
+      reasons.push('groups are catching up by snapshots')
+    }
     const { refilling } = groups
     if (refilling > 0) {
       reasons.push(`other nodes are refilling ${refilling} groups, which were damaged here`)
@@ -166,6 +170,7 @@ export class NodeFactsReader implements NodeFacts {
     // It stays ready: clients must reach it to read and to delete.
     const { reason } = this.#of.space
     const ready = reasons.length === 0
+    this.#wasReady ||= ready
     return { ready, reasons: reason === null ? reasons : [...reasons, reason] }
   }
 

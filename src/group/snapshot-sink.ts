@@ -18,7 +18,7 @@ import { adopt, markStaged, stage, swapIn } from './staging.ts'
 
 /** Snapshots that this node receives at a time. Above: refused, and the leader tries again. */
 const maxInstalls = 4
-/** If a leader has more snapshots for this node, it begins the next one within this time, ms. */
+/** A leader with more snapshots for this node begins the next one within this time, unless it is busy with other nodes, ms. */
 const nextWithinMs = 1_000
 
 /** The stream is not for this node, comes at the wrong time, or is not whole. */
@@ -42,6 +42,8 @@ export class SnapshotSink {
   readonly #installing = new Set<Group>()
   /** Snapshots of groups in which this node votes: how many arrive now, and when the last one ended, monotonic ms. */
   readonly #asVoter = { arriving: 0, endedAt: -Infinity }
+  /** A snapshot has filled the disk. Its leader will try again and again. */
+  #hasLackedSpace = false
   /**
    * Groups whose rows are being exchanged. Each promise resolves when that is done, or when the
    * node is about to stop.
@@ -108,8 +110,9 @@ export class SnapshotSink {
     }
   }
 
-  /** True while this node gets snapshots of groups that count on it for a majority, also between two of them. */
+  /** True while this node gets snapshots of groups that count on it for a majority, also between two of them. Not if they do not fit. */
   get isCatchingUp(): boolean {
+    if (this.#hasLackedSpace) return false
     const { arriving, endedAt } = this.#asVoter
     return arriving > 0 || this.#clock.monotonic() - endedAt < nextWithinMs
   }
@@ -176,6 +179,7 @@ export class SnapshotSink {
     let bytes = 0
     try {
       for await (const chunk of chunks) {
+        this.#hasLackedSpace ||= this.#space.isFull
         if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
         if (!group.isOpen) throw new SnapshotRefused('the group was closed')
         // It would be thrown away at its end, and until then keep out that of the new leader.

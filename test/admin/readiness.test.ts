@@ -116,9 +116,14 @@ test('a node that has started waits a moment to hear what it has missed', () => 
   expect(facts.ready().ready).toBe(true)
 })
 
-test('P8: a node is not ready while it gets snapshots of what it has missed', () => {
-  const sources = { groups: { ...well, isCatchingUpBySnapshots: true } } as unknown as NodeFactsDeps
-  expect(readiness({}, sources)).toEqual({ ready: false, reasons: ['groups are catching up by snapshots'] })
+test('P8: a node that starts waits for the snapshots of what it has missed, and one that serves goes on', () => {
+  const groups = { ...well, isCatchingUpBySnapshots: true }
+  const facts = reader({}, { groups } as unknown as NodeFactsDeps)
+  expect(facts.ready()).toEqual({ ready: false, reasons: ['groups are catching up by snapshots'] })
+  groups.isCatchingUpBySnapshots = false
+  expect(facts.ready().ready).toBe(true)
+  groups.isCatchingUpBySnapshots = true
+  expect(facts.ready().ready).toBe(true)
 })
 
 test('a node with a full disk is ready, and says so', () => {

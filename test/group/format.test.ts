@@ -26,6 +26,7 @@ test('a snapshot of a newer format stops the node before a row of it is kept', a
   const fatal: unknown[] = []
   const store = new MemoryStore()
   const sink = new SnapshotSink({
+    clock: { now: () => 0, monotonic: () => 0 },
     node: 2,
     log: new MemoryLog({ timers: new VirtualTime() }),
     store,

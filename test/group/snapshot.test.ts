@@ -51,6 +51,20 @@ test('P8: a voter knows that it is catching up while its snapshot arrives, and a
   expect(host.isCatchingUpBySnapshots).toBe(false)
 })
 
+test('a voter whose disk was filled by a snapshot does not wait for the next try', async () => {
+  const space = { isFull: false }
+  await start({ space, group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
+  const { id, left } = await leftBehind()
+  for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000))
+  const { host } = await cluster.boot(id, left)
+  await cluster.time.until(() => host.isCatchingUpBySnapshots, 'it knows', 1_000)
+  space.isFull = true
+  await cluster.time.advance(2_000)
+  space.isFull = false
+  await cluster.time.advance(2_000)
+  expect(host.isCatchingUpBySnapshots).toBe(false)
+})
+
 describe('cutting', () => {
   test('GROUP-5: a log is cut behind what is applied, and not before the store is synced', async () => {
     await start()
