@@ -10,6 +10,8 @@ export type BesideMessage =
       readonly limit: LimitName
       readonly by: string
       readonly count: number
+      /** By `machineMs`. Edges up to 0.3.3 do not say it. */
+      readonly at?: number
     }
   /** From the data node, and at once back from the edge: it runs. */
   | { readonly kind: 'ping' }
@@ -44,15 +46,21 @@ export class DataNodeBeside {
       if (message.kind === 'ping') process.send?.(message, undefined, undefined, () => {})
       else if (message.kind === 'stop') onStop(message.isRemoved)
       else if (message.kind === 'used') {
-        this.#listeners.get(message.limit)?.(message.by, message.count, performance.now())
+        const ageMs = Math.max(0, machineMs() - (message.at ?? Infinity))
+        this.#listeners.get(message.limit)?.(message.by, message.count, performance.now() - ageMs)
       }
     })
   }
 
   readonly limits: SharedLimits = (limit) => ({
-    used: (by, count) => this.#tell({ kind: 'used', limit, by, count }),
+    used: (by, count) => this.#tell({ kind: 'used', limit, by, count, at: machineMs() }),
     onUsed: (listener) => void this.#listeners.set(limit, listener),
   })
+}
+
+/** The monotonic clock that all processes of a machine share. */
+function machineMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n)
 }
 
 /**

@@ -9,7 +9,7 @@ import { TokenBucket } from './token-bucket.ts'
  */
 export const maxAddresses = 16_384
 
-/** Limits how often something comes from one address, or goes to one. */
+/** Limits how often something comes from one address or user, or goes to one. */
 export class AddressGate {
   readonly #most: number
   readonly #periodS: number
@@ -21,8 +21,8 @@ export class AddressGate {
     this.#most = most
     this.#periodS = periodS
     this.#shared = shared
-    shared.onUsed((address, count, nowMs) => {
-      const at = nowMs / periodS
+    shared.onUsed((address, count, atMs) => {
+      const at = atMs / periodS
       this.#bucketOf(address, at).takenElsewhere(count, most, at)
     })
   }

@@ -173,9 +173,10 @@ function notNow(
     deps.metrics.requestsRefusedFull.add()
     return refusal('queue-full')
   }
-  const { table, heartbeat } = deps
   if (state !== 'auth') return undefined
-  if (table.admits(uid, heartbeat.now) && table.takes(uid, bytes, heartbeat.now)) return undefined
+  const { table, clock } = deps
+  const now = clock.monotonic()
+  if (table.admits(uid, now) && table.takes(uid, bytes, now)) return undefined
   deps.metrics.rateLimited.add()
   return refusal('rate-limited')
 }

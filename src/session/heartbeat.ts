@@ -101,15 +101,7 @@ export class Heartbeat {
   }
 
   /**
-   * Monotonic ms at the last tick, while there are connections. Rates and limits use it to save a
-   * call to the clock.
-   */
-  get now(): number {
-    return this.#now
-  }
-
-  /**
-   * `now`, less the time in which the node stood still. Clients are judged by it: such a node has
+   * Monotonic ms at the last tick, less the time in which the node stood still. Clients are judged by it: such a node has
    * asked them nothing, and has not read what they sent.
    */
   get awake(): number {

@@ -28,9 +28,9 @@ export class LoginBackoff {
 
   constructor(shared = ownLimit) {
     this.#shared = shared
-    shared.onUsed((pair, count, nowMs) => {
-      if (count === guess.wrong) this.#fail(pair, nowMs)
-      else if (count === guess.begun) this.#rest(pair, nowMs)
+    shared.onUsed((pair, count, atMs) => {
+      if (count === guess.wrong) this.#fail(pair, atMs)
+      else if (count === guess.begun) this.#rest(pair, atMs)
       else this.#failures.delete(pair)
     })
   }
@@ -59,15 +59,18 @@ export class LoginBackoff {
   }
 
   /** Begins the pause that follows from earlier failures. False: there were none. */
-  #rest(pair: string, nowMs: number): boolean {
+  #rest(pair: string, atMs: number): boolean {
     const failures = this.#failures.get(pair)
-    if (failures !== undefined) failures.until = nowMs + pauseAfter(failures.count)
-    return failures !== undefined
+    if (failures === undefined) return false
+    // Late news of another process must not shorten it.
+    failures.until = Math.max(failures.until, atMs + pauseAfter(failures.count))
+    return true
   }
 
-  #fail(pair: string, nowMs: number): void {
-    const count = (this.#failures.get(pair)?.count ?? 0) + 1
-    this.#failures.set(pair, { count, until: nowMs + pauseAfter(count) })
+  #fail(pair: string, atMs: number): void {
+    const { count, until } = this.#failures.get(pair) ?? { count: 0, until: atMs }
+    this.#failures.set(pair, { count: count + 1, until })
+    this.#rest(pair, atMs)
   }
 }
 

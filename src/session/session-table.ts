@@ -6,12 +6,9 @@ import type { Session } from './session.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import { AddressGate } from './address-gate.ts'
 import { ownLimit } from './shared-limits.ts'
-import type { SharedLimit } from './shared-limits.ts'
-import { TokenBucket } from './token-bucket.ts'
 
 interface UserEntry {
   readonly sessions: Session[]
-  readonly bucket: TokenBucket
   /** What the user has sent to be stored and was not counted yet, bytes. */
   sent: number
 }
@@ -25,9 +22,9 @@ export class SessionTable {
   readonly places = new Shares()
   readonly #bySid = new Map<SessionId, Session>()
   readonly #byUser = new Map<UserId, UserEntry>()
-  readonly #requestsPerUser: number
+  /** Not a part of a user's entry: a new login must not fill it again. */
+  readonly #requests: AddressGate
   readonly #metrics: SessionMetrics
-  readonly #shared: SharedLimit
   readonly #pieces: AddressGate
 
   /** `pieces`: how many of {@link countedBytes} a user may send. */
@@ -38,12 +35,8 @@ export class SessionTable {
     pieces = new AddressGate(0),
   ) {
     this.#pieces = pieces
-    this.#requestsPerUser = requestsPerUser
+    this.#requests = new AddressGate(requestsPerUser, 1, shared)
     this.#metrics = metrics
-    this.#shared = shared
-    shared.onUsed((uid, count, nowMs) =>
-      this.#byUser.get(uid as UserId)?.bucket.takenElsewhere(count, requestsPerUser, nowMs),
-    )
   }
 
   get size(): number {
@@ -75,23 +68,20 @@ export class SessionTable {
     this.#metrics.sessions.set(this.#bySid.size)
   }
 
-  /** The session has logged in. Call it once for each session. `now`: monotonic ms. */
-  identify(session: Session, now: number): void {
+  /** The session has logged in. Call it once for each session. */
+  identify(session: Session): void {
     const known = this.#byUser.get(session.uid)
     if (known !== undefined) known.sessions.push(session)
     else {
-      const bucket = new TokenBucket(this.#requestsPerUser, now)
       // A full piece, so that nobody gets something free by coming again and again.
-      this.#byUser.set(session.uid, { sessions: [session], bucket, sent: countedBytes - 1 })
+      this.#byUser.set(session.uid, { sessions: [session], sent: countedBytes - 1 })
     }
     this.#metrics.users.set(this.#byUser.size)
   }
 
-  /** True if the user's rate allows another request. */
+  /** True if the user's rate allows another request. `now`: monotonic ms. */
   admits(uid: UserId, now: number): boolean {
-    if (this.#requestsPerUser === 0) return true
-    const bucket = this.#byUser.get(uid)?.bucket
-    return bucket?.takeShared(this.#shared, uid, this.#requestsPerUser, now) ?? true
+    return this.#requests.admits(uid, now)
   }
 
   /** True if the user may send so many bytes to be stored. */

@@ -224,7 +224,7 @@ export class Session
     this.state = 'auth'
     if (this.#hasEnded) return true
     heartbeat.expect(this.#pulse, Infinity)
-    table.identify(this, heartbeat.now)
+    table.identify(this)
     if (this.#connection.isTranslated !== true) void tellDevice(this)
     return true
   }

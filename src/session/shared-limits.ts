@@ -5,8 +5,8 @@
 export interface SharedLimit {
   /** So much more was used up here, by an address or a user. */
   used(by: string, count: number): void
-  /** Calls `listener` with what the others used up. `nowMs`: monotonic. Call it once. */
-  onUsed(listener: (by: string, count: number, nowMs: number) => void): void
+  /** Calls `listener` with what the others used up, and when, by the monotonic clock of this process. Call it once. */
+  onUsed(listener: (by: string, count: number, atMs: number) => void): void
 }
 
 export type LimitName =

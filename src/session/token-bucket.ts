@@ -35,17 +35,19 @@ export class TokenBucket {
 
   /**
    * Tokens that other processes took from the same limit. They may have taken more than there were, at the same
-   * moment: then nobody gets any until that is made up for.
+   * moment: then nobody gets any until that is made up for. `atMs`: when they took them.
    */
-  takenElsewhere(count: number, perSecond: number, nowMs: number): void {
-    this.#refill(perSecond, nowMs)
-    this.#tokens = Math.max(this.#tokens - count, -perSecond)
+  takenElsewhere(count: number, perSecond: number, atMs: number): void {
+    // After a stall the news of many seconds come at once. Those tokens have long been refilled.
+    if (atMs <= this.#at - 1_000) return
+    this.#refill(perSecond, atMs)
+    this.#tokens -= count
   }
 
   #refill(perSecond: number, nowMs: number): void {
     const refill = ((nowMs - this.#at) * perSecond) / 1_000
     this.#tokens = Math.min(Math.max(perSecond, 1), this.#tokens + Math.max(refill, 0))
-    // Some callers know the time only as of the last tick. No time may count twice.
+    // What others took is heard of late. No time may count twice.
     this.#at = Math.max(this.#at, nowMs)
   }
 }

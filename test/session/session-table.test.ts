@@ -19,7 +19,7 @@ describe('the table', () => {
     const [a, b, c] = [fake('a', 1), fake('b', 1), fake('c', 2)]
     for (const each of [a, b, c]) {
       sessions.add(each)
-      sessions.identify(each, 0)
+      sessions.identify(each)
     }
     expect(sessions.of(a.uid)).toEqual([a, b])
     expect(sessions.get('c')).toBe(c)
@@ -39,7 +39,7 @@ describe('the table', () => {
     for (let n = 0; n < 3_000; n++) {
       const one = fake(`s${n}`, 1)
       sessions.add(one)
-      sessions.identify(one, 0)
+      sessions.identify(one)
       const bytes = n % 2 === 0 ? 100_000 : 100
       if (sessions.takes(one.uid, bytes, 0)) taken += bytes
       sessions.remove(one)
@@ -47,12 +47,25 @@ describe('the table', () => {
     expect(taken).toBeGreaterThan(mib)
     expect(taken).toBeLessThanOrEqual(10 * mib)
     const again = fake('again', 1)
-    sessions.identify(again, hour)
+    sessions.identify(again)
     expect(sessions.takes(again.uid, 0, 0)).toBe(true) // who only reads goes on
     expect(sessions.takes(again.uid, 1, 0)).toBe(false)
     expect(sessions.takes(again.uid, 5 * mib, hour)).toBe(true)
-    sessions.identify(fake('other', 2), 0)
+    sessions.identify(fake('other', 2))
     expect(sessions.takes(users[2]!, 5 * mib, 0)).toBe(true)
+  })
+
+  test('a new login does not fill the rate of its user again', () => {
+    const sessions = new SessionTable(5, sessionMetrics(noMetrics))
+    let admitted = 0
+    for (let n = 0; n < 20; n++) {
+      const session = fake(`s${n}`, 1)
+      sessions.add(session)
+      sessions.identify(session)
+      if (sessions.admits(session.uid, 0)) admitted++
+      sessions.remove(session)
+    }
+    expect(admitted).toBe(5)
   })
 
   test('300,000 sessions come and go', () => {
@@ -61,7 +74,7 @@ describe('the table', () => {
     for (let round = 0; round < 30; round++) {
       for (const each of some) {
         sessions.add(each)
-        sessions.identify(each, 0)
+        sessions.identify(each)
       }
       if (sessions.users !== 5_000) throw new Error(String(sessions.users))
       for (const each of some) sessions.remove(each)

@@ -34,13 +34,13 @@ test.for([1, 10, 160])('four processes admit %i together, and not each', (most) 
   expect(gates[0]!.admits('b', now)).toBe(true)
 })
 
-test('others who take everything at the same moment leave a debt of one second at most', () => {
+test('others who take everything at the same moment leave a debt, which is paid in full', () => {
   let now = 0
   const [here, there] = sharedBy(2, () => now)
   const gate = new AddressGate(10, 1, here)
-  there!.used('a', 1_000)
-  expect(gate.admits('a', (now = 1_000))).toBe(false)
-  expect(gate.admits('a', (now = 1_200))).toBe(true)
+  there!.used('a', 40)
+  expect(gate.admits('a', (now = 3_000))).toBe(false)
+  expect(gate.admits('a', (now = 3_200))).toBe(true)
 })
 
 test('wrong guesses at one process make the others wait, and a right one ends that', () => {
@@ -55,4 +55,11 @@ test('wrong guesses at one process make the others wait, and a right one ends th
   expect(other!.mayTry('a', 'ann', 249)).toBe(false)
   other!.succeeded('a', 'ann')
   expect(one!.mayTry('a', 'ann', 0)).toBe(true)
+})
+
+test('late news of a wrong guess does not shorten a pause', () => {
+  const [one, other] = sharedBy(2, () => 0).map((shared) => new LoginBackoff(shared))
+  for (let n = 0; n < 6; n++) one!.failed('a', 'ann', 5_000)
+  other!.failed('a', 'ann', 0)
+  expect(one!.mayTry('a', 'ann', 5_249)).toBe(false)
 })
