@@ -41,6 +41,8 @@ import type { LedBy } from './nodes-report.ts'
 const maxLagEntries = 1_000
 /** Heartbeats come before the append that tells a node what it has missed. After its start it waits so long for that, ms. */
 const unknownLagMs = 1_000
+/** A node that has got no snapshot for so long after its start has all that it had missed, ms. */
+const noSnapshotMs = 30_000
 
 /**
  * How long a group may have no leader before the node calls itself not ready, ms. An election takes
@@ -95,7 +97,8 @@ export class NodeFactsReader implements NodeFacts {
   #readyUntil = -Infinity
   /** When all groups first had a leader at the same time, monotonic ms. Infinity: not yet. */
   #settledAt = Infinity
-  #wasReady = false
+  /** Until then snapshots bring what the node had missed when it started, monotonic ms. */
+  #startingUntil = Infinity
 
   constructor(sources: NodeFactsDeps) {
     this.#of = sources
@@ -151,10 +154,7 @@ export class NodeFactsReader implements NodeFacts {
       (it) => (it.lag ?? unknownLag) > maxLagEntries && it.voters.includes(identity.index),
     )
     if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
-    // Snapshots can take long. A rolling restart must wait for them, but a node that serves clients goes on.
-    if (!this.#wasReady && groups.isCatchingUpBySnapshots) {
-      reasons.push('groups are catching up by snapshots')
-    }
+    if (this.#awaitsSnapshots()) reasons.push('groups are catching up by snapshots')
     const { refilling } = groups
     if (refilling > 0) {
       reasons.push(`other nodes are refilling ${refilling} groups, which were damaged here`)
@@ -170,7 +170,6 @@ export class NodeFactsReader implements NodeFacts {
     // It stays ready: clients must reach it to read and to delete.
     const { reason } = this.#of.space
     const ready = reasons.length === 0
-    this.#wasReady ||= ready
     return { ready, reasons: reason === null ? reasons : [...reasons, reason] }
   }
 
@@ -301,7 +300,17 @@ export class NodeFactsReader implements NodeFacts {
     return this.#settledAt < Infinity
   }
 
+  /** Snapshots can take long. A rolling restart must wait for them, but a node that has long served clients goes on. */
+  #awaitsSnapshots(): boolean {
+    const now = this.#of.clock.monotonic()
+    if (!this.#settled || now >= this.#startingUntil) return false
+    const awaits = this.#of.groups.isCatchingUpBySnapshots
+    if (awaits || this.#startingUntil === Infinity) this.#startingUntil = now + noSnapshotMs
+    return awaits
+  }
+
   #look(): void {
+    this.#awaitsSnapshots()
     // Quiescent groups have a leader.
     const isWell = this.#settled && this.#leaderless.size === 0
     if (isWell && this.#of.groups.statuses('active').length === 0) return

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { NodeFactsReader } from '../../src/admin/node-facts.ts'
 import type { NodeFactsDeps } from '../../src/admin/node-facts.ts'
 import type { ClusterMember } from '../../src/meta/meta-state.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 
 const disk = 'a'.repeat(32)
 
@@ -116,14 +117,19 @@ test('a node that has started waits a moment to hear what it has missed', () => 
   expect(facts.ready().ready).toBe(true)
 })
 
-test('P8: a node that starts waits for the snapshots of what it has missed, and one that serves goes on', () => {
-  const groups = { ...well, isCatchingUpBySnapshots: true }
-  const facts = reader({}, { groups } as unknown as NodeFactsDeps)
-  expect(facts.ready()).toEqual({ ready: false, reasons: ['groups are catching up by snapshots'] })
-  groups.isCatchingUpBySnapshots = false
-  expect(facts.ready().ready).toBe(true)
-  groups.isCatchingUpBySnapshots = true
-  expect(facts.ready().ready).toBe(true)
+test('P8: a node that starts waits for the snapshots of what it has missed, and one that has long served goes on', () => {
+  const time = new VirtualTime()
+  const groups = { ...well, isCatchingUpBySnapshots: false }
+  const facts = reader({}, { groups, clock: time, timers: time } as unknown as NodeFactsDeps)
+  const reasonsAfter = (ms: number, isCatchingUp: boolean): readonly string[] => {
+    groups.isCatchingUpBySnapshots = isCatchingUp
+    time.advance(ms)
+    return facts.ready().reasons
+  }
+  expect(reasonsAfter(3_000, false)).toEqual([]) // the first one is late
+  expect(reasonsAfter(600_000, true)).toEqual(['groups are catching up by snapshots'])
+  expect(reasonsAfter(30_000, false)).toEqual([])
+  expect(reasonsAfter(1_000, true)).toEqual([])
 })
 
 test('a node with a full disk is ready, and says so', () => {
