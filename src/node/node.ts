@@ -1,4 +1,3 @@
-import { join } from 'node:path'
 import { Files } from '../files/files.ts'
 import { checkKeeper, filesOf } from './file-side.ts'
 import { GroupHost } from '../group/group-host.ts'
@@ -8,6 +7,7 @@ import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Expulsion } from '../peer/handshake.ts'
 import type { PeerMembers } from '../peer/identity.ts'
 import { Peers } from '../peer/peers.ts'
+import { storeFolder } from '../store/folders.ts'
 import { forgetStart } from '../store/damage.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
@@ -357,7 +357,7 @@ export class FlotillaNode implements RunningNode {
   async #close(): Promise<void> {
     try {
       await this.#closeParts()
-      if (this.#draining !== null) await forgetStart(join(this.#config.self.data, 'data'))
+      if (this.#draining !== null) await forgetStart(storeFolder(this.#config.self.data))
     } finally {
       await closeNodeData({ log: this.#log, store: this.#store })
     }

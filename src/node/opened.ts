@@ -17,6 +17,7 @@ import {
 } from '../placement/member-list.ts'
 import { MetaLink } from '../placement/meta-link.ts'
 import { closeNodeData, openNodeData, type NodeData } from '../placement/node-data.ts'
+import { logFolder, storeFolder } from '../store/folders.ts'
 import { whenFree } from '../store/free-space.ts'
 import { LevelStore } from '../store/level-store.ts'
 import type { Log } from '../store/log.ts'
@@ -97,7 +98,7 @@ async function takeFolder(
   deps: NodeDeps,
 ): Promise<NodeData & { readonly identity: Identity }> {
   const { data } = config.self
-  const disk = new NodeDisk(join(data, 'log'), deps.metrics)
+  const disk = new NodeDisk(logFolder(data), deps.metrics)
   await whenFree(deps.space, () => disk.lock())
   try {
     const identity = takeIdentity(config, deps.keys.clusterKey, deps.clock.now())
@@ -105,7 +106,7 @@ async function takeFolder(
       ...deps,
       self: identity.index,
       openLog: (onFatal) => SegmentedLog.openOn(disk, logOptions(config, deps, onFatal)),
-      openStore: (fatal) => LevelStore.open(join(data, 'data'), storeOptions(config, deps, fatal)),
+      openStore: (fatal) => LevelStore.open(storeFolder(data), storeOptions(config, deps, fatal)),
     })
     return { ...opened, identity }
   } catch (error) {

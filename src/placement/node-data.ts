@@ -1,4 +1,3 @@
-import { join } from 'node:path'
 import type { NodeConfig } from '../config/config.ts'
 import { NewerFormat } from '../errors.ts'
 import { checkFits, GroupDamaged } from '../group/opening.ts'
@@ -14,6 +13,7 @@ import {
   wasStartCutShort,
   StoreDamaged,
 } from '../store/damage.ts'
+import { storeFolder } from '../store/folders.ts'
 import { closeAll } from '../store/close-all.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
@@ -49,7 +49,7 @@ const settledMs = 10_000
 export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
   const { data } = config.self
   const isAlone = isOnlyMember(config, null)
-  const store = join(data, 'data')
+  const store = storeFolder(data)
   const aside = asideFolder(data, deps.clock.now())
   for (let round = 0; ; round++) {
     try {
@@ -106,7 +106,7 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
     }
   } catch (error) {
     try {
-      const fault = isClaim(error) ? await damagedTable(join(config.self.data, 'data')) : null
+      const fault = isClaim(error) ? await damagedTable(storeFolder(config.self.data)) : null
       throw fault === null ? error : new StoreDamaged(fault, { cause: error })
     } finally {
       await log.close()

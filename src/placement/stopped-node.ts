@@ -1,7 +1,7 @@
-import { join } from 'node:path'
 import { finishInstalls } from '../group/staging.ts'
 import { readSaved } from '../meta/saved.ts'
 import { noMetrics } from '../ports.ts'
+import { logFolder, storeFolder } from '../store/folders.ts'
 import { LevelStore } from '../store/level-store.ts'
 import type { Log } from '../store/log.ts'
 import { SegmentedLog } from '../store/segmented-log.ts'
@@ -22,9 +22,9 @@ export interface StoppedNode {
 export async function openStoppedNode(data: string): Promise<StoppedNode> {
   // An error rejects; nobody else needs to know.
   const options = { onFatal: () => {}, metrics: noMetrics, hasBegun: true }
-  const log = await SegmentedLog.open(join(data, 'log'), options)
+  const log = await SegmentedLog.open(logFolder(data), options)
   try {
-    const store = await LevelStore.open(join(data, 'data'), options)
+    const store = await LevelStore.open(storeFolder(data), options)
     const close = async (): Promise<void> => {
       await store.close()
       await log.close()

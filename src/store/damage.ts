@@ -2,6 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isNoSpace } from '../errors.ts'
+import { logFolder, storeFolder } from './folders.ts'
 import { LogDamaged } from './log.ts'
 import type { LogDamage } from './log.ts'
 import { damagedTable } from './table-file.ts'
@@ -108,14 +109,14 @@ export function asideFolder(data: string, now: number): string {
  */
 export async function setAside(data: string, part: 'log' | 'store', aside: string): Promise<void> {
   const old = (await readdir(data)).filter((name) => name.startsWith(asidePrefix)).sort()
-  await mkdir(join(aside, 'log'), { recursive: true, mode: 0o700 })
+  await mkdir(logFolder(aside), { recursive: true, mode: 0o700 })
   // In the second round of a start, the store is one that was made in the first, and holds nothing.
-  if (existsSync(join(aside, 'data'))) await rm(join(data, 'data'), { recursive: true })
-  else await rename(join(data, 'data'), join(aside, 'data'))
+  if (existsSync(storeFolder(aside))) await rm(storeFolder(data), { recursive: true })
+  else await rename(storeFolder(data), storeFolder(aside))
   if (part === 'log') {
-    const segments = (await readdir(join(data, 'log'))).filter((name) => name.endsWith('.seg'))
+    const segments = (await readdir(logFolder(data))).filter((name) => name.endsWith('.seg'))
     for (const name of segments.sort()) {
-      await rename(join(data, 'log', name), join(aside, 'log', name))
+      await rename(join(logFolder(data), name), join(logFolder(aside), name))
     }
   }
   for (const name of old.filter((it) => join(data, it) !== aside).slice(0, -1)) {

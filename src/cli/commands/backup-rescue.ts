@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import type { CommandModule } from 'yargs'
+import { logFolder } from '../../store/folders.ts'
 import { createBackup } from '../../backup/create.ts'
 import { bucketOfFiles, keptFilesInBucket, Rescue } from '../../backup/rescue.ts'
 import { realClock } from '../../node/system.ts'
@@ -106,7 +106,7 @@ function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {
 
 async function opened(folder: string): Promise<StoppedNode> {
   // To open it would make it, and it would then look like the folder of a damaged node.
-  if (!existsSync(join(folder, 'log'))) {
+  if (!existsSync(logFolder(folder))) {
     throw new CommandFailed(
       'usage',
       `${folder} is no data folder of a node: those have a folder log in them`,
