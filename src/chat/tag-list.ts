@@ -33,7 +33,11 @@ export function isImmutable(tag: string): boolean {
 
 /** An alias, or an address that its holder has proved. The entity of the name decides who that is. */
 export function isUnique(tag: string): boolean {
-  return [aliasPrefix, 'email:', 'tel:'].some((prefix) => tag.startsWith(prefix))
+  return tag.startsWith(aliasPrefix) || isAddressTag(tag)
+}
+
+export function isAddressTag(tag: string): boolean {
+  return tag.startsWith('email:') || tag.startsWith('tel:')
 }
 
 /** The unique tags that people choose. The entity of each such name decides who holds it. */

@@ -5,6 +5,7 @@ import type { Command, Json, SessionId } from '../chat/command.ts'
 import { findHits, rankHits } from '../chat/rank.ts'
 import type { Hit } from '../chat/rank.ts'
 import { parseSearch, tagsInQuery, uniqueTag } from '../chat/search-query.ts'
+import { isAddressTag, isImmutable, isUnique } from '../chat/tag-list.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -104,13 +105,19 @@ export class Searches {
     from.deliver(answer)
   }
 
-  /** Finds who holds one complete tag. Only unique tags have a holder. */
+  /** Finds who holds one complete tag. Of those who share one, the first. */
   async #holder(from: Subscriber, to: Addressee): Promise<void> {
     const tag = uniqueTag(this.#texts.get(from.sid) ?? '')
     if (tag === null) return this.#nothing(from, to, 'tags')
+    // External ids and devices are unique names too, but no tags: users may not look them up.
+    const hasName = isUnique(tag) || isImmutable(tag)
+    // The index hears late that a tag was given up, so the name decides. Addresses from a login provider have none.
+    const needsIndex = !hasName || isAddressTag(tag)
     const [name, carriers] = await Promise.all([
-      this.#ask(`nam:${tag}`, { kind: 'name-find' }, undefined, from.uid),
-      this.#ask(`tag:${tag}`, { kind: 'tag-find', limit: 1 }, undefined, from.uid),
+      hasName ? this.#ask(`nam:${tag}`, { kind: 'name-find' }, undefined, from.uid) : null,
+      needsIndex
+        ? this.#ask(`tag:${tag}`, { kind: 'tag-find', limit: 1 }, undefined, from.uid)
+        : null,
     ])
     if (name === undefined || carriers === undefined) return this.#unreachable(from, to)
     const holder = name ?? (carriers as TopicName[] | null)?.[0] ?? null
