@@ -98,6 +98,8 @@ spec:
   replicas: 3
   # All must run before the first is ready: the cluster begins with a majority.
   podManagementPolicy: Parallel
+  # A node may learn only after some seconds that it needs snapshots. The next one must not stop before.
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: flotilla

@@ -33,11 +33,7 @@ export function isImmutable(tag: string): boolean {
 
 /** An alias, or an address that its holder has proved. The entity of the name decides who that is. */
 export function isUnique(tag: string): boolean {
-  return tag.startsWith(aliasPrefix) || isAddressTag(tag)
-}
-
-export function isAddressTag(tag: string): boolean {
-  return tag.startsWith('email:') || tag.startsWith('tel:')
+  return [aliasPrefix, 'email:', 'tel:'].some((prefix) => tag.startsWith(prefix))
 }
 
 /** The unique tags that people choose. The entity of each such name decides who holds it. */
