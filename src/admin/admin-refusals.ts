@@ -154,7 +154,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 400,
     passing: false,
     says: (what) =>
-      `${what} is no login name. Use 2 to 32 letters and digits, with _ and . inside. The letters are of one script, in their usual form`,
+      `${what} is no login name. Use 2 to 32 letters and digits, with _ and . inside. The letters are of one script, in their usual form, and do not make the id of a user`,
   },
   'login-taken': {
     status: 409,

@@ -363,7 +363,11 @@ export class People {
     if (carriers instanceof Unanswered) return carriers
     // A tag hears late that somebody has given it up, so the name decides. Tags from a login provider have none.
     const found = ((carriers ?? []) as readonly string[]).find((it) => (holder ?? it) === it)
-    return found === undefined ? null : parseUserId(found)
+    const uid = found === undefined ? null : parseUserId(found)
+    if (uid === null || holder !== null) return uid
+    const account = await topics.order(uid, { kind: 'account' })
+    if (account instanceof Unanswered) return account
+    return (account as AccountFacts | null)?.tags.includes(said) === true ? uid : null
   }
 }
 

@@ -1,11 +1,12 @@
 import { modeText } from '../chat/access-mode.ts'
-import type { EntityResponse, FoundRow } from '../chat/ask.ts'
+import type { AccountFacts } from '../chat/admin-views.ts'
+import type { EntityRequest, EntityResponse, FoundRow } from '../chat/ask.ts'
 import { pickColumns, shownColumns } from '../chat/columns.ts'
 import type { Command, Json, SessionId } from '../chat/command.ts'
 import { findHits, rankHits } from '../chat/rank.ts'
 import type { Hit } from '../chat/rank.ts'
 import { parseSearch, tagsInQuery, uniqueTag } from '../chat/search-query.ts'
-import { isAddressTag, isImmutable, isUnique } from '../chat/tag-list.ts'
+import { isImmutable, isUnique } from '../chat/tag-list.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -109,20 +110,30 @@ export class Searches {
   async #holder(from: Subscriber, to: Addressee): Promise<void> {
     const tag = uniqueTag(this.#texts.get(from.sid) ?? '')
     if (tag === null) return this.#nothing(from, to, 'tags')
+    const holder = await this.#holderOf(tag, from.uid)
+    if (holder === undefined) return this.#unreachable(from, to)
+    if (holder === null) return this.#nothing(from, to, 'tags')
+    from.deliver(metaMessage(to, 'tags', [holder], this.#clock.now()))
+  }
+
+  /** Null: nobody. Undefined if an answer is missing. */
+  async #holderOf(tag: string, payer: UserId): Promise<string | null | undefined> {
+    const until = this.#clock.monotonic() + limits.requestDeadlineMs
+    const ask = (entity: string, request: EntityRequest) => this.#ask(entity, request, until, payer)
     // External ids and devices are unique names too, but no tags: users may not look them up.
     const hasName = isUnique(tag) || isImmutable(tag)
-    // The index hears late that a tag was given up, so the name decides. Addresses from a login provider have none.
-    const needsIndex = !hasName || isAddressTag(tag)
-    const [name, carriers] = await Promise.all([
-      hasName ? this.#ask(`nam:${tag}`, { kind: 'name-find' }, undefined, from.uid) : null,
-      needsIndex
-        ? this.#ask(`tag:${tag}`, { kind: 'tag-find', limit: 1 }, undefined, from.uid)
-        : null,
-    ])
-    if (name === undefined || carriers === undefined) return this.#unreachable(from, to)
-    const holder = name ?? (carriers as TopicName[] | null)?.[0] ?? null
-    if (holder === null) return this.#nothing(from, to, 'tags')
-    from.deliver(metaMessage(to, 'tags', [holder as string], this.#clock.now()))
+    const holder = hasName ? await ask(`nam:${tag}`, { kind: 'name-find' }) : null
+    if (holder !== null) return holder as string | undefined
+    const carriers = await ask(`tag:${tag}`, { kind: 'tag-find', limit: 1 })
+    if (carriers === undefined) return undefined
+    const carrier = (carriers as TopicName[] | null)?.[0] ?? null
+    if (carrier === null || !hasName) return carrier
+    // The index hears late that a tag was given up. But a user may have one from a login provider, without its name.
+    if (kindOf(carrier) !== 'me') return null
+    const account = await ask(carrier, { kind: 'account' })
+    if (account === undefined) return undefined
+    this.#debts.charge(payer, JSON.stringify(account).length * work.byteOut)
+    return (account as AccountFacts | null)?.tags.includes(tag) === true ? carrier : null
   }
 
   /** The best hits first. Only groups must be asked for that: they are ranked by their size, too. */

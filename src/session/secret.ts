@@ -1,3 +1,5 @@
+import { parseUserId } from '../ids/user-id.ts'
+
 /**
  * Decodes a secret: standard base64 with padding, url-safe or unpadded base64. Null if it is none
  * of them.
@@ -37,6 +39,8 @@ export function faultOfLogin(login: string, minLength: number): string | null {
   if (!isLoginName(login, minLength)) {
     return `a login has ${minLength} to ${maxLoginLength} letters and digits, with _ and . inside`
   }
+  // What an administrator does to that login would be done to the user with that id.
+  if (parseUserId(login) !== null) return 'a login does not look like the id of a user'
   const scripts = alikeScripts.filter((script) => script.test(login))
   // With a Cyrillic а somebody would look like anna, and with a wide ａ as well.
   const isPlain = scripts.length < 2 && login === login.normalize('NFKC')

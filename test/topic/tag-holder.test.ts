@@ -1,57 +1,90 @@
 import { expect, test } from 'vitest'
-import { newUserDefaults } from '../../src/chat/rights.ts'
-import type { TopicName } from '../../src/ids/topic-name.ts'
+import { People } from '../../src/admin/people.ts'
+import type { EntityRequest, EntityResponse } from '../../src/chat/ask.ts'
+import { Searches } from '../../src/edge/search.ts'
+import type { ServerMessage } from '../../src/edge/server-message.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
-import { Client, World, account } from './world.ts'
+import { silentLogger } from '../../src/ports.ts'
+import { faultOfLogin } from '../../src/session/secret.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 
 const [anna, ben] = [userIdFromHalves(3, 1), userIdFromHalves(3, 2)]
 
-/** What Anna hears when she asks who has the tag. Ben stands in the index of tags, or holds the unique name. */
-async function holderOf(tag: string, where: 'index' | 'name'): Promise<unknown> {
-  const world = await new World(2).start(1)
-  await account(world, 1, anna, 'anna')
-  const { hub } = world.node(1)
-  const tags = where === 'index' ? [tag] : []
-  const his = {
-    uid: ben,
-    level: 'auth',
-    at: 1,
-    login: 'ben',
-    defacs: newUserDefaults,
-    tags,
-  } as const
-  const done = [
-    hub.ask('nam:basic:ben', { kind: 'login-create', account: his, secret: 's', key: 'k' }),
-  ]
-  if (where === 'name')
-    done.push(hub.ask(`nam:${tag}`, { kind: 'name-claim', holder: ben, epoch: 0 }))
-  await world.settle(1_000)
-  for (const answer of done) expect(await answer).toBe('ok')
-  const client = new Client(world, 2, anna, 'sa')
-  const fnd = `fnd${anna.slice(3)}` as TopicName
-  await client.sub(fnd)
-  await client.ask(fnd, { kind: 'set', desc: { public: tag } })
-  const id = client.send(fnd, { kind: 'get', query: { what: ['tags'] } })
-  await world.settle(1_000)
-  const { meta, ctrl } = client.got.find((it) => (it.meta ?? it.ctrl)?.id === id)
+/** What three entities say of a tag. They are in different partitions, and hear of a change one after the other. */
+interface Known {
+  readonly name?: string
+  readonly index?: string
+  readonly isInAccount?: true
+}
+
+function entities(tag: string, { name, index, isInAccount }: Known) {
+  const answers: Record<string, unknown> = {
+    [`name-find nam:${tag}`]: name,
+    [`tag-find tag:${tag}`]: index && [index],
+    [`account ${ben}`]: { uid: ben, tags: isInAccount ? [tag] : [] },
+  }
+  return async (entity: string, { kind }: EntityRequest) =>
+    (answers[`${kind} ${entity}`] ?? null) as EntityResponse
+}
+
+/** What Anna hears when she asks who has the tag. */
+async function holderOf(tag: string, known: Known): Promise<unknown> {
+  const debts = { charge() {} } as never
+  const searches = new Searches({
+    ask: entities(tag, known),
+    clock: new VirtualTime(),
+    logger: silentLogger,
+    debts,
+  })
+  const got: ServerMessage[] = []
+  const from = { uid: anna, sid: 'sa', deliver: (it: ServerMessage) => got.push(it) } as never
+  for (const command of [
+    { kind: 'set', desc: { public: tag } },
+    { kind: 'get', query: { what: ['tags'] } },
+  ]) {
+    await new Promise<void>((done) =>
+      searches.request(from, { command, id: '1', said: 'fnd' } as never, done),
+    )
+  }
+  const { meta, ctrl } = JSON.parse(got[1]!.json)
   return meta?.tags[0] ?? ctrl.code
 }
 
-test.each(['alias:lunch', 'basic:benny'])(
-  '%s is free once its name is, though the index has not heard of that',
+const unique = ['alias:lunch', 'basic:benny', 'email:ben@example.com']
+
+test.each(unique)(
+  '%s is free once it is given up, though the index has not heard of that',
   async (tag) => {
-    expect([await holderOf(tag, 'name'), await holderOf(tag, 'index')]).toEqual([ben, 204])
+    expect(await holderOf(tag, { name: ben })).toBe(ben)
+    expect(await holderOf(tag, { index: ben })).toBe(204)
+    expect(await holderOf(tag, { index: grpTopic(9, 1) })).toBe(204)
   },
 )
 
-test('an address is found if it was proved here, or a login provider has vouched for it', async () => {
-  const tag = 'email:ben@example.com'
-  expect([await holderOf(tag, 'name'), await holderOf(tag, 'index')]).toEqual([ben, ben])
+test.each(unique)('%s from a login provider has no name, and is found', async (tag) => {
+  expect(await holderOf(tag, { index: ben, isInAccount: true })).toBe(ben)
 })
 
 test.each(['shop:42', 'device:abc'])(
   '%s is found as a tag, but users learn nothing of external ids and devices',
   async (tag) => {
-    expect([await holderOf(tag, 'name'), await holderOf(tag, 'index')]).toEqual([204, ben])
+    expect(await holderOf(tag, { name: ben })).toBe(204)
+    expect(await holderOf(tag, { index: ben })).toBe(ben)
   },
 )
+
+test.each(unique)(
+  'an administrator who names %s does not reach who has given it up',
+  async (tag) => {
+    const find = (known: Known) =>
+      new People({ topics: { order: entities(tag, known) } } as never).account(tag)
+    expect(await find({ index: ben, isInAccount: true })).toMatchObject({ value: { uid: ben } })
+    expect(await find({ index: ben })).toMatchObject({ ok: false })
+  },
+)
+
+test('no new login can be taken for the id of a user', () => {
+  expect(faultOfLogin('usrabcdefghijk', 2)).toMatch(/id of a user/)
+  expect(faultOfLogin('usrlocal', 2)).toBeNull()
+})
