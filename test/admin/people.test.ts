@@ -12,13 +12,17 @@ import { anna, ben, people as fourPeople } from '../chat/world.ts'
 test('a tag that anybody may set names no user', async () => {
   const eve = userIdFromBigInt(1_000n)
   // Eve has every tag, and no unique name.
-  const order = async (_entity: string, { kind }: EntityRequest) =>
-    kind === 'tag-find' ? [eve] : kind === 'set-level' ? true : null
+  const unique = ['email:eve@example.com', 'tel:+4930123456', 'alias:evie', 'basic:eve']
+  const answers: Record<string, unknown> = {
+    'tag-find': [eve],
+    account: { tags: ['shop:42', ...unique] },
+    'set-level': true,
+  }
+  const order = async (_entity: string, { kind }: EntityRequest) => answers[kind] ?? null
   const people = new People({ topics: { order }, deliveries: {} } as unknown as PeopleDeps)
   const promote = (who: string) => people.setLevel(who, 'root', { admin: 'operator' })
   expect(await promote('shop:42')).toMatchObject({ ok: false, error: 'no-such-user' })
-  for (const who of ['email:eve@example.com', 'tel:+4930123456', 'alias:evie', 'basic:eve'])
-    expect(await promote(who), who).toMatchObject({ ok: true })
+  for (const who of unique) expect(await promote(who), who).toMatchObject({ ok: true })
 })
 
 test('an address names who has proved it last, also while its tag still has the one before', async () => {
