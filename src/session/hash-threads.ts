@@ -1,11 +1,10 @@
 import type { ScryptOptions } from 'node:crypto'
 import { Worker } from 'node:worker_threads'
 
-/** As many as derivations run at the same time (password-queue.ts). */
-const lowThreadCount = 2
-
 /** `normal`: that of the node. `low`: only processor time that nobody else wants. */
 export type HashPriority = 'normal' | 'low'
+
+export const hashThreadCounts: Readonly<Record<HashPriority, number>> = { normal: 1, low: 2 }
 
 /**
  * The program of a thread, as text: the server is one file, and has no second one to start. On Linux the
@@ -79,8 +78,8 @@ class HashThread {
 }
 
 const threads: Readonly<Record<HashPriority, readonly HashThread[]>> = {
-  normal: [new HashThread('normal')],
-  low: Array.from({ length: lowThreadCount }, () => new HashThread('low')),
+  normal: Array.from({ length: hashThreadCounts.normal }, () => new HashThread('normal')),
+  low: Array.from({ length: hashThreadCounts.low }, () => new HashThread('low')),
 }
 
 /** Derives a key on one of the threads. Rejects if scrypt refuses the options. */

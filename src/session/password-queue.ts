@@ -1,14 +1,15 @@
 import type { Clock, Counter, Timers } from '../ports.ts'
-import type { HashPriority } from './hash-threads.ts'
+import { hashThreadCounts, type HashPriority } from './hash-threads.ts'
 import { LoginBackoff } from './login-backoff.ts'
 import { PasswordFloods } from './password-floods.ts'
 import { ownLimit } from './shared-limits.ts'
 import { hashPassword, isPassword, nobodysPassword } from './password.ts'
 import type { PasswordCost } from './password.ts'
 
-/** Derivations at the same time: as many as there are threads for them (hash-threads.ts). */
-const maxRunning = 2
-/** Derivations that wait; those of one address: as many as there is room for. Above: refused, and the client gets 503. */
+/**
+ * Derivations that wait; those of one address: as many as there is room for. Above: those of a flood are refused, and the client gets 503.
+ * The others are few (password-floods.ts).
+ */
 const maxWaiting = 512
 /** Waiting guesses of one address at one login. Above: refused. */
 const maxGuessesWaiting = 8
@@ -17,7 +18,12 @@ const maxGuessesWaiting = 8
  * next one is in time.
  */
 const maxWaitMs = 3_500
-/** How often to check whether a delayed guess may run, ms. */
+/**
+ * On a busy machine a low priority gets next to no time, and people may share their address with a flood. So of the derivations
+ * that have waited this long, one in each such time gets the priority of the node, ms.
+ */
+const starvedMs = 1_000
+/** How often to look at the derivations that wait, ms. */
 const lookMs = 50
 
 /** A password that a client sent for a login. */
@@ -32,7 +38,8 @@ export type Unchecked = 'queue-full' | 'too-many-guesses'
 interface Job {
   readonly since: number
   readonly guess: Guess | null
-  readonly run: () => Promise<void>
+  readonly isFlood: boolean
+  readonly run: (priority: HashPriority) => Promise<void>
   readonly refuse: (why: Unchecked) => void
 }
 
@@ -51,7 +58,9 @@ export class PasswordQueue {
   /** Jobs by address, in the order of the addresses' turns. */
   readonly #lines = new Map<string, Job[]>()
   #waiting = 0
-  #running = 0
+  readonly #freeThreads = { ...hashThreadCounts }
+  /** When a starved derivation last got the priority of the node, monotonic ms. */
+  #raisedAt = -Infinity
   #isLooking = false
 
   constructor(
@@ -105,16 +114,16 @@ export class PasswordQueue {
     const isCrowded =
       guess !== null &&
       line.filter((job) => job.guess?.login === guess.login).length >= maxGuessesWaiting
+    const since = this.#clock.monotonic()
+    const isFlood = this.#floods.count(address, since)
     const free = maxWaiting - this.#waiting
-    if (free <= 0 || line.length > free || isCrowded) {
+    if (isCrowded || (isFlood && (free <= 0 || line.length > free))) {
       this.#refused.add()
       return Promise.resolve(isCrowded ? 'too-many-guesses' : 'queue-full')
     }
     return new Promise((resolve, reject) => {
-      const since = this.#clock.monotonic()
-      const priority = this.#floods.count(address, since) ? 'low' : 'normal'
-      const run = (): Promise<void> => work(priority).then(resolve, reject)
-      line.push({ since, guess, run, refuse: resolve })
+      const run = (priority: HashPriority): Promise<void> => work(priority).then(resolve, reject)
+      line.push({ since, guess, isFlood, run, refuse: resolve })
       this.#lines.set(address, line)
       this.#waiting++
       this.#next()
@@ -122,18 +131,29 @@ export class PasswordQueue {
   }
 
   #next(): void {
-    while (this.#running < maxRunning) {
-      const job = this.#pick(this.#clock.monotonic())
-      if (job === undefined) return this.#lookAgain()
-      this.#running++
-      void job.run().finally(() => {
-        this.#running--
-        this.#next()
-      })
-    }
+    const now = this.#clock.monotonic()
+    this.#refuseOld(now)
+    while (this.#start('normal', now, (job) => !job.isFlood));
+    const isStarved = (job: Job): boolean => now - Math.max(job.since, this.#raisedAt) >= starvedMs
+    if (this.#start('normal', now, isStarved)) this.#raisedAt = now
+    while (this.#start('low', now, (job) => job.isFlood));
+    this.#lookAgain()
   }
 
-  /** Nothing may run now, but some jobs are delayed, and only a timer can start them. */
+  /** False: no such thread is free, or no such job may run. */
+  #start(priority: HashPriority, now: number, isWanted: (job: Job) => boolean): boolean {
+    if (this.#freeThreads[priority] === 0) return false
+    const job = this.#pick((it) => isWanted(it) && !this.#mustRest(it, now))
+    if (job === undefined) return false
+    this.#freeThreads[priority]--
+    void job.run(priority).finally(() => {
+      this.#freeThreads[priority]++
+      this.#next()
+    })
+    return true
+  }
+
+  /** Time alone ends a delay, and makes a job starved or too old. */
   #lookAgain(): void {
     if (this.#waiting === 0 || this.#isLooking) return
     this.#isLooking = true
@@ -147,13 +167,12 @@ export class PasswordQueue {
    * Takes the oldest job that may run, of the address whose turn it is. The address then goes to
    * the end.
    */
-  #pick(now: number): Job | undefined {
+  #pick(mayRun: (job: Job) => boolean): Job | undefined {
     for (const [address, line] of this.#lines) {
-      this.#refuseOld(line, now)
-      const at = line.findIndex((job) => !this.#mustRest(job, now))
-      const [job] = at < 0 ? [] : line.splice(at, 1)
-      if (job !== undefined || line.length === 0) this.#lines.delete(address)
-      if (job === undefined) continue
+      const at = line.findIndex(mayRun)
+      if (at < 0) continue
+      const [job] = line.splice(at, 1)
+      this.#lines.delete(address)
       if (line.length > 0) this.#lines.set(address, line)
       this.#waiting--
       return job
@@ -161,12 +180,15 @@ export class PasswordQueue {
     return undefined
   }
 
-  #refuseOld(line: Job[], now: number): void {
-    while (line[0] !== undefined && now - line[0].since > maxWaitMs) {
-      const job = line.shift() as Job
-      this.#waiting--
-      this.#refused.add()
-      job.refuse(this.#mustRest(job, now) ? 'too-many-guesses' : 'queue-full')
+  #refuseOld(now: number): void {
+    for (const [address, line] of this.#lines) {
+      while (line[0] !== undefined && now - line[0].since > maxWaitMs) {
+        const job = line.shift() as Job
+        this.#waiting--
+        this.#refused.add()
+        job.refuse(this.#mustRest(job, now) ? 'too-many-guesses' : 'queue-full')
+      }
+      if (line.length === 0) this.#lines.delete(address)
     }
   }
 

@@ -1,0 +1,71 @@
+import { expect, test, vi } from 'vitest'
+import type * as HashThreads from '../../src/session/hash-threads.ts'
+import { calmOfAddress } from '../../src/session/password-floods.ts'
+import { PasswordQueue } from '../../src/session/password-queue.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+import { testCost } from './edge-fixture.ts'
+
+// A machine that is so busy that a low priority gets no time at all.
+vi.mock('../../src/session/hash-threads.ts', async (original) => ({
+  ...(await original<typeof HashThreads>()),
+  deriveKey: (_: unknown, priority: HashThreads.HashPriority) =>
+    new Promise((resolve) => priority === 'normal' && resolve(Buffer.alloc(32))),
+}))
+
+function busyNode() {
+  const time = new VirtualTime()
+  const queue = new PasswordQueue(testCost, time, time, { add() {} })
+  const hashed: string[] = []
+  return {
+    queue,
+    hashed,
+    signUp(address: string, times = 1) {
+      for (let n = 0; n < times; n++)
+        void queue.hash('secret', address).then((text) => text && hashed.push(address))
+    },
+    async pass(ms: number) {
+      for (let passed = 0; passed < ms; passed += 50) {
+        time.advance(50)
+        await new Promise(setImmediate)
+      }
+    },
+  }
+}
+
+test('nobody waits for the threads that a flood has taken', async () => {
+  const node = busyNode()
+  node.signUp('flood', 20)
+  await node.pass(50)
+  node.signUp('home')
+  await node.pass(50)
+  expect(node.hashed).toContain('home')
+})
+
+test('floods that fill the queue lock nobody else out', async () => {
+  const node = busyNode()
+  const floods = Array.from({ length: 12 }, (_, n) => `flood ${n}`)
+  for (let second = 0; second < 60; second++) {
+    for (const address of floods) node.signUp(address, 600)
+    await node.pass(1_000)
+  }
+  for (const address of floods) node.signUp(address, 600)
+  for (let n = 0; n < 12; n++) node.signUp(`home ${n}`)
+  await node.pass(50)
+  expect(node.hashed.filter((it) => it.startsWith('home'))).toHaveLength(12)
+})
+
+test('of an address that floods one gets in each second, and no more', async () => {
+  const node = busyNode()
+  for (let second = 0; second < 20; second++) {
+    node.signUp('office', 10)
+    await node.pass(1_000)
+  }
+  expect(node.hashed).toHaveLength(calmOfAddress.burst + 20)
+})
+
+test('who has waited too long is refused, although no derivation has ended', async () => {
+  const node = busyNode()
+  node.signUp('flood', 100)
+  await node.pass(3_600)
+  expect(node.queue.waiting).toBe(0)
+})
