@@ -319,7 +319,7 @@ export async function topicFor(
     if (p2pUsers(name).includes(uid)) return name
     throw new Problem('topic-not-found')
   }
-  const isTopic = /^(grp|chn)/.test(said) || said === 'slf'
+  const isTopic = /^(grp|chn)[\w-]{11}$/.test(said) || said === 'slf'
   const resolved = resolveTopic(isTopic ? said : await find(said), uid)
   if ('name' in resolved) return resolved.name
   if ('error' in resolved && resolved.error === 'self') {

@@ -251,6 +251,15 @@ test('a message to oneself is refused with the topic for notes', async () => {
   expect(await api.post('/v1/topics/slf/messages', note)).toMatchObject({ status: 201 })
 })
 
+test.for(['grpc:1', 'chn:1'])('%s is a user, and no group', async (externalId) => {
+  await api.post('/v1/users', { externalId })
+  const sent = await api.post(`/v1/topics/${externalId}/messages`, {
+    from: 'shop:7',
+    content: 'hi',
+  })
+  expect(sent).toMatchObject({ status: 201, body: { topic: expect.stringMatching(/^p2p/) } })
+})
+
 test('all users and groups, page by page, with filters', async () => {
   const mine = Array.from({ length: 7 }, (_, n) => `crm:${n}`)
   for (const externalId of mine)
