@@ -6,7 +6,6 @@ import type { Counter, Gauge, Logger, Metrics } from '../ports.ts'
 import type { Copies } from './copies.ts'
 import { blockBytes, CopyDamaged } from './copy-format.ts'
 import type { CopyLinks } from './copy-links.ts'
-import type { CopyReader } from './copy-reader.ts'
 import type { EarlyCopies } from './early-copies.ts'
 import { FileUnavailable } from './file-store.ts'
 import type { FileStore, Upload } from './file-store.ts'
@@ -14,6 +13,8 @@ import type { FileStore, Upload } from './file-store.ts'
 /** Downloads that may take the memory for large reads, 3 MiB each, at the same time. The others take a quarter of it. */
 const maxLargeReads = 16
 const blocksOfLargeRead = 4
+/** What is fetched from another node at once: as much as a reader of this disk holds (copy-reader.ts). */
+const readsPerPart = 3
 
 export interface ClusterStoreDeps {
   readonly self: NodeIndex
@@ -30,6 +31,14 @@ export interface ClusterStoreDeps {
   readonly metrics: Metrics
 }
 
+/** Content [from, to) of a file, and in what steps it is read. */
+interface ContentRange {
+  readonly file: FileId
+  readonly from: number
+  readonly to: number
+  readonly blocksAtOnce: number
+}
+
 /**
  * Keeps files on the nodes of the cluster. The table that places a partition places the files with
  * it.
@@ -41,6 +50,8 @@ export class ClusterStore implements FileStore {
   readonly #lacking: Gauge
   /** How many copies are missing here, by partition. */
   readonly #missing = new Map<GroupId, number>()
+  /** Copies that are known to be damaged. Until a good one has come they count as missing, but are better than none. */
+  readonly #toReplace = new Set<FileId>()
   #largeReads = 0
   readonly problem = ''
 
@@ -98,25 +109,33 @@ export class ClusterStore implements FileStore {
     from: number,
     to: number,
   ): AsyncGenerator<Uint8Array> {
-    let at = from
-    for (const source of this.#sources(file)) {
-      try {
-        const chunks = await source(at, to)
-        if (chunks === null) continue
-        for await (const chunk of chunks) {
-          at += chunk.length
-          yield chunk
-        }
-      } catch (error) {
-        // The next source continues from here.
-        this.#deps.logger.info(
-          { error: String(error), at, size },
-          'another node continues to send a file',
-        )
+    const isLarge = to - from > blockBytes && this.#largeReads < maxLargeReads
+    const blocksAtOnce = isLarge ? blocksOfLargeRead : 1
+    if (isLarge) this.#largeReads++
+    try {
+      // A node that has failed at one place may have what follows.
+      for (let at = from; at < to;) {
+        const reached = yield* this.#readFromEach({ file, from: at, to, blocksAtOnce })
+        if (reached === at) throw new FileUnavailable(`no node has bytes ${at} to ${to} of ${size}`)
+        at = reached
       }
-      if (at === to) return
+    } finally {
+      if (isLarge) this.#largeReads--
     }
-    throw new FileUnavailable(`no node has bytes ${at} to ${to}`)
+  }
+
+  /** Fetches a good copy for one of this node that is damaged. If there is none now, `tend` tries again. */
+  replace(file: FileId, damage: CopyDamaged): void {
+    if (this.#toReplace.has(file)) return
+    this.#toReplace.add(file)
+    this.#damaged.add()
+    this.#deps.logger.error({ file, error: String(damage) }, 'a copy of a file is damaged')
+    const replaced = this.#deps.ask(file, { kind: 'file-find' }).then(async (found) => {
+      if (isFound(found)) await this.#fetch(file, found.file)
+    })
+    replaced.catch((error: unknown) => {
+      this.#deps.logger.warn({ file, error: String(error) }, 'a damaged copy could not be replaced')
+    })
   }
 
   async tend(partition: GroupId, known: ReadonlyMap<FileId, FileFacts>): Promise<void> {
@@ -124,12 +143,14 @@ export class ClusterStore implements FileStore {
     const isKeeper = this.#deps.keepersOf(partition).includes(this.#deps.self)
     let missing = 0
     for (const [file, facts] of known) {
-      if (!isKeeper || here.has(file)) continue
+      if (!isKeeper || (here.has(file) && !this.#toReplace.has(file))) continue
       if (!(await this.#fetch(file, facts))) missing++
     }
     for (const file of here) {
       if (isKeeper && known.has(file)) continue
-      if (!(await this.#isNeeded(file, isKeeper))) await this.#deps.copies.remove(file)
+      if (await this.#isNeeded(file, isKeeper)) continue
+      await this.#deps.copies.remove(file)
+      this.#toReplace.delete(file)
     }
     if (missing === 0) this.#missing.delete(partition)
     else this.#missing.set(partition, missing)
@@ -140,75 +161,60 @@ export class ClusterStore implements FileStore {
     return this.#deps.keepersOf(this.#deps.partitionOf(file))
   }
 
-  /**
-   * This node first, then the nodes that should have a copy, then all others, because the file may
-   * be moving.
-   */
-  *#sources(
-    file: FileId,
-  ): Generator<(from: number, to: number) => Promise<AsyncIterable<Uint8Array> | null>> {
-    yield (from, to) => this.#readHere(file, from, to)
-    for (const node of this.#others(file)) {
-      yield (from, to) => this.#deps.links.fetch(node, file, from, to)
+  /** Each node continues where the one before has ended, this one first. Returns how far they came. */
+  async *#readFromEach(range: ContentRange): AsyncGenerator<Uint8Array, number> {
+    const { self, logger } = this.#deps
+    let at = range.from
+    for (const node of [self, ...this.#others(range.file)]) {
+      const rest = { ...range, from: at }
+      const chunks = node === self ? this.#readHere(rest) : this.#readAt(node, rest)
+      try {
+        for await (const chunk of chunks) {
+          at += chunk.length
+          yield chunk
+        }
+      } catch (error) {
+        if (error instanceof CopyDamaged) this.replace(range.file, error)
+        logger.info({ error: String(error), at }, 'another node continues to send a file')
+      }
+      if (at === range.to) break
     }
+    return at
   }
 
+  /** The nodes that should have a copy, then all others, because the file may be moving. */
   #others(file: FileId): NodeIndex[] {
     const reachable = this.#deps.reachable()
     const keepers = this.#keepersOf(file).filter((node) => reachable.includes(node))
     return [...keepers, ...reachable.filter((node) => !keepers.includes(node))]
   }
 
-  async #readHere(
-    file: FileId,
-    from: number,
-    to: number,
-  ): Promise<AsyncIterable<Uint8Array> | null> {
-    const reader = await this.#deps.copies.reader(file).catch((error: unknown) => {
-      this.#found(file, error)
-      return null
-    })
-    if (reader === null) return null
-    return this.#blocksOf(file, reader, from, to)
-  }
-
-  async *#blocksOf(
-    file: FileId,
-    reader: CopyReader,
-    from: number,
-    to: number,
-  ): AsyncGenerator<Uint8Array> {
-    const isLarge = to - from > blockBytes && this.#largeReads < maxLargeReads
-    if (isLarge) this.#largeReads++
-    const blocksAtOnce = isLarge ? blocksOfLargeRead : 1
+  /** Yields nothing if there is no copy. Throws CopyDamaged. */
+  async *#readHere({ file, from, to, blocksAtOnce }: ContentRange): AsyncGenerator<Uint8Array> {
+    const reader = await this.#deps.copies.reader(file)
+    if (reader === null) return
     try {
       yield* reader.read(from, to, { reusesMemory: true, blocksAtOnce })
-    } catch (error) {
-      this.#found(file, error)
-      throw error
     } finally {
-      if (isLarge) this.#largeReads--
       await reader.close()
     }
   }
 
-  /**
-   * Removes a damaged copy once a good one is found elsewhere. Until then it is better than none.
-   */
-  #found(file: FileId, error: unknown): void {
-    if (!(error instanceof CopyDamaged)) throw error
-    this.#damaged.add()
-    this.#deps.logger.error({ file, error: String(error) }, 'a copy of a file is damaged')
-    this.#replace(file)
-  }
-
-  #replace(file: FileId): void {
-    const replaced = this.#deps.ask(file, { kind: 'file-find' }).then(async (found) => {
-      if (isFound(found)) await this.#fetch(file, found.file)
-    })
-    replaced.catch((error: unknown) => {
-      this.#deps.logger.warn({ file, error: String(error) }, 'a damaged copy could not be replaced')
-    })
+  /** Takes each part whole before it yields any of it, so that a slow client holds nothing at `node`. Ends early if that gives no more. */
+  async *#readAt(node: NodeIndex, range: ContentRange): AsyncGenerator<Uint8Array> {
+    const partBytes = readsPerPart * range.blocksAtOnce * blockBytes
+    for (let at = range.from; at < range.to;) {
+      const end = Math.min(range.to, at - (at % blockBytes) + partBytes)
+      const chunks = await this.#deps.links.fetch(node, range.file, at, end)
+      const part: Uint8Array[] = []
+      try {
+        for await (const chunk of chunks ?? []) part.push(chunk)
+      } finally {
+        yield* part // also what came before an error
+      }
+      at += part.reduce((bytes, chunk) => bytes + chunk.length, 0)
+      if (at < end) return
+    }
   }
 
   /** Returns true if the copy is here now. */
@@ -227,6 +233,7 @@ export class ClusterStore implements FileStore {
         const { hash } = await writer.finish()
         if (hash !== facts.hash) throw new CopyDamaged('its content is another')
         await copies.place(writer.path, file)
+        this.#toReplace.delete(file)
         this.#fetched.add()
         return true
       } catch (error) {

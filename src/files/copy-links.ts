@@ -22,7 +22,7 @@ const beginMs = 4_000
 const partWaitMs = beginMs - 1_000
 /** Copies and parts of copies that this node sends at the same time. Others wait for their turn. */
 const maxStreams = 16
-/** Of these, parts: they go at the pace of the clients that download them, and uploads must not wait for that. */
+/** Of these, parts: uploads must not wait for downloads. */
 const maxParts = 12
 /** Parts that wait for their turn. Above: the node that asks is told to ask another one. */
 const maxWaitingParts = 4_096
@@ -37,6 +37,8 @@ export interface CopyLinkDeps {
   readonly space: { readonly isFull: boolean }
   readonly bootId: BootId
   post(to: NodeIndex, message: PeerMessage): boolean
+  /** A copy of this node that another one has asked for is damaged. */
+  onDamaged(file: FileId, error: CopyDamaged): void
   readonly clock: Clock
   readonly timers: Timers
   readonly logger: Logger
@@ -75,7 +77,7 @@ export class CopyLinks {
       kinds: { request: peerKinds.fileQuestion, response: peerKinds.fileAnswer },
       serve: (from, question, reply) => {
         this.#serve(from, question as Question).then(reply, (error: unknown) => {
-          this.#warn(error)
+          this.#unreadable((question as Question)[0], error)
           reply(false)
         })
       },
@@ -86,7 +88,7 @@ export class CopyLinks {
   async push(to: NodeIndex, file: FileId, reader: CopyReader): Promise<boolean> {
     const { size, hash } = reader.foot
     const header: CopyHeader = ['copy', file, hash, checkOf(reader.foot)]
-    return this.#send(to, header, reader.read(0, size, { isRaw: true }))
+    return this.#send(to, file, header, reader.read(0, size, { isRaw: true }))
   }
 
   /** Begins to send a copy whose content is still arriving. Null: too many are under way. */
@@ -104,7 +106,10 @@ export class CopyLinks {
     return typeof answer === 'boolean' ? answer : undefined
   }
 
-  /** Gets content [from, to) of the node's copy. Null if it has none or does not answer. */
+  /**
+   * Gets content [from, to) of the node's copy. Null if it has none or does not answer. It takes one of few places there
+   * until it has been read, so do not read it at the pace of a client.
+   */
   async fetch(
     node: NodeIndex,
     file: FileId,
@@ -171,19 +176,21 @@ export class CopyLinks {
     if (n === 0) return true
     if (this.#parts.waiting >= maxWaitingParts) return false
     // A part that waits holds no file.
-    const send = (reader: CopyReader) => this.#send(from, ['part', n], reader.read(low, high))
+    const send = (reader: CopyReader) => this.#send(from, file, ['part', n], reader.read(low, high))
     this.#parts
       .run(async () => clock.monotonic() < until && withCopy(send))
-      .catch((error: unknown) => this.#warn(error))
+      .catch((error: unknown) => this.#unreadable(file, error))
     return true
   }
 
-  #warn(error: unknown): void {
-    this.#deps.logger.warn({ error: String(error) }, 'a copy could not be read')
+  #unreadable(file: FileId, error: unknown): void {
+    if (error instanceof CopyDamaged) this.#deps.onDamaged(file, error)
+    else this.#deps.logger.warn({ error: String(error) }, 'a copy could not be read')
   }
 
   async #send(
     to: NodeIndex,
+    file: FileId,
     header: CopyHeader | PartHeader,
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<boolean> {
@@ -195,6 +202,7 @@ export class CopyLinks {
       return true
     } catch (error) {
       sink.abort()
+      if (error instanceof CopyDamaged) this.#deps.onDamaged(file, error)
       this.#deps.logger.info({ to, error: String(error) }, 'a file did not reach a node')
       return false
     } finally {

@@ -39,6 +39,22 @@ export interface RoundPauses {
 const defaultPauses: RoundPauses = { roundMs: 30_000, soonMs: 2_000, partitionMs: 20 }
 
 /**
+ * A visit reads all manifests of a partition and lists its copies. So that this takes the same share of a node however many
+ * files there are, the partition then rests for `roundMs` for each so many files. `settled`: nothing has changed, and no work is known.
+ */
+const filesPerRound = { changed: 300, settled: 15 }
+
+/** What was found in a partition. */
+interface Visit {
+  /** Monotonic ms. */
+  readonly at: number
+  readonly applied: number | undefined
+  readonly files: number
+  /** Time alone makes such a file due. */
+  readonly hasUnnamed: boolean
+}
+
+/**
  * Visits the partitions of this node in turn, one at a time. Where the node leads, it removes files
  * that nothing has named for the grace time. Everywhere, it makes the stored copies match the
  * manifests.
@@ -49,8 +65,7 @@ export class FileRounds {
   readonly #pauses: RoundPauses
   #cancel: Cancel = () => undefined
   #isClosed = false
-  /** Partitions without files, each with what was applied when it was read. Until that changes nobody reads it again. */
-  readonly #empty = new Map<GroupId, number>()
+  readonly #lastVisits = new Map<GroupId, Visit>()
 
   constructor(deps: FileRoundsDeps) {
     this.#deps = deps
@@ -90,6 +105,7 @@ export class FileRounds {
     let failed: unknown = null
     for (const partition of this.#deps.partitions()) {
       if (this.#isClosed) return
+      if (this.#isResting(partition)) continue
       const hasFiles = await this.#visit(partition).catch((error: unknown) => {
         failed ??= error
         return true
@@ -102,16 +118,13 @@ export class FileRounds {
     if (failed !== null) throw failed
   }
 
-  async *#manifests(partition: GroupId): AsyncGenerator<readonly [FileId, Manifest]> {
+  #isResting(partition: GroupId): boolean {
+    const last = this.#lastVisits.get(partition)
     const applied = this.#deps.applied(partition)
-    if (applied !== undefined && this.#empty.get(partition) === applied) return
-    this.#empty.delete(partition)
-    let isEmpty = true
-    for await (const one of this.#deps.manifests(partition)) {
-      isEmpty = false
-      yield one
-    }
-    if (isEmpty && applied !== undefined) this.#empty.set(partition, applied)
+    if (last?.applied === undefined || applied === undefined) return false
+    const isSettled = applied === last.applied && !last.hasUnnamed && !this.#deps.isBehind()
+    const rounds = last.files / filesPerRound[isSettled ? 'settled' : 'changed']
+    return this.#deps.clock.monotonic() - last.at < rounds * this.#pauses.roundMs
   }
 
   /** Returns false if the partition has no files. */
@@ -120,7 +133,13 @@ export class FileRounds {
     const isOwner = this.#deps.leads(partition)
     const known = new Map<FileId, FileFacts>()
     const due: FileId[] = []
-    for await (const [file, manifest] of this.#manifests(partition)) {
+    const last = this.#lastVisits.get(partition)
+    const applied = this.#deps.applied(partition)
+    const isStillEmpty = last?.files === 0 && applied !== undefined && applied === last.applied
+    const visit = { at: clock.monotonic(), applied, files: 0, hasUnnamed: false }
+    for await (const [file, manifest] of isStillEmpty ? [] : this.#deps.manifests(partition)) {
+      visit.files++
+      visit.hasUnnamed ||= manifest.named === 0
       if (isOwner && isFileDue(manifest, clock.now(), graceMs)) due.push(file)
       else if (manifest.file !== undefined) known.set(file, manifest.file)
     }
@@ -130,6 +149,7 @@ export class FileRounds {
     }
     this.#swept.add(swept.length)
     await store.tend(partition, known, isOwner, swept)
-    return known.size + due.length > 0
+    this.#lastVisits.set(partition, visit)
+    return visit.files > 0
   }
 }

@@ -75,7 +75,12 @@ export class Files implements ClientFiles {
 
   constructor(deps: FilesDeps) {
     const { copies } = deps
-    this.#links = new CopyLinks(deps)
+    this.#links = new CopyLinks({
+      ...deps,
+      onDamaged: (file, error) => {
+        if (this.#store instanceof ClusterStore) this.#store.replace(file, error)
+      },
+    })
     const place = { partitionOf: (file: FileId) => partitionOf(file, deps.partitions) }
     this.#store =
       deps.s3 === null

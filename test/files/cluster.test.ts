@@ -119,13 +119,63 @@ test('a damaged copy is never served, and is replaced', async () => {
   const bytes = some()
   const { url } = await upload(bytes)
   await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 3])
-  const path = world.pathOf(1, url)
-  const good = readFileSync(path)
-  const bad = Buffer.from(good)
-  bad[500_000]! ^= 1 // in the second block: the first is sent before it is noticed
-  writeFileSync(path, bad)
+  const isRepaired = damage(1, url, 500_000) // in the second block: the first is sent before it is noticed
   expect((await bytesFrom(1, url)).equals(bytes)).toBe(true)
-  await expect.poll(() => readFileSync(path).equals(good), soon).toBe(true)
+  await expect.poll(isRepaired, soon).toBe(true)
+})
+
+/** Flips a bit of a node's copy. The result tells whether the copy is as before again. */
+function damage(node: number, url: string, at: number): () => boolean {
+  const path = world.pathOf(node, url)
+  const good = readFileSync(path)
+  writeFileSync(path, good.with(at, good.at(at)! ^ 1))
+  return () => readFileSync(path).equals(good)
+}
+
+/** A file that the keepers have, and a fourth node without it. */
+async function keptByOthers(size: number) {
+  await world.add(4)
+  const bytes = randomBytes(size)
+  const { url } = await upload(bytes)
+  await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 3])
+  return { bytes, url }
+}
+
+test.for([500_000, -1])('damage at byte %i is repaired when another node asks', async (at) => {
+  const { bytes, url } = await keptByOthers(700_000)
+  const isRepaired = damage(1, url, at)
+  expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
+  await expect.poll(isRepaired, soon).toBe(true)
+})
+
+test('a damaged copy is replaced later if it cannot be at once', async () => {
+  const { url } = await keptByOthers(700_000)
+  const isRepaired = damage(1, url, 0)
+  world.space.isFull = true
+  await bytesFrom(1, url)
+  world.space.isFull = false
+  world.nodes.get(1)!.files.start()
+  await expect.poll(isRepaired, soon).toBe(true)
+})
+
+test('a file is served as long as each block is good somewhere', async () => {
+  const { bytes, url } = await keptByOthers(700_000)
+  damage(1, url, 300_000)
+  for (const node of [2, 3]) damage(node, url, 600_000)
+  expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
+})
+
+test('P10: downloads that stand still hold nothing at the keepers', async () => {
+  const { bytes, url } = await keptByOthers(2_000_000)
+  const found = await world.nodes.get(4)!.files.downloads.find(url)
+  if (typeof found === 'string') throw new Error(found)
+  for (let n = 0; n < 40; n++) await found.chunks()[Symbol.asyncIterator]().next()
+  expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
+  const range = 'bytes=100001-1900000'
+  const part = await fetch(world.url(4, url), { headers: { ...headers, range } })
+  expect(Buffer.from(await part.arrayBuffer()).equals(bytes.subarray(100_001, 1_900_001))).toBe(
+    true,
+  )
 })
 
 test('a node that is no keeper any more gives its copies up when the others have them', async () => {

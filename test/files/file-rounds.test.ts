@@ -7,6 +7,7 @@ import type { FileId } from '../../src/ids/file-id.ts'
 import type { GroupId } from '../../src/ids/group-id.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { VirtualTime } from '../group/virtual-time.ts'
 
 const file = fileIdFromBytes(Buffer.alloc(16))
 
@@ -86,4 +87,34 @@ test('a partition without files is read again when it has changed', async () => 
   rounds.close()
   // 2 has a file, and nobody knows of 3 whether it changes.
   expect(reads.slice(0, 9)).toEqual([1, 2, 3, 2, 3, 1, 2, 3, 2])
+})
+
+test.for([
+  { files: 10, state: 'settled', visits: 120 },
+  { files: 600, state: 'settled', visits: 3 },
+  { files: 600, state: 'changing', visits: 60 },
+  { files: 600, state: 'behind', visits: 60 },
+  { files: 600, state: 'unnamed', visits: 60 },
+  { files: 6_000, state: 'changing', visits: 6 },
+])('$files files, $state: $visits visits in an hour', async ({ files, state, visits }) => {
+  const time = new VirtualTime()
+  let tended = 0
+  const rounds = roundsOf({
+    store: { tend: async () => void tended++ } as unknown as FileStore,
+    partitions: () => [1],
+    async *manifests() {
+      const named = state === 'unnamed' ? 0 : 1
+      for (let n = 0; n < files; n++) yield [file, { uid: '', named, shown: 0, since: 0 }]
+    },
+    applied: () => (state === 'changing' ? time.monotonic() : 1),
+    isBehind: () => state === 'behind',
+    leads: () => false,
+    pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
+    clock: time,
+    timers: time,
+  })
+  rounds.start()
+  await time.advance(3_599_000)
+  rounds.close()
+  expect(tended).toBe(visits)
 })
