@@ -10,8 +10,8 @@ const withMutants = 'test/**/mutants.test.ts'
  */
 const inMemory = [
   'test/{admin,api,chat,client,config,goim,group,grpc,hooks,ids,meta,partition,peer,placement,providers,push,raft,ring,simulation,store,topic,validators,wire}/**/*.test.ts',
-  // A thread that has lowered its priority cannot raise it again.
-  'test/session/**/!(password-floods).test.ts',
+  // A thread that has lowered its priority cannot raise it again, and a module that is loaded cannot be mocked.
+  'test/session/**/!(password-floods|password-starvation).test.ts',
 ]
 
 /** The source as the faulty build has it (jepsen-lite/planted). */
