@@ -11,7 +11,7 @@ import { isOffered } from './verbs.ts'
 import type { Actor, Command } from './command.ts'
 import { withAudit } from './audit.ts'
 import { deleteMessages } from './delete-messages.ts'
-import type { Entity, Env, Row, EntityResult } from './entity.ts'
+import type { ChatLimits, Entity, Env, Row, EntityResult } from './entity.ts'
 import { evaluateGet } from './evaluate-get.ts'
 import { unseen } from './get-desc.ts'
 import { evaluateNote } from './evaluate-note.ts'
@@ -28,6 +28,7 @@ import { appoint, heirOf } from './ownership.ts'
 import { memberOrVisitor } from './open-group.ts'
 import type { Outcome, Write } from './outcome.ts'
 import { draft, malformedReply, refuse, replies, respond } from './replies.ts'
+import { sweepTime } from './retention.ts'
 import { noticeReaders } from './notice-readers.ts'
 import { oldestShown } from './oldest-shown.ts'
 import { newcomerMode } from './rights.ts'
@@ -233,8 +234,8 @@ export class Conversation implements Entity {
     return this.#state.needsSweep
   }
 
-  isLimited(): boolean {
-    return this.#state.times.isLimited
+  sweepAt(limits: ChatLimits): number {
+    return sweepTime(this.#state.head, this.#state.times, limits)
   }
 
   dueAt(): number {

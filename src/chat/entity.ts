@@ -28,8 +28,8 @@ export interface Entity {
   weight(): number
   /** Rows of hidden messages are still stored, and cannot wait for its next batches. `sweep` removes some. */
   needsSweep?(): boolean
-  /** The members let it keep messages only for a time. */
-  isLimited?(): boolean
+  /** From when on `sweep` has messages to remove that are no longer kept, ms. Infinity: never, as things are. */
+  sweepAt?(limits: ChatLimits): number
   /** When it has to send a message by itself, ms. Infinity: nothing waits. */
   dueAt?(): number
 }

@@ -73,11 +73,6 @@ export class TimeMarks {
     return times
   }
 
-  /** The members let the topic keep messages only for a time. */
-  get isLimited(): boolean {
-    return this.#choice !== null
-  }
-
   /** The delete transaction of what has expired, which the next such one replaces. 0: there is none. */
   get expiredBy(): number {
     return this.#choice?.by ?? 0
@@ -162,6 +157,17 @@ export class TimeMarks {
     return oldBelow(this.#marks, cutoff)
   }
 
+  /** When the next message becomes too old for the cluster or for the members, ms. Infinity: none will. */
+  nextExpiry(head: Head, { keepMessagesS }: Retention): number {
+    const ofCluster =
+      keepMessagesS === 0
+        ? Infinity
+        : writtenBy(head, this.#marks, head.kept) + keepMessagesS * 1000
+    if (this.#choice === null) return ofCluster
+    const { keepS, since, gone, marks } = this.#choice
+    return Math.min(ofCluster, Math.max(since, writtenBy(head, marks, gone)) + keepS * 1000)
+  }
+
   encode(): Uint8Array {
     const gaps = this.#gaps.length === 0 ? {} : { gaps: this.#gaps }
     const choice = this.#choice === null ? {} : { choice: this.#choice }
@@ -173,6 +179,12 @@ function oldBelow(marks: readonly Mark[], cutoff: number): number {
   let seq = 1
   for (const [time, first] of marks) if (time <= cutoff) seq = first
   return seq
+}
+
+/** The first time by which message `seq` is known to be written, ms. Infinity: there is no such message yet. */
+function writtenBy(head: Head, marks: readonly Mark[], seq: number): number {
+  if (seq > head.seq) return Infinity
+  return Math.min(head.touched, marks.find(([, first]) => first > seq)?.[0] ?? Infinity)
 }
 
 /** The same list if it needs no further mark for a limit of `keepS`; 0: there is none. */
@@ -217,19 +229,21 @@ export function keptFrom(head: Head, marks: TimeMarks, now: number, limits: Rete
   return kept
 }
 
-/** Whether an idle topic must be swept, whether its members have a limit, and whether it was deleted. Its head and time rows tell that. */
+/** From when on a sweep has messages to remove if nothing else happens in the topic, ms. 0: at once. Infinity: never. */
+export function sweepTime(head: Head, marks: TimeMarks, limits: Retention): number {
+  if (head.swept < head.kept) return 0
+  if (head.state !== 'live') return Infinity
+  const areTooMany = keptFrom(head, marks, -Infinity, limits) > head.kept
+  return areTooMany ? 0 : marks.nextExpiry(head, limits)
+}
+
+/** The `sweepTime` of an idle topic, and whether it was deleted. Its head and time rows tell that. */
 export function sweepOf(
   head: Uint8Array,
   times: Uint8Array | undefined,
-  now: number,
   limits: Retention,
-): { readonly isDue: boolean; readonly isLimited: boolean; readonly isGone: boolean } {
+): { readonly at: number; readonly isGone: boolean } {
   const decoded = decodeHead(head)
-  const { swept, kept } = decoded
   const row = times === undefined ? undefined : { table: 0, key: head, value: times }
-  const marks = TimeMarks.open(row)
-  const isOver =
-    keptFrom(decoded, marks, now, limits) > kept || marks.expired(decoded, now) !== null
-  const isDue = swept < kept || (isOver && decoded.state === 'live')
-  return { isDue, isLimited: marks.isLimited, isGone: decoded.state === 'gone' }
+  return { at: sweepTime(decoded, TimeMarks.open(row), limits), isGone: decoded.state === 'gone' }
 }

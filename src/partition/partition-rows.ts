@@ -6,7 +6,7 @@ import type { Row } from '../chat/entity.ts'
 import { rowsPerStep } from '../chat/open.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
 import { tables } from '../chat/tables.ts'
-import { decodeHead, emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
+import { decodeHead } from '../chat/topic-rows.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { groupPrefix } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
@@ -53,9 +53,6 @@ export interface PastPage {
 /** A topic with messages, as a walk through all of them finds it. */
 export interface FoundConversation {
   readonly name: string
-  readonly entity: Uint8Array
-  /** Its head row, as stored. */
-  readonly head: Uint8Array
   /** Continue the walk behind this key. */
   readonly after: Uint8Array
 }
@@ -310,8 +307,7 @@ export class PartitionRows {
     })
     if (row === undefined) return null
     const entity = entityOf(row[0].subarray(this.prefix.length))
-    const head = (await this.ownRow(entity, selfKeys.head)) ?? encodeHead(emptyHead())
-    return { name: topicFromKey(entity), entity, head, after: behindEntity(entity) }
+    return { name: topicFromKey(entity), after: behindEntity(entity) }
   }
 
   /** At most `limit` rows of [gte, lt), without the prefix of the partition in their keys. */

@@ -1,7 +1,7 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import { lastWrites } from '../chat/bring-back.ts'
 import type { Actor, Command } from '../chat/command.ts'
-import type { Entity, EntityResult, Env } from '../chat/entity.ts'
+import type { ChatLimits, Entity, EntityResult, Env } from '../chat/entity.ts'
 import type { Fact } from '../chat/fact.ts'
 import type { Outcome, Write } from '../chat/outcome.ts'
 import type { Remains } from '../chat/remains.ts'
@@ -86,8 +86,8 @@ export class StandIn implements Entity {
     return this.#deleted?.needsSweep?.() ?? false
   }
 
-  isLimited(): boolean {
-    return this.#deleted?.isLimited?.() ?? false
+  sweepAt(limits: ChatLimits): number {
+    return this.#deleted?.sweepAt?.(limits) ?? Infinity
   }
 
   dueAt(): number {

@@ -2,13 +2,15 @@ import type { EntityRequest } from '../chat/ask.ts'
 import type { ChatLimits, Entity, EntityResult } from '../chat/entity.ts'
 import { sweepOf } from '../chat/retention.ts'
 import { tables } from '../chat/tables.ts'
-import { selfKeys } from '../chat/topic-rows.ts'
+import { emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
 import type { Cancel, Clock, Timers } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import { DueTopics, leftAloneMs } from './due-topics.ts'
 import type { DueTopicsDeps } from './due-topics.ts'
 import type { Sink } from './evaluation.ts'
-import type { FoundConversation, PartitionRows } from './partition-rows.ts'
+import type { PartitionRows } from './partition-rows.ts'
+import { entityKey } from './rows.ts'
+import { SweepPlan } from './sweep-plan.ts'
 
 /**
  * Time between two looks, ms. Each look sweeps at most one topic, and of that at most maxSwept rows of trimmed messages
@@ -17,16 +19,21 @@ import type { FoundConversation, PartitionRows } from './partition-rows.ts'
 const lookEveryMs = 500
 /** Idle topics that one look examines, with four short reads each. */
 const topicsPerLook = 4
-/** Topics that are known to have many rows left. Above: the round finds the others. */
+/** Topics that are known to have many rows left. Above: the others are planned. */
 const maxKnown = 1_024
+
+/** A walk through all topics, and where it continues; null: at the first one. */
+interface Round {
+  after: Uint8Array | null
+}
 
 const sweep: EntityRequest = { kind: 'sweep' }
 
 /**
  * Removes hidden messages that do not go with the topic's own batches: the rest of a large deletion,
- * rows that a lower limit has left over, and messages of idle topics. While this node owns the
- * partition, it goes round all its topics with messages, at a bounded rate. If nothing limits what is kept,
- * one round is enough. Its timer also has scheduled messages sent ({@link DueTopics}).
+ * rows that a lower limit has left over, and messages of idle topics. A new owner goes round all topics with messages, at a
+ * bounded rate, and from then on looks at each when its time has come ({@link SweepPlan}).
+ * Its timer also has scheduled messages sent ({@link DueTopics}).
  */
 export class Sweeper {
   readonly #due: DueTopics
@@ -39,12 +46,10 @@ export class Sweeper {
   readonly #known = new Set<string>()
   /** Topics whose sweep has failed, and until when each is left alone, monotonic ms. It outlasts the term. */
   readonly #failed = new Map<string, number>()
-  /** Where the round continues; null: at the first topic. */
-  #next: Uint8Array | null = null
-  /** There may be topics whose members have limited how long messages are kept, or that need a sweep and are not known. */
-  #mayFindMore = false
-  /** There has been one during this round. */
-  #needsAnother = false
+  #plan = new SweepPlan()
+  #round: Round | null = null
+  /** The rows hold all that was noticed when the store has applied this entry. */
+  #lastIndex: Index = 0
   #ticking: Cancel | null = null
   #isBusy = false
 
@@ -60,8 +65,7 @@ export class Sweeper {
 
   /** This node owns the partition now. Nothing happens before this call or after `stop`. */
   start(): void {
-    this.#next = null
-    this.#mayFindMore = true
+    this.#round = { after: null }
     this.#due.start()
     this.#tick()
   }
@@ -70,6 +74,9 @@ export class Sweeper {
     this.#ticking?.()
     this.#ticking = null
     this.#known.clear()
+    this.#plan = new SweepPlan()
+    this.#round = null
+    this.#lastIndex = 0
     this.#isBusy = false
     this.#due.stop()
   }
@@ -77,24 +84,22 @@ export class Sweeper {
   /** A topic was opened, or has written its rows. `index`: the last entry that was proposed. */
   noticed(
     name: string,
-    topic: Pick<Entity, 'needsSweep' | 'isLimited' | 'dueAt'>,
+    topic: Pick<Entity, 'needsSweep' | 'sweepAt' | 'dueAt'>,
     index: Index,
   ): void {
     this.#due.noticed(topic.dueAt?.() ?? Infinity, index)
-    if (this.#due.isWaiting) this.#tick()
-    if (topic.isLimited?.() === true) {
-      this.#mayFindMore = this.#needsAnother = true
-      this.#tick()
-    }
-    if (topic.needsSweep?.() !== true) return
-    if (this.#known.size < maxKnown) this.#known.add(name)
-    else this.#mayFindMore = this.#needsAnother = true
-    this.#tick()
+    this.#lastIndex = index
+    if (topic.needsSweep?.() !== true)
+      this.#plan.set(name, topic.sweepAt?.(this.#limits) ?? Infinity)
+    else if (this.#known.size < maxKnown) this.#known.add(name)
+    else this.#plan.set(name, 0)
+    if (this.#hasWork) this.#tick()
   }
 
-  get #goesRound(): boolean {
-    const { keepMessages, keepMessagesS } = this.#limits
-    return keepMessages > 0 || keepMessagesS > 0 || this.#mayFindMore
+  get #hasWork(): boolean {
+    return (
+      this.#due.isWaiting || this.#known.size > 0 || !this.#plan.isEmpty || this.#round !== null
+    )
   }
 
   #tick(): void {
@@ -110,17 +115,13 @@ export class Sweeper {
       this.#known.delete(name) // `noticed` brings it back while rows are left
       return this.#sweep(name)
     }
-    if (!this.#goesRound) return this.#due.isWaiting ? undefined : this.stop()
-    const ticking = this.#ticking
+    if (!this.#hasWork) return this.stop()
+    const now = this.#clock.now()
+    if (this.#round === null && this.#plan.takeRound(now)) this.#round = { after: null }
+    const planned = this.#plan.takeDue(now, topicsPerLook)
+    if (planned.length === 0 && this.#round === null) return
     this.#isBusy = true
-    this.#findDue().then(
-      (due) => {
-        if (this.#ticking !== ticking) return // the term ended meanwhile
-        this.#isBusy = false
-        for (const one of due) this.#known.add(one)
-      },
-      (error: unknown) => this.#broken(error),
-    )
+    this.#examine(planned).catch(this.#broken)
   }
 
   #sweep(name: string): void {
@@ -142,38 +143,51 @@ export class Sweeper {
     })
   }
 
-  async #findDue(): Promise<string[]> {
-    const due: string[] = []
-    for (let i = 0; i < topicsPerLook; i++) {
-      const found = await this.#rows.nextConversation(this.#next)
-      this.#next = found?.after ?? null
-      if (found === null) {
-        this.#mayFindMore = this.#needsAnother
-        this.#needsAnother = false
-        break
-      }
-      const times = await this.#rows.ownRow(found.entity, selfKeys.times)
-      const erasing = await this.#rows.ownRow(found.entity, selfKeys.erasing)
-      const { isDue, isLimited, isGone } = this.#judge(found.head, times)
-      const hasHiddenMembers = isGone && (await this.#isGroupWithMembers(found))
-      if (isDue || erasing !== undefined || hasHiddenMembers) due.push(found.name)
-      this.#needsAnother ||= isLimited
+  /** Reads when these topics need a sweep, and the next ones of the round. */
+  async #examine(planned: readonly string[]): Promise<void> {
+    const [ticking, round] = [this.#ticking, this.#round]
+    await new Promise<void>((resolve) => this.#rows.whenApplied(this.#lastIndex, resolve))
+    const times = new Map<string, number>()
+    for (const name of planned) times.set(name, await this.#timeOf(name))
+    const isRoundOver = round !== null && (await this.#goOn(round, times))
+    if (this.#ticking !== ticking) return // the term ended meanwhile
+    this.#isBusy = false
+    if (isRoundOver) this.#round = null
+    const now = this.#clock.now()
+    for (const [name, at] of times) {
+      if (at <= now) this.#known.add(name)
+      // A sweep that changes something is noticed, with the next time. Any other must not be the last one.
+      this.#plan.setAtLatest(name, at <= now ? now + leftAloneMs : at)
     }
-    return due
   }
 
-  async #isGroupWithMembers({ name, entity }: FoundConversation): Promise<boolean> {
-    if (!name.startsWith('grp')) return false
-    const rows = await this.#rows.read(entity, tables.member, tables.member + 1, { limit: 1 })
-    return rows.length > 0
+  /** Adds the next topics of the round to `times`. True: there are no more. */
+  async #goOn(round: Round, times: Map<string, number>): Promise<boolean> {
+    while (times.size < topicsPerLook) {
+      const found = await this.#rows.nextConversation(round.after)
+      if (found === null) return true
+      round.after = found.after
+      times.set(found.name, await this.#timeOf(found.name))
+    }
+    return false
+  }
+
+  async #timeOf(name: string): Promise<number> {
+    const entity = entityKey(name)
+    const head = (await this.#rows.ownRow(entity, selfKeys.head)) ?? encodeHead(emptyHead())
+    const { at, isGone } = this.#judge(head, await this.#rows.ownRow(entity, selfKeys.times))
+    if ((await this.#rows.ownRow(entity, selfKeys.erasing)) !== undefined) return 0
+    if (!isGone || !name.startsWith('grp')) return at
+    const members = await this.#rows.read(entity, tables.member, tables.member + 1, { limit: 1 })
+    return members.length > 0 ? 0 : at
   }
 
   /** Rows that cannot be parsed count as due: the partition deals with them when it opens the topic, and the round goes on. */
   #judge(head: Uint8Array, times: Uint8Array | undefined): ReturnType<typeof sweepOf> {
     try {
-      return sweepOf(head, times, this.#clock.now(), this.#limits)
+      return sweepOf(head, times, this.#limits)
     } catch {
-      return { isDue: true, isLimited: false, isGone: false }
+      return { at: 0, isGone: false }
     }
   }
 }

@@ -2,47 +2,12 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { keptFrom, sweepOf, TimeMarks } from '../../src/chat/retention.ts'
 import { tables } from '../../src/chat/tables.ts'
-import { decodeHead, emptyHead, encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
-import type { Head } from '../../src/chat/topic-rows.ts'
+import { emptyHead, encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
 import { maxSwept, sweptAlong } from '../../src/chat/topic-state.ts'
-import { numberFromKey } from '../../src/chat/row-bytes.ts'
+import { group, head, isLimited, kept, publish, removed, seqs } from './retained.ts'
 import { step } from './commands.ts'
-import { anna, ben, carl, limits, people, pub, team } from './world.ts'
+import { anna, ben, carl, pub, team } from './world.ts'
 import type { World } from './world.ts'
-
-const kept = (keepMessages: number, keepMessagesS = 0) => ({
-  ...limits,
-  keepMessages,
-  keepMessagesS,
-})
-
-function group(count = 0): World {
-  const w = people()
-  w.run(anna, team, { kind: 'sub', create: 'grp' })
-  w.run(ben, team, { kind: 'sub' })
-  publish(w, count)
-  return w
-}
-
-function publish(w: World, count: number): void {
-  for (let n = 0; n < count; n++) w.run(anna, team, pub('hello'))
-}
-
-/** Seqs whose rows are there. */
-function seqs(w: World): number[] {
-  return [...(w.rows.get(team)?.values() ?? [])]
-    .filter((row) => row.table === tables.messages)
-    .map((row) => numberFromKey(row.key))
-    .sort((a, b) => a - b)
-}
-
-function head(w: World): Head {
-  const rows = [...(w.rows.get(team)?.values() ?? [])]
-  return decodeHead(rows.find((r) => r.table === tables.self && r.key.length === 0)!.value)
-}
-
-const removed = (w: World) =>
-  w.written.filter((row) => row.table === tables.messages && row.value === null).length
 
 describe('by number', () => {
   test('the newest stay, and no publish pays for more than a few', () => {
@@ -85,12 +50,12 @@ describe('by number', () => {
       expect(w.entity(team).needsSweep?.()).toBe(left > 0)
     }
     expect(seqs(w)).toHaveLength(100)
-    expect(sweepOf(encodeHead(head(w)), undefined, w.now, w.limits).isDue).toBe(false)
+    expect(sweepOf(encodeHead(head(w)), undefined, w.limits).at <= w.now).toBe(false)
   })
 
   test('an idle topic is found due by its head alone, and a sweep trims it', () => {
     const w = group(30)
-    const due = () => sweepOf(encodeHead(head(w)), undefined, w.now, w.limits).isDue
+    const due = () => sweepOf(encodeHead(head(w)), undefined, w.limits).at <= w.now
     expect(due()).toBe(false)
     w.limits = kept(10)
     expect(due()).toBe(true)
@@ -130,7 +95,7 @@ describe('by age', () => {
     const w = group(5)
     w.limits = kept(0, 60)
     w.now += 61_000
-    expect(sweepOf(encodeHead(head(w)), undefined, w.now, w.limits).isDue).toBe(true)
+    expect(sweepOf(encodeHead(head(w)), undefined, w.limits).at <= w.now).toBe(true)
     w.ask(team, { kind: 'sweep' })
     expect(seqs(w)).toEqual([])
     expect(head(w)).toMatchObject({ seq: 5, kept: 6, swept: 6 })
@@ -370,12 +335,12 @@ describe('by the members of a topic', () => {
     expect(w.run(ben, team, keep(60)).parts).toMatchObject([{ code: 403 }])
     for (const wrong of [59, 60.5, '1 day', -1, 1e12]) {
       expect(w.run(anna, team, keep(wrong)).parts).toMatchObject([{ code: 422 }])
-      expect(w.entity(team).isLimited?.()).toBe(false)
+      expect(isLimited(w)).toBe(false)
     }
     w.run(anna, team, keep(60))
-    expect(w.entity(team).isLimited?.()).toBe(true)
+    expect(isLimited(w)).toBe(true)
     w.run(anna, team, keep(0))
-    expect(w.entity(team).isLimited?.()).toBe(false)
+    expect(isLimited(w)).toBe(false)
   })
 
   test('what was chosen while an older node owned the topic counts as soon as somebody comes', () => {
@@ -390,9 +355,34 @@ describe('by the members of a topic', () => {
     w.now += 3_600_000
     expect(read(w)).toEqual([1, 2])
     w.open(team)
-    expect(w.entity(team).isLimited?.()).toBe(true)
+    expect(isLimited(w)).toBe(true)
     publish(w, 1)
     w.now += 601_000
     expect(read(w)).toEqual([1, 2])
   })
+})
+
+test('a topic knows the very moment from which a sweep has something to remove', () => {
+  const keepS = fc.constantFrom(0, 60, 600)
+  const event = fc.record({ laterMs: fc.nat(50_000), keep: fc.option(keepS, { freq: 2 }) })
+  const property = fc.property(keepS, fc.array(event, { size: 'medium' }), (ofCluster, events) => {
+    const w = group()
+    w.limits = kept(0, ofCluster)
+    for (const { laterMs, keep } of events) {
+      w.now += laterMs
+      w.run(anna, team, keep === null ? pub('hello') : { kind: 'set', aux: { keep } })
+    }
+    const changesAt = (now: number): boolean => {
+      const before = head(w)
+      w.now = now
+      w.ask(team, { kind: 'sweep' })
+      return head(w).deletions > before.deletions || head(w).swept > before.swept
+    }
+    for (let at; (at = w.entity(team).sweepAt!(w.limits)) < Infinity;) {
+      if (at > w.now) expect(changesAt(at - 1)).toBe(false)
+      expect(changesAt(Math.max(at, w.now))).toBe(true)
+    }
+    expect(changesAt(w.now + 1e9)).toBe(false)
+  })
+  fc.assert(property)
 })

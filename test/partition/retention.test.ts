@@ -10,6 +10,7 @@ import { parseUserId } from '../../src/ids/user-id.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { entityKey } from '../../src/partition/rows.ts'
+import { maxPlanned } from '../../src/partition/sweep-plan.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
@@ -109,7 +110,18 @@ function life(
   }
   const restart = (other: Partial<ChatLimits>, laterMs = 0) =>
     life(other, store, partition.applied(), time.now() + laterMs)
-  return { memory, partition, pass, ask, publish, count, lead, restart, largest: () => largest }
+  return {
+    store,
+    memory,
+    partition,
+    pass,
+    ask,
+    publish,
+    count,
+    lead,
+    restart,
+    largest: () => largest,
+  }
 }
 
 const topics = [1, 2, 3, 4, 5].map((n) => grpTopic(n, n))
@@ -271,4 +283,34 @@ test('a topic whose sweep breaks its rule is left alone, and the others are swep
   await it.pass(20_000)
   expect(failures).toBe(1)
   expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([100, 50, 50, 50, 50])
+})
+
+test.for([{ keepMessages: 50 }, { keepMessagesS: 600 }])(
+  'with %o no topic is read again before its time',
+  async (limit) => {
+    const it = (await filled(20)).restart(limit)
+    await it.lead()
+    await it.pass(5_000)
+    const reads = [vi.spyOn(it.store, 'get'), vi.spyOn(it.store, 'range')]
+    await it.pass(590_000)
+    for (const read of reads) expect(read).not.toHaveBeenCalled()
+    await it.pass(15_000)
+    for (const topic of topics) expect(await it.count(topic)).toBe('keepMessages' in limit ? 20 : 0)
+  },
+)
+
+test('what is written after the round goes in its time, in more topics than can be planned', async () => {
+  const it = life({ keepMessagesS: 600 })
+  await it.lead()
+  await it.pass(5_000)
+  const many = Array.from({ length: maxPlanned + 50 }, (_, n) => grpTopic(1, n + 1))
+  for (const topic of many) {
+    void it.ask(topic, { kind: 'sub', create: 'grp' })
+    it.publish(topic, 1, 1)
+    await it.pass(1_000)
+  }
+  const counts = () => Promise.all(many.map((topic) => it.count(topic)))
+  expect(await counts()).not.toContain(0)
+  await it.pass(700_000)
+  expect(await counts()).not.toContain(1)
 })
