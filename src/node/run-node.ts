@@ -33,6 +33,8 @@ import { packageFolder, packageVersion } from './version.ts'
 /** How long a node without much data may take until it is ready, ms, and how often that is looked at. */
 export const readyDeadlineMs = 60_000
 const readyLookMs = 15
+/** As long as a timer can wait. */
+const noDeadlineMs = 2 ** 31 - 1
 
 /**
  * One process with one node. It runs the start plan, waits for a signal, and runs the stop plan.
@@ -150,13 +152,14 @@ export class NodeRun {
       {
         name: 'space',
         says: 'waits while the disk has no space to open log and store',
-        deadlineMs: 2 ** 31 - 1, // as long as a timer can
+        deadlineMs: noDeadlineMs,
         run: () => this.#space!.enoughToStart(),
       },
       {
         name: 'node',
         says: 'opens log and store, recovers the groups, links to the peers, listens to clients',
-        deadlineMs: 600_000,
+        // It may have to verify all tables, or finish a snapshot. The next start would take as long.
+        deadlineMs: noDeadlineMs,
         run: () => this.#openNode(),
       },
     ]
