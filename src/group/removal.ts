@@ -38,6 +38,7 @@ export async function forgetGroup(log: Log, store: Store, id: GroupId): Promise<
   await store.sync()
   await store.write([{ key: mark, value: null }])
   await store.sync()
+  store.emptied?.(groupRange(id))
 }
 
 /** Completes removals that a crash has interrupted. Call it before anything reads rows. */

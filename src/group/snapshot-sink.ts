@@ -191,8 +191,10 @@ export class SnapshotSink {
       }
     } catch (error) {
       if (!group.isOpen) throw error
-      await clearStaging(this.#store, group.id)
-      if (this.#space.isFull) await this.#store.reclaim?.(stagingRange(group.id), bytes)
+      const gathered = stagingRange(group.id)
+      await this.#store.deleteRange(gathered)
+      if (this.#space.isFull) await this.#store.reclaim?.(gathered, bytes)
+      this.#store.emptied?.(gathered)
       throw error
     }
   }

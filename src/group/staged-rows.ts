@@ -16,6 +16,7 @@ export const prefixBytes = 4
 /** Removes what an earlier attempt has gathered. */
 export async function clearStaging(store: Store, group: GroupId): Promise<void> {
   await store.deleteRange(stagingRange(group))
+  store.emptied?.(stagingRange(group))
 }
 
 /** Removes the mark: there is nothing to exchange any more. */

@@ -224,6 +224,10 @@ export class LevelStore implements Store {
     return this.#space.reclaim(range, removedBytes)
   }
 
+  emptied(range: KeyRange): void {
+    this.#space.emptied(range)
+  }
+
   scrub(timers: Timers, logger: Logger): void {
     this.#scrub ??= new Scrub({
       dir: this.#dir,

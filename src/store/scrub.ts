@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Cancel, Timers } from '../ports.ts'
@@ -5,8 +6,11 @@ import { checkTable } from './table-file.ts'
 
 /** Between two files, ms. A file has some 2 MB, and its check takes some 10 ms of a core: a hundredth. */
 const fileEveryMs = 1_000
-/** Between two rounds over all files, ms. */
+/** Between two rounds over all files, ms: at least, and for each file. So a store of any size takes a thousandth of a core on average. */
 const restMs = 3_600_000
+const restPerFileMs = 9_000
+/** But no file waits much longer than this, ms. */
+const maxRestMs = 14 * 86_400_000
 /** Blocks that are checked before everything else has its turn, 4 KiB each. */
 const blocksAtOnce = 32
 
@@ -25,6 +29,7 @@ export class Scrub {
   readonly #deps: ScrubDeps
   #cancel: Cancel = () => undefined
   #isClosed = false
+  #restMs = restMs
   /** The last check that was asked for out of turn. */
   #urgent: Promise<void> = Promise.resolve()
 
@@ -55,7 +60,7 @@ export class Scrub {
       (fault) => {
         if (this.#isClosed) return
         if (fault !== null) this.#deps.damaged(fault)
-        else this.#cancel = this.#deps.timers.after(restMs, () => this.#round())
+        else this.#cancel = this.#deps.timers.after(this.#restMs, () => this.#round())
       },
       (error: unknown) => {
         if (this.#isClosed) return
@@ -67,7 +72,10 @@ export class Scrub {
 
   async #checkAll(): Promise<string | null> {
     const names = (await readdir(this.#deps.dir)).filter((name) => name.endsWith('.ldb'))
-    return this.#firstFault(names, () => this.#pause(fileEveryMs))
+    this.#restMs = Math.min(Math.max(restMs, names.length * restPerFileMs), maxRestMs)
+    // Otherwise a node that never runs for a whole round would never come to the last ones.
+    const first = names.splice(randomInt(names.length + 1))
+    return this.#firstFault([...first, ...names], () => this.#pause(fileEveryMs))
   }
 
   async #firstFault(names: readonly string[], rest: () => Promise<void>): Promise<string | null> {

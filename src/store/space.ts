@@ -17,6 +17,8 @@ const pieceBytes = 64 * 1024 * 1024
  * written ones.
  */
 const leastShare = 1 / 4
+/** An emptied range that takes less is left to LevelDB, bytes. */
+const leastEmptiedBytes = 1024 * 1024
 /** How often a range may be halved on the way to a piece: as often as its keys have bits. */
 const maxDepth = 8 * 40
 
@@ -30,6 +32,8 @@ export class Space {
   readonly #target: SpaceTarget
   readonly #ranges: Counter
   readonly #pieces: Histogram
+  /** Emptied ranges that wait, by their first keys: a few for each group at most. */
+  readonly #emptied = new Map<string, KeyRange>()
   #isBusy = false
   #ended = false
 
@@ -49,23 +53,43 @@ export class Space {
   /**
    * Returns false if another range is being rewritten, or if too little of this one was removed.
    */
-  async reclaim(range: KeyRange, removedBytes: number): Promise<boolean> {
-    if (this.#isBusy || this.#ended) return false
-    this.#isBusy = true
-    try {
-      const size = await this.#target.size(range)
-      if (removedBytes < size * leastShare) return false
-      this.#ranges.add()
-      await this.#rewrite(range, size, 0)
-      return true
-    } finally {
-      this.#isBusy = false
-    }
+  reclaim(range: KeyRange, removedBytes: number): Promise<boolean> {
+    return this.#rewriteIf(range, (size) => removedBytes >= size * leastShare)
+  }
+
+  /** Rewrites a range without rows, as soon as no other is being rewritten. */
+  emptied(range: KeyRange): void {
+    this.#emptied.set(Buffer.from(range.gte).toString('hex'), range)
+    this.#next()
   }
 
   /** Begins no further piece. */
   end(): void {
     this.#ended = true
+  }
+
+  #next(): void {
+    const [first] = this.#emptied
+    if (this.#isBusy || first === undefined) return
+    this.#emptied.delete(first[0])
+    this.#rewriteIf(first[1], (size) => size >= leastEmptiedBytes).catch(() => {
+      // This only wastes space. If the disk is to blame, the next write reports it.
+    })
+  }
+
+  async #rewriteIf(range: KeyRange, pays: (size: number) => boolean): Promise<boolean> {
+    if (this.#isBusy || this.#ended) return false
+    this.#isBusy = true
+    try {
+      const size = await this.#target.size(range)
+      if (!pays(size)) return false
+      this.#ranges.add()
+      await this.#rewrite(range, size, 0)
+      return true
+    } finally {
+      this.#isBusy = false
+      this.#next()
+    }
   }
 
   async #rewrite(range: KeyRange, size: number, depth: number): Promise<void> {

@@ -94,6 +94,11 @@ export interface Store {
    */
   reclaim?(range: KeyRange, removedBytes: number): Promise<boolean>
   /**
+   * All rows of `range` were removed: gives their space back in the background. Until then a read that
+   * comes to the range takes as long as if they were there.
+   */
+  emptied?(range: KeyRange): void
+  /**
    * Verifies all files in the background from now on. Damage ends the node like any other, and the next start sets the files aside.
    * Only for a node that others can refill. A store without this method has no files.
    */
