@@ -23,6 +23,7 @@ export type AdminRefusal =
   | 'bad-login'
   | 'login-taken'
   | 'is-there'
+  | 'was-erased'
   | 'made-anew'
   | 'internal'
   | 'login-used'
@@ -167,6 +168,11 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     passing: false,
     says: (what) =>
       `${what} is there, and only what was deleted can be brought back. To look up what it had: flotilla backup show`,
+  },
+  'was-erased': {
+    status: 409,
+    passing: false,
+    says: (what) => `${what} was erased, and no backup brings them back. They may sign up anew`,
   },
   'made-anew': {
     status: 409,

@@ -41,6 +41,7 @@ function namesOf(account: UserRecord['account'], login: LoginRecord | null): Sav
 }
 
 function whyNot(answer: EntityResponse): AdminRefusal {
+  if (answer === 'erased') return 'was-erased'
   return answer === 'made-anew' ? answer : 'is-there'
 }
 
@@ -121,8 +122,9 @@ export class Restorations {
     const claimed = await this.#claim(uid, account?.tags ?? [], account?.epoch)
     if (!claimed.ok) return claimed
     const order = { kind: 'restore-account', rows, claimed: claimed.value, admin: by } as const
-    const made = this.#done(await orderFrom(this.#topics, uid, order), 'is-there', uid)
-    return made.ok ? this.#give(uid, names) : made
+    const made = await orderFrom(this.#topics, uid, order)
+    if (!made.ok) return made
+    return made.value === 'ok' ? this.#give(uid, names) : refusalOf(whyNot(made.value), uid)
   }
 
   /** An account that is back gets the names that it still lacks. One that the user has chosen since stays. */
@@ -161,11 +163,12 @@ export class Restorations {
     return begun.ok ? orderFrom(this.#topics, file, { kind: 'file-commit', file: facts }) : begun
   }
 
-  /** Null: there is no such account, or it was deleted. */
+  /** Null: there is no such account, or it was deleted. One that was erased is refused. */
   async #living(uid: UserId): Promise<AdminAnswer<AccountFacts | null>> {
     const found = await orderFrom(this.#topics, uid, { kind: 'account' })
     if (!found.ok) return found
     const account = found.value as AccountFacts | null
+    if (account?.erased === true) return refusalOf('was-erased', uid)
     return { ok: true, value: account?.state === 'del' ? null : account }
   }
 

@@ -78,6 +78,32 @@ export async function eraseFromOlder(newest: BackupManifest, at: Repository): Pr
   return changed
 }
 
+/** Who has written a message, now or for later, or has reacted to one. Nobody, if the row cannot be parsed. */
+export function authorsIn(row: TopicRow): readonly string[] {
+  const { table, key, value } = row
+  const authors = ifReadable(() => {
+    if (table === tables.messages) return [decodeMessage(value).from]
+    if (table === tables.scheduled) return [authorIn(key)]
+    return table === tables.reaction ? [...new Reactions([row]).users(numberFromKey(key))] : []
+  })
+  return authors ?? []
+}
+
+/** Rows of whole topics, as a backup would have them after the erasure of these users. It reads `rows` twice. */
+export async function* withoutUsers(
+  rows: () => AsyncIterable<readonly [TopicRow, Effect]>,
+  users: ReadonlySet<UserId>,
+): AsyncGenerator<Effect> {
+  const erasure = new Erasure(users)
+  for await (const [, row] of rows()) erasure.look(row)
+  const changed = new ChangedRows((name, small) => erasure.hide(name, small))
+  for await (const [, row] of rows()) {
+    const left = erasure.without(row)
+    if (left !== null) yield* changed.take([left])
+  }
+  yield* changed.end()
+}
+
 async function rewrite(
   chunks: readonly string[],
   at: Repository,

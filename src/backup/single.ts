@@ -15,6 +15,7 @@ import { effectBytes, encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { entityKey, entityOf, isEntityRow } from '../partition/rows.ts'
 import type { BackupProgress } from './create.ts'
+import { authorsIn, withoutUsers } from './erase.ts'
 import type { BackupManifest, Counts, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
@@ -28,6 +29,8 @@ export type TopicsSince = Pick<AccountFacts, 'topics' | 'leftTopics'>
 export interface RunningCluster {
   /** Null: it is not there. */
   madeAt(topic: TopicName): Promise<number | null>
+  /** The user has asked to be forgotten, perhaps since the backup. */
+  isErased(user: UserId): Promise<boolean>
   /** `life`: 0 at first, and then what the last call returned. */
   messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number>
   /** Rejects if the topic is there, or has been since its first messages came. */
@@ -70,6 +73,8 @@ export class SingleRestore {
   readonly #listener: BackupProgress
   readonly #counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   readonly #stored: ReadonlyMap<FileId, StoredFile>
+  /** What the cluster has said of users of this backup. */
+  readonly #erased = new Map<string, boolean>()
   #files = 0
 
   constructor(
@@ -102,6 +107,11 @@ export class SingleRestore {
     const login = parseUserId(who) === null ? await this.#login(who) : undefined
     const user = parseUserId(who) ?? loginOf(login?.value)?.uid
     if (user === undefined) return null
+    if (await this.#isErased(user)) {
+      throw new BackupUnusable(
+        `${who} was erased, and no backup brings them back. They may sign up anew`,
+      )
+    }
     const rows: Effect[] = []
     for await (const [, row] of this.#rowsOf([meTopic(user)])) rows.push(row)
     const record = parsed(user, () => new UserRecord(rows.flatMap((row) => topicRowOf(row) ?? [])))
@@ -154,7 +164,7 @@ export class SingleRestore {
       if (open !== null && (await open.end())) done.push(open.name)
       open = null
     }
-    for await (const [found, row] of this.#rowsOf(names)) {
+    for await (const [found, row] of this.#withoutErased(names)) {
       const name = nameOf(found)
       if (open !== null && (open as OpenTopic).name !== name) await close()
       open ??= new OpenTopic(name, {
@@ -172,6 +182,30 @@ export class SingleRestore {
     return done
   }
 
+  /** The rows of these topics, without what users wrote who were erased since. */
+  async *#withoutErased(names: readonly TopicName[]): AsyncGenerator<readonly [TopicRow, Effect]> {
+    const users = new Set<UserId>()
+    for await (const [found] of this.#rowsOf(names)) {
+      for (const author of authorsIn(found)) {
+        if (await this.#isErased(author)) users.add(author as UserId)
+      }
+    }
+    if (users.size === 0) return yield* this.#rowsOf(names)
+    for await (const row of withoutUsers(() => this.#rowsOf(names), users)) {
+      const found = topicRowOf(row)
+      if (found !== null) yield [found, row]
+    }
+  }
+
+  async #isErased(who: string): Promise<boolean> {
+    const known = this.#erased.get(who)
+    if (known !== undefined) return known
+    const user = parseUserId(who)
+    const isErased = user !== null && (await this.#to.isErased(user))
+    this.#erased.set(who, isErased)
+    return isErased
+  }
+
   async #join(user: UserId, topics: readonly TopicName[]): Promise<TopicName[]> {
     const joined: TopicName[] = []
     const members = new Map<TopicName, Effect[]>(topics.map((topic) => [topic, []]))
@@ -187,7 +221,8 @@ export class SingleRestore {
   async #fetchFiles(files: Iterable<FileId>): Promise<void> {
     for (const id of new Set(files)) {
       const file = this.#stored.get(id)
-      if (file === undefined || (await this.#to.hasFile(file))) continue
+      if (file === undefined || (await this.#isErased(file.uid ?? ''))) continue
+      if (await this.#to.hasFile(file)) continue
       const from = this.#from
       const parts = async function* () {
         for (const chunk of file.chunks) yield await from.get(chunk)

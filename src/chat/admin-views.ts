@@ -11,6 +11,8 @@ export interface AccountFacts {
   /** Who the user is for another system (NewAccount). */
   readonly externalId?: string
   readonly created: number
+  /** The user has asked to be forgotten. An owner of 0.3.4 does not say it. */
+  readonly erased?: true
   readonly seen: number
   readonly tags: readonly string[]
   readonly public: Json | undefined

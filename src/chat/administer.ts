@@ -129,6 +129,7 @@ export function accountFacts(uid: UserId, record: UserRecord): AccountFacts | nu
     login: login ?? '',
     ...(externalId === undefined ? {} : { externalId }),
     created,
+    ...(account.erased === true && { erased: true }),
     seen: seen?.when ?? 0,
     tags,
     public: account.public,

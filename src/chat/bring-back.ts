@@ -41,7 +41,7 @@ export type RestoreRequest =
     } & InLife)
   /** Conversation: takes a member back, as the rows of a backup say. → boolean: has done so */
   | { readonly kind: 'restore-member'; readonly uid: UserId; readonly rows: readonly Row[] }
-  /** User who was deleted: the account comes back, without login name and topics. → 'ok' | 'live' */
+  /** User who was deleted: the account comes back, without login name and topics. → 'ok' | 'live' | 'erased' */
   | {
       readonly kind: 'restore-account'
       readonly rows: readonly Row[]

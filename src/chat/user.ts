@@ -108,6 +108,7 @@ export class User implements Entity {
         return respond(accountFacts(this.name, this.#record))
       case 'restore-account': {
         if (account !== null && account.state !== 'del') return respond('live')
+        if (account?.erased === true) return respond('erased')
         const back = bringBackAccount(this.name, this.#record, ask, env)
         if (back === null) return respond(null)
         this.#record = back.state

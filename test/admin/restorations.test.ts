@@ -65,3 +65,16 @@ test('a restore that is refused because the account is there claims none of its 
   expect(await node.account(carl, rows, undefined, admin)).toMatchObject({ error: 'is-there' })
   expect(w.ask('nam:alias:carl', { kind: 'name-find' })).toBeNull()
 })
+
+test('who was erased stays so, and none of their tags is claimed', async () => {
+  const w = new World()
+  w.account(carl, { tags: ['alias:carl'] })
+  const rows = [...w.rows.get(carl)!.values()]
+  w.ask(carl, { kind: 'close', admin, forget: true })
+  const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  expect(await node.account(carl, rows, undefined, admin)).toMatchObject({ error: 'was-erased' })
+  expect(w.ask('nam:alias:carl', { kind: 'name-find' })).toBeNull()
+  // A node of 0.3.4 does not look first.
+  expect(w.ask(carl, { kind: 'restore-account', rows, claimed: [], admin })).toBe('erased')
+  expect(w.ask(carl, { kind: 'account' })).toMatchObject({ state: 'del', erased: true })
+})

@@ -6,6 +6,7 @@ import { SingleRestore } from '../../src/backup/single.ts'
 import { decodeManifest } from '../../src/chat/file-manifest.ts'
 import { loginNameOf } from '../../src/chat/name.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { TopicState } from '../../src/chat/topic-state.ts'
 import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
 import { ClusterInUse } from '../../src/cli/cluster/running-cluster.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
@@ -38,11 +39,15 @@ function routesOf(w: World) {
     const value = w.ask(params.topic, { kind: 'topic' })
     return value ?? reply.code(404).send({ error: 'no-such-topic' })
   })
+  app.get<{ Params: { user: string } }>('/v1/users/:user', async ({ params }, reply) => {
+    const value = w.ask(params.user, { kind: 'account' })
+    return value ?? reply.code(404).send({ error: 'no-such-user' })
+  })
   return app
 }
 
 /** Takes a backup now. */
-function backUp(w: World): (before?: Before) => SingleRestore {
+function backUp(w: World, uploader = anna): (before?: Before) => SingleRestore {
   const rows = [ben, team, chat, otherChat].flatMap((name) =>
     [...w.rows.get(name)!.values()]
       .sort((a, b) => a.table - b.table || Buffer.compare(a.key, b.key))
@@ -51,7 +56,7 @@ function backUp(w: World): (before?: Before) => SingleRestore {
   for (const { table, key, value } of w.rows.get(login)!.values())
     rows.push({ key: rowKey(entityKey(login), table, key), value })
   const from = { get: async () => encodeEffects(rows) } as never
-  const files = [{ id: file, ...facts, chunks: [], uid: anna }]
+  const files = [{ id: file, ...facts, chunks: [], uid: uploader }]
   const manifest = { id: 'one', at: w.now, partitions: [['chunk']], files } as never
   w.now += 1_000
   const app = routesOf(w)
@@ -129,7 +134,7 @@ test('a restore of a user says which groups they are in again', async () => {
   expect(await withoutBen().restore().user('ben')).toMatchObject({ joined: [team] })
 })
 
-test.for([1, 2, 3, 4, 5, 6, 7, 8])(
+test.for([2, 3, 4, 5, 6, 7, 8, 9])(
   'a restore of a user that is broken off after %i requests can be finished',
   async (requests) => {
     const { w, restore } = withoutBen()
@@ -172,5 +177,39 @@ test.for([`/v1/topics/${chat}`, `${chat}/messages`, `${chat}?`])(
     })
     const result = { topics: [otherChat], joined: [team], anew: [chat], missing: [] }
     expect(await single.user('ben')).toMatchObject(result)
+  },
+)
+
+test.for([false, true])(
+  'nothing is sent of a user who was erased since (resumed: %s)',
+  async (isResumed) => {
+    const { w, restore } = scene()
+    w.ask(ben, { kind: 'close', admin, forget: true })
+    const single = restore((path) => expect(path).not.toContain('/v1/restor'))
+    await expect(single.user('ben', isResumed)).rejects.toThrow('was erased')
+  },
+)
+
+test.for([true, false])(
+  'a topic comes back without what an erased user wrote (erased: %s)',
+  async (forget) => {
+    const { w } = scene()
+    w.run(ben, team, pub('a word of Ben', { files: [file] }))
+    w.run(anna, team, pub('x'))
+    const restore = backUp(w, ben)
+    w.ask(team, { kind: 'close-topic', admin })
+    w.ask(ben, { kind: 'close', admin, ...(forget && { forget }) })
+    w.now += 10_000
+    expect(w.ask(file, { kind: 'file-sweep', graceMs: 1 })).toBe(true)
+    expect(await restore().topic(team)).toMatchObject(
+      forget ? { messages: 2, files: 0 } : { messages: 3, files: 1 },
+    )
+    const rows = [...w.rows.get(team)!.values()]
+    expect(rows.some(({ value }) => Buffer.from(value).includes('a word of Ben'))).toBe(!forget)
+    const state = new TopicState(
+      team,
+      rows.filter(({ table }) => table < tables.messages),
+    )
+    expect(state.hiddenFrom('', 1, 4)).toEqual(forget ? [[2, 3]] : [])
   },
 )

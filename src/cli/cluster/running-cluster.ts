@@ -1,7 +1,7 @@
 import { noRows } from '../../backup/single.ts'
 import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
-import type { TopicFacts } from '../../chat/admin-views.ts'
+import type { AccountFacts, TopicFacts } from '../../chat/admin-views.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { AdminRefused } from './admin-client.ts'
@@ -24,6 +24,16 @@ export class ClusterInUse implements RunningCluster {
       return (body as TopicFacts).created
     } catch (error) {
       if (error instanceof AdminRefused && error.code === 'no-such-topic') return null
+      throw error
+    }
+  }
+
+  async isErased(user: UserId): Promise<boolean> {
+    try {
+      const { body } = await this.#parts.call('GET', `/v1/users/${user}`)
+      return (body as AccountFacts).erased === true
+    } catch (error) {
+      if (error instanceof AdminRefused && error.code === 'no-such-user') return false
       throw error
     }
   }
