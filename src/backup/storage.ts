@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { isNoSpace } from '../errors.ts'
@@ -47,6 +48,9 @@ class FolderStorage implements BackupStorage {
 
   async #write(whole: string, bytes: Uint8Array): Promise<void> {
     const draft = `${whole}.${process.pid}-${++this.#made}.part`
+    // A name is on disk when its folder is. That holds for the names of new folders, too.
+    const changed = [dirname(whole)]
+    for (let it = dirname(whole); !existsSync(it); it = dirname(it)) changed.push(dirname(it))
     makeFolder(dirname(whole))
     try {
       const file = await open(draft, 'w', 0o600)
@@ -61,6 +65,7 @@ class FolderStorage implements BackupStorage {
       await rm(draft, { force: true })
       throw error
     }
+    for (const folder of changed) await syncFolder(folder)
   }
 
   async list(folder: string): Promise<string[]> {
@@ -86,6 +91,19 @@ class FolderStorage implements BackupStorage {
       ? 'A service of systemd writes where ReadWritePaths says: docs/operating/backup.md'
       : 'Name a folder in which this user may write'
     throw new BackupUnusable(`${this.name} cannot be used for backups: ${why}. ${cure}`)
+  }
+}
+
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r')
+  try {
+    await folder.sync()
+  } catch (error) {
+    // Some network shares have no such call. There the server decides when a name is on disk.
+    const { code } = error as NodeJS.ErrnoException
+    if (code !== 'EINVAL' && code !== 'ENOTSUP') throw error
+  } finally {
+    await folder.close()
   }
 }
 
