@@ -59,6 +59,7 @@ const routes: readonly (readonly ['GET' | 'POST', url: string, run: Run])[] = [
     `${prefix}/users/:user/resume`,
     (to, it) => withUser(it, (user) => to.resumeAccount(user, it.rows, it.login)),
   ],
+  ['GET', `${prefix}/files/:file/gone`, (to, it) => withFile(it, (file) => to.isFileGone(file))],
   [
     'GET',
     `${prefix}/files/:file`,

@@ -157,6 +157,12 @@ export class Restorations {
       : found
   }
 
+  /** → true: the cluster has no manifest of the file. Unlike `hasFile` it changes nothing. */
+  async isFileGone(file: FileId): Promise<AdminAnswer<boolean>> {
+    const found = await orderFrom(this.#topics, file, { kind: 'file-find' })
+    return found.ok ? { ok: true, value: found.value === null } : found
+  }
+
   /** The bytes of a file are there. */
   async file(file: FileId, facts: FileFacts, uid: UserId | ''): Promise<AdminAnswer<unknown>> {
     const begun = await orderFrom(this.#topics, file, { kind: 'file-begin', uid })

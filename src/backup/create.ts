@@ -22,8 +22,13 @@ export interface BackupSource {
   readonly partitions: number
   /** Rows in the order of their keys, without the partition's prefix. */
   rows(partition: GroupId): AsyncIterable<readonly Effect[]>
-  /** Parts of a file. Null: no node has it. */
+  /** Parts of a file. They end early if it cannot be read. */
   file(file: FileId, facts: FileFacts): AsyncIterable<Buffer>
+  /**
+   * Waits a moment, and returns those of these unread files that the cluster has removed since the cut. Missing: nothing
+   * changes here, so another try is of no use.
+   */
+  goneAfterPause?(files: readonly FileId[]): Promise<readonly FileId[]>
 }
 
 export interface BackupProgress {
@@ -49,6 +54,8 @@ interface FoundFile {
 
 /** Partitions that are read at the same time. */
 const lanes = 4
+/** Tries to read a file. Above: it comes from an older backup, or this one lacks it. */
+const maxFileTries = 3
 
 /**
  * Writes a backup. Chunks that the last one has are not written again, and its files are not even read: a file
@@ -91,18 +98,14 @@ export async function createBackup(
   })
   refuseEmpty(counts, before, to)
   const wanted = [...found.values()].filter(({ uid }) => !erased.has(uid as UserId))
-  const whole = before?.files.filter((file) => to.has(file.chunks))
-  const kept = new Map(whole?.map((file) => [file.id, file]))
-  const files: StoredFile[] = []
-  const missingFiles: FileId[] = []
-  for (const { id, facts, uid } of wanted) {
-    const known = kept.get(id)
-    counts.bytes += known?.size ?? 0 // `put` counts the others
-    const file = known ?? (await copyFile(source, id, facts, put))
-    if (file === null) missingFiles.push(id)
-    else files.push({ ...file, uid })
-    listener.progress(counts, files.length, wanted.length)
-  }
+  const { files, missingFiles } = await storeFiles(wanted, {
+    source,
+    before,
+    to,
+    put,
+    counts,
+    listener,
+  })
   const manifest: BackupManifest = {
     format: backupFormat,
     id: backupId(source.at),
@@ -122,6 +125,49 @@ export async function createBackup(
   const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
   await to.save(cleaned)
   return cleaned
+}
+
+interface FileWork {
+  readonly source: BackupSource
+  readonly before: BackupManifest | null
+  readonly to: Repository
+  readonly put: (content: Uint8Array) => Promise<string>
+  readonly counts: Counts
+  readonly listener: BackupProgress
+}
+
+/** Each file comes from the last backup, or else from the cluster, or else from any older backup. */
+async function storeFiles(
+  wanted: readonly FoundFile[],
+  { source, before, to, put, counts, listener }: FileWork,
+): Promise<Pick<BackupManifest, 'files' | 'missingFiles'>> {
+  const missing = new Map(wanted.map((file) => [file.id, file]))
+  const files: StoredFile[] = []
+  let { bytes } = counts // `put` also counts the parts of tries that fail
+  const take = (file: StoredFile | null): void => {
+    const found = file === null ? undefined : missing.get(file.id)
+    if (file === null || found === undefined) return
+    missing.delete(file.id)
+    files.push({ ...file, uid: found.uid })
+    bytes += file.size
+    listener.progress({ ...counts, bytes }, files.length, wanted.length)
+  }
+  for (const file of before?.files ?? []) if (to.has(file.chunks)) take(file)
+  for (let tries = 0; tries < maxFileTries; tries++) {
+    for (const { id, facts } of missing.values()) take(await copyFile(source, id, facts, put))
+    if (missing.size === 0 || source.goneAfterPause === undefined) break
+    for (const id of await source.goneAfterPause([...missing.keys()])) missing.delete(id)
+  }
+  // So no old backup has the last copy of a file, and each may go when its time has come.
+  for (const id of missing.size === 0 ? [] : await to.ids()) {
+    const older = await to.ifUsable(id, (it) => it)
+    if (older === null || !older.files.some((file) => missing.has(file.id))) continue
+    to.knows(older)
+    await to.forgetMissing()
+    for (const file of older.files) if (to.has(file.chunks)) take(file)
+  }
+  counts.bytes = bytes
+  return { files, missingFiles: [...missing.keys()] }
 }
 
 /** Deleted accounts keep a row. So a cluster without any is a new one with the file and secret of a lost one. */

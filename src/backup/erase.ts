@@ -55,24 +55,26 @@ export async function eraseFromBackup(
     ...manifest,
     partitions,
     files: manifest.files.filter(({ id }) => !files.has(id)),
+    missingFiles: manifest.missingFiles.filter((id) => !files.has(id)),
     erased: [...new Set([...(manifest.erased ?? []), ...users])],
   }
 }
 
 /**
  * Takes users whom the newest backup knows as erased out of all older ones in the same place. Returns the ids of those that had something of
- * them. What nothing needs any more is removed by `prune`.
+ * them. What nothing needs any more is removed by `prune`. A damaged backup stays as it is, and `at.unusable` names it.
  */
 export async function eraseFromOlder(newest: BackupManifest, at: Repository): Promise<string[]> {
   const changed: string[] = []
   for (const id of await at.ids()) {
     if (id === newest.id) continue
-    const manifest = await at.manifest(id)
-    const done = new Set(manifest.erased)
-    const users = new Set((newest.erased ?? []).filter((user) => !done.has(user)))
-    if (users.size === 0) continue
-    at.knows(manifest)
-    await at.save(await eraseFromBackup(manifest, at, users))
+    const cleaned = await at.ifUsable(id, (manifest) => {
+      const done = new Set(manifest.erased)
+      const users = new Set((newest.erased ?? []).filter((user) => !done.has(user)))
+      return users.size === 0 ? null : eraseFromBackup(manifest, at, users)
+    })
+    if (cleaned === null) continue
+    await at.save(cleaned)
     changed.push(id)
   }
   return changed

@@ -29,7 +29,7 @@ export interface BackupManifest {
   /** The chunks of each partition, in the order of their rows. The first partition is 1. */
   readonly partitions: readonly (readonly string[])[]
   readonly files: readonly StoredFile[]
-  /** Files that no node could give. */
+  /** Files that it lacks, because no node could give them. Up to 0.3.4 also those that the cluster had removed since the cut. */
   readonly missingFiles: readonly FileId[]
   /** Topics, users and files with a row that cannot be parsed; the first 100. Their rows are in it as they were. Missing: none is known. */
   readonly unreadable?: readonly string[]

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { refuseNewer } from '../errors.ts'
+import { NewerFormat, refuseNewer } from '../errors.ts'
 import type { Clock } from '../ports.ts'
 import type { BackupManifest } from './manifest.ts'
 import { backupFormat, BackupUnusable, damaged } from './seal.ts'
@@ -21,6 +21,8 @@ const settleMs = 300
  */
 export class Repository {
   readonly storage: BackupStorage
+  /** Backups that `ifUsable` has passed over and that are still there, with the reason. The caller must tell of them. */
+  readonly unusable = new Map<string, string>()
   readonly #seal: Seal
   /** Chunks that are known to be there. */
   readonly #known = new Set<string>()
@@ -61,6 +63,20 @@ export class Repository {
     return manifest
   }
 
+  /** For work on many backups, which a damaged one must not end. Null: it has failed, and `unusable` says why. */
+  async ifUsable<T>(
+    id: string,
+    use: (manifest: BackupManifest) => T | Promise<T>,
+  ): Promise<T | null> {
+    try {
+      return await use(await this.manifest(id))
+    } catch (error) {
+      if (!(error instanceof BackupUnusable || error instanceof NewerFormat)) throw error
+      this.unusable.set(id, error.message)
+      return null
+    }
+  }
+
   /** What this backup holds needs not be written again. */
   knows(manifest: BackupManifest): void {
     for (const chunk of chunksIn(manifest)) this.#known.add(chunk)
@@ -94,6 +110,7 @@ export class Repository {
     if (packed === null) throw damaged(path)
     const content = await this.#seal.unpack(packed, path)
     if (this.#seal.nameOf(content) !== name) throw damaged(path)
+    this.#known.add(name)
     return content
   }
 
@@ -104,15 +121,25 @@ export class Repository {
     await this.storage.write(`${manifestFolder}/${manifest.id}`, packed)
   }
 
-  /** Removes all backups but the newest `keep`, and what only they needed. Returns the ids of the removed ones. */
+  /**
+   * Removes all backups but the newest `keep`, and what only they needed. Returns the ids of the removed ones. While a
+   * manifest that stays cannot be read, all chunks stay: it may need any of them.
+   */
   async prune(keep: number): Promise<string[]> {
     const ids = await this.ids()
     const old = ids.slice(0, Math.max(0, ids.length - keep))
     const needed = new Set<string>()
+    let isCertain = true
     for (const id of ids.slice(old.length)) {
-      for (const chunk of chunksIn(await this.manifest(id))) needed.add(pathOf(chunk))
+      const chunks = await this.ifUsable(id, chunksIn)
+      if (chunks === null) isCertain = false
+      else for (const chunk of chunks) needed.add(pathOf(chunk))
     }
-    for (const id of old) await this.#remove(`${manifestFolder}/${id}`)
+    for (const id of old) {
+      await this.#remove(`${manifestFolder}/${id}`)
+      this.unusable.delete(id)
+    }
+    if (!isCertain) return old
     for (const path of await this.storage.list(chunkFolder)) {
       if (!needed.has(path)) await this.#remove(path)
     }

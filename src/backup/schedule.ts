@@ -40,6 +40,8 @@ export class BackupSchedule {
   readonly #stop: Cancel
   #newestAt: number | null = null
   #failure = ''
+  /** A backup may be saved and fail all the same. That is told until there is a later one. `at`: ms since 1970. */
+  #failedBackup: { readonly at: number; readonly why: string } | null = null
   #isBusy = false
 
   constructor(deps: BackupScheduleDeps) {
@@ -75,22 +77,38 @@ export class BackupSchedule {
       await this.#findNewest()
       const isDue = (this.#newestAt ?? -Infinity) + everyMs <= clock.now()
       if (isDue && this.#deps.isInCharge()) {
-        await this.#deps.create()
+        await this.#create()
         await this.#findNewest()
         logger.info({ newestAt: this.#newestAt }, 'the cluster has backed itself up')
       }
-      this.#failure = ''
+      this.#failure = this.#failedBackup?.why ?? ''
     } catch (error) {
-      this.#failure = error instanceof Error ? error.message : String(error)
+      this.#failure = reasonOf(error)
       this.#failures.add()
       logger.warn({ error: this.#failure }, 'the cluster could not back itself up. It tries again')
     }
     this.#isBusy = false
   }
 
+  async #create(): Promise<void> {
+    try {
+      await this.#deps.create()
+      this.#failedBackup = null
+    } catch (error) {
+      this.#failedBackup = { at: this.#deps.clock.now(), why: reasonOf(error) }
+      throw error
+    }
+  }
+
   async #findNewest(): Promise<void> {
     const newest = (await this.#deps.ids()).at(-1)
     this.#newestAt = newest === undefined ? null : backupTime(newest)
     this.#newest.set((this.#newestAt ?? 0) / 1_000)
+    // Whoever has taken a later one tells how that went.
+    if ((this.#newestAt ?? 0) > (this.#failedBackup?.at ?? Infinity)) this.#failedBackup = null
   }
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
 }

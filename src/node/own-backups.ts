@@ -28,6 +28,7 @@ export function ownBackups(
   const repository = new Repository(openStorage(place), new Seal(null)) // ids are never encrypted
   const ending = new AbortController()
   const words = ['backup', 'create', place, '--keep', String(options['backup-keep'])]
+  words.push('--json') // so it says nothing but what is wrong
   if (keyFile !== '') words.push('--key-file', keyFile)
   words.push('--admin', ownAddress(self.listen?.admin ?? self.admin))
   const schedule = new BackupSchedule({

@@ -13,6 +13,8 @@ class Cluster {
   readonly by: number[] = []
   leader = 1
   fault: Error | null = null
+  /** Comes when the backup is saved. */
+  lateFault: Error | null = null
   readonly nodes = [1, 2].map((node) => {
     return new BackupSchedule({
       everyMs: 24 * hour,
@@ -22,6 +24,7 @@ class Cluster {
         if (this.fault !== null) throw this.fault
         this.by.push(node)
         this.made.push(backupId(this.time.now()))
+        if (this.lateFault !== null) throw this.lateFault
       },
       clock: this.time,
       timers: this.time,
@@ -67,3 +70,18 @@ test('the id of a backup says its time', () => {
   expect(backupId(1_800_000_000_123)).toBe('2027-01-15T08-00-00.123Z')
   expect(backupTime(backupId(1_800_000_000_123))).toBe(1_800_000_000_123)
 })
+
+test.for([1, 2])(
+  'the fault of a backup that was saved is known until node %i takes a good one',
+  async (next) => {
+    const cluster = new Cluster()
+    cluster.lateFault = new Error('it lacks a file')
+    await cluster.pass(23)
+    expect(cluster.made).toHaveLength(1)
+    expect(cluster.nodes[0]!.facts().failure).toBe('it lacks a file')
+    cluster.lateFault = null
+    cluster.leader = next
+    await cluster.pass(2)
+    expect(cluster.nodes[0]!.facts().failure).toBe('')
+  },
+)

@@ -10,13 +10,15 @@ import type { FileFacts } from '../../chat/ask.ts'
 import type { FileId } from '../../ids/file-id.ts'
 import type { GroupId } from '../../ids/group-id.ts'
 import type { AdminClient } from './admin-client.ts'
-import { AdminRefused } from './admin-client.ts'
+import { AdminRefused, AdminUnclear } from './admin-client.ts'
 
 /** A part is there within ms, or after an election. ms */
 const partTimeoutMs = 40_000
 /** Longer than any election, ms. */
 const patienceMs = 15_000
 const retryMs = 200
+/** Between two tries of the files that could not be read, ms. */
+const filePauseMs = 3_000
 
 /** The first call is sent twice, without and with the admin token; later ones know that they need it. */
 export function partsOf(admin: AdminClient) {
@@ -45,6 +47,8 @@ export class ClusterCut implements BackupSource {
   readonly at: number
   readonly heldMs: number
   readonly partitions: number
+  /** Why files could not be read, as the node has said it last. */
+  readonly fileProblems = new Map<FileId, string>()
   readonly #path: string
   readonly #parts: ReturnType<typeof partsOf>
 
@@ -81,13 +85,36 @@ export class ClusterCut implements BackupSource {
       try {
         part = (await this.#parts.call('GET', path)).bytes
       } catch (error) {
-        if (error instanceof AdminRefused) return // no node has it any more: the backup says so
-        throw error
+        if (!(error instanceof AdminRefused)) throw error
+        // Without the words that the backup has ended: it goes on.
+        this.fileProblems.set(
+          file,
+          error.message.replace(adminRefusals['backup-failed'].says(''), ''),
+        )
+        return
       }
       if (part.length === 0) return
       yield part
       from += part.length
     }
+  }
+
+  async goneAfterPause(files: readonly FileId[]): Promise<FileId[]> {
+    await pause(filePauseMs)
+    const gone: FileId[] = []
+    try {
+      for (const file of files) {
+        const { body } = await this.#parts.call(
+          'GET',
+          `/v1/restorations/files/${fileText(file)}/gone`,
+        )
+        if ((body as { value: boolean }).value) gone.push(file)
+      }
+    } catch (error) {
+      // The node cannot say it now, or is of 0.3.4. So the others count as missing, and the command says so.
+      if (!(error instanceof AdminRefused || error instanceof AdminUnclear)) throw error
+    }
+    return gone
   }
 
   async end(): Promise<void> {

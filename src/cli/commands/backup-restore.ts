@@ -24,6 +24,7 @@ import {
   firstFaults,
   refuseFaults,
   shownOn,
+  tellMissingFiles,
   tellUnreadable,
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
@@ -72,6 +73,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const { manifest, counts } = await explained(async () => {
       const from = openRepository(place, keyFile)
       const found = await from.manifest(id)
+      tellMissingFiles(found)
       const admin = await nodeOf(where)
       await tellOrigin(found, admin)
       const to = new EmptyCluster(admin)
@@ -85,7 +87,8 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     })
     line.end()
     const tookMs = Date.now() - began
-    if (json) printJson({ id: manifest.id, ...counts, files: manifest.files.length, tookMs })
+    const files = { files: manifest.files.length, missingFiles: manifest.missingFiles.length }
+    if (json) printJson({ id: manifest.id, ...counts, ...files, tookMs })
     else say(`${manifest.id} is restored: ${contentOf(counts)} in ${(tookMs / 1_000).toFixed(1)} s`)
     if (!json) tellUnreadable(manifest)
   },
@@ -116,7 +119,9 @@ export const drillCommand: CommandModule<
     const line = new ProgressLine()
     const verdict = await explained(async () => {
       const from = openRepository(place, keyFile)
-      return drill(await from.manifest(id), from, { nodes, partitions }, shownOn(line))
+      const manifest = await from.manifest(id)
+      tellMissingFiles(manifest)
+      return drill(manifest, from, { nodes, partitions }, shownOn(line))
     })
     line.end()
     if (json) printJson(verdict)
@@ -165,6 +170,7 @@ async function restoreOne(
   const { found, restored } = await explained(async () => {
     const from = openRepository(place, keyFile)
     const manifest = await from.manifest(id)
+    tellMissingFiles(manifest)
     const admin = await nodeOf(where)
     await tellOrigin(manifest, admin)
     const to = new ClusterInUse(admin, manifest)

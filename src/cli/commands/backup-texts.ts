@@ -51,6 +51,34 @@ export function tellUnreadable({ unreadable }: BackupManifest): void {
   say(`these have a row that cannot be parsed, which is kept as it is:\n${firstFaults(unreadable)}`)
 }
 
+/** Empty: it lacks none. `why`: by file. */
+export function missingFilesText(
+  { id, missingFiles }: BackupManifest,
+  why?: ReadonlyMap<string, string>,
+): string {
+  if (missingFiles.length === 0) return ''
+  const files = missingFiles.map((file) => (why?.has(file) ? `${file}: ${why.get(file)}` : file))
+  return `${id} lacks ${counted(files.length, 'file')} that no node could give. A backup taken while the nodes and their bucket are well has all that are not lost (docs/operating/backup.md):\n${firstFaults(files)}`
+}
+
+export function tellMissingFiles(manifest: BackupManifest): void {
+  if (manifest.missingFiles.length > 0) say(missingFilesText(manifest))
+}
+
+/** Of a rescued backup people only hear it: there is no better one. */
+export function refuseMissingFiles(manifest: BackupManifest): void {
+  if (manifest.isRescued === true) return tellMissingFiles(manifest)
+  if (manifest.missingFiles.length > 0)
+    throw new CommandFailed('failed', missingFilesText(manifest))
+}
+
+/** Empty: there are none. `unusable`: reasons, by backup. */
+export function unusableText(unusable: ReadonlyMap<string, string>): string {
+  if (unusable.size === 0) return ''
+  const backups = [...unusable].map(([id, why]) => `${id}: ${why}`)
+  return `the new backup is saved, but older ones cannot be used, so erased users may still be in this place. Repair them, or remove them from its folder backups, and back up again:\n${firstFaults(backups)}`
+}
+
 /** Of a rescued backup nobody can expect that it fits together: then people only hear of it. */
 export function refuseFaults(
   { id, isRescued = false }: BackupManifest,

@@ -24,11 +24,14 @@ import { rescueCommand } from './backup-rescue.ts'
 import { drillCommand, restoreCommand } from './backup-restore.ts'
 import {
   contentOf,
+  missingFilesText,
   refuseFaults,
+  refuseMissingFiles,
   shownOn,
   sizeText,
   summaryOf,
   tellUnreadable,
+  unusableText,
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
@@ -62,29 +65,33 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
           const isCleaned = keep !== undefined || (manifest.erased ?? []).length > 0
           const removed = isCleaned ? await to.prune(keep ?? Infinity) : []
-          return { manifest, removed, erasedFrom }
+          const faults = [missingFilesText(manifest, cut.fileProblems), unusableText(to.unusable)]
+          return { manifest, removed, erasedFrom, failure: faults.join('\n').trim() }
         } finally {
           await cut.end()
         }
       })
     })
     line.end()
-    const { manifest, removed, erasedFrom } = made
-    if (json) return printJson({ ...summaryOf(manifest), removed, erasedFrom })
-    say(
-      `${manifest.id}: ${contentOf(manifest.counts)}; ${sizeText(manifest.counts.addedBytes)} written`,
-    )
-    if (manifest.missingFiles.length > 0) {
-      say(
-        `${manifest.missingFiles.length} files could not be read from any node, and are not in it`,
-      )
-    }
-    tellUnreadable(manifest)
-    if (erasedFrom.length > 0) {
-      say(`erased users were taken out of older backups: ${erasedFrom.join(', ')}`)
-    }
-    if (removed.length > 0) say(`removed: ${removed.join(', ')}`)
+    const { manifest, removed, erasedFrom, failure } = made
+    if (json) printJson({ ...summaryOf(manifest), removed, erasedFrom })
+    else tellCreated(manifest, removed, erasedFrom)
+    if (failure !== '') throw new CommandFailed('failed', failure)
   },
+}
+
+function tellCreated(
+  manifest: BackupManifest,
+  removed: readonly string[],
+  erasedFrom: readonly string[],
+): void {
+  const { id, counts } = manifest
+  say(`${id}: ${contentOf(counts)}; ${sizeText(counts.addedBytes)} written`)
+  tellUnreadable(manifest)
+  if (erasedFrom.length > 0) {
+    say(`erased users were taken out of older backups: ${erasedFrom.join(', ')}`)
+  }
+  if (removed.length > 0) say(`removed: ${removed.join(', ')}`)
 }
 
 const listCommand: CommandModule<object, PlaceArguments> = {
@@ -145,7 +152,9 @@ const verifyCommand: CommandModule<object, OneBackup> = {
     if (json) printJson({ ...summaryOf(manifest), faults })
     else tellUnreadable(manifest)
     refuseFaults(manifest, faults)
-    if (!json) say(`${manifest.id} is complete: ${contentOf(manifest.counts)}`)
+    refuseMissingFiles(manifest)
+    const verdict = manifest.missingFiles.length === 0 ? 'is complete' : 'has all else'
+    if (!json) say(`${manifest.id} ${verdict}: ${contentOf(manifest.counts)}`)
   },
 }
 

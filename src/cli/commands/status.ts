@@ -100,7 +100,9 @@ function show(reports: readonly NodeReport[]): void {
   )
   const newest = reports.flatMap(({ status }) => status?.backups?.newestAt ?? [])
   if (newest.length > 0) print(`newest backup: ${new Date(Math.max(...newest)).toISOString()}`)
-  for (const { name, reasons } of reports) {
+  for (const { name, reasons, status } of reports) {
+    const failure = status?.backups?.failure ?? ''
+    if (failure !== '') print(`${name}: the last backup has failed: ${failure}`)
     for (const reason of reasons) print(`${name}: ${reason}`)
   }
   if (!first) return

@@ -1,0 +1,155 @@
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import type { FileHandle } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import fastify from 'fastify'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
+import { Restorations } from '../../src/admin/restorations.ts'
+import { Repository } from '../../src/backup/repository.ts'
+import { Seal } from '../../src/backup/seal.ts'
+import { openStorage } from '../../src/backup/storage.ts'
+import { program } from '../../src/cli/program.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { encodeEffects } from '../../src/partition/effect.ts'
+import { anna, ben, people, pub, team } from '../chat/world.ts'
+import { cutOf } from './cut-of.ts'
+
+// The command line, with a node that cannot give a file, or a place with a damaged backup.
+
+vi.mock('node:timers/promises', () => ({ setTimeout: async () => undefined }))
+vi.mock('../../src/cli/low-priority.ts', () => ({ takeLowPriority() {} }))
+
+const file = fileIdFromBytes(new Uint8Array(16).fill(1))
+let place: string
+let at: Repository
+let said: string
+
+beforeEach(() => {
+  place = mkdtempSync(join(tmpdir(), 'flotilla-faults-'))
+  at = new Repository(openStorage(place), new Seal(null))
+  said = ''
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((said += String(text)), true))
+})
+afterEach(() => {
+  vi.restoreAllMocks()
+  rmSync(place, { recursive: true })
+})
+
+const run = (verb: string, ...words: string[]) =>
+  program(['backup', verb, place, ...words]).parseAsync()
+
+/** `isOld`: the node is of 0.3.4, and cannot say whether a file is gone. */
+async function scene(isOld = false) {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.ask(file, { kind: 'file-begin', uid: anna })
+  w.ask(file, { kind: 'file-commit', file: { size: 1, type: 'a/b', hash: 'ff', at: 1 } })
+  const bucket = { answers: () => true }
+  const app = fastify({ forceCloseConnections: true })
+  onTestFinished(() => app.close())
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+  const restorations = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  if (!isOld)
+    restorationRoutes(app, { people: () => ({ restorations }) as never, refuse: () => null })
+  app.get('/readyz', async () => ({ ready: true }))
+  app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat' } }))
+  app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
+  app.post('/v1/restores/*', async () => ({ partitions: 1 }))
+  app.delete('/v1/cuts/c', async () => ({}))
+  app.get('/v1/cuts/c/partitions/1', async () => {
+    const pages = []
+    for await (const page of cutOf(w, 0).rows(1)) pages.push(page)
+    return Buffer.from(encodeEffects(pages.flat()))
+  })
+  app.get('/v1/cuts/c/files/*', async (_, reply) =>
+    bucket.answers()
+      ? Buffer.from('x')
+      : reply.code(409).send({ error: 'backup-failed', says: 'the bucket is down' }),
+  )
+  const where = ['--admin', new URL(await app.listen({ host: '127.0.0.1', port: 0 })).host]
+  const create = (keep = 9) => {
+    w.run(anna, team, pub('x'))
+    return run('create', '--keep', String(keep), ...where)
+  }
+  return { w, bucket, create, where }
+}
+
+test.for([false, true])(
+  'a backup that lacks a file is saved, and is not complete (old node: %s)',
+  async (isOld) => {
+    const { bucket, create, where } = await scene(isOld)
+    bucket.answers = () => false
+    for (let n = 0; n < 2; n++)
+      await expect(create(1)).rejects.toThrow(/lacks 1 file.*bucket is down/s)
+    expect(await at.ids()).toHaveLength(1)
+    await expect(run('verify')).rejects.toThrow('lacks 1 file')
+    said = ''
+    await run('restore', ...where)
+    expect(said).toContain('lacks 1 file')
+    bucket.answers = () => true
+    await create()
+    await run('verify')
+  },
+)
+
+test('a file is tried again', async () => {
+  const { bucket, create } = await scene()
+  let tries = 0
+  bucket.answers = () => ++tries === 3
+  await create()
+  expect((await at.manifest('latest')).files).toHaveLength(1)
+})
+
+test('a file that the cluster has removed since the cut is not missed', async () => {
+  const { w, bucket, create } = await scene()
+  bucket.answers = () => (w.ask(file, { kind: 'file-sweep', graceMs: 1 }), false)
+  await create()
+  expect(await at.manifest('latest')).toMatchObject({ files: [], missingFiles: [] })
+})
+
+test('the last copy of a file does not go with an old backup', async () => {
+  const { bucket, create } = await scene()
+  await create()
+  await create()
+  await at.save({ ...(await at.manifest('latest')), files: [], missingFiles: [file] })
+  bucket.answers = () => false
+  await create(1)
+  expect((await at.manifest('latest')).files).toHaveLength(1)
+  await run('verify')
+})
+
+test('the names of what is written are on disk, with those of new folders', async () => {
+  const handle = await open(place)
+  await handle.close()
+  const synced = new Set<number>()
+  vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync').mockImplementation(async function (
+    this: FileHandle,
+  ) {
+    synced.add((await this.stat()).ino)
+  })
+  await openStorage(join(place, 'new')).write('chunks/aa/one', Buffer.from('1'))
+  const folders = ['', 'new', 'new/chunks', 'new/chunks/aa']
+  expect(synced).toEqual(new Set(folders.map((it) => statSync(join(place, it)).ino)))
+})
+
+test.for(['manifest', 'chunk'])(
+  'a backup with a damaged %s is named, and ages out',
+  async (part) => {
+    const { w, create } = await scene()
+    for (let n = 0; n < 3; n++) await create()
+    const [oldest, damaged, later] = (await at.ids()) as [string, string, string]
+    const chunk = (await at.manifest(damaged)).partitions[0]![0]!
+    if (part === 'manifest') writeFileSync(join(place, 'backups', damaged), 'something else')
+    else rmSync(join(place, 'chunks', chunk.slice(0, 2), chunk))
+    w.ask(ben, { kind: 'close', admin: 'operator root', forget: true })
+    await expect(create(3)).rejects.toThrow(damaged)
+    expect((await at.manifest(later)).erased).toEqual([ben])
+    expect(await at.ids()).not.toContain(oldest)
+    if (part === 'manifest') await at.get(chunk) // somebody may still copy the manifest again
+    await create(3)
+    for (const id of await at.ids()) await run('verify', id)
+    expect(await at.storage.list('chunks')).toHaveLength(3 + 1)
+  },
+)
