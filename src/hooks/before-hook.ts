@@ -2,7 +2,7 @@ import type { PubCommand } from '../chat/command.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
+import type { Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
 import { bodyText, messageText, topicNames } from './event-body.ts'
@@ -10,14 +10,18 @@ import { HttpSender } from './http-sender.ts'
 import { secretsOf } from './settings.ts'
 import type { HookSettings } from './settings.ts'
 import { signedHeaders } from './signature.ts'
+import { UserPlaces } from './user-places.ts'
 
-/** Messages that a node asks about at the same time. Others wait, and their time runs. */
+/** Messages that a node asks about at the same time, and how many of them may be of one user. Others wait. */
 const atOnce = 256
+const perUser = 128
+/** So long a message waits for a place, ms. Above: it is not stored, whatever `onFailure` says. */
+const placeMs = 1_000
 const standardDeadlineMs = 1_000
 /** How much of a refusal's reason the sender of the message gets, characters. */
 const maxReason = 256
 
-/** What becomes of a message. `refuse`: the text is for its sender. `unknown`: the hook has failed. */
+/** What becomes of a message. `refuse`: the text is for its sender. `unknown`: the hook has failed, or was not asked. */
 export type HookVerdict =
   | { readonly kind: 'accept'; readonly command: PubCommand }
   | { readonly kind: 'refuse'; readonly reason: string }
@@ -27,26 +31,60 @@ export type HookVerdict =
 export class BeforeHook {
   readonly #settings: NonNullable<HookSettings['before']>
   readonly #clock: Clock
+  readonly #timers: Timers
   readonly #logger: Logger
   readonly #sender = new HttpSender({ allowsPrivate: true, perHost: atOnce, inAll: atOnce })
+  readonly #places: UserPlaces
   readonly #failed: Counter
+  readonly #unasked: Counter
   #asked = 0
 
   constructor(
     settings: NonNullable<HookSettings['before']>,
-    deps: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics },
+    deps: {
+      readonly clock: Clock
+      readonly timers: Timers
+      readonly logger: Logger
+      readonly metrics: Metrics
+    },
   ) {
     this.#settings = settings
     this.#clock = deps.clock
+    this.#timers = deps.timers
     this.#logger = deps.logger
+    this.#places = new UserPlaces(
+      { inAll: atOnce, perUser },
+      deps.metrics.gauge('hooks_questions_waiting', 'Messages that wait for a place at the hook'),
+    )
+    this.#unasked = deps.metrics.counter(
+      'hooks_unasked_total',
+      'Messages that were not stored because they got no place at the hook in time',
+    )
     this.#failed = deps.metrics.counter(
       'hooks_undecided_total',
       'Messages about which the hook gave no useful answer in time',
     )
   }
 
-  /** Never rejects. Answers within the deadline. */
+  /**
+   * Never rejects. The deadline begins when the message has a place, and only then does `onFailure` count. Otherwise
+   * whoever sends enough could get a message past a hook that is well.
+   */
   async ask(topic: TopicName, from: UserId, command: PubCommand): Promise<HookVerdict> {
+    if (!this.#places.enterNow(from) && !(await this.#waitForPlace(from))) {
+      this.#unasked.add()
+      return { kind: 'unknown' }
+    }
+    return this.#put(topic, from, command).finally(() => this.#places.leave(from))
+  }
+
+  #waitForPlace(from: UserId): Promise<boolean> {
+    const late = new AbortController()
+    const cancel = this.#timers.after(placeMs, () => late.abort('late'))
+    return this.#places.enter(from, late.signal).finally(cancel)
+  }
+
+  async #put(topic: TopicName, from: UserId, command: PubCommand): Promise<HookVerdict> {
     const { url, headers = {}, deadlineMs = standardDeadlineMs, onFailure } = this.#settings
     const now = this.#clock.now()
     const facts = { ...topicNames(topic), from }
@@ -70,6 +108,7 @@ export class BeforeHook {
   }
 
   close(): void {
+    this.#places.close()
     this.#sender.close()
   }
 }
