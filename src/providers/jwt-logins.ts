@@ -2,7 +2,7 @@ import type * as jose from 'jose'
 import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey } from 'jose'
 import type { Json } from '../chat/command.ts'
 import { readJsonFile } from '../config/settings-file.ts'
-import type { Clock } from '../ports.ts'
+import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { malformed, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
@@ -23,7 +23,8 @@ type Jose = typeof jose
 type FindKey = JWTVerifyGetKey & { readonly coolingDown?: boolean }
 
 interface Issuer extends JwtSettings {
-  find(jose: Jose): FindKey
+  /** Null: the keys cannot be had now. */
+  find(jose: Jose): FindKey | null
 }
 
 /** Checks tokens that other systems have signed (RFC 7519), with the keys of each (RFC 7517). */
@@ -32,9 +33,12 @@ export class JwtLogins {
   readonly #clock: Clock
 
   /** Throws an Error if a key set in a file cannot be read. */
-  constructor(settings: readonly JwtSettings[], clock: Clock) {
+  constructor(settings: readonly JwtSettings[], clock: Clock, logger: Logger) {
     this.#clock = clock
-    for (const one of settings) this.#issuers.set(one.issuer, { ...one, find: keysOf(one.keys) })
+    for (const one of settings) {
+      const find = one.keys.includes('://') ? keysAt(one.keys) : keysIn(one.keys, logger)
+      this.#issuers.set(one.issuer, { ...one, find })
+    }
   }
 
   /** A 401 says what is wrong, so that the app knows whether another token helps. */
@@ -47,6 +51,7 @@ export class JwtLogins {
     if (issuer === undefined) return refused('issuer')
     const { audience, algorithms = defaultAlgorithms, clockSkewS = defaultSkewS } = issuer
     const keys = issuer.find(library)
+    if (keys === null) return refusal('provider-away')
     const mayBeNew = keys.coolingDown === true
     try {
       const { payload } = await library.jwtVerify(token, keys, {
@@ -114,18 +119,35 @@ function refused(what: string): Refusal {
   return refusal('auth-failed', { what })
 }
 
-function keysOf(keys: string): Issuer['find'] {
-  const known = keys.includes('://') ? null : readKeySet(keys)
+function keysAt(url: string): Issuer['find'] {
   let find: FindKey | undefined
   return (jose) =>
-    (find ??=
-      known === null
-        ? jose.createRemoteJWKSet(new URL(keys), {
-            cacheMaxAge: keySetAgeMs,
-            cooldownDuration: keySetPauseMs,
-            timeoutDuration: fetchMs,
-          })
-        : jose.createLocalJWKSet(known))
+    (find ??= jose.createRemoteJWKSet(new URL(url), {
+      cacheMaxAge: keySetAgeMs,
+      cooldownDuration: keySetPauseMs,
+      timeoutDuration: fetchMs,
+    }))
+}
+
+/** The file is small, and is read for each token. While it is broken no key counts: one may just have been removed. */
+function keysIn(path: string, logger: Logger): Issuer['find'] {
+  readKeySet(path)
+  let known: { readonly text: string; readonly find: FindKey } | undefined
+  let wasBroken = false
+  return (jose) => {
+    try {
+      const keys = readKeySet(path)
+      const text = JSON.stringify(keys)
+      if (known?.text !== text) known = { text, find: jose.createLocalJWKSet(keys) }
+      wasBroken = false
+      return known.find
+    } catch (error) {
+      if (!wasBroken)
+        logger.warn({ path, why: String(error) }, 'a key set cannot be read: its logins get 503')
+      wasBroken = true
+      return null
+    }
+  }
 }
 
 function readKeySet(path: string): JSONWebKeySet {

@@ -25,7 +25,7 @@ export class Providers implements LoginProviders {
     const checks: [string, Check][] = []
     const { jwt = [], rest } = settings
     if (jwt.length > 0) {
-      const logins = new JwtLogins(jwt, deps.clock)
+      const logins = new JwtLogins(jwt, deps.clock, deps.logger)
       checks.push(['jwt', (secret) => logins.check(secret)])
     }
     if (rest !== undefined) {

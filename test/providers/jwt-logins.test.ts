@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import type { CryptoKey, JWK, JWTPayload } from 'jose'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { silentLogger } from '../../src/ports.ts'
 import { JwtLogins } from '../../src/providers/jwt-logins.ts'
 import { readProviderSettings } from '../../src/providers/settings.ts'
 
@@ -34,7 +35,7 @@ const clock = { now: () => now, monotonic: () => 0 }
 beforeAll(async () => {
   own = await newKey('a')
   writeFileSync(file, JSON.stringify({ keys: [own.jwk] }))
-  logins = new JwtLogins([shop], clock)
+  logins = new JwtLogins([shop], clock, silentLogger)
 })
 afterAll(() => rmSync(folder, { recursive: true }))
 
@@ -91,16 +92,16 @@ test('keys change, and their server may be away', async () => {
   const server = createServer((_, response) => response.end(JSON.stringify({ keys })))
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys`
-  const remote = new JwtLogins([{ ...shop, keys: url }], clock)
+  const remote = new JwtLogins([{ ...shop, keys: url }], clock, silentLogger)
   const next = await newKey('next')
   expect(await remote.check(await tokenOf({}))).toHaveProperty('externalId')
   // Fetched a moment ago: whether there is such a key now is not known yet, and so not final.
   expect(await remote.check(await tokenOf({}, next))).toEqual({ error: 'provider-away' })
   keys.push(next.jwk)
-  const later = new JwtLogins([{ ...shop, keys: url }], clock)
+  const later = new JwtLogins([{ ...shop, keys: url }], clock, silentLogger)
   expect(await later.check(await tokenOf({}, next))).toHaveProperty('externalId')
   await new Promise((closed) => server.close(closed))
-  const late = new JwtLogins([{ ...shop, keys: url }], clock)
+  const late = new JwtLogins([{ ...shop, keys: url }], clock, silentLogger)
   expect(await late.check(await tokenOf({}))).toEqual({ error: 'provider-away' })
 })
 
@@ -109,11 +110,32 @@ test('a server that answers with something else than a key set counts as away, a
   await using server = createServer((_, response) => response.end(JSON.stringify(answer)))
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys`
-  const remote = new JwtLogins([{ ...shop, keys: url }], clock)
+  const remote = new JwtLogins([{ ...shop, keys: url }], clock, silentLogger)
   const token = await tokenOf({})
   expect(await remote.check(token)).toEqual({ error: 'provider-away' })
   answer = { keys: [own.jwk] }
   expect(await remote.check(token)).toHaveProperty('externalId')
+})
+
+test('keys in a file change too; while it is broken nobody gets in, and tokens stay good', async () => {
+  const keys = join(folder, 'changing.json')
+  const warnings: object[] = []
+  const logger = { ...silentLogger, warn: (facts: object) => void warnings.push(facts) }
+  writeFileSync(keys, JSON.stringify({ keys: [own.jwk] }))
+  const changing = new JwtLogins([{ ...shop, keys }], clock, logger)
+  const next = await newKey('next')
+  const [before, after] = [await tokenOf({}), await tokenOf({}, next)]
+  expect(await changing.check(before)).toHaveProperty('externalId')
+  writeFileSync(keys, JSON.stringify({ keys: [next.jwk] }))
+  expect(await changing.check(before)).toEqual({ error: 'auth-failed', params: { what: 'key' } })
+  expect(await changing.check(after)).toHaveProperty('externalId')
+  for (const broken of ['{"keys":[', '{"keys":[1]}', 'null']) {
+    writeFileSync(keys, broken)
+    expect(await changing.check(after)).toEqual({ error: 'provider-away' })
+  }
+  expect(warnings).toMatchObject([{ path: keys }])
+  writeFileSync(keys, JSON.stringify({ keys: [next.jwk] }))
+  expect(await changing.check(after)).toHaveProperty('externalId')
 })
 
 test('settings say what is wrong with them', () => {
@@ -126,5 +148,7 @@ test('settings say what is wrong with them', () => {
   expect(settings({ jwt: [{ ...shop, source: 'email' }] })).toThrow('"email"')
   expect(settings({ jwt: [{ ...shop, algorithms: ['HS256'] }] })).toThrow('algorithms')
   expect(settings({ jwt: [shop, shop] })).toThrow('two entries have one issuer')
-  expect(() => new JwtLogins([{ ...shop, keys: path }], clock)).toThrow('no JSON Web Key Set')
+  expect(() => new JwtLogins([{ ...shop, keys: path }], clock, silentLogger)).toThrow(
+    'no JSON Web Key Set',
+  )
 })
