@@ -4,6 +4,7 @@ import type { Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.t
 import { eventBody, groupOf, lossBody } from './event-body.ts'
 import { HttpSender } from './http-sender.ts'
 import { Pacer } from './pacer.ts'
+import type { Try } from './pacer.ts'
 import { secretsOf } from './settings.ts'
 import type { HookEvents, HookSettings } from './settings.ts'
 import { signedHeaders } from './signature.ts'
@@ -87,24 +88,26 @@ export class HookReceiver implements Receiver {
     mayGiveUp: boolean,
   ): Promise<boolean> {
     const { clock } = this.#deps
+    let kind: Try = 'first'
     let refusals = 0
     let failures = 0
     let firstAt = 0
     let { accepted } = this.#pacer
     let pauseMs: number = retryMs[0]
     while (errand.isWanted && !this.#pacer.isClosed) {
-      await this.#pacer.enter()
+      await this.#pacer.enter(kind)
       if (this.#pacer.isClosed) break
       if (!errand.isWanted) {
-        this.#pacer.leave('unused')
+        this.#pacer.leave(kind, 'unused')
         break
       }
       const text = await body().catch((error: unknown) => {
-        this.#pacer.leave('unused')
+        this.#pacer.leave(kind, 'unused')
         throw error
       })
-      const failure = await this.#attempt(id, text)
+      const failure = await this.#attempt(id, text, kind)
       if (failure === null) return true
+      kind = 'retry'
       errand.failed(failure.why)
       // A hook that accepts others is there, so the reason may lie in this event.
       if (this.#pacer.accepted > accepted) {
@@ -121,23 +124,23 @@ export class HookReceiver implements Receiver {
   }
 
   /** Never rejects. Null: accepted. */
-  async #attempt(id: string, body: string): Promise<Attempt> {
+  async #attempt(id: string, body: string, kind: Try): Promise<Attempt> {
     const { url, headers = {} } = this.#settings
     const signed = signedHeaders(secretsOf(this.#settings), id, this.#deps.clock.now(), body)
     try {
       const options = { headers: { ...headers, ...signed }, body, withinMs: answerMs }
       const { status, retryAfterMs } = await this.#sender.post(url, options)
       if (status >= 200 && status < 300) {
-        this.#pacer.leave('accepted', retryAfterMs)
+        this.#pacer.leave(kind, 'accepted', retryAfterMs)
         this.#sent.add()
         this.#note(null)
         return null
       }
       const isRefusal = status >= 400 && status < 500 && !passing4xx.has(status)
-      this.#pacer.leave(isRefusal ? 'refused' : 'failed', retryAfterMs)
+      this.#pacer.leave(kind, isRefusal ? 'refused' : 'failed', retryAfterMs)
       return this.#failure(`it answered ${status}`, isRefusal)
     } catch (error) {
-      this.#pacer.leave('failed')
+      this.#pacer.leave(kind, 'failed')
       return this.#failure(error instanceof Error ? error.message : String(error), false)
     }
   }

@@ -5,21 +5,43 @@ import type { Cancel, Clock, Random, Timers } from '../ports.ts'
 const pauses = { minMs: 500, maxMs: 60_000 }
 /** A receiver may ask for a longer pause, up to this, ms. */
 const maxRetryAfterMs = 3_600_000
+/** The part of the places that retries may have, since they may hang. Others wait. */
+const retryShare = 1 / 2
+
+/** `retry`: it has failed before, so another failure says little about the receiver. */
+export type Try = 'first' | 'retry'
+
+/** The requests of one kind of {@link Try}. */
+class Line {
+  readonly waiting = new Set<() => void>()
+  readonly backoff: Backoff
+  running = 0
+  isFailing = false
+  /** Monotonic ms. */
+  pausedUntil = 0
+
+  constructor(random: Random) {
+    this.backoff = new Backoff(pauses, random)
+  }
+}
 
 /**
  * Decides when the next request may go to a receiver: several at a time while it answers. While it fails, only one, and
- * after a pause that grows.
+ * after a pause that grows. First tries and retries take turns, and a failure pauses only its own kind. So a few requests
+ * that always fail do not make the receiver look dead.
  */
 export class Pacer {
   readonly #width: number
   readonly #clock: Clock
   readonly #timers: Timers
-  readonly #backoff: Backoff
-  readonly #waiting = new Set<() => void>()
-  #running = 0
-  #isFailing = false
-  #pausedUntil = 0
-  #timer: Cancel | null = null
+  readonly #lines: Readonly<Record<Try, Line>>
+  #lastTry: Try = 'retry'
+  /** The first try that came last, and whether it goes before the oldest. */
+  #newest: (() => void) | null = null
+  #isNewestNext = false
+  /** The receiver has asked for a pause until then, monotonic ms. */
+  #askedUntil = 0
+  #timer: { readonly at: number; readonly cancel: Cancel } | null = null
   /** How many requests it has accepted so far. */
   accepted = 0
   isClosed = false
@@ -32,11 +54,12 @@ export class Pacer {
     this.#width = width
     this.#clock = deps.clock
     this.#timers = deps.timers
-    this.#backoff = new Backoff(pauses, deps.random)
+    this.#lines = { first: new Line(deps.random), retry: new Line(deps.random) }
   }
 
   /** Resolves with true when a request may go; call `leave` when it has ended. False: `signal` came first. */
-  enter(signal?: AbortSignal): Promise<boolean> {
+  enter(kind: Try, signal?: AbortSignal): Promise<boolean> {
+    const { waiting } = this.#lines[kind]
     return new Promise((resolve) => {
       if (signal?.aborted === true) return resolve(false)
       const end = (): void => {
@@ -44,31 +67,40 @@ export class Pacer {
         resolve(true)
       }
       const giveUp = (): void => {
-        this.#waiting.delete(end)
+        waiting.delete(end)
         resolve(false)
       }
       signal?.addEventListener('abort', giveUp)
-      this.#waiting.add(end)
+      waiting.add(end)
+      if (kind === 'first') this.#newest = end
       this.#next()
     })
   }
 
   /** `unused`: no request was made, so nothing is known about the receiver. `retryAfterMs`: it asks for such a pause. */
   leave(
+    kind: Try,
     outcome: 'accepted' | 'refused' | 'failed' | 'unused',
     retryAfterMs: number | null = null,
   ): void {
-    this.#running--
+    const line = this.#lines[kind]
+    line.running--
     if (outcome === 'unused') return this.#next()
     if (outcome === 'accepted') this.accepted++
-    this.#isFailing = outcome === 'failed'
-    if (!this.#isFailing) this.#backoff.reset()
     const now = this.#clock.monotonic()
-    // Requests that were under way together fail together: that is one failure.
-    const isNew = this.#isFailing && now >= this.#pausedUntil
-    const ownMs = isNew ? this.#backoff.next() : 0
+    if (outcome === 'failed') {
+      line.isFailing = true
+      // Requests that were under way together fail together: that is one failure.
+      if (now >= line.pausedUntil) line.pausedUntil = now + line.backoff.next()
+    } else {
+      for (const each of Object.values(this.#lines)) {
+        each.isFailing = false
+        each.backoff.reset()
+        each.pausedUntil = Math.min(each.pausedUntil, now + pauses.minMs)
+      }
+    }
     const asked = Math.min(maxRetryAfterMs, retryAfterMs ?? 0)
-    this.#pausedUntil = Math.max(this.#pausedUntil, now + Math.max(asked, ownMs))
+    this.#askedUntil = Math.max(this.#askedUntil, now + asked)
     this.#next()
   }
 
@@ -91,27 +123,60 @@ export class Pacer {
   /** Nobody waits any longer. */
   close(): void {
     this.isClosed = true
-    this.#timer?.()
-    for (const wake of this.#waiting) wake()
-    this.#waiting.clear()
+    this.#timer?.cancel()
+    for (const { waiting } of Object.values(this.#lines)) {
+      for (const wake of waiting) wake()
+      waiting.clear()
+    }
     for (const end of this.#resting) end()
   }
 
   #next(): void {
-    const restMs = this.#pausedUntil - this.#clock.monotonic()
-    if (restMs > 0) {
-      this.#timer ??= this.#timers.after(restMs, () => {
-        this.#timer = null
-        this.#next()
-      })
-      return
+    const now = this.#clock.monotonic()
+    for (;;) {
+      const turns = [this.#lastTry === 'first' ? 'retry' : 'first', this.#lastTry] as const
+      const ready = turns.filter((it) => this.#lines[it].waiting.size > 0 && this.#hasPlace(it))
+      if (ready.length === 0) return
+      const kind = ready.find((it) => this.#pausedUntil(it) <= now)
+      if (kind === undefined)
+        return this.#goOnAt(Math.min(...ready.map((it) => this.#pausedUntil(it))), now)
+      this.#start(kind)
     }
-    const width = this.#isFailing ? 1 : this.#width
-    for (const wake of this.#waiting) {
-      if (this.#running >= width) return
-      this.#waiting.delete(wake)
-      this.#running++
-      wake()
+  }
+
+  #hasPlace(kind: Try): boolean {
+    const { first, retry } = this.#lines
+    if (first.running + retry.running >= (first.isFailing ? 1 : this.#width)) return false
+    return kind === 'first' || retry.running < (retry.isFailing ? 1 : this.#width * retryShare)
+  }
+
+  #pausedUntil(kind: Try): number {
+    return Math.max(this.#askedUntil, this.#lines[kind].pausedUntil)
+  }
+
+  /** While first tries fail, every other one is the newest: those that came together may all fail for one reason. */
+  #start(kind: Try): void {
+    const line = this.#lines[kind]
+    let [wake] = line.waiting
+    if (kind === 'first' && line.isFailing) {
+      if (this.#isNewestNext && this.#newest !== null && line.waiting.has(this.#newest))
+        wake = this.#newest
+      this.#isNewestNext = !this.#isNewestNext
     }
+    if (wake === undefined) return
+    line.waiting.delete(wake)
+    line.running++
+    this.#lastTry = kind
+    wake()
+  }
+
+  #goOnAt(at: number, now: number): void {
+    if (this.#timer !== null && this.#timer.at <= at) return
+    this.#timer?.cancel()
+    const cancel = this.#timers.after(at - now, () => {
+      this.#timer = null
+      this.#next()
+    })
+    this.#timer = { at, cancel }
   }
 }

@@ -2,6 +2,7 @@ import type { Device } from '../chat/devices.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { PrivateAddress } from '../hooks/http-sender.ts'
 import { Pacer } from '../hooks/pacer.ts'
+import type { Try } from '../hooks/pacer.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
@@ -12,6 +13,8 @@ import type { PushWay, Sent } from './push-way.ts'
 const atOnce = 16
 /** Push services whose state is known. Above: that of the one unused for longest is forgotten. */
 const maxServers = 1_024
+/** Devices that are known to fail. Above: the one that failed longest ago is forgotten. */
+const maxFailing = 4_096
 /** Notices on their way or waiting for another attempt. Above: one that fails is given up. As many more may be parked. */
 const maxOpen = 20_000
 /** Pause before a notice is tried again, ms; it doubles up to the second. */
@@ -66,6 +69,8 @@ export interface DeviceSenderDeps {
 export class DeviceSender {
   readonly #deps: DeviceSenderDeps
   readonly #pacers = lruCache<string, Pacer>(maxServers)
+  /** Devices whose last attempt has failed. New notices for them count as retries. */
+  readonly #failing = lruCache<string, true>(maxFailing)
   /** The latest notice on its way, by device and topic. */
   readonly #latest = new Map<string, OpenNotice>()
   /** Attempts under way, likewise. There is one at a time, or a notice could overtake a later one. */
@@ -131,15 +136,17 @@ export class DeviceSender {
     const { uid, device, way, errand } = open
     const { signal } = open.stop
     const pacer = this.#pacerOf(`${way.name} ${way.serverOf(device)}`)
+    let hasFailed = false
     let pauseMs: number = retryMs[0]
     while (this.#isWanted(open)) {
       await this.#attempts.get(line)
-      if (!(await pacer.enter(signal))) break
+      const kind = hasFailed || this.#failing.has(device.id) ? 'retry' : 'first'
+      if (!(await pacer.enter(kind, signal))) break
       if (!this.#isWanted(open)) {
-        pacer.leave('unused')
+        pacer.leave(kind, 'unused')
         break
       }
-      const attempt = this.#attempt(open, pacer)
+      const attempt = this.#attempt(open, pacer, kind)
       this.#attempts.set(line, attempt)
       const sent = await attempt
       this.#attempts.delete(line)
@@ -149,6 +156,7 @@ export class DeviceSender {
         await this.#deps.gone(uid, device)
         return true
       }
+      hasFailed = true
       errand.failed(sent.why)
       if (sent.kind === 'refused' || this.#latest.size - this.#parked > maxOpen) break
       await pacer.rest(pauseMs, signal)
@@ -204,12 +212,12 @@ export class DeviceSender {
     else this.#parkedOf.set(open.uid, count)
   }
 
-  async #attempt({ way, uid, device, notice }: OpenNotice, pacer: Pacer): Promise<Sent> {
+  async #attempt({ way, uid, device, notice }: OpenNotice, pacer: Pacer, kind: Try): Promise<Sent> {
     let sent: Sent
     // Somebody else may have logged in there while the notice waited.
     const isTheirs = await this.#deps.isOf(uid, device)
     if (isTheirs !== true) {
-      pacer.leave('refused')
+      pacer.leave(kind, 'unused')
       if (isTheirs === false) return { kind: 'gone' }
       return { kind: 'failed', why: 'nobody could say whose device it is', retryAfterMs: null }
     }
@@ -220,8 +228,10 @@ export class DeviceSender {
       const isForbidden = error instanceof PrivateAddress
       sent = isForbidden ? { kind: 'gone' } : { kind: 'failed', why, retryAfterMs: null }
     }
-    if (sent.kind === 'failed') pacer.leave('failed', sent.retryAfterMs)
-    else pacer.leave(sent.kind === 'sent' ? 'accepted' : 'refused')
+    if (sent.kind === 'failed') this.#failing.set(device.id, true)
+    else this.#failing.delete(device.id)
+    if (sent.kind === 'failed') pacer.leave(kind, 'failed', sent.retryAfterMs)
+    else pacer.leave(kind, sent.kind === 'sent' ? 'accepted' : 'refused')
     if (!this.#isClosed && (sent.kind === 'failed' || sent.kind === 'refused')) {
       this.#deps.logger.warn({ way: way.name, why: sent.why }, 'a notice was not taken')
     }

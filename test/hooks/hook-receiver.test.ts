@@ -1,9 +1,11 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { HookReceiver } from '../../src/hooks/hook-receiver.ts'
+import { HttpSender } from '../../src/hooks/http-sender.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { until } from '../e2e/cluster.ts'
+import { seeded, VirtualTime } from '../group/virtual-time.ts'
 import { HookServer } from './hook-server.ts'
 
 const delivery = (id: string) => ({
@@ -99,5 +101,26 @@ test('events whose messages cannot be read keep no place from the others', async
     await expect(receiver.take(unreadable, errand)).rejects.toThrow('cut short')
   }
   expect(await receiver.take(delivery('good'), errand)).toBe(true)
+  receiver.close()
+})
+
+test('events that always get 500 hold up no others', async () => {
+  using post = vi.spyOn(HttpSender.prototype, 'post')
+  post.mockImplementation(async (_url, { headers }) => ({
+    status: headers['webhook-id'] === 'good' ? 204 : 500,
+    retryAfterMs: null,
+    body: '',
+  }))
+  const time = new VirtualTime()
+  const receiver = new HookReceiver(
+    { url: '', secret: 'whsec_AAAA' },
+    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics: noMetrics },
+  )
+  const errand = { isWanted: true, failed: () => undefined }
+  for (let n = 0; n < 20; n++) void receiver.take(delivery(`bad${n}`), errand)
+  await time.advance(600_000)
+  const waited = receiver.take(delivery('good'), errand).then(() => time.monotonic() - 600_000)
+  await time.advance(1_800_000)
+  expect(await waited).toBe(0)
   receiver.close()
 })

@@ -20,7 +20,7 @@ function paced(width: number) {
     pacer,
     /** Requests that may go. */
     going: () => going,
-    enter: () => void pacer.enter().then(() => going++),
+    enter: () => void pacer.enter('first').then(() => going++),
     wait: async (ms: number): Promise<void> => {
       now += ms
       for (const timer of timers.filter(({ at }) => at <= now)) {
@@ -36,14 +36,14 @@ test('a receiver that fails gets one request at a time, also when others were no
   const { pacer, going, enter, wait } = paced(16)
   enter()
   await wait(0)
-  pacer.leave('failed')
+  pacer.leave('first', 'failed')
   for (let i = 0; i < 5; i++) enter()
   await wait(60_000)
   expect(going()).toBe(2)
-  pacer.leave('unused') // a later notice has replaced this one
+  pacer.leave('first', 'unused') // a later notice has replaced this one
   await wait(0)
   expect(going()).toBe(3)
-  pacer.leave('accepted')
+  pacer.leave('first', 'accepted')
   await wait(0)
   expect(going()).toBe(6)
 })
@@ -53,7 +53,7 @@ test('requests that fail together are one failure: the pause is short', async ()
   for (let i = 0; i < 17; i++) enter()
   await wait(0)
   expect(going()).toBe(16)
-  for (let i = 0; i < 16; i++) pacer.leave('failed')
+  for (let i = 0; i < 16; i++) pacer.leave('first', 'failed')
   await wait(500)
   expect(going()).toBe(17)
 })

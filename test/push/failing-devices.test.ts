@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest'
+import { virtualWay } from './virtual-way.ts'
+
+test.for([10, 10_000])('devices that always fail after %i ms hold up no others', async (ms) => {
+  const { time, seen, send } = virtualWay((id) =>
+    id.includes('bad') ? { isTaken: false, ms } : { isTaken: true, ms: 10 },
+  )
+  for (let n = 0; n < 20; n++) send(`a/bad${n}`)
+  await time.advance(600_000)
+  send('a/first')
+  await time.advance(ms + 10) // one request at a time, until it is known to be there
+  expect(seen.taken).toEqual(['a/first'])
+  for (let n = 0; n < 20; n++) {
+    send(`a/bad${n}`, 'eve', 'grpOther')
+    await time.advance(100)
+    send(`a/good${n}`)
+    await time.advance(10)
+    expect(seen.taken).toContain(`a/good${n}`)
+  }
+})
+
+test('a new notice does not wait until all before it have failed once', async () => {
+  const { time, seen, send } = virtualWay((id) => ({ isTaken: id === 'a/good', ms: 10 }))
+  for (let n = 0; n < 40; n++) {
+    send(`a/bad${n}`)
+    await time.advance(1_000)
+  }
+  send('a/good')
+  await time.advance(121_000)
+  expect(seen.taken).toEqual(['a/good'])
+})
+
+test('a service that is down is spared, and gets everything when it is back', async () => {
+  let isTaken = false
+  const { time, seen, send } = virtualWay(() => ({ isTaken, ms: 10 }))
+  for (let n = 0; n < 600; n++) {
+    send(`a/${n}`)
+    await time.advance(1_000)
+  }
+  expect(seen.mostOpen).toBe(1)
+  expect(seen.tried.length).toBeLessThan(45)
+  isTaken = true
+  await time.advance(62_000)
+  expect(seen.taken).toHaveLength(600)
+})
+
+test('a retry does not wait for the end of a flood of new notices', async () => {
+  let count = 0
+  const { time, seen, send } = virtualWay(() => ({ isTaken: count++ > 0, ms: 100 }))
+  for (let n = 0; n < 1_000; n++) send(`a/${n}`)
+  await time.advance(1_500)
+  expect(seen.taken).toContain('a/0')
+})
