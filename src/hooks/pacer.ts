@@ -77,6 +77,13 @@ export class Pacer {
     })
   }
 
+  /** As `enter`, but only if the request need not wait. */
+  enterNow(kind: Try): boolean {
+    if (!this.#hasPlace(kind) || this.#pausedUntil(kind) > this.#clock.monotonic()) return false
+    this.#lines[kind].running++
+    return true
+  }
+
   /** `unused`: no request was made, so nothing is known about the receiver. `retryAfterMs`: it asks for such a pause. */
   leave(
     kind: Try,

@@ -3,10 +3,12 @@ import { lruCache } from '../edge/lru-cache.ts'
 import { PrivateAddress } from '../hooks/http-sender.ts'
 import { Pacer } from '../hooks/pacer.ts'
 import type { Try } from '../hooks/pacer.ts'
+import { UserPlaces } from '../hooks/user-places.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
 import type { Notice } from './notice.ts'
+import { anyServerAttempts } from './push-way.ts'
 import type { PushWay, Sent } from './push-way.ts'
 
 /** Requests to one push service at the same time. */
@@ -69,6 +71,7 @@ export interface DeviceSenderDeps {
 export class DeviceSender {
   readonly #deps: DeviceSenderDeps
   readonly #pacers = lruCache<string, Pacer>(maxServers)
+  readonly #places: UserPlaces
   /** Devices whose last attempt has failed. New notices for them count as retries. */
   readonly #failing = lruCache<string, true>(maxFailing)
   /** The latest notice on its way, by device and topic. */
@@ -87,6 +90,10 @@ export class DeviceSender {
   constructor(deps: DeviceSenderDeps) {
     this.#deps = deps
     const { metrics } = deps
+    this.#places = new UserPlaces(
+      anyServerAttempts,
+      metrics.gauge('push_attempts_waiting', 'Notices by Web Push that wait for a connection'),
+    )
     this.#count = {
       sent: metrics.counter('push_sent_total', 'Notices that a push service has taken'),
       failed: metrics.counter('push_failed_total', 'Attempts to send a notice that failed'),
@@ -136,17 +143,19 @@ export class DeviceSender {
     const { uid, device, way, errand } = open
     const { signal } = open.stop
     const pacer = this.#pacerOf(`${way.name} ${way.serverOf(device)}`)
+    const places = way.isAnyServer === true ? this.#places : null
     let hasFailed = false
     let pauseMs: number = retryMs[0]
     while (this.#isWanted(open)) {
       await this.#attempts.get(line)
       const kind = hasFailed || this.#failing.has(device.id) ? 'retry' : 'first'
-      if (!(await pacer.enter(kind, signal))) break
+      if (!(await enter(open, pacer, kind, places))) break
       if (!this.#isWanted(open)) {
         pacer.leave(kind, 'unused')
+        places?.leave(uid)
         break
       }
-      const attempt = this.#attempt(open, pacer, kind)
+      const attempt = this.#attempt(open, pacer, kind).finally(() => places?.leave(uid))
       this.#attempts.set(line, attempt)
       const sent = await attempt
       this.#attempts.delete(line)
@@ -245,4 +254,24 @@ export class DeviceSender {
     this.#pacers.set(server, made)
     return made
   }
+}
+
+/**
+ * Takes a place at the server and one of the user. It never keeps one while it waits for the other: a user with slow servers
+ * would block a good one for everybody, and a dead server the other devices of its users. False: the notice has ended.
+ */
+async function enter(
+  { uid, stop }: OpenNotice,
+  pacer: Pacer,
+  kind: Try,
+  places: UserPlaces | null,
+): Promise<boolean> {
+  while (await pacer.enter(kind, stop.signal)) {
+    if (places === null || places.enterNow(uid)) return true
+    pacer.leave(kind, 'unused')
+    if (!(await places.enter(uid, stop.signal))) break
+    if (pacer.enterNow(kind)) return true
+    places.leave(uid)
+  }
+  return false
 }

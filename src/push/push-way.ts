@@ -11,6 +11,9 @@ export type Sent =
   /** It will never be taken, and the device is not to blame. */
   | { readonly kind: 'refused'; readonly why: string }
 
+/** Attempts at the same time at servers that users name. Others wait, and their time does not run. */
+export const anyServerAttempts = { inAll: 256, perUser: 16 } as const
+
 /** A way by which notices reach devices. */
 export interface PushWay {
   readonly name: string

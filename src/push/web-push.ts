@@ -4,7 +4,7 @@ import { lruCache } from '../edge/lru-cache.ts'
 import { HttpSender } from '../hooks/http-sender.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Notice } from './notice.ts'
-import { sentOf } from './push-way.ts'
+import { anyServerAttempts, sentOf } from './push-way.ts'
 import type { PushWay, Sent } from './push-way.ts'
 import type { VapidKeys } from './vapid.ts'
 
@@ -12,7 +12,7 @@ import type { VapidKeys } from './vapid.ts'
 const lifetimeS = 7 * 24 * 3_600
 const answerMs = 10_000
 /** Connections to one push service, and to all. */
-const sockets = { perHost: 16, inAll: 256 }
+const sockets = { perHost: 16, inAll: anyServerAttempts.inAll }
 
 /** Push services for which a signed token is kept, and for how long, ms. It holds for 12 hours. */
 const tokens = { most: 1_024, keptMs: 3_600_000 }
