@@ -7,17 +7,17 @@ import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
-import type { Cancel, Logger, Timers } from '../ports.ts'
+import type { Logger, Timers } from '../ports.ts'
 import type { DeviceSender } from './device-sender.ts'
 import { headFacts, plainTitle, shownName, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
+import { fewOf, SecondLooks } from './second-looks.ts'
+import type { Published, SecondLook } from './second-looks.ts'
 
 /** Users of one message who are looked up at the same time. */
 const lookedUpAtOnce = 32
 /** Pause before somebody is asked again who did not answer, ms. */
 const askAgainMs = 500
-/** Readers of all topics who are looked at a second time. Above: they are not. */
-const maxSecondLooks = 100_000
 
 export interface PushDeps {
   readonly timers: Timers
@@ -59,15 +59,18 @@ class Look {
   readonly delivery: EventDelivery
   readonly seq: number
   /** Only these members may have to hear of it; the others have. Undefined: nobody has yet. */
-  readonly only: ReadonlySet<UserId> | undefined
+  readonly only: SecondLook['readers'] | undefined
+  /** This message, and earlier ones that were not looked at because of it. */
+  standsFor: readonly Published[]
   /** Ends when it is known who must hear of it. */
   turn: Promise<Promise<boolean>[]> = Promise.resolve([])
   #worth: Promise<Worth | null> | null = null
 
-  constructor(delivery: EventDelivery, seq: number, only: ReadonlySet<UserId> | undefined) {
+  constructor(delivery: EventDelivery, seq: number, only: SecondLook['readers'] | undefined) {
     this.delivery = delivery
     this.seq = seq
     this.only = only
+    this.standsFor = [{ delivery, seq }]
   }
 
   /** Null: nobody has to hear of it, because it was deleted, or edits an earlier one. */
@@ -82,10 +85,14 @@ class Look {
   }
 }
 
-/** True if a later message of the topic is there whose notice replaces the one about this. */
-async function isReplaced({ seq }: Look, looks: readonly Look[]): Promise<boolean> {
+/** True if a later message of the topic is there whose notice replaces the one about this. Its look remembers this one. */
+async function handOver(look: Look, looks: readonly Look[]): Promise<boolean> {
+  if (look.only !== undefined) return false
   for (const later of looks.toReversed()) {
-    if (later.seq > seq && (await later.worth()) !== null) return true
+    if (later.only !== undefined || later.seq <= look.seq || (await later.worth()) === null)
+      continue
+    later.standsFor = fewOf([...later.standsFor, ...look.standsFor])
+    return true
   }
   return false
 }
@@ -99,17 +106,13 @@ export class PushReceiver implements Receiver {
   readonly #deps: PushDeps
   /** Messages whose readers are being found out, or get their notices, in the order in which they came. */
   readonly #looks = new Map<TopicName, Look[]>()
-  readonly #secondLooks = new Map<
-    TopicName,
-    { readonly readers: ReadonlySet<UserId>; readonly cancel: Cancel }
-  >()
-  /** Readers in all of them. */
-  #waiting = 0
+  readonly #secondLooks: SecondLooks
   #isClosed = false
 
   constructor(deps: PushDeps) {
     this.#deps = deps
     this.settleMs = deps.settleMs
+    this.#secondLooks = new SecondLooks(deps.timers, deps.idleMs)
   }
 
   wants(event: DeliveryEvent): boolean {
@@ -123,7 +126,7 @@ export class PushReceiver implements Receiver {
   async #take(
     delivery: EventDelivery,
     errand: Errand,
-    only?: ReadonlySet<UserId>,
+    only?: SecondLook['readers'],
   ): Promise<boolean> {
     const { event, entity: topic } = delivery
     if (event.kind !== 'message') return true
@@ -133,7 +136,7 @@ export class PushReceiver implements Receiver {
     const earlier = Promise.resolve(looks.at(-1)?.turn).catch(() => null)
     const look = new Look(delivery, event.seq, only)
     look.turn = earlier.then(async () =>
-      errand.isWanted && !(await isReplaced(look, looks)) ? this.#look(look, errand) : [],
+      errand.isWanted && !(await handOver(look, looks)) ? this.#look(look, errand) : [],
     )
     looks.push(look)
     try {
@@ -150,27 +153,29 @@ export class PushReceiver implements Receiver {
 
   close(): void {
     this.#isClosed = true
-    for (const { cancel } of this.#secondLooks.values()) cancel()
+    this.#secondLooks.close()
     this.#deps.sender.close()
   }
 
   /** Finds out who must hear of the message. Resolves with the notices that are on their way. */
   async #look(look: Look, errand: Errand): Promise<Promise<boolean>[]> {
+    const { delivery, seq, only } = look
+    const { entity: topic } = delivery
+    const isAway = (uid: UserId): boolean => !this.#deps.reads(topic, uid)
+    if (only !== undefined && ![...only.keys()].some(isAway)) return []
     const worth = await look.worth()
     if (worth === null) return []
-    const { delivery, seq, only } = look
     const { message, head } = worth
-    const { entity: topic } = delivery
-    // Whoever has not read an earlier message has not read this one either.
-    this.#endSecondLook(topic)
     const found = await this.#readersOf(topic, seq, message.from, errand)
     if (found === null) return []
-    const readers = found.readers.filter(({ uid }) => only === undefined || only.has(uid))
-    const away = readers.filter(({ uid }) => !this.#deps.reads(topic, uid))
-    if (only === undefined && away.length < readers.length) {
-      const there = new Set(readers.map(({ uid }) => uid))
-      for (const { uid } of away) there.delete(uid)
-      this.#lookAgain(delivery, errand, there)
+    const readers = found.readers.filter(
+      ({ uid }) => only === undefined || (only.get(uid) ?? Infinity) <= seq,
+    )
+    const away = readers.filter(({ uid }) => isAway(uid))
+    for (const { uid } of away) this.#secondLooks.forget(topic, uid)
+    if (only === undefined && away.length < readers.length && !this.#isClosed) {
+      const there = readers.map(({ uid }) => uid).filter((uid) => !isAway(uid))
+      this.#lookAgain(topic, look.standsFor, there, errand)
     }
     if (away.length === 0) return []
     const isGroup = kindOf(topic) === 'grp'
@@ -192,14 +197,13 @@ export class PushReceiver implements Receiver {
     return sending
   }
 
-  /**
-   * Somebody counts as reading whose connection has died unnoticed. So once it would have been noticed, whoever has still
-   * not read the message, and is not there, gets the notice after all.
-   */
-  #lookAgain(delivery: EventDelivery, errand: Errand, readers: ReadonlySet<UserId>): void {
-    const { entity: topic } = delivery
-    if (this.#isClosed || this.#waiting + readers.size > maxSecondLooks) return
-    const { timers, idleMs, logger } = this.#deps
+  /** Each of `there` who has gone by then hears of the latest message that is left for them. */
+  #lookAgain(
+    topic: TopicName,
+    news: readonly Published[],
+    there: readonly UserId[],
+    errand: Errand,
+  ): void {
     const isOurs = (): boolean => this.#deps.owns(topic) && !this.#isClosed
     const again: Errand = {
       get isWanted() {
@@ -207,25 +211,16 @@ export class PushReceiver implements Receiver {
       },
       failed: (why) => errand.failed(why),
     }
-    const cancel = timers.after(idleMs, () => {
-      this.#endSecondLook(topic)
-      this.#take(delivery, again, readers).catch((error: unknown) => {
-        logger.error(
-          { topic, error: String(error) },
-          'a second look at the readers of a message failed',
-        )
-      })
+    const complain = (error: unknown): void =>
+      this.#deps.logger.error(
+        { topic, error: String(error) },
+        'a second look at the readers of a message failed',
+      )
+    this.#secondLooks.plan(topic, news, there, async ({ messages, readers }) => {
+      await Promise.all(
+        messages.map(({ delivery }) => this.#take(delivery, again, readers).catch(complain)),
+      )
     })
-    this.#secondLooks.set(topic, { readers, cancel })
-    this.#waiting += readers.size
-  }
-
-  #endSecondLook(topic: TopicName): void {
-    const known = this.#secondLooks.get(topic)
-    if (known === undefined) return
-    known.cancel()
-    this.#secondLooks.delete(topic)
-    this.#waiting -= known.readers.size
   }
 
   async #readersOf(
