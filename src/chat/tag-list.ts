@@ -8,23 +8,38 @@ const firstCharacter = /^[\p{L}\p{N}]/u
 const wholeTag = /^(?:[a-z][a-z0-9_]{1,15}:)?[\p{L}\p{N}\-_+.!?#@]{1,96}$/u
 const aliasValue = /^[a-z0-9][a-z0-9\-_]{3,23}$/
 
+type TagLimits = Pick<ChatLimits, 'maxTagCount' | 'minTagLength' | 'maxTagLength'>
+
 /**
  * A list of tags as it is stored: the first `maxCount`, without surrounding spaces, in lower case,
  * sorted, each once. Invalid tags, and those that are too short or too long, are left out. If the
  * mark is among them there are no tags.
  */
-export function normalTags(
-  said: readonly string[],
-  limits: Pick<ChatLimits, 'maxTagCount' | 'minTagLength' | 'maxTagLength'>,
-): string[] {
+export function normalTags(said: readonly string[], limits: TagLimits): string[] {
   if (said.includes(clearMark)) return []
   const kept = new Set<string>()
   for (const raw of said.slice(0, limits.maxTagCount)) {
-    const tag = raw.trim().toLowerCase()
+    const tag = folded(raw)
     if (tag.length < limits.minTagLength || tag.length > limits.maxTagLength) continue
     if (firstCharacter.test(tag) && wholeTag.test(tag)) kept.add(tag)
   }
   return [...kept].sort()
+}
+
+/**
+ * The tags that a login service gives to a new account, as they are stored. It may give those that only the server writes,
+ * whatever characters they have, and these count first. Aliases are left out: nobody has claimed their names.
+ */
+export function providedTags(said: readonly string[], limits: TagLimits): string[] {
+  const all = [...new Set(said.map(folded))]
+  const chosen = all.filter((tag) => !isImmutable(tag) && !tag.startsWith(aliasPrefix))
+  return [...all.filter(isImmutable), ...normalTags(chosen, limits)]
+    .slice(0, limits.maxTagCount)
+    .sort()
+}
+
+function folded(tag: string): string {
+  return tag.trim().toLowerCase()
 }
 
 export function isImmutable(tag: string): boolean {
@@ -61,11 +76,12 @@ export function changeTags(
   said: readonly string[],
   limits: ChatLimits,
 ): TagChange | null {
+  // Up to 0.3.4 those of a login service were stored as it wrote them.
   const fixed = now.filter(isImmutable)
-  const repeated = new Set(said.map((tag) => tag.trim().toLowerCase()))
+  const repeated = new Set(said.map(folded))
   const asked = [
-    ...normalTags(said, limits).filter((tag) => !fixed.includes(tag)),
-    ...fixed.filter((tag) => repeated.has(tag)), // whatever characters they have
+    ...normalTags(said, limits).filter((tag) => !fixed.some((it) => folded(it) === tag)),
+    ...fixed.filter((tag) => repeated.has(folded(tag))), // whatever characters they have
   ].sort()
   const cleared = said.includes(clearMark)
   const tags = cleared ? fixed : asked

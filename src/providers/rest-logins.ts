@@ -19,7 +19,7 @@ interface RestAnswer {
   readonly err?: string
   readonly rec?: {
     readonly uid?: string
-    readonly tags?: readonly string[]
+    readonly tags?: unknown
     readonly state?: string
   }
   readonly newacc?: { readonly public?: Json }
@@ -60,9 +60,12 @@ export class RestLogins {
       return uid === null ? this.#nonsense('it names no user') : { uid, isDisabled }
     }
     if (newacc === undefined) return this.#nonsense('it names neither a user nor a new account')
+    const tags = rec.tags ?? []
+    if (!Array.isArray(tags) || !tags.every((tag) => typeof tag === 'string'))
+      return this.#nonsense('its tags are no list of texts')
     const profile = {
       ...(newacc.public === undefined ? {} : { public: newacc.public }),
-      tags: rec.tags ?? [],
+      tags,
     }
     return { profile, isDisabled, link: (uid) => this.#link(said, uid) }
   }

@@ -1,4 +1,5 @@
 import type { EntityRequest } from '../chat/ask.ts'
+import { providedTags } from '../chat/tag-list.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { cardSoon } from './accounts.ts'
@@ -9,6 +10,7 @@ import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { minted } from './session-deps.ts'
 import type { SessionDeps } from './session-deps.ts'
+import { maxTagLength, minTagLength } from './session-options.ts'
 
 /** Who has logged in at another system. */
 export type ProvedLogin = {
@@ -85,7 +87,10 @@ async function linked(
 ): Promise<UserId | Refusal> {
   const uid = minted(() => deps.mint.user(), deps.logger)
   if (uid === null) return refusal('no-id')
-  const { externalId: _, ...account } = accountOf(uid, '', proved.profile, deps.clock.now())
+  const { maxTagCount } = deps.options
+  const tags = providedTags(proved.profile.tags ?? [], { maxTagCount, minTagLength, maxTagLength })
+  const profile = { ...proved.profile, tags }
+  const { externalId: _, ...account } = accountOf(uid, '', profile, deps.clock.now())
   const begun = await deps.topics.order(uid, { kind: 'account-create', account })
   if (begun instanceof Unanswered) return refusal(begun.why)
   const why = await proved.link(uid)

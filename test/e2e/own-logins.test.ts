@@ -170,3 +170,29 @@ test('pushes reach who is connected, and counts are those of the sockets', async
   expect((await push({ topic: group, perSecond: 5 })).status).toBe(400)
   for (const one of people) one.close()
 })
+
+test('tags of the service are stored as all others are, without aliases', async () => {
+  const tags = ["email:O'Ann@x.org", ' tel:+15550100 ', 'Tea', 'tea', ' Alias:annie', 'no tag']
+  answers['tagged:x'] = { rec: { tags }, newacc: {} }
+  const { client, answer } = await login(0, 'rest', 'tagged:x')
+  const stored = ["email:o'ann@x.org", 'tea', 'tel:+15550100']
+  const { out } = await cluster.flotilla('users', 'show', answer.params.user, '--json')
+  expect(JSON.parse(out).tags).toEqual(stored)
+  await client.must({ sub: { topic: 'me' } })
+  await client.must({ set: { topic: 'me', tags: [...stored, 'cake'] } })
+  client.close()
+})
+
+test.for([
+  ['tea', 503],
+  [['tea', 7], 503],
+  [null, 200], // an empty list of Go
+] as const)('a login with the tags %j gets %i', async ([tags, code]) => {
+  answers['odd:tags'] = { rec: { tags }, newacc: {} }
+  const { client, answer } = await login(0, 'rest', 'odd:tags')
+  expect([answer.code, answer.params.error]).toEqual([
+    code,
+    code === 503 ? 'provider-away' : undefined,
+  ])
+  client.close()
+})

@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest'
+import type { ChatLimits } from '../../src/chat/entity.ts'
+import { changeTags } from '../../src/chat/tag-list.ts'
+
+test('an address that 0.3.4 has stored as a login service wrote it does not freeze the other tags', () => {
+  const limits = { maxTagCount: 16, minTagLength: 2, maxTagLength: 96 } as ChatLimits
+  const now = ['email:Ann@x.org']
+  const change = { tags: [...now, 'tea'], added: ['tea'], removed: [] }
+  expect(changeTags(now, [...now, 'tea'], limits)).toEqual(change)
+  expect(changeTags(now, ['tea'], limits)).toBeNull()
+})
