@@ -23,6 +23,12 @@ const pushChanges = [
     'handleLoginSuccessful(){',
     'handleLoginSuccessful(){flotilla.app=this;flotillaPush.loggedIn(this);',
   ],
+  // A new password voids all tokens and subscriptions. The app overlooks the new token in the answer.
+  [
+    'updateAccountBasic(null,this.tinode.getCurrentLogin(),e)',
+    'updateAccountBasic(null,this.tinode.getCurrentLogin(),e)' +
+      '.then(e=>{flotilla.keepToken(this.tinode,e.params);flotillaPush.passwordChanged(this)})',
+  ],
   [
     'handleLogout(){',
     'handleLogout(){flotillaPush.loggedOut();flotilla.forgetSearch();flotilla.forgetReactions();',

@@ -97,6 +97,15 @@
         stopWaiting = () => document.removeEventListener('click', begin)
       },
 
+      /**
+       * The account has forgotten all its subscriptions, also that of this browser.
+       * @param {App} app
+       */
+      passwordChanged(app) {
+        subscriber = ''
+        this.loggedIn(app)
+      },
+
       loggedOut() {
         if (!isPossible) return
         localStorage.removeItem(item)

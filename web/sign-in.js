@@ -13,6 +13,7 @@
    *   say(text: string, values?: object): string,
    *   withInvitation(address: object[] | null): object[] | null,
    *   isReturning(panel: { errorLevel: string | null, tinode: { isConnected(): boolean } }): boolean,
+   *   keepToken(tinode: { setAuthToken(token: object): void }, given: { token: string, expires: string }): void,
    *   app?: { tinode: { isAuthenticated(): boolean } },
    * }}
    */
@@ -34,6 +35,14 @@
     const isRefused = errorLevel === 'err' && tinode.isConnected()
     isReturning &&= !isRefused && Date.parse(token?.expires) > Date.now()
     return isReturning
+  }
+
+  // After a new password only the token in the answer is good.
+  flotilla.keepToken = (tinode, { token, expires }) => {
+    const kept = { token, expires: new Date(expires) }
+    tinode.setAuthToken(kept)
+    if (localStorage.getItem(staying) === 'true')
+      localStorage.setItem('auth-token', JSON.stringify(kept))
   }
 
   /** @param {Element} form @param {string} text @param {() => void} go */

@@ -9,7 +9,7 @@ import { TestCluster, until } from './cluster.ts'
 import { RawClient } from './raw-client.ts'
 
 test.runIf(hasBrowser)(
-  'the chat page subscribes by itself, shows a notice, and opens its chat',
+  'the chat page subscribes by itself, shows a notice, opens its chat, and subscribes again with a new password',
   { retry: 2, timeout: 120_000 },
   async () => {
     await using service = await PushService.start()
@@ -51,6 +51,17 @@ test.runIf(hasBrowser)(
       const end = await worker!.evaluate(`openChat('${group}').catch(({ name }) => name)`)
       expect(end).toBe('InvalidAccessError')
       await ben.page.locator('#topic-title', { hasText: 'Lunch' }).waitFor()
+
+      // A new password voids all tokens and subscriptions.
+      const registered = ben.page.waitForResponse('**/v0/push/subscription')
+      await ben.page.evaluate("flotilla.app.handleUpdatePasswordRequest('another12')")
+      expect((await registered).status()).toBe(200)
+      const other = await anna.newGroup()
+      await anna.must({ set: { topic: other, sub: { user: benId, mode: 'JRWPS' } } })
+      await anna.publish(other, 'still there?')
+      await until('the next notice', () => service.notices(made.at(-1)!)[0])
+      await ben.page.reload()
+      await ben.page.locator('.contact-box li', { hasText: 'Lunch' }).waitFor()
       expect(ben.complaints).toEqual([])
       anna.close()
     } finally {
