@@ -266,12 +266,12 @@ async function enter(
   kind: Try,
   places: UserPlaces | null,
 ): Promise<boolean> {
-  while (await pacer.enter(kind, stop.signal)) {
-    if (places === null || places.enterNow(uid)) return true
-    pacer.leave(kind, 'unused')
-    if (!(await places.enter(uid, stop.signal))) break
-    if (pacer.enterNow(kind)) return true
+  if (places === null) return pacer.enter(kind, stop.signal)
+  // Both in one step. Notices that each got one and gave it back would pass them round for ever.
+  while (!(await pacer.enter(kind, stop.signal, () => places.enterNow(uid)))) {
+    if (!(await places.enter(uid, stop.signal))) return false
+    if (pacer.enterNow(kind)) break
     places.leave(uid)
   }
-  return false
+  return true
 }
