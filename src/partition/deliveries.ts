@@ -9,7 +9,7 @@ import type { DeliveryLog, NumberedRecord, ReceiverProgress } from './courier.ts
 import type { Effect } from './effect.ts'
 import type { PartitionRows } from './partition-rows.ts'
 import type { EventDelivery, Receiver, ReceiverStatus } from './receiver.ts'
-import { deliveryKey, deliveryNumber, entityKey, progressKey } from './rows.ts'
+import { deliveryKey, deliveryNumber, entityKey, firstDeliveryKey, progressKey } from './rows.ts'
 
 /** Who gets deliveries, and how long a partition keeps them. */
 export interface DeliveryOptions {
@@ -75,20 +75,12 @@ export class Deliveries implements DeliveryLog {
 
   /** Reads what earlier owners left, and lets the receivers begin. */
   async begin(): Promise<void> {
-    const { rows, options, timers, logger, lost } = this.#deps
+    const { options, timers, logger, lost } = this.#deps
     const broken = (error: unknown): void => this.#deps.broken(error)
-    const all = [deliveryKey(0), deliveryKey(Number.MAX_SAFE_INTEGER)] as const
-    const [oldest] = await rows.between(...all, { limit: 1 })
-    const [latest] = await rows.between(...all, { limit: 1, reverse: true })
-    const saved = new Map<number, ReceiverProgress>()
-    for (const [key, value] of await rows.between(progressKey(0), progressKey(255), {
-      limit: 255,
-    })) {
-      saved.set(key[1] ?? 0, fromJsonRow(value) as ReceiverProgress)
-    }
+    const { saved, from, oldest, latest } = await readEnds(this.#deps.rows)
     if (this.#isClosed) return
     const known = [...saved.values()].map(({ next }) => next)
-    this.#next = Math.max(1, ...known, latest === undefined ? 1 : deliveryNumber(latest[0]) + 1)
+    this.#next = Math.max(from, ...known, latest === undefined ? 1 : deliveryNumber(latest[0]) + 1)
     this.#first = oldest === undefined ? this.#next : deliveryNumber(oldest[0])
     this.#oldest = oldest === undefined ? null : recordOf(oldest[1])
     this.#offset = latest === undefined ? 0 : recordOf(latest[1]).offset + latest[1].length
@@ -139,6 +131,7 @@ export class Deliveries implements DeliveryLog {
         to.push({ key: progressKey(receiver.key), value: jsonRow(progress) })
       }
     }
+    if (this.#removals.length > 0) to.push({ key: firstDeliveryKey, value: jsonRow(this.#first) })
     for (const effect of this.#removals.splice(0)) to.push(effect)
   }
 
@@ -283,6 +276,22 @@ export interface DeliveriesDeps {
   /** Makes a batch, if none is open, so that `takeRows` is called. */
   batchDue(): void
   broken(error: unknown): void
+}
+
+/** The progress of receivers, and the first and last row of the log. No read comes to the rows that were removed before `from`. */
+async function readEnds(rows: PartitionRows) {
+  const saved = new Map<number, ReceiverProgress>()
+  for (const [key, value] of await rows.between(progressKey(0), firstDeliveryKey, { limit: 255 })) {
+    saved.set(key[1] ?? 0, fromJsonRow(value) as ReceiverProgress)
+  }
+  // An owner of 0.3.4 leaves that row as it is.
+  const [first] = await rows.between(firstDeliveryKey, deliveryKey(0), { limit: 1 })
+  const from = first === undefined ? 1 : (fromJsonRow(first[1]) as number)
+  const all = [deliveryKey(from), deliveryKey(Number.MAX_SAFE_INTEGER)] as const
+  // Backwards LevelDB also looks for the row before the one that it returns.
+  const few = await rows.between(...all, { limit: 2 })
+  const [latest] = few.length < 2 ? few : await rows.between(...all, { limit: 1, reverse: true })
+  return { saved, from, oldest: few[0], latest }
 }
 
 function recordOf(value: Uint8Array): StoredRecord {

@@ -18,6 +18,7 @@ import type { Effect } from './effect.ts'
  *   05                                       restore: the backup whose rows are being written
  *   10 entity:17 table:u8 key                rows of entities
  *   12 receiver:u8                           deliveries: how far that receiver has got
+ *   12 ff                                    deliveries: all below this number were removed
  *   13 number:u64                            deliveries: an event for receivers outside the cluster
  *   14 time:u64 entity:17 rest of the key    a row of the table `scheduled`, in the order of its time
  *
@@ -73,6 +74,12 @@ export const restoringKey = Uint8Array.of(section.restoring)
 export function progressKey(receiver: number): Uint8Array {
   return Uint8Array.of(section.progress, receiver)
 }
+
+/**
+ * LevelDB steps over removed rows one by one, also behind the end of a range until it meets a row. This one ends the
+ * read of the progress, and says where that of the deliveries may begin.
+ */
+export const firstDeliveryKey = progressKey(0xff)
 
 export function deliveryKey(number: number): Uint8Array {
   const bytes = Buffer.allocUnsafe(9)

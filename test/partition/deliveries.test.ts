@@ -1,10 +1,11 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits } from '../../src/limits.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../../src/partition/receiver.ts'
+import { deliveryKey, deliveryNumber } from '../../src/partition/rows.ts'
 import { publish, topic, uid, withGroup } from './world.ts'
 
 interface Taken {
@@ -245,4 +246,23 @@ test('events count towards the size of their entry', async () => {
   it.ask('huge', { ...publish(1), content } as Command)
   await it.run()
   expect(it.sent).toEqual(['huge 413'])
+})
+
+test.for([0, 1, 2])('a new owner begins behind what was removed, with %i left', async (left) => {
+  const { it: one, taken } = receiver({ isOrdered: false })
+  const it = await withGroup({ ...kept, receivers: [one] })
+  for (let n = 1; n <= 5 + left; n++) it.ask(`${n}`, publish(n))
+  await settle(it)
+  for (const { done } of taken.splice(0).slice(0, 5)) done(true)
+  await settle(it)
+  await settle(it)
+  it.partition.follow(2, 9)
+  const between = vi.spyOn(it.partition.rows, 'between')
+  await it.lead(3)
+  it.ask('next', publish(6 + left))
+  await settle(it)
+  expect(seqs(taken)).toEqual([6, 7, 8].slice(0, left + 1))
+  const reads = between.mock.calls.filter(([gte]) => gte[0] === deliveryKey(0)[0])
+  expect(Math.min(...reads.map(([gte]) => deliveryNumber(gte)))).toBe(6)
+  expect(reads.some(([, , { reverse }]) => reverse === true)).toBe(left > 1)
 })
