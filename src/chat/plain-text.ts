@@ -76,8 +76,9 @@ export function plainText(content: unknown, isShort = false): string | null {
 
 type Place = [at: number, len: number, key: number]
 
+/** JSON can say infinity (`1e999`). A sum of two may be NaN, which is above no bound. */
 function numberIn(value: unknown): number {
-  return typeof value === 'number' ? value : 0
+  return Number.isSafeInteger(value) ? (value as number) : 0
 }
 
 function textIn(value: unknown): string {

@@ -97,3 +97,13 @@ test('links that all cover the whole text are not all compared with it', () => {
   expect(plainText({ txt, fmt, ent: [{ tp: 'LN', data }] })).toBe(txt)
   expect(compared).toBeLessThan(10)
 })
+
+test.for(['{"at":1e999,"len":-1e999}', '{"at":0.5,"len":0.25}', '{"len":1e300}'])(
+  'the format %s covers nothing, and the bound holds behind it',
+  (place) => {
+    const txt = 'a'.repeat(8_192)
+    const quotes = Array.from({ length: 6 }, () => ({ tp: 'QQ', len: txt.length }))
+    const fmt = [{ tp: 'HD', ...JSON.parse(place) }, ...quotes]
+    expect(plainText({ txt, fmt })?.slice(txt.length)).toBe('\n'.repeat(4))
+  },
+)
