@@ -12,6 +12,10 @@ const maxStrangers = 128
 const proofMs = 30_000
 /** Time for a client to close its half of a call that has ended, ms. Above: the stream is reset. */
 const lingerMs = 1_000
+/** Before each message: whether it is compressed, and its length. */
+const prefixBytes = 5
+/** What a message takes in the library's queue besides its bytes. One frame can bring thousands of empty ones. */
+const entryBytes = 256
 
 /**
  * Sees calls from their headers on. The library collects a message of up to 1 MiB before any handler
@@ -24,33 +28,51 @@ export class CallGate {
   #count = 0
   /** What lets a call go on, by its headers. */
   readonly #waiting = new WeakMap<Metadata, () => void>()
+  /** What counts a message as taken, by the headers of its call. */
+  readonly #takers = new WeakMap<Metadata, (bytes: number) => void>()
 
   constructor(timers: Timers, unfinished: Pick<UnfinishedMessages, 'holds'>) {
     this.#unfinished = unfinished
     this.#timers = timers
   }
 
-  /** For the call of a session, which has a place and deadlines of its own. Its unfinished message counts as that of a WebSocket does. */
+  /**
+   * For the call of a session, which has a place and deadlines of its own. All that comes counts as an unfinished message
+   * until it is `taken`: the library reads 16 messages ahead of a session that pauses.
+   */
   ofSession(
     call: ServerInterceptingCallInterface,
     addressOf: (headers: Metadata) => string,
   ): ServerInterceptingCall {
     const stream = streamOf(call)
+    let hasEnded = false
     const onReceiveMetadata = (headers: Metadata, next: (headers: Metadata) => void): void => {
       const address = addressOf(headers)
       const sender = { hoards: () => void stream.destroy() }
-      let held = 0
-      const count = (): void => {
-        const bytes = stream.destroyed ? 0 : unfinishedBytes(call)
-        if (bytes !== held) this.#unfinished.holds(address, sender, (held = bytes))
+      let untaken = 0
+      const count = (more: number): void => {
+        untaken += more
+        const bytes = stream.destroyed ? 0 : untaken + queuedMessages(call) * entryBytes
+        this.#unfinished.holds(address, sender, bytes)
       }
-      stream.on('data', count).once('close', count)
+      // The library drops what comes after the end.
+      stream.on('data', ({ length }: Buffer) => count(hasEnded ? 0 : length))
+      stream.once('close', () => count(0))
+      this.#takers.set(headers, (bytes) => count(-prefixBytes - bytes))
       next(headers)
     }
-    const onCancel = (): void => this.#cutSoon(stream)
+    const onCancel = (): void => {
+      hasEnded = true
+      this.#cutSoon(stream)
+    }
     return new ServerInterceptingCall(call, {
       start: (next) => next({ onReceiveMetadata, onCancel }),
     })
+  }
+
+  /** The session of the call with these headers takes a message of so many bytes. */
+  taken(headers: Metadata, bytes: number): void {
+    this.#takers.get(headers)?.(bytes)
   }
 
   /** For a call that brings or fetches a file. Its handler gets one message, and more after `proven`. */
@@ -125,12 +147,9 @@ function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
   return (call as unknown as { readonly stream: Http2Stream }).stream
 }
 
-/** What the library has collected of the next message. Private as well, and watched by the same test. */
-function unfinishedBytes(call: ServerInterceptingCallInterface): number {
-  const { readMessageSize: size, readMessageRemaining: missing } = (
-    call as unknown as { decoder: { readMessageSize: number; readMessageRemaining: number } }
-  ).decoder
-  return missing === 0 ? 0 : size - missing
+/** Whole messages that the library has not passed on. Private as well, and watched by the same test. */
+function queuedMessages(call: ServerInterceptingCallInterface): number {
+  return (call as unknown as { readonly readQueue: readonly unknown[] }).readQueue.length
 }
 
 /**

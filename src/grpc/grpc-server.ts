@@ -231,6 +231,7 @@ export class GrpcServer implements ConnectionServer {
       this.#streams.delete(stream)
       stream.gone()
     })
+    call.on('data', ({ length }: Buffer) => this.#gate.taken(call.metadata, length))
     stream.open()
   }
 }

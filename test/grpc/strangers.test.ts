@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import type { ConnectionServerDeps } from '../../src/session/client-protocol.ts'
+import type { ConnectionServerDeps, SessionConnection } from '../../src/session/client-protocol.ts'
 import { UnfinishedMessages } from '../../src/session/unfinished-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
@@ -17,14 +17,19 @@ let connection: ClientHttp2Session
 let time: VirtualTime
 /** Why a session is refused. */
 let refusal: 503 | null
+let sessions: SessionConnection[]
+/** Bytes of messages that no session has taken. */
+let held: number
 
 beforeEach(async () => {
   time = new VirtualTime()
   refusal = 503
-  const memory = new MemoryShare(1_000, noMetrics.gauge('held', ''))
+  sessions = []
+  held = 0
+  const memory = new MemoryShare(1_000, { set: (bytes) => void (held = bytes) })
   const deps = {
     unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
-    begin: () => 'sid',
+    begin: (session: SessionConnection) => `s${sessions.push(session)}`,
     flusher: { memory },
     timers: time,
     logger: silentLogger,
@@ -134,6 +139,34 @@ test('unfinished messages of sessions share a bound, and the address that holds 
   const calls = Array.from({ length: 5 }, () => call('MessageLoop', part))
   await eventually(() => calls.filter(({ stream }) => stream.closed).length === 3)
   expect([other.stream.closed, finished.stream.closed]).toEqual([false, false])
+})
+
+/** The call of a session that takes no messages now. */
+async function paused() {
+  refusal = null
+  const { stream } = call('MessageLoop', Buffer.alloc(0))
+  await eventually(() => sessions.length === 1)
+  sessions[0]!.pause()
+  return stream
+}
+
+test('whole messages count until their session takes them', async () => {
+  const stream = await paused()
+  stream.write(framed(Buffer.alloc(300)))
+  await seen()
+  await eventually(() => held >= 300)
+  sessions[0]!.resume()
+  await eventually(() => held === 0)
+  expect(stream.closed).toBe(false)
+})
+
+test.for([
+  [4, 300],
+  [30, 0],
+] as const)('%i messages of %i bytes that wait are above the bound', async ([count, bytes]) => {
+  const stream = await paused()
+  stream.write(Buffer.concat(Array(count).fill(framed(Buffer.alloc(bytes)))))
+  await eventually(() => stream.closed && held === 0)
 })
 
 test('the upload of a user gives its place back, and may take long', async () => {
