@@ -29,13 +29,10 @@ import { inTurn } from './requests-in-turn.ts'
 import type { SessionOptions } from './session-options.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
-import { ClientSocket } from './websocket.ts'
+import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Where stock clients open their WebSocket (protocol.md 1.1). */
 const channelsPath = '/v0/channels'
-/** Fragments of one message, and network reads for one frame. Above: close 1008. */
-const maxFragments = 1_024
-const maxBufferedChunks = 4_096
 /** How long a client may take to answer our close frame, ms. */
 const closeTimeoutMs = 5_000
 

@@ -6,6 +6,9 @@ import type { Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { WebSocketServer } from 'ws'
 import type { WebSocket } from 'ws'
+import { codecs } from '../wire/client-codec.ts'
+import { OversizeFilter } from '../wire/oversize-filter.ts'
+import type { FilteredFrames, MessageBounds } from '../wire/oversize-filter.ts'
 import type {
   ClientProtocol,
   ConnectionServer,
@@ -16,6 +19,7 @@ import { listenAt } from './listen-at.ts'
 import { readListener } from './listener-text.ts'
 import { TranslatedClient } from './translated-client.ts'
 import type { Carrier } from './translated-client.ts'
+import { maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Time for the request that opens a WebSocket, and for a client's part of a close, ms. */
 const handshakeMs = 5_000
@@ -42,6 +46,8 @@ export class ProtocolServer implements ConnectionServer {
       clientTracking: false,
       perMessageDeflate: false,
       maxPayload: deps.protocol.maxMessageBytes,
+      maxFragments,
+      maxBufferedChunks,
       closeTimeout: handshakeMs,
     }
     this.#websockets = new WebSocketServer(options)
@@ -137,6 +143,22 @@ export class ProtocolServer implements ConnectionServer {
     websocket.on('message', (payload) => client?.heard(payload as Buffer))
     websocket.on('close', (code) => client?.gone(code))
     websocket.on('error', () => {}) // `close` follows
+    network.on('data', () => client?.listener?.heardBytes())
+    this.#countUnfinished(websocket, network, address)
+  }
+
+  /** `ws` does not tell what it keeps of a message. A filter that reads beside it, and takes nothing out, does. */
+  #countUnfinished(websocket: WebSocket, network: Socket, address: string): void {
+    const { unfinished } = this.#deps
+    const filter = new OversizeFilter(anySize, nowhere)
+    const sender = { hoards: () => websocket.terminate() }
+    const count = (bytes: Buffer): void => {
+      filter.take(bytes)
+      if (!network.destroyed) unfinished.holds(address, sender, filter.keptBytes)
+    }
+    network.on('data', count).once('close', () => unfinished.holds(address, sender, 0))
+    // After a fault `ws` keeps what it has, and drops the rest.
+    websocket.once('error', () => network.off('data', count))
   }
 
   #begin(network: Socket, address: string, carrier: Carrier): TranslatedClient | null {
@@ -154,6 +176,14 @@ export class ProtocolServer implements ConnectionServer {
     client.sid = sid
     return client
   }
+}
+
+const anySize: MessageBounds = { maxBytes: Infinity, maxSkippedBytes: Infinity }
+const nowhere: FilteredFrames = {
+  pass() {},
+  requestIdOf: () => codecs.json.requestId(),
+  tooLarge() {},
+  endless() {},
 }
 
 /** RFC 6455, 7.4.1: the connection broke, or has no codes. */

@@ -14,6 +14,10 @@ import { WebSocket } from 'ws'
 import { SendQueue } from './send-queue.ts'
 import type { TurnFlusher } from './send-queue.ts'
 
+/** Fragments of one message, and network reads for one frame. Above: close 1008. */
+export const maxFragments = 1_024
+export const maxBufferedChunks = 4_096
+
 /**
  * A WebSocket of `ws`, except that we write the data frames ourselves, directly to the network
  * socket. So a frame can be built once for all receivers, and the frames of one turn leave

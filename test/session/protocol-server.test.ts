@@ -4,21 +4,22 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { ClientProtocol } from '../../src/session/client-protocol.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
-import { TestEdge } from './edge-fixture.ts'
-import { RawClient, upgradeRequest } from './raw-client.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+import { eventually, TestEdge } from './edge-fixture.ts'
+import { maskedFrame, RawClient, upgradeRequest } from './raw-client.ts'
 
 /** A server with one more protocol. */
-async function open(options: Partial<SessionOptions>): Promise<TestEdge> {
+async function open(options: Partial<SessionOptions>, time?: VirtualTime): Promise<TestEdge> {
   const protocol: ClientProtocol = {
     name: 'other',
     listen: ['ws://127.0.0.1:0'],
     path: '/sub',
     maxMessageBytes: 1_000,
-    loginMs: 60_000,
+    loginMs: 600_000,
     idleMs: 60_000,
     translator: () => ({ heard() {}, said() {} }),
   }
-  const edge = new TestEdge(options, { protocols: [protocol] })
+  const edge = new TestEdge(options, { protocols: [protocol], time })
   edge.port = (await edge.edge.listen('127.0.0.1', 0)).port
   return edge
 }
@@ -46,4 +47,50 @@ test('half a request does not keep the server from closing', async () => {
   client.socket.write('GET /su')
   await pause(50)
   expect(await Promise.race([edge.edge.close(), pause(2_000, 'open')])).toBeUndefined()
+})
+
+async function upgraded(edge: TestEdge): Promise<RawClient> {
+  const client = await RawClient.open(portOf(edge))
+  client.socket.write(upgradeRequest({}, 'GET /sub HTTP/1.1'))
+  expect(await client.status()).toBe(101)
+  client.received = Buffer.alloc(0)
+  return client
+}
+
+test('a message counts until it is whole, and who holds too much loses a connection', async () => {
+  await using edge = await open({ allRequestsBytes: 2_000 })
+  const held = (): number => edge.counts.get('session_unfinished_bytes') ?? 0
+  const [first, second] = [await upgraded(edge), await upgraded(edge)]
+  const message = maskedFrame(0x82, Buffer.alloc(1_000))
+  first.socket.write(message.subarray(0, 900))
+  await eventually(() => held() >= 900)
+  first.socket.write(message.subarray(900))
+  await eventually(() => held() === 0)
+  first.socket.write(maskedFrame(0x02, Buffer.alloc(900)))
+  await eventually(() => held() >= 900)
+  second.socket.write(message.subarray(0, 900))
+  await eventually(() => first.socket.closed)
+  expect(held()).toBeGreaterThan(0)
+  second.close()
+  await eventually(() => held() === 0)
+})
+
+test('a message has at most 1,024 fragments', async () => {
+  await using edge = await open({})
+  const client = await upgraded(edge)
+  const fragments = Array.from({ length: 1_025 }, (_, n) => maskedFrame(n === 0 ? 2 : 0, ''))
+  client.socket.write(Buffer.concat(fragments))
+  expect(await client.closeCode()).toBe(1008)
+})
+
+test('a ping is a sign of life', async () => {
+  const time = new VirtualTime()
+  await using edge = await open({}, time)
+  const [pinging, silent] = [await upgraded(edge), await upgraded(edge)]
+  for (const text of ['first', 'second', 'third']) {
+    time.advance(40_000)
+    pinging.socket.write(maskedFrame(0x89, text))
+    await pinging.until(() => pinging.received.indexOf(text))
+  }
+  expect(await silent.closeCode()).toBe(1001)
 })
