@@ -159,6 +159,11 @@ export interface SubCommand {
    */
   readonly again?: boolean
   /**
+   * With `again`: no person has asked for this, so it does not bring back the other user of a chat either. Owners up to
+   * 0.3.4 know only `again`.
+   */
+  readonly attachOnly?: boolean
+  /**
    * The unique tags (`alias:…`) among `tags` that this topic holds, because the edge has claimed
    * them (Outcome.claims).
    */

@@ -95,7 +95,7 @@ function visited({ s, actor, env }: Turn, name: string): Found | CtrlPart {
 function inP2p(t: Turn, command: SubCommand): Found | CtrlPart | 'asks' {
   const { s, actor } = t
   const before = s.live ? s.members.subscribed(actor.uid) : undefined
-  const begun = beginP2p(t, command)
+  const begun = command.attachOnly === true ? undefined : beginP2p(t, command)
   if (begun === 'asks') return begun
   if (begun === undefined)
     return before === undefined ? replies.denied : { member: before, isNew: false }

@@ -121,6 +121,10 @@ export class Requests {
           this.#withClaims(from, request, command, place, m[7], done, until, doubt)
           return 'done'
         }
+        if (isNoMember(command, m)) {
+          this.#unanswered(from, request, place, 'denied', done)
+          return 'done'
+        }
         if (doubt && isUnknown(command, m)) {
           this.#unanswered(from, request, place, 'no-answer', done)
           return 'done'
@@ -299,6 +303,12 @@ function isUnknown({ kind }: Command, [, , , parts]: AnswerMessage): boolean {
   const first = parts[0]
   if (verbs[kind].repeat !== 'marked' || first?.kind !== 'ctrl') return false
   return first.code >= 300 && first.code !== 400 && first.code !== 413
+}
+
+/** Owners answer `again` of somebody who is not in with "unknown". If no attempt could change anything, that is a plain no. */
+function isNoMember(command: Command, [, , , [first]]: AnswerMessage): boolean {
+  const attachOnly = command.kind === 'sub' && command.attachOnly === true
+  return attachOnly && first?.kind === 'ctrl' && first.error === 'no-answer'
 }
 
 function searchOf(command: Command): GetQuery['data'] {

@@ -83,7 +83,7 @@ export class OwnChats {
       if (isPassing(code)) this.#later(chat, heard)
       else if (code >= 300) this.left(chat)
     }
-    this.#client.request('sub', { topic: chat }, answered, { cursor })
+    this.#client.request('sub', { topic: chat }, answered, { cursor, attachOnly: true })
   }
 
   /** The owner of the chat does not answer now. */

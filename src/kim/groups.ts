@@ -149,7 +149,7 @@ export class Groups {
     if (user === null || !topic.startsWith('grp')) {
       return failed(statuses.noDestination, 'there is no such account or group')
     }
-    if (user === this.#uid && joins) return kimResultOf(await this.#history.attach(topic), true)
+    if (user === this.#uid && joins) return kimResultOf(await this.#history.join(topic), true)
     if (!joins) this.#history.attached.delete(user === this.#uid ? topic : '')
     const { code } =
       user === this.#uid

@@ -22,6 +22,8 @@ const maxKnown = maxFound
 const maxContentsLength = 1_000_000
 /** A client that never had anything gets what came since then, ms. */
 const firstMs = 15 * 86_400_000
+/** The cursor of a stream that begins now. */
+const live = Number.MAX_SAFE_INTEGER
 
 /** What an index says of a message. Contents are fetched later. */
 export interface FoundMessage extends Pick<DataObject, 'topic' | 'seq' | 'ts'> {
@@ -105,11 +107,24 @@ export class KimHistory {
     }
   }
 
-  /** Attaches to a topic, and gives the code of the answer. `cursor`: the stream begins behind it; missing: it is live. */
-  async attach(topic: string, cursor = Number.MAX_SAFE_INTEGER): Promise<number> {
-    if (this.attached.has(topic)) return 200
+  /**
+   * Attaches to a topic in which the user is, and gives the code of the answer. `cursor`: the stream begins behind it;
+   * missing: it is live.
+   */
+  async attach(topic: string, cursor = live): Promise<number> {
+    return this.attached.has(topic) ? 200 : this.#begin(topic, cursor, true)
+  }
+
+  /** The same for what the user asks for: it makes them a member, and lifts their own block. */
+  async join(topic: string): Promise<number> {
+    // An `attach` that is under way may be refused.
+    const isIn = this.attached.has(topic) && ((await this.#entered.get(topic)) ?? 200) < 300
+    return isIn ? 200 : this.#begin(topic, live, false)
+  }
+
+  #begin(topic: string, cursor: number, attachOnly: boolean): Promise<number> {
     this.attached.add(topic)
-    const entered = this.#enter(topic, cursor).then(({ code, params }) => {
+    const entered = this.#enter(topic, cursor, attachOnly).then(({ code, params }) => {
       this.#begins.set(topic, Math.min(cursor, Number(params?.['seq'] ?? 0)))
       if (code >= 300) this.attached.delete(topic)
       return code
@@ -130,7 +145,7 @@ export class KimHistory {
     const begins = this.#begins.get(topic) ?? 0
     if (seq > begins) return
     this.#begins.set(topic, seq - 1)
-    const { code } = await this.#enter(topic, seq - 1)
+    const { code } = await this.#enter(topic, seq - 1, true)
     if (!isPassing(code)) return
     this.#begins.set(topic, begins)
     this.#again(topic, seq)
@@ -141,8 +156,10 @@ export class KimHistory {
     askAgain(this.#client, this.#services.timers, () => void this.missed(topic, seq))
   }
 
-  #enter(topic: string, cursor: number): Promise<CtrlObject> {
-    return new Promise((resolve) => this.#client.request('sub', { topic }, resolve, { cursor }))
+  #enter(topic: string, cursor: number, attachOnly: boolean): Promise<CtrlObject> {
+    return new Promise((resolve) =>
+      this.#client.request('sub', { topic }, resolve, { cursor, attachOnly }),
+    )
   }
 
   /**

@@ -217,7 +217,8 @@ export class KimClient implements Translator {
           : [statuses.noDestination, 'there is no such account or group, or you are no member']
       return this.#answer(header, answer, failed(status, text))
     }
-    const entered = topic === undefined ? 503 : ((await this.#history?.attach(topic)) ?? 503)
+    const how = header.command === 'chat.user.talk' ? 'join' : 'attach'
+    const entered = topic === undefined ? 503 : ((await this.#history?.[how](topic)) ?? 503)
     if (topic === undefined || entered >= 300) {
       return this.#answer(header, answer, kimResultOf(entered, false))
     }

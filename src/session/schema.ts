@@ -161,6 +161,8 @@ export interface ExtraBody {
   heartbeat?: Maybe<number>
   /** With `{sub}`: the last message that the client has. */
   cursor?: Maybe<number>
+  /** With `{sub}`: attach a member, and change nobody's membership or rights. */
+  attachOnly?: Maybe<boolean>
   /** With `{get data}`: only messages that contain these words. */
   search?: Maybe<string>
   /** With `{get data}`: only messages of this user. */
@@ -179,6 +181,7 @@ export const isExtra: Check = shape({
   notices: flag,
   heartbeat: count,
   cursor: count,
+  attachOnly: flag,
   search: text,
   from: text,
   time: text,

@@ -32,5 +32,8 @@ test('an owner that does not answer is asked again: what was missed comes withou
     time.advance(1_000)
     await new Promise((resolve) => setImmediate(resolve))
   }
-  expect(cursors).toEqual([{ cursor: 3 }, { cursor: 3 }])
+  expect(cursors).toEqual([
+    { cursor: 3, attachOnly: true },
+    { cursor: 3, attachOnly: true },
+  ])
 })

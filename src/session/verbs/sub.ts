@@ -31,7 +31,8 @@ export const sub: VerbHandler = {
     const create = 'create' in named ? named.create : undefined
     const open = 'open' in named ? named.open : undefined
     if (open !== undefined && !session.deps.options.openGroups) return refusal('topic-not-found')
-    const said = open === undefined ? body : { get: body.get }
+    const attachOnly = extra?.attachOnly === true && create === undefined && open === undefined
+    const said = open === undefined && !attachOnly ? body : { get: body.get }
     const command = commandOf(said, from.uid, create, session.knowsReactions)
     if (isRefusal(command)) return command
     const files = attachmentsOf(extra)
@@ -40,7 +41,8 @@ export const sub: VerbHandler = {
     if (topic === null) return refusal('no-id')
     const listed =
       create === undefined ? { ...command, ...optional('open', open) } : { ...command, ...files }
-    return session.request({ from, ...topic }, body, listed, extra?.cursor ?? undefined)
+    const marked = attachOnly ? { ...listed, again: true, attachOnly } : listed
+    return session.request({ from, ...topic }, body, marked, extra?.cursor ?? undefined)
   },
 }
 
