@@ -33,7 +33,13 @@ export const work = {
 } as const
 
 /** Requests up to so many bytes are not charged by size. */
-export const smallRequestBytes = 4_096
+const smallRequestBytes = 4_096
+
+/** What it costs to read a request of so many bytes, ms. */
+export function requestWork(bytes: number): number {
+  return work.request + (bytes > smallRequestBytes ? bytes * work.byteIn : 0)
+}
+
 /** Work that a user may cause at once, ms. Above: the user is in debt. */
 const allowanceMs = 100
 /** Work that each user may always cause, ms a second: a hundred small messages, and a little more. */

@@ -32,6 +32,7 @@ export class OwnChats {
 
   /** Looks for what was missed. */
   async catchUp(): Promise<void> {
+    await this.#client.paysForQuestions(1)
     const list = await this.#services.topics.ask(this.#uid, { kind: 'list' })
     if (list === undefined) return this.#again(() => void this.catchUp())
     if (!Array.isArray(list)) return
@@ -64,6 +65,7 @@ export class OwnChats {
     if (this.#firsts.has(chat)) return
     this.#firsts.set(chat, heard)
     const uid = this.#uid
+    await this.#client.paysForQuestions(1)
     const answer = await this.#services.topics.ask(p2pName(uid, chat as UserId), {
       kind: 'row',
       uid,

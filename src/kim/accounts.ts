@@ -4,6 +4,7 @@ import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { ProtocolServices } from '../session/client-protocol.ts'
 import { isRefusal } from '../session/refusal.ts'
+import type { TranslatedClient } from '../session/translated-client.ts'
 
 /** Names that are remembered, and how long, ms: a user may take another login name. */
 const maxNames = 16_384
@@ -30,10 +31,16 @@ export class KimAccounts {
     return name
   }
 
-  /** The names of all of them. */
-  async namesOf(users: Iterable<UserId>): Promise<ReadonlyMap<UserId, string>> {
+  /** The names of all of them. `client` pays for those that are not remembered. */
+  async namesOf(
+    users: Iterable<UserId>,
+    client: TranslatedClient,
+  ): Promise<ReadonlyMap<UserId, string>> {
     return new Map(
-      await askEach(new Set(users), async (uid) => [uid, await this.nameOf(uid)] as const),
+      await askEach(new Set(users), async (uid) => {
+        if (!this.#names.has(uid)) await client.paysForQuestions(1)
+        return [uid, await this.nameOf(uid)] as const
+      }),
     )
   }
 

@@ -56,6 +56,7 @@ export class Groups {
   async own(groupId: string): Promise<TopicName | null | undefined> {
     const topic = groupId.startsWith('grp') ? parseTopicName(groupId) : null
     if (topic === null) return null
+    await this.#client.paysForQuestions(1)
     const answer = await this.#deps.topics.ask(topic, { kind: 'row', uid: this.#uid })
     if (answer === undefined || answer === null) return answer
     const { acs, chan, visits } = answer as MeRow
@@ -93,6 +94,7 @@ export class Groups {
     let areFound = true
     const users = await askEach(new Set(accounts), async (account) => {
       if (!areFound) return []
+      await this.#client.paysForQuestions(1)
       const user = await this.#deps.accounts.userOf(account)
       if (!user) areFound = false
       return [user]
@@ -130,6 +132,7 @@ export class Groups {
     uid: UserId,
   ): Promise<{ account: string; alias: string; avatar: string; joinTime: bigint }> {
     const { topics, accounts } = this.#deps
+    await this.#client.paysForQuestions(3)
     const [card, row, account] = await Promise.all([
       topics.ask(uid, { kind: 'card' }) as Promise<UserCard | null | undefined>,
       topics.ask(topic, { kind: 'row', uid }) as Promise<MeRow | null | undefined>,
@@ -167,7 +170,7 @@ export class Groups {
     if (!name || (await this.#history.attach(topic)) >= 300) return
     const facts = (await this.#deps.topics.ask(name, asMembersSee)) as TopicFacts | null | undefined
     if (!facts) return
-    const names = await this.#deps.accounts.namesOf(facts.members)
+    const names = await this.#deps.accounts.namesOf(facts.members, this.#client)
     const body = encodeBody(bodies.groupMade, { groupId: topic, members: [...names.values()] })
     this.#client.send(
       writePacket({ command: 'chat.group.create', flag: flags.push, dest: topic }, body),

@@ -168,6 +168,7 @@ export class KimHistory {
    */
   async later(id: bigint): Promise<FoundMessage[] | undefined> {
     const uid = this.#uid
+    await this.#client.paysForQuestions(1)
     const list = await this.#services.topics.ask(uid, { kind: 'list' })
     if (!Array.isArray(list)) return undefined
     const topics = (list as TopicName[]).filter((topic) => ['p2p', 'grp'].includes(kindOf(topic)))
@@ -176,6 +177,7 @@ export class KimHistory {
     let found: FoundMessage[] = []
     for (let at = 0; at < topics.length; at += rowsAtOnce) {
       const some = topics.slice(at, at + rowsAtOnce)
+      await this.#client.paysForQuestions(some.length)
       const rows = await Promise.all(some.map((topic) => this.#services.topics.ask(topic, ask)))
       for (const [i, answer] of rows.entries()) {
         if (answer === undefined) return undefined

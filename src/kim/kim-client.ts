@@ -13,7 +13,7 @@ import { KimHistory } from './history.ts'
 import type { FoundMessage } from './history.ts'
 import { messageIdOf, sendTimeOf } from './message-id.ts'
 import { ConversionPace } from './conversion-pace.ts'
-import { flags, pong, readPacket, statuses, writePacket } from './packets.ts'
+import { flags, maxLoginBytes, pong, readPacket, statuses, writePacket } from './packets.ts'
 import type { Header } from './packets.ts'
 import { failed, kimResultOf, loginStatusOf } from './results.ts'
 import type { KimClientDeps, KimResult } from './results.ts'
@@ -76,17 +76,18 @@ export class KimClient implements Translator {
     const { header, body } = packet
     const answer = this.#client.owe(bytes.length)
     if (this.#state === 'new') return this.#logIn(header, body, answer)
-    const { maxPacketBytes } = this.#deps
-    if (bytes.length > maxPacketBytes) {
-      const text = `a packet has at most ${maxPacketBytes} bytes`
-      return this.#answer(header, answer, failed(statuses.malformed, text))
-    }
     this.#line = this.#line
-      .then(() => this.#serve(header, body, answer))
+      .then(() => this.#serve(header, body, bytes.length, answer))
       .catch(() => this.#answer(header, answer, failed(statuses.failed, 'the server failed')))
   }
 
-  async #serve(header: Header, body: Buffer, answer: ClientAnswer): Promise<void> {
+  async #serve(header: Header, body: Buffer, size: number, answer: ClientAnswer): Promise<void> {
+    await this.#client.paysForRequest(size)
+    const { maxPacketBytes } = this.#deps
+    if (size > maxPacketBytes) {
+      const text = `a packet has at most ${maxPacketBytes} bytes`
+      return this.#answer(header, answer, failed(statuses.malformed, text))
+    }
     const { command } = header
     if (command === 'chat.user.talk' || command === 'chat.group.talk') {
       return this.#talk(header, body, answer)
@@ -151,7 +152,7 @@ export class KimClient implements Translator {
       this.#client.refuse(text)
     }
     if (header.command !== 'login.signin') return refuse(statuses.wrongCommand, 'log in first')
-    const read = decodeBody(bodies.login, body)
+    const read = body.length > maxLoginBytes ? null : decodeBody(bodies.login, body)
     if (read === null) return refuse(statuses.malformed, 'the body cannot be read')
     // What the client sends without waiting for the answer comes after it.
     this.#line = this.#enter(read.token).then(
@@ -173,6 +174,7 @@ export class KimClient implements Translator {
   /** Gives the status of the answer. */
   async #enter(token: string): Promise<number> {
     const { tokens, vouching, topics, clock } = this.#deps
+    await this.#client.paysForRequest(token.length)
     const account = await accountIn(token, tokens, new Date(clock.now()))
     if (account === null) return statuses.unauthorized
     const vouched = await vouching.forLogin(account, tokens.makesAccounts === true)
@@ -297,7 +299,8 @@ export class KimClient implements Translator {
     const page = this.#rest.slice(0, maxIndexes)
     this.#rest = this.#rest.slice(maxIndexes)
     this.#lastOfPage = page.at(-1)?.id ?? 0n
-    const names = await this.#deps.accounts.namesOf(page.map(({ from }) => from as UserId))
+    const senders = page.map(({ from }) => from as UserId)
+    const names = await this.#deps.accounts.namesOf(senders, this.#client)
     const indexes = page.map(({ id, topic, from, ts }) => ({
       messageId: id,
       direction: 0,
@@ -370,6 +373,7 @@ export class KimClient implements Translator {
     history.note(data)
     this.#backlog.add(message)
     this.#pushes = this.#pushes.then(async () => {
+      if (!this.#client.isOpen) return
       const isGroup = !topic.startsWith('usr')
       const sender = await this.#deps.accounts.nameOf(from as UserId)
       await this.#pace.before(data)

@@ -6,6 +6,9 @@ import type { BodyOf } from './bodies.ts'
 const basicMagic = 0xc315a765
 const logicMagic = 0xc311a365
 const pingCode = 1
+/** A header is read before anybody pays for it, and so is the body of a login. Above: not read, and closed. */
+const maxHeaderBytes = 4_096
+export const maxLoginBytes = 16_384
 
 export type Header = BodyOf<typeof header>
 
@@ -29,7 +32,7 @@ export const statuses = {
   notImplemented: 301,
 } as const
 
-/** Null if the bytes are not exactly one packet. */
+/** Null if the bytes are not exactly one packet, or its header is too long. */
 export function readPacket(bytes: Buffer): Packet | null {
   if (bytes.length < 8) return null
   const magic = bytes.readUInt32BE(0)
@@ -40,6 +43,7 @@ export function readPacket(bytes: Buffer): Packet | null {
   const headerEnd = 8 + bytes.readUInt32BE(4)
   if (magic !== logicMagic || bytes.length < headerEnd + 4) return null
   if (bytes.length !== headerEnd + 4 + bytes.readUInt32BE(headerEnd)) return null
+  if (headerEnd > 8 + maxHeaderBytes) return null
   const read = decodeBody(header, bytes.subarray(8, headerEnd))
   if (read === null) return null
   return { kind: 'logic', header: read, body: bytes.subarray(headerEnd + 4) }

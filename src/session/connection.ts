@@ -42,6 +42,8 @@ export interface ClientConnection {
 
 /** What a connection reports to its session. None of these may throw. */
 export interface ConnectionListener {
+  /** Who pays for the work: the user; before the login, the address. */
+  readonly payer: string
   /** A complete message. `payload` is valid only during this call. */
   heardMessage(payload: Buffer, codec: ClientCodec): void
   /** A message above the bound came and was dropped. `request`: as much of it as was readable. */

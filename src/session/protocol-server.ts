@@ -167,7 +167,12 @@ export class ProtocolServer implements ConnectionServer {
     network.on('error', () => {}) // `close` follows
     this.#open.add(network)
     network.on('close', () => this.#open.delete(network))
-    const client = new TranslatedClient(carrier, flusher, (it) => protocol.translator(it, services))
+    const client = new TranslatedClient(
+      carrier,
+      flusher,
+      (it) => protocol.translator(it, services),
+      services.topics.debts,
+    )
     const sid = this.#deps.begin(client, address)
     if (sid === null) {
       network.destroy()

@@ -3,7 +3,7 @@ import type { ClientCodec } from '../wire/client-codec.ts'
 import type { ClientConnection } from './connection.ts'
 import type { SessionDeps } from './session-deps.ts'
 import { WaitingMessages } from './waiting-messages.ts'
-import { smallRequestBytes, work } from '../edge/work-debts.ts'
+import { requestWork } from '../edge/work-debts.ts'
 
 /** Read again when no more than this many requests are open or waiting. */
 const resumeBelow = limits.maxOutstandingPerSession / 2
@@ -116,9 +116,7 @@ export class RequestQueue {
   #run(payload: Buffer, codec: ClientCodec): void {
     const { length } = payload
     this.#bytes = length
-    const isLarge = length > smallRequestBytes
-    const ms = work.request + (isLarge ? length * work.byteIn : 0)
-    this.#deps.topics.debts.charge(this.#owner.payer, ms)
+    this.#deps.topics.debts.charge(this.#owner.payer, requestWork(length))
     this.#owner.run(payload, codec)
     this.#bytes = 0
   }

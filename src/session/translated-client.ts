@@ -1,6 +1,8 @@
 import type { Timers } from '../ports.ts'
 import { frameWhole } from '../wire/client-frames.ts'
 import type { Encoding } from '../edge/server-message.ts'
+import { requestWork, work } from '../edge/work-debts.ts'
+import type { WorkDebts } from '../edge/work-debts.ts'
 import type { CtrlObject, ParsedMessage, SessionMessage, Translator } from './client-protocol.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import { SendQueue } from './send-queue.ts'
@@ -51,6 +53,7 @@ export class TranslatedClient implements ClientConnection {
   sid = ''
   readonly #carrier: Carrier
   readonly #queue: SendQueue
+  readonly #debts: Pick<WorkDebts, 'charge' | 'paid'>
   readonly #translator: Translator
   readonly #waiting = new Map<string, (ctrl: CtrlObject) => void>()
   /** Answers in the order of the requests. */
@@ -66,7 +69,9 @@ export class TranslatedClient implements ClientConnection {
     carrier: Carrier,
     flusher: TurnFlusher,
     translatorOf: (client: TranslatedClient) => Translator,
+    debts: Pick<WorkDebts, 'charge' | 'paid'>,
   ) {
+    this.#debts = debts
     this.#carrier = carrier
     this.#queue = new SendQueue(carrier.outlet, flusher, () => this.listener?.eased())
     this.#translator = translatorOf(this)
@@ -136,6 +141,27 @@ export class TranslatedClient implements ClientConnection {
   /** The same for whoever waits for the answer. It never comes if the client goes. */
   ask(verb: string, body: { readonly [field: string]: unknown }): Promise<CtrlObject> {
     return new Promise((resolve) => this.request(verb, body, resolve))
+  }
+
+  /**
+   * Wait for this before questions that do not go through the session (edge/work-debts.ts). It resolves when the user may
+   * cause more, and never if the client goes: so the work ends with the connection.
+   */
+  paysForQuestions(count: number): Promise<void> {
+    return this.#charge(count * work.question)
+  }
+
+  /** The same before the translator reads a request of so many bytes. */
+  paysForRequest(bytes: number): Promise<void> {
+    return this.#charge(requestWork(bytes))
+  }
+
+  async #charge(ms: number): Promise<void> {
+    const payer = this.listener?.payer ?? ''
+    // First, so that the user's other connections wait for it.
+    if (this.#isOpen) this.#debts.charge(payer, ms)
+    await this.#debts.paid(payer)
+    if (!this.#isOpen) await new Promise(() => {})
   }
 
   /** A request of the client has come, with so many bytes. Call the result once, now or later. */

@@ -16,6 +16,7 @@ test('an owner that does not answer is asked again: what was missed comes withou
   const codes = [503, 200]
   const cursors: unknown[] = []
   const client = {
+    paysForQuestions: async () => {},
     isOpen: true,
     request: (_verb: string, _body: object, answered: (ctrl: object) => void, extra: object) => {
       cursors.push(extra)

@@ -17,6 +17,7 @@ test('a member whose invitation got no answer is invited again', async () => {
   const time = new VirtualTime()
   const invited: string[] = []
   const client = {
+    paysForQuestions: async () => {},
     isOpen: true,
     async ask(verb: string, { sub }: { sub?: { user: string } }) {
       if (verb === 'sub') return { code: 200, topic: 'grpLunch' }
@@ -51,7 +52,8 @@ test('thousands of members that do not exist are not all looked for', async () =
     return null
   }
   const deps = { accounts: { userOf } } as unknown as KimClientDeps
-  const groups = new Groups({} as TranslatedClient, deps, {} as KimHistory, userIdFromHalves(1, 1))
+  const client = { paysForQuestions: async () => {} } as unknown as TranslatedClient
+  const groups = new Groups(client, deps, {} as KimHistory, userIdFromHalves(1, 1))
   const members = Array.from({ length: 20_000 }, (_, n) => String(n))
   const made = await groups.carryOut('chat.group.create', encodeBody(bodies.newGroup, { members }))
   expect([made?.status, asked]).toEqual([100, 16])

@@ -10,6 +10,7 @@ function session() {
   const cursors: number[] = []
   const answers: ((seq: number) => void)[] = []
   const client = {
+    paysForQuestions: async () => {},
     request: (
       _verb: string,
       _body: object,
@@ -50,6 +51,7 @@ test('a message whose topic does not answer is asked for again, also after a lat
   const cursors: number[] = []
   const codes = [503, 200, 504, 200]
   const client = {
+    paysForQuestions: async () => {},
     isOpen: true,
     request: (_verb: string, _body: object, answered: (ctrl: object) => void, extra: object) => {
       cursors.push((extra as { cursor: number }).cursor)
@@ -70,6 +72,7 @@ test('a message whose topic does not answer is asked for again, also after a lat
 test('an index asks for what is there, and not for a million messages that were deleted', async () => {
   let asked = 0
   const client = {
+    paysForQuestions: async () => {},
     request: (verb: string, _body: object, answered: (ctrl: object) => void) => {
       if (verb === 'get') asked++
       answered({ code: 200, params: { seq: 1_000_000 } })
@@ -97,6 +100,7 @@ test.for([
   'an index whose messages are answered with %i has %s entries',
   async ([code, length]) => {
     const client = {
+      paysForQuestions: async () => {},
       request: (verb: string, _body: object, answered: (ctrl: object) => void) =>
         answered({ code: verb === 'get' ? code : 200, params: { seq: 2 } }),
     } as unknown as TranslatedClient
@@ -117,6 +121,7 @@ test.for([
 test('each acknowledgement marks its message, also when more have come than are remembered', () => {
   const marks: number[] = []
   const client = {
+    paysForQuestions: async () => {},
     request: (_verb: string, { seq }: { seq: number }) => marks.push(seq),
   } as unknown as TranslatedClient
   const history = new KimHistory(client, {} as ProtocolServices, 'usrAAAAAAAAAAB' as UserId)
@@ -132,6 +137,7 @@ test('a message that comes while the session fails to attach is fetched', async 
   const cursors: number[] = []
   const codes = [503, 200]
   const client = {
+    paysForQuestions: async () => {},
     request: (_verb: string, _body: object, answered: (ctrl: object) => void, extra: object) => {
       cursors.push((extra as { cursor: number }).cursor)
       answered({ code: codes.shift() })
@@ -145,6 +151,7 @@ test('a message that comes while the session fails to attach is fetched', async 
 test.for(['sub', 'get'])("an index waits if a {%s} is above the user's rate", async (limited) => {
   let refusals = 1
   const client = {
+    paysForQuestions: async () => {},
     isOpen: true,
     request: (verb: string, _body: object, answered: (ctrl: object) => void) => {
       if (verb === limited && refusals-- > 0) return answered({ code: 429 })
@@ -180,6 +187,7 @@ test('contents are converted once each, and some at a time', async () => {
     },
   }))
   const client = {
+    paysForQuestions: async () => {},
     request: (_verb: string, _body: object, answered: (ctrl: object) => void) => {
       for (const data of messages) history.takes(data)
       answered({ code: 200 })

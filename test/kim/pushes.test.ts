@@ -18,6 +18,8 @@ async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
   const answers: Buffer[] = []
   const lease = { isSure: true }
   const client = {
+    paysForRequest: async () => {},
+    paysForQuestions: async () => {},
     sid: 's1',
     isOpen: true,
     owe: () => (bytes: Buffer) => answers.push(bytes),

@@ -23,7 +23,8 @@ function client() {
     memory: { add: () => true, take: () => true, bytes: 0, maxBytes: 1e9 },
     plan: () => void state.sent++,
   } as unknown as TurnFlusher
-  const it = new TranslatedClient(carrier, flusher, () => ({}) as Translator)
+  const debts = { charge() {}, paid: () => undefined }
+  const it = new TranslatedClient(carrier, flusher, () => ({}) as Translator, debts)
   return { it, state, outlet }
 }
 
