@@ -44,9 +44,13 @@ export function livePushOf(
   return { op, text: body.toString(isText ? 'utf8' : 'base64'), base64: !isText }
 }
 
-/** Null: this is for other clients. */
-export function pushIn({ what, event, payload }: InfoObject): { op: number; body: Buffer } | null {
-  if (what !== 'data' || event !== pushEvent) return null
+/**
+ * Null: this is for other clients. Members can send the same as a `{note}`, but that always says who they are: readers of a
+ * channel, who are told no senders, get no notes (edge/fan-out.ts).
+ */
+export function pushIn(info: InfoObject): { op: number; body: Buffer } | null {
+  const { from, what, event, payload } = info
+  if (from !== undefined || what !== 'data' || event !== pushEvent) return null
   const { op, text, base64 } = (payload ?? {}) as Partial<ReturnType<typeof livePushOf>>
   if (!isInt32(op) || typeof text !== 'string') return null
   return { op, body: Buffer.from(text, base64 === true ? 'base64' : 'utf8') }

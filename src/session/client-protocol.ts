@@ -132,6 +132,7 @@ export interface CtrlObject {
 }
 
 export interface InfoObject {
+  readonly from?: string
   readonly what: string
   readonly event?: string
   readonly payload?: unknown

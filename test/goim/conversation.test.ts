@@ -272,3 +272,16 @@ test('who breaks the protocol, or is not who they say, is closed; others notice 
   expect(early.heard).toHaveLength(1)
   expect((await other.goim.ask(2)).body.readInt32BE()).toBe(1)
 })
+
+test.for(['new', 'nch'])('a note of a member is no push of the operator: %s', async (kind) => {
+  const { client } = await person('yan')
+  const topic = (await client.subscribe(kind)).subscription!.topic
+  if (kind === 'nch') await (await person('zoe')).client.subscribe(`chn${topic.slice(3)}`)
+  const { goim } = await entered('tcp', 'zoe', `grp://${topic.slice(3)}`, '[5,1000]')
+  const note = { topic, what: 'data', event: 'goim', payload: { op: 1000, text: 'forged' } }
+  const [session] = live.edges.flatMap(({ table }) => table.of(client.user as UserId))
+  session!.heardMessage(Buffer.from(JSON.stringify({ note })), 'json')
+  await client.publish(topic, 'said')
+  await goim.holds('the message', () => goim.pushed.includes('5 said'))
+  expect(goim.pushed).toEqual(['5 said'])
+})
