@@ -20,13 +20,22 @@
   /** How many connections the app has begun. */
   let begun = 0
 
+  /** Others may write anything. Null: it is no address. @param {string | URL} address @param {string} [base] */
+  const resolved = (address, base = location.href) => {
+    try {
+      return new URL(address, base)
+    } catch {
+      return null
+    }
+  }
+
   /**
    * Where a request of the app goes. Null: not to a node.
    * @param {string | URL} address
    */
   const leadTo = (address) => {
-    const to = new URL(address, location.href)
-    if (to.host !== here || !to.pathname.startsWith('/v0/')) return null
+    const to = resolved(address)
+    if (to === null || to.host !== here || !to.pathname.startsWith('/v0/')) return null
     to.host = node
     to.pathname = folder + to.pathname.slice(1)
     return to
@@ -118,7 +127,8 @@
    * @param {string} address
    */
   const sourceFor = (address) => {
-    const to = new URL(address, location.href)
+    const to = resolved(address)
+    if (to === null) return address // the browser shows a broken picture
     const led = leadTo(to)
     if (led !== null) return led.href
     if (to.host !== here || !to.pathname.startsWith(folder)) return address

@@ -228,3 +228,11 @@ test('a laptop that has slept connects again at once', () => {
   connect()
   expect(went.at(-1)).toMatch('ws://b:2/')
 })
+
+test('what is no address is left to the browser', () => {
+  const { went, asked, fetch, show, load } = page('http://a:1/', ['b:2'])
+  show('http://')
+  fetch('http://')
+  void load('http://')
+  expect([...went, ...asked]).toEqual(Array(3).fill('http://'))
+})
