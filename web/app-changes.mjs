@@ -80,6 +80,21 @@ const refusalChanges = [
   ['d(new h(e.ctrl.text,', 'd(new h(flotilla.explain(e.ctrl),'],
 ]
 
+/** The login token goes only to files of this cluster, as `connect.js` names them: `[of the SDK, ours]`. */
+const tokenChanges = [
+  [
+    'if(l(e)){const t="scheme://host/",s=new URL(e,t);',
+    'if(l(e)&&flotilla.fileAt(e)){const s=new URL(flotilla.fileAt(e));',
+  ],
+  ['e=s.toString().substring(t.length-1)', 'e=s.href'],
+  // A download has the token in a header.
+  [
+    "if(!l(e))return void(n&&n(`The URL '${e}' must be relative, not absolute`));",
+    'if(!(e=flotilla.fileAt(e)))return Promise.reject(new Error("it is not on this server"));',
+  ],
+  ['t.toString().substring(window.location.origin.length)', 't.href'],
+]
+
 /** What comes from the server passes `shapes.js`: `[of the SDK, ours]`. */
 const shapeChange = ['let t=JSON.parse(e,c);t?(', 'let t=flotilla.inShape(JSON.parse(e,c));t?(']
 
@@ -267,6 +282,7 @@ export function changedScript(file, original, version) {
       ...refusalChanges,
       ...reactionChanges,
       ...onceChanges,
+      ...tokenChanges,
       shapeChange,
       goneChange,
       patienceChange,

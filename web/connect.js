@@ -41,6 +41,18 @@
     return to
   }
 
+  /**
+   * The whole address of a file of this cluster: the SDK adds the login token to no other. Of what somebody wrote it has
+   * only the name of the file. Null: it is no such file. @param {string} address
+   */
+  const fileAt = (address) => {
+    const to = resolved(address, location.origin)
+    if (to === null || to.origin !== location.origin) return null
+    const [, above, file] = to.pathname.match(/^(.*\/)(v0\/file\/s\/[\w-][\w.+-]*)$/) ?? []
+    return above === '/' || above === folder ? location.origin + folder + file : null
+  }
+  Object.assign(cluster, { fileAt })
+
   /** The next node takes over. It is asked which ones are the best now, before the app connects again. */
   const moveOn = async () => {
     node = nodes[(nodes.indexOf(node) + 1) % nodes.length] ?? here

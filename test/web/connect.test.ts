@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { root } from '../tidy-scan.ts'
+import { pageClient } from './page-sdk.ts'
 
 /**
  * The page's script in a page at `href`. `went`: where the app's requests have gone. `best`: what nodes answer when
@@ -104,6 +105,7 @@ function page(
   return {
     went,
     asked,
+    flotilla: window.flotilla,
     /** The connection breaks. */
     close: () => sockets.pop()?.breaks(),
     /** The device sleeps, ms. */
@@ -236,3 +238,39 @@ test('what is no address is left to the browser', () => {
   void load('http://')
   expect([...went, ...asked]).toEqual(Array(3).fill('http://'))
 })
+
+/** The SDK of somebody who is logged in at `href`. `opened`: what it has begun to download. */
+function loggedIn(href: string) {
+  const opened: string[] = []
+  class Request {
+    open = (_method: string, url: string) => void opened.push(url)
+    setRequestHeader = () => undefined
+    send = () => undefined
+  }
+  const { flotilla } = page(href, [])
+  const window = { location: new URL(href) }
+  const tinode = pageClient({ flotilla, URL, window, XMLHttpRequest: Request }, Request)
+  tinode.setAuthToken({ token: 't', expires: new Date(Date.now() + 3_600_000) })
+  return { tinode, opened }
+}
+
+test.for([
+  ['http://a:1/', '/v0/file/s/x.png'],
+  ['http://a:1/chat/', '/v0/file/s/x.png'],
+  ['http://a:1/chat/', '/chat/v0/file/s/x.png'],
+] as const)('at %s the login token goes to the file %s', ([href, address]) => {
+  const { tinode, opened } = loggedIn(href)
+  expect(tinode.authorizeURL(address)).toBe(`${href}v0/file/s/x.png?apikey=k&auth=token&secret=t`)
+  void tinode.getLargeFileHelper().download(address)
+  expect(opened).toEqual([`${href}v0/file/s/x.png?asatt=1`])
+})
+
+test.for(['img/logo.png', '/v0/file/u/', '/wiki/v0/file/s/x', 'http://b:2/v0/file/s/x'])(
+  'the login token does not go to %s',
+  async (address) => {
+    const { tinode, opened } = loggedIn('http://a:1/chat/')
+    expect(tinode.authorizeURL(address)).toBe(address)
+    await expect(tinode.getLargeFileHelper().download(address)).rejects.toThrow('this server')
+    expect(opened).toEqual([])
+  },
+)

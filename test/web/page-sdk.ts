@@ -14,3 +14,16 @@ export function pageSdk<T>(globals: object = {}): T {
   runInNewContext(script, page)
   return page.tinode!
 }
+
+/** A client of that SDK, without a server and without a store. `request`: its `XMLHttpRequest`. */
+export function pageClient(globals: object = {}, request: unknown = class {}): any {
+  const { Tinode } = pageSdk<any>({
+    setTimeout: () => {},
+    clearTimeout: () => {},
+    console,
+    indexedDB: { deleteDatabase: () => ({}) },
+    ...globals,
+  })
+  Tinode.setNetworkProviders(class {}, request)
+  return new Tinode({ appName: 'test', host: 'h', apiKey: 'k', transport: 'ws' })
+}
