@@ -96,7 +96,17 @@ const tokenChanges = [
 ]
 
 /** What comes from the server passes `shapes.js`: `[of the SDK, ours]`. */
-const shapeChange = ['let t=JSON.parse(e,c);t?(', 'let t=flotilla.inShape(JSON.parse(e,c));t?(']
+const shapeChanges = [
+  ['let t=JSON.parse(e,c);t?(', 'let t=flotilla.inShape(JSON.parse(e,c));t?('],
+  // So do the chats and users that an earlier page has stored on the device.
+  [
+    'e.target.result.forEach(e=>{t.call(s,e)}),i(e.target.result)}}):disabled',
+    'e.target.result.forEach(e=>{flotilla.inShape({meta:{desc:e,aux:e._aux}}),t.call(s,e)}),i(e.target.result)}}):disabled',
+  ],
+]
+
+/** The SDK merged descriptions into what a value inherits, which the whole page shares: `[of the SDK, ours]`. */
+const mergeChange = ['e[s]=u(e[s],t[s])', 'e[s]=u(Object.hasOwn(e,s)?e[s]:void 0,t[s])']
 
 /** What the app's SDK lacks for `reactions.js`: `[of the SDK, ours]`. */
 const reactionChanges = [
@@ -283,7 +293,8 @@ export function changedScript(file, original, version) {
       ...reactionChanges,
       ...onceChanges,
       ...tokenChanges,
-      shapeChange,
+      ...shapeChanges,
+      mergeChange,
       goneChange,
       patienceChange,
       returnSoonChange,

@@ -9,8 +9,17 @@
       if (of?.[name] !== undefined && typeof of[name] !== 'string') delete of[name]
   }
 
-  /** Changes what has come from the server, and returns it. @param {any} message */
+  /** A field must not have the name of something that all objects inherit, however deep it lies. @param {any} value */
+  const dropInherited = (value) => {
+    if (typeof value !== 'object' || value === null) return
+    for (const name of Object.keys(value))
+      if (name in Object.prototype) delete value[name]
+      else dropInherited(value[name])
+  }
+
+  /** Changes what has come from the server or was stored on the device, and returns it. @param {any} message */
   const inShape = (message) => {
+    dropInherited(message)
     const { desc, sub, aux } = message?.meta ?? {}
     for (const it of [desc, ...(sub ?? [])]) {
       keepTexts(it?.public, ['fn', 'note'])

@@ -1,17 +1,10 @@
 import { expect, test } from 'vitest'
 import { pagePart } from './page-part.ts'
-import { pageSdk } from './page-sdk.ts'
+import { pageClient } from './page-sdk.ts'
 
 /** What the SDK of the page makes of a `{meta}` from the server. */
 function heard(meta: object): unknown {
-  const { Tinode } = pageSdk<any>({
-    setTimeout: () => {},
-    console,
-    flotilla: pagePart('shapes.js'),
-    indexedDB: { deleteDatabase: () => ({}) },
-  })
-  Tinode.setNetworkProviders(class {}, class {})
-  const tinode = new Tinode({ appName: 'test', host: 'h', apiKey: 'k', transport: 'ws' })
+  const tinode = pageClient({ flotilla: pagePart('shapes.js') })
   let got: unknown
   tinode.onMessage = (message: { meta: unknown }) => (got = message.meta)
   tinode._connection.onMessage(JSON.stringify({ meta }))
@@ -32,4 +25,40 @@ test('what has its shape stays', () => {
   const card = { fn: 'Ann', note: '␡', photo: { type: 'png', ref: '/a.png' }, own: [1] }
   const meta = { desc: { public: 'a query' }, sub: [{ public: card }, {}], aux: { pins: [3] } }
   expect(heard(meta)).toEqual(meta)
+})
+
+test('no field is named like something that all objects inherit', () => {
+  const [odd, left] = [{ own: [{ isPrototypeOf: 1, a: 2 }] }, { own: [{ a: 2 }] }]
+  const meta = (it: object) => ({ desc: { public: it }, sub: [{ trusted: it }], aux: it })
+  expect(heard(meta(odd))).toEqual(meta(left))
+})
+
+test('a description changes nothing that is inherited', () => {
+  const shared = { colours: { sky: 'blue' } }
+  const chat = pageClient().getTopic('grpA')
+  chat._aux = Object.assign(Object.create(shared), { sizes: { a: 1 } })
+  chat._processMetaAux({ colours: { sky: 'grey' }, sizes: { b: 2 } })
+  expect(shared).toEqual({ colours: { sky: 'blue' } })
+  expect({ ...chat._aux }).toEqual({ colours: { sky: 'grey' }, sizes: { a: 1, b: 2 } })
+})
+
+/** The SDK's store on a device that has this one record. */
+function storeWith(record: object) {
+  const { _db: store } = pageClient({
+    flotilla: pagePart('shapes.js'),
+    IDBKeyRange: { only: () => {}, bound: () => {} },
+  })
+  const finds = (result: object) => () => ({
+    set onsuccess(found: (event: object) => void) {
+      found({ target: { result: structuredClone(result) } })
+    },
+  })
+  const table = { getAll: finds([record]), openCursor: finds({ value: record }) }
+  return Object.assign(store, { db: { transaction: () => ({ objectStore: () => table }) } })
+}
+
+test.for(['mapTopics', 'mapUsers'])('what %s reads on the device is put in shape', async (read) => {
+  const got: unknown[] = []
+  await storeWith({ public: { fn: 'Ann', isPrototypeOf: 1 } })[read]((it: unknown) => got.push(it))
+  expect(got).toEqual([{ public: { fn: 'Ann' } }])
 })
