@@ -98,10 +98,17 @@ const tokenChanges = [
 /** What comes from the server passes `shapes.js`: `[of the SDK, ours]`. */
 const shapeChanges = [
   ['let t=JSON.parse(e,c);t?(', 'let t=flotilla.inShape(JSON.parse(e,c));t?('],
-  // So do the chats and users that an earlier page has stored on the device.
+  // One field that the SDK failed to read took the whole answer with it, also a list of chats.
+  ['return new n(t);return t}', 'try{return new n(t)}catch{return}return t}'],
+  // Chats, users and messages that an earlier page has stored on the device pass it, too.
   [
     'e.target.result.forEach(e=>{t.call(s,e)}),i(e.target.result)}}):disabled',
     'e.target.result.forEach(e=>{flotilla.inShape({meta:{desc:e,aux:e._aux}}),t.call(s,e)}),i(e.target.result)}}):disabled',
+  ],
+  ['r=r.concat(t)', 'r=r.concat(t.map(data=>flotilla.inShape({data}).data))'],
+  [
+    's.call(i,t.value),r.push(t.value)',
+    's.call(i,t.value),r.push(flotilla.inShape({data:t.value}).data)',
   ],
 ]
 
@@ -222,6 +229,12 @@ const pollChanges = [
   ]),
 ]
 
+/** `unreadable.js` stands around all that a message shows, with its poll and its attachments: `[of the app, ours]`. */
+const unreadableChange = [
+  '[flotilla.pollContent(this.props)??l,d]',
+  'flotilla.guarded(flotilla.pollContent(this.props)??l,d)',
+]
+
 /**
  * If a call ends before the browser has opened microphone and camera, the app would leave them on until the page is closed:
  * `[of the app, ours]`.
@@ -281,7 +294,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, ...scrollChange)
     text = replaced(text, ...typingChange, 2)
     text = replaced(text, belowMessage, `flotilla.reactions(this.props),${belowMessage}`)
-    for (const [old, by] of pollChanges) text = replaced(text, old, by)
+    for (const [old, by] of [...pollChanges, unreadableChange]) text = replaced(text, old, by)
   }
   if (text.includes(callChanges[0][0]) && !text.includes('jsxDEV'))
     for (const [old, by] of callChanges) text = replaced(text, old, by)

@@ -154,6 +154,7 @@ function collectPage(version) {
     'sign-in.js',
     'spoken.js',
     'timers.js',
+    'unreadable.js',
     'uploads.js',
   ])
     write(`umd/${file}`, text(file))

@@ -24,7 +24,7 @@
     heard.add(connection)
     const { onMessage, onDisconnect } = connection
     connection.onMessage = (/** @type {string} */ text) => {
-      const { data, ctrl } = question !== null && text ? JSON.parse(text) : {}
+      const { data, ctrl } = question !== null && text ? flotilla.inShape(JSON.parse(text)) : {}
       if (data && ['me', data.topic].includes(question?.topic)) question?.held.push([data, text])
       else if (ctrl && ctrl.id === question?.id) question?.end(ctrl)
       else onMessage(text)

@@ -1,13 +1,19 @@
 // @ts-check
-// People may describe themselves and their chats with any JSON. The app and our scripts take a name for a text and pins for a
-// list, and the app draws nothing any more once it has failed. So what has another shape is left out before the SDK sees it.
+// People may write any JSON in messages, and about themselves and their chats. The app and our scripts take a name for a text
+// and pins for a list, and the app draws nothing any more once it has failed. So what has another shape is left out before the
+// SDK sees it.
 ;(() => {
   'use strict'
-  /** @param {any} of @param {string[]} names */
-  const keepTexts = (of, names) => {
-    for (const name of names)
-      if (of?.[name] !== undefined && typeof of[name] !== 'string') delete of[name]
+  /** @param {(value: any) => boolean} fits @returns {(of: any, names: string[]) => void} */
+  const keeps = (fits) => (of, names) => {
+    for (const name of names) if (of?.[name] !== undefined && !fits(of[name])) delete of[name]
   }
+  /** @param {any} value */
+  const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
+  const keepTexts = keeps((value) => typeof value === 'string')
+  const keepNumbers = keeps(Number.isFinite)
+  const keepLists = keeps(Array.isArray)
+  const keepObjects = keeps(isObject)
 
   /** A field must not have the name of something that all objects inherit, however deep it lies. @param {any} value */
   const dropInherited = (value) => {
@@ -15,6 +21,33 @@
     for (const name of Object.keys(value))
       if (name in Object.prototype) delete value[name]
       else dropInherited(value[name])
+  }
+
+  /** Formats name an entity by its place in the list, so an empty one stands for what is none. @param {any} entity */
+  const entityInShape = (entity) => {
+    if (!isObject(entity)) return {}
+    keepTexts(entity, ['tp'])
+    keepObjects(entity, ['data'])
+    const { tp, data } = entity
+    keepTexts(data, ['mime', 'name', 'ref', 'url', 'premime', 'preref', 'preview'])
+    keepTexts(data, ['act', 'state', 'fn'])
+    keepNumbers(data, ['width', 'height', 'size', 'duration'])
+    // Buttons and the answers to forms may have any value.
+    if (tp !== 'BN' && tp !== 'EX') keepTexts(data, ['val'])
+    return entity
+  }
+
+  /** @param {any} content */
+  const shapeDrafty = (content) => {
+    keepTexts(content, ['txt'])
+    keepLists(content, ['fmt', 'ent'])
+    content.ent &&= content.ent.map(entityInShape)
+    content.fmt &&= content.fmt.filter(isObject).filter((/** @type {any} */ format) => {
+      keepTexts(format, ['tp'])
+      keepNumbers(format, ['at', 'len', 'key'])
+      const needsEntity = !format.tp || format.at < 0
+      return !needsEntity || content.ent?.[format.key ?? 0] !== undefined
+    })
   }
 
   /** Changes what has come from the server or was stored on the device, and returns it. @param {any} message */
@@ -27,6 +60,12 @@
     }
     if (aux?.pins !== undefined)
       aux.pins = Array.isArray(aux.pins) ? aux.pins.filter(Number.isInteger) : []
+    keepObjects(message?.data, ['head'])
+    const { head, content } = message?.data ?? {}
+    if (!Number.isInteger(head?.reply)) keepTexts(head, ['reply'])
+    keepTexts(head, ['mime', 'replace', 'forwarded', 'webrtc'])
+    keepNumbers(head, ['webrtc-duration'])
+    if (isObject(content)) shapeDrafty(content)
     return message
   }
   Object.assign(/** @type {any} */ (window).flotilla, { inShape })

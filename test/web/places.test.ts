@@ -6,6 +6,7 @@ import { root } from '../tidy-scan.ts'
 
 interface Message {
   readonly seq: number
+  readonly head?: object
   readonly _deleted?: boolean
 }
 
@@ -50,8 +51,8 @@ function connectionTo(stored: readonly Message[]) {
       const { since, before, limit } = get.data
       const there = stored.filter(({ seq }) => seq >= since && seq < before)
       const sent = extra === undefined ? there.toReversed().slice(0, Math.min(limit, 100)) : []
-      for (const { seq } of sent)
-        connection.onMessage(JSON.stringify({ data: { topic: 'grpA', seq } }))
+      for (const { seq, head } of sent)
+        connection.onMessage(JSON.stringify({ data: { topic: 'grpA', seq, head } }))
       const params = extra === undefined ? {} : { seq: there[0]?.seq }
       const ctrl = { id: get.id, code: there.length === 0 ? 204 : 200, params }
       connection.onMessage(JSON.stringify({ ctrl }))
@@ -93,10 +94,11 @@ function openChat(stored: readonly Message[], markers: readonly Message[] = []) 
     location: { hash: '#/grpA' },
     setTimeout,
   }
-  for (const script of ['web/messages.js', 'web/places.js'])
+  for (const script of ['web/shapes.js', 'web/messages.js', 'web/places.js'])
     runInNewContext(readFileSync(join(root, script), 'utf8'), page)
   return {
     chat,
+    topic,
     flashed,
     drawn: () => drawn,
     show: (seq: number) => flotilla.showMessage!('grpA', seq, seq),
@@ -149,4 +151,10 @@ test('a message at a gap has neighbours on both sides, so that people can scroll
   await show(30_000_500)
   await show(30_000_301)
   expect(drawn()).toEqual(between(251, 30_000_400))
+})
+
+test('messages far back are put in shape', async () => {
+  const { topic, show } = openChat([{ seq: 1, head: { mime: 7, own: 7 } }, ...numbers(2, 500)])
+  await show(1)
+  expect(topic._messages.buffer[0]?.head).toEqual({ own: 7 })
 })

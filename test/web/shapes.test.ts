@@ -62,3 +62,38 @@ test.for(['mapTopics', 'mapUsers'])('what %s reads on the device is put in shape
   await storeWith({ public: { fn: 'Ann', isPrototypeOf: 1 } })[read]((it: unknown) => got.push(it))
   expect(got).toEqual([{ public: { fn: 'Ann' } }])
 })
+
+const { inShape } = pagePart<{ inShape: (message: object) => unknown }>('shapes.js')
+
+test.for([
+  [{ head: { reply: false, replace: false, own: false } }, { head: { own: false } }],
+  [{ head: false }, {}],
+  [{ content: { txt: null, fmt: null, ent: null } }, { content: {} }],
+  [{ content: { fmt: [{ len: 1 }, { tp: 'ST', at: 'a' }] } }, { content: { fmt: [{ tp: 'ST' }] } }],
+  [
+    { content: { ent: [false, { tp: 'LN', data: { name: false, width: 'wide' } }] } },
+    { content: { ent: [{}, { tp: 'LN', data: {} }] } },
+  ],
+])('of the message %j stays %j', ([data, left]) => {
+  expect(inShape({ data })).toEqual({ data: left })
+})
+
+test('messages that have their shape stay', () => {
+  const ent = [
+    { tp: 'IM', data: { mime: 'image/png', val: 'AAAA', width: 1, height: 1 } },
+    { tp: 'EX', data: { mime: 'application/json', val: { resp: { yes: 1 } } } },
+  ]
+  const fmt = [{ len: 1 }, { tp: 'ST', at: 1, len: 2 }, { at: -1, key: 1 }]
+  for (const content of ['Hi', null, [1], { own: 1 }, { txt: ' Hi', fmt, ent }]) {
+    const data = { head: { reply: 3, replace: ':4' }, content }
+    expect(inShape(structuredClone({ data }))).toEqual({ data })
+  }
+})
+
+test.for([{ limit: 1 }, { ranges: [{ low: 1 }] }])(
+  'stored messages in shape: %j',
+  async (query) => {
+    const store = storeWith({ seq: 1, head: { mime: 7 } })
+    expect(await store.readMessages('grpA', query)).toEqual([{ seq: 1, head: {} }])
+  },
+)
