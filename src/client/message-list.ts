@@ -16,7 +16,7 @@ type DeletedRanges = readonly { readonly low: number; readonly hi?: number }[] |
 
 /** How many messages are kept, unless the caller says otherwise. */
 const usuallyKept = 500
-/** Pause before the client attaches again after a failure that may pass, ms. */
+/** Pause before the client attaches or asks again after a failure that may pass, ms. */
 const retryMs = 500
 
 /**
@@ -35,6 +35,8 @@ export class MessageList {
   #shown: ShownMessages = { messages: [], ended: null }
   /** Counts attaches, so that what an earlier one says is not heard. */
   #turn = 0
+  /** Counts the times that it began to ask for deletions. Only the last one goes on. */
+  #deletedTurn = 0
   #subscription: Subscription | null = null
 
   /** `since`: the first wanted seq; default: that of the last `keep`. `keep`: above that, the oldest are left out. */
@@ -88,12 +90,19 @@ export class MessageList {
 
   /** Some may have been deleted while there was no connection. An answer may list only a part, up to its `clear`. */
   async #readDeleted(turn: number): Promise<void> {
+    if (turn !== this.#turn) return
+    const own = ++this.#deletedTurn
     let since = 0
-    while (turn === this.#turn && this.#shown.messages.length > 0) {
+    while (turn === this.#turn && own === this.#deletedTurn && this.#shown.messages.length > 0) {
       const query = { what: 'del', del: { since } }
-      const clear = (await this.#client.get(this.#topic, query)).metas[0]?.del?.clear
-      if (clear === undefined || clear < since) return
-      since = clear + 1
+      const { outcome, metas } = await this.#client.get(this.#topic, query)
+      if (isFinal(outcome)) return // the subscription says whether that is the end
+      if (outcome.kind !== 'ok') await this.#pause()
+      else {
+        const clear = metas[0]?.del?.clear
+        if (clear === undefined || clear < since) return
+        since = clear + 1
+      }
     }
   }
 

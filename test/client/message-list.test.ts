@@ -115,27 +115,39 @@ test('a list begins with the last messages that there are, and does not read all
   }
 }, 60_000)
 
-test('a list asks for deletions until it has heard of all', async () => {
-  let handlers: Parameters<FlotillaClient['subscribe']>[1]
-  const client = {
-    subscribe(_topic: string, given: typeof handlers) {
-      handlers = given
-      return Promise.resolve({ outcome: { kind: 'ok' }, subscription: null })
-    },
-    // Each answer has one of three transactions, which deleted the message of the same number.
-    get(topic: string, { del }: { del?: { since: number } }) {
-      const clear = Math.max(del?.since ?? 0, 1)
-      const metas = clear > 3 ? [] : [{ topic, del: { clear, delseq: [{ low: clear }] } }]
-      for (const meta of metas) handlers?.meta?.(meta as never)
-      return Promise.resolve({ metas })
-    },
-  }
-  const list = new MessageList(client as unknown as FlotillaClient, 'grpAbcDefGhiJk', { since: 1 })
-  list.subscribe(() => {})
-  for (const seq of [1, 2, 3, 4]) handlers?.data?.({ seq } as never)
-  handlers?.attached?.({} as never)
-  await expect.poll(() => list.current().messages).toEqual([{ seq: 4 }])
-})
+test.for([
+  ['no failure', undefined],
+  ['a refusal for the moment', { kind: 'fail', code: 503 }],
+  ['a lost answer', { kind: 'unknown', code: 0 }],
+] as const)(
+  'a list asks for deletions until it has heard of all, after %s',
+  async ([, failure]) => {
+    const failures = [undefined, failure]
+    let handlers: Parameters<FlotillaClient['subscribe']>[1]
+    const client = {
+      subscribe(_topic: string, given: typeof handlers) {
+        handlers = given
+        return Promise.resolve({ outcome: { kind: 'ok' }, subscription: null })
+      },
+      // Each answer has one of three transactions, which deleted the message of the same number.
+      get(topic: string, { del }: { del?: { since: number } }) {
+        const outcome = failures.shift() ?? { kind: 'ok' }
+        if (outcome.kind !== 'ok') return Promise.resolve({ outcome, metas: [] })
+        const clear = Math.max(del?.since ?? 0, 1)
+        const metas = clear > 3 ? [] : [{ topic, del: { clear, delseq: [{ low: clear }] } }]
+        for (const meta of metas) handlers?.meta?.(meta as never)
+        return Promise.resolve({ outcome, metas })
+      },
+    }
+    const deps = { timers: { after: (_ms: number, go: () => void) => setImmediate(go) } } as never
+    const options = { since: 1, deps }
+    const list = new MessageList(client as unknown as FlotillaClient, 'grpAbcDefGhiJk', options)
+    list.subscribe(() => {})
+    for (const seq of [1, 2, 3, 4]) handlers?.data?.({ seq } as never)
+    handlers?.attached?.({} as never)
+    await expect.poll(() => list.current().messages).toEqual([{ seq: 4 }])
+  },
+)
 
 test.runIf(hasBrowser)('in React', { retry: 2, timeout: 60_000 }, async () => {
   const node = await startNode()
