@@ -11,12 +11,9 @@ const retryShare = 1 / 2
 /** `retry`: it has failed before, so another failure says little about the receiver. */
 export type Try = 'first' | 'retry'
 
-/** Is called when its turn has come. False: it does not take the place. */
-type Waiter = () => boolean
-
 /** The requests of one kind of {@link Try}. */
 class Line {
-  readonly waiting = new Set<Waiter>()
+  readonly waiting = new Set<() => void>()
   readonly backoff: Backoff
   running = 0
   isFailing = false
@@ -40,7 +37,7 @@ export class Pacer {
   readonly #lines: Readonly<Record<Try, Line>>
   #lastTry: Try = 'retry'
   /** The first try that came last, and whether it goes before the oldest. */
-  #newest: Waiter | null = null
+  #newest: (() => void) | null = null
   #isNewestNext = false
   /** The receiver has asked for a pause until then, monotonic ms. */
   #askedUntil = 0
@@ -60,19 +57,14 @@ export class Pacer {
     this.#lines = { first: new Line(deps.random), retry: new Line(deps.random) }
   }
 
-  /**
-   * Resolves with true when a request may go; call `leave` when it has ended. False: `signal` came first, or `takeRest`
-   * has returned false. That is called in the moment of its turn, to take whatever else the request needs.
-   */
-  enter(kind: Try, signal?: AbortSignal, takeRest = (): boolean => true): Promise<boolean> {
+  /** Resolves with true when a request may go; call `leave` when it has ended. False: `signal` came first. */
+  enter(kind: Try, signal?: AbortSignal): Promise<boolean> {
     const { waiting } = this.#lines[kind]
     return new Promise((resolve) => {
       if (signal?.aborted === true) return resolve(false)
-      const end = (): boolean => {
+      const end = (): void => {
         signal?.removeEventListener('abort', giveUp)
-        const goes = takeRest()
-        resolve(goes)
-        return goes
+        resolve(true)
       }
       const giveUp = (): void => {
         waiting.delete(end)
@@ -83,13 +75,6 @@ export class Pacer {
       if (kind === 'first') this.#newest = end
       this.#next()
     })
-  }
-
-  /** As `enter`, but only if the request need not wait. */
-  enterNow(kind: Try): boolean {
-    if (!this.#hasPlace(kind) || this.#pausedUntil(kind) > this.#clock.monotonic()) return false
-    this.#lines[kind].running++
-    return true
   }
 
   /** `unused`: no request was made, so nothing is known about the receiver. `retryAfterMs`: it asks for such a pause. */
@@ -180,9 +165,9 @@ export class Pacer {
     }
     if (wake === undefined) return
     line.waiting.delete(wake)
-    if (!wake()) return
     line.running++
     this.#lastTry = kind
+    wake()
   }
 
   #goOnAt(at: number, now: number): void {

@@ -13,7 +13,7 @@ interface Bounds {
  */
 export class UserPlaces {
   readonly #perUser: number
-  readonly #gauge: Gauge
+  readonly #gauge: Gauge | undefined
   readonly #shares = new Shares()
   /** In the order of their turns. */
   readonly #lines = new Map<UserId, Set<(hasPlace: boolean) => void>>()
@@ -21,10 +21,14 @@ export class UserPlaces {
   #waiting = 0
 
   /** `gauge` gets the number of requests that wait. */
-  constructor({ inAll, perUser }: Bounds, gauge: Gauge) {
+  constructor({ inAll, perUser }: Bounds, gauge?: Gauge) {
     this.#free = inAll
     this.#perUser = perUser
     this.#gauge = gauge
+  }
+
+  get waiting(): number {
+    return this.#waiting
   }
 
   /** Takes a place if the user may have one now. Call `leave` when the request has ended. */
@@ -45,13 +49,13 @@ export class UserPlaces {
         signal.removeEventListener('abort', giveUp)
         line.delete(end)
         if (line.size === 0) this.#lines.delete(uid)
-        this.#gauge.set(--this.#waiting)
+        this.#gauge?.set(--this.#waiting)
         resolve(hasPlace)
       }
       const giveUp = (): void => end(false)
       signal.addEventListener('abort', giveUp)
       this.#lines.set(uid, line.add(end))
-      this.#gauge.set(++this.#waiting)
+      this.#gauge?.set(++this.#waiting)
     })
   }
 

@@ -72,6 +72,8 @@ export class DeviceSender {
   readonly #deps: DeviceSenderDeps
   readonly #pacers = lruCache<string, Pacer>(maxServers)
   readonly #places: UserPlaces
+  /** Who is next to take places, by user, server and kind of try. */
+  readonly #turns = new Map<string, UserPlaces>()
   /** Devices whose last attempt has failed. New notices for them count as retries. */
   readonly #failing = lruCache<string, true>(maxFailing)
   /** The latest notice on its way, by device and topic. */
@@ -149,7 +151,9 @@ export class DeviceSender {
     while (this.#isWanted(open)) {
       await this.#attempts.get(line)
       const kind = hasFailed || this.#failing.has(device.id) ? 'retry' : 'first'
-      if (!(await enter(open, pacer, kind, places))) break
+      const entered =
+        places === null ? pacer.enter(kind, signal) : this.#enterBoth(open, pacer, kind)
+      if (!(await entered)) break
       if (!this.#isWanted(open)) {
         pacer.leave(kind, 'unused')
         places?.leave(uid)
@@ -221,6 +225,30 @@ export class DeviceSender {
     else this.#parkedOf.set(open.uid, count)
   }
 
+  /**
+   * Takes a place at the server, and then one of the user. A user's notices do that one at a time for each server, so whoever
+   * waits for their own slow servers holds only one place at a good one. False: the notice has ended.
+   */
+  async #enterBoth(
+    { uid, way, device, stop }: OpenNotice,
+    pacer: Pacer,
+    kind: Try,
+  ): Promise<boolean> {
+    const key = `${uid} ${kind} ${way.serverOf(device)}`
+    const turn = this.#turns.get(key) ?? new UserPlaces({ inAll: 1, perUser: Infinity })
+    this.#turns.set(key, turn)
+    if (!turn.enterNow(uid) && !(await turn.enter(uid, stop.signal))) return false
+    try {
+      if (!(await pacer.enter(kind, stop.signal))) return false
+      if (await this.#places.enter(uid, stop.signal)) return true
+      pacer.leave(kind, 'unused')
+      return false
+    } finally {
+      if (turn.waiting === 0) this.#turns.delete(key)
+      turn.leave(uid)
+    }
+  }
+
   async #attempt({ way, uid, device, notice }: OpenNotice, pacer: Pacer, kind: Try): Promise<Sent> {
     let sent: Sent
     // Somebody else may have logged in there while the notice waited.
@@ -254,24 +282,4 @@ export class DeviceSender {
     this.#pacers.set(server, made)
     return made
   }
-}
-
-/**
- * Takes a place at the server and one of the user. It never keeps one while it waits for the other: a user with slow servers
- * would block a good one for everybody, and a dead server the other devices of its users. False: the notice has ended.
- */
-async function enter(
-  { uid, stop }: OpenNotice,
-  pacer: Pacer,
-  kind: Try,
-  places: UserPlaces | null,
-): Promise<boolean> {
-  if (places === null) return pacer.enter(kind, stop.signal)
-  // Both in one step. Notices that each got one and gave it back would pass them round for ever.
-  while (!(await pacer.enter(kind, stop.signal, () => places.enterNow(uid)))) {
-    if (!(await places.enter(uid, stop.signal))) return false
-    if (pacer.enterNow(kind)) break
-    places.leave(uid)
-  }
-  return true
 }

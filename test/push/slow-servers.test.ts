@@ -39,14 +39,14 @@ test('a dead server keeps nothing from the other devices of its user', async () 
   expect(seen.taken).toEqual(['honest/ann'])
 })
 
-test('notices that wait for both their server and their user do not pass the places round for ever', async () => {
-  // Such a loop would never let a timer run, not even that of this test.
+test('notices that wait for both their server and their user stand in line once', async () => {
+  // If they passed the places round, no timer would run, not even that of this test.
   // oxlint-disable-next-line unbound-method -- it is called with its pacer below
   const { enter } = Pacer.prototype
   const spy = vi.spyOn(Pacer.prototype, 'enter')
   onTestFinished(() => spy.mockRestore())
   spy.mockImplementation(function (this: Pacer, ...said) {
-    return spy.mock.calls.length > 1_000 ? Promise.resolve(false) : enter.apply(this, said)
+    return spy.mock.calls.length > 100 ? Promise.resolve(false) : enter.apply(this, said)
   })
   const { time, seen, send } = virtualWay(answer)
   for (let n = 0; n < 100; n++) send('honest/ann', 'ann', `grp${n}`)
