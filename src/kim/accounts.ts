@@ -36,11 +36,10 @@ export class KimAccounts {
     users: Iterable<UserId>,
     client: TranslatedClient,
   ): Promise<ReadonlyMap<UserId, string>> {
+    const pay = (some: readonly UserId[]): Promise<void> =>
+      client.paysForQuestions(some.filter((uid) => !this.#names.has(uid)).length)
     return new Map(
-      await askEach(new Set(users), async (uid) => {
-        if (!this.#names.has(uid)) await client.paysForQuestions(1)
-        return [uid, await this.nameOf(uid)] as const
-      }),
+      await askEach(new Set(users), pay, async (uid) => [uid, await this.nameOf(uid)] as const),
     )
   }
 
@@ -53,15 +52,18 @@ export class KimAccounts {
   }
 }
 
-/** Asks about some after the other, in their order: a group may have thousands of members. */
+/** Asks about some after the other, in their order: a group may have thousands of members. `pay` comes before each such step. */
 export async function askEach<P, R>(
   people: Iterable<P>,
+  pay: (some: readonly P[]) => Promise<void>,
   ask: (person: P) => Promise<R>,
 ): Promise<R[]> {
   const all = [...people]
   const answers: R[] = []
   for (let at = 0; at < all.length; at += peopleAtOnce) {
-    answers.push(...(await Promise.all(all.slice(at, at + peopleAtOnce).map(ask))))
+    const some = all.slice(at, at + peopleAtOnce)
+    await pay(some)
+    answers.push(...(await Promise.all(some.map(ask))))
   }
   return answers
 }

@@ -92,9 +92,10 @@ export class Groups {
   /** Some after the other, because a packet may name tens of thousands. Nobody is looked for once one was not found. */
   async #usersOf(accounts: readonly string[]): Promise<(UserId | null | undefined)[]> {
     let areFound = true
-    const users = await askEach(new Set(accounts), async (account) => {
+    const pay = (some: readonly string[]) =>
+      this.#client.paysForQuestions(areFound ? some.length : 0)
+    const users = await askEach(new Set(accounts), pay, async (account) => {
       if (!areFound) return []
-      await this.#client.paysForQuestions(1)
       const user = await this.#deps.accounts.userOf(account)
       if (!user) areFound = false
       return [user]
@@ -121,7 +122,11 @@ export class Groups {
       id: groupId,
       ...shownOf(shown),
       owner: owner === '' ? '' : await this.#deps.accounts.nameOf(owner),
-      members: await askEach(members, (uid) => this.#memberOf(topic as TopicName, uid)),
+      members: await askEach(
+        members,
+        (some) => this.#client.paysForQuestions(3 * some.length),
+        (uid) => this.#memberOf(topic as TopicName, uid),
+      ),
       createdAt: secondsOf(created),
     }
     return { status: statuses.ok, body: encodeBody(bodies.groupDetail, detail) }
@@ -132,7 +137,6 @@ export class Groups {
     uid: UserId,
   ): Promise<{ account: string; alias: string; avatar: string; joinTime: bigint }> {
     const { topics, accounts } = this.#deps
-    await this.#client.paysForQuestions(3)
     const [card, row, account] = await Promise.all([
       topics.ask(uid, { kind: 'card' }) as Promise<UserCard | null | undefined>,
       topics.ask(topic, { kind: 'row', uid }) as Promise<MeRow | null | undefined>,
