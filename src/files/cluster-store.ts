@@ -2,7 +2,7 @@ import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import type { Counter, Gauge, Logger, Metrics } from '../ports.ts'
+import type { Clock, Counter, Gauge, Logger, Metrics } from '../ports.ts'
 import type { Copies } from './copies.ts'
 import { blockBytes, CopyDamaged } from './copy-format.ts'
 import type { CopyLinks } from './copy-links.ts'
@@ -27,6 +27,7 @@ export interface ClusterStoreDeps {
   /** All other members that can be reached. */
   reachable(): readonly NodeIndex[]
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
+  readonly clock: Clock
   readonly logger: Logger
   readonly metrics: Metrics
 }
@@ -37,6 +38,12 @@ interface ContentRange {
   readonly from: number
   readonly to: number
   readonly blocksAtOnce: number
+}
+
+/** When it was found, and from when on a good copy may be fetched, monotonic ms. */
+interface Damage {
+  readonly since: number
+  nextTry: number
 }
 
 /**
@@ -51,7 +58,7 @@ export class ClusterStore implements FileStore {
   /** How many copies are missing here, by partition. */
   readonly #missing = new Map<GroupId, number>()
   /** Copies that are known to be damaged. Until a good one has come they count as missing, but are better than none. */
-  readonly #toReplace = new Set<FileId>()
+  readonly #toReplace = new Map<FileId, Damage>()
   #largeReads = 0
   readonly problem = ''
 
@@ -124,17 +131,16 @@ export class ClusterStore implements FileStore {
     }
   }
 
-  /** Fetches a good copy for one of this node that is damaged. If there is none now, `tend` tries again. */
+  /** Fetches a good copy for one of this node that is damaged. If there is none now, later calls and `tend` try again. */
   replace(file: FileId, damage: CopyDamaged): void {
-    if (this.#toReplace.has(file)) return
-    this.#toReplace.add(file)
-    this.#damaged.add()
-    this.#deps.logger.error({ file, error: String(damage) }, 'a copy of a file is damaged')
-    const replaced = this.#deps.ask(file, { kind: 'file-find' }).then(async (found) => {
-      if (isFound(found)) await this.#fetch(file, found.file)
-    })
-    replaced.catch((error: unknown) => {
-      this.#deps.logger.warn({ file, error: String(error) }, 'a damaged copy could not be replaced')
+    const { clock, logger } = this.#deps
+    if (!this.#toReplace.has(file)) {
+      this.#toReplace.set(file, { since: clock.monotonic(), nextTry: -Infinity })
+      this.#damaged.add()
+      logger.error({ file, error: String(damage) }, 'a copy of a file is damaged')
+    }
+    this.#repair(file).catch((error: unknown) => {
+      logger.warn({ file, error: String(error) }, 'a damaged copy could not be replaced')
     })
   }
 
@@ -143,8 +149,9 @@ export class ClusterStore implements FileStore {
     const isKeeper = this.#deps.keepersOf(partition).includes(this.#deps.self)
     let missing = 0
     for (const [file, facts] of known) {
-      if (!isKeeper || (here.has(file) && !this.#toReplace.has(file))) continue
-      if (!(await this.#fetch(file, facts))) missing++
+      if (!isKeeper) continue
+      if (this.#toReplace.has(file) && here.has(file)) await this.#repair(file)
+      if (!here.has(file) && !(await this.#fetch(file, facts))) missing++
     }
     for (const file of here) {
       if (isKeeper && known.has(file)) continue
@@ -154,7 +161,27 @@ export class ClusterStore implements FileStore {
     }
     if (missing === 0) this.#missing.delete(partition)
     else this.#missing.set(partition, missing)
-    this.#lacking.set([...this.#missing.values()].reduce((a, b) => a + b, 0))
+    this.#countLacking()
+  }
+
+  #countLacking(): void {
+    this.#lacking.set([...this.#missing.values()].reduce((a, b) => a + b, this.#toReplace.size))
+  }
+
+  /** Pauses between tries double, because there may never be a good copy. */
+  async #repair(file: FileId): Promise<void> {
+    const { clock } = this.#deps
+    const damage = this.#toReplace.get(file)
+    if (damage === undefined || clock.monotonic() < damage.nextTry) return
+    damage.nextTry = Infinity
+    try {
+      const found = await this.#deps.ask(file, { kind: 'file-find' })
+      if (isFound(found)) await this.#fetch(file, found.file)
+    } finally {
+      const now = clock.monotonic()
+      damage.nextTry = now + (now - damage.since)
+      this.#countLacking()
+    }
   }
 
   #keepersOf(file: FileId): readonly NodeIndex[] {

@@ -46,8 +46,9 @@ const filesPerRound = { changed: 300, settled: 15 }
 
 /** What was found in a partition. */
 interface Visit {
-  /** Monotonic ms. */
+  /** Of this visit and of the first one, monotonic ms. */
   readonly at: number
+  readonly firstAt: number
   readonly applied: number | undefined
   readonly files: number
   /** Time alone makes such a file due. */
@@ -124,7 +125,9 @@ export class FileRounds {
     if (last?.applied === undefined || applied === undefined) return false
     const isSettled = applied === last.applied && !last.hasUnnamed && !this.#deps.isBehind()
     const rounds = last.files / filesPerRound[isSettled ? 'settled' : 'changed']
-    return this.#deps.clock.monotonic() - last.at < rounds * this.#pauses.roundMs
+    // Rests grow slowly: at the first visits the replica may still have been catching up.
+    const restMs = Math.min(rounds * this.#pauses.roundMs, last.at - last.firstAt)
+    return this.#deps.clock.monotonic() - last.at < restMs
   }
 
   /** Returns false if the partition has no files. */
@@ -136,7 +139,9 @@ export class FileRounds {
     const last = this.#lastVisits.get(partition)
     const applied = this.#deps.applied(partition)
     const isStillEmpty = last?.files === 0 && applied !== undefined && applied === last.applied
-    const visit = { at: clock.monotonic(), applied, files: 0, hasUnnamed: false }
+    const at = clock.monotonic()
+    const firstAt = last?.applied === undefined ? at : last.firstAt
+    const visit = { at, firstAt, applied, files: 0, hasUnnamed: false }
     for await (const [file, manifest] of isStillEmpty ? [] : this.#deps.manifests(partition)) {
       visit.files++
       visit.hasUnnamed ||= manifest.named === 0

@@ -114,7 +114,11 @@ test.for([
     timers: time,
   })
   rounds.start()
-  await time.advance(3_599_000)
+  await time.advance(61_000)
+  expect(tended).toBeGreaterThanOrEqual(3) // a replica that has just started may lack much
+  await time.advance(3_600_000)
+  tended = 0
+  await time.advance(3_600_000)
   rounds.close()
   expect(tended).toBe(visits)
 })
