@@ -114,7 +114,9 @@ export class Space {
 
 /** A key half-way between the two ends, if both are read as numbers. Null: there is none. */
 export function middleOf({ gte, lt }: KeyRange): Uint8Array | null {
-  const length = Math.max(gte.length, lt.length)
+  const longer = Math.max(gte.length, lt.length)
+  // Between neighbours, such as the ends of a group, there are only longer keys.
+  const length = numberOf(lt, longer) - numberOf(gte, longer) === 1n ? longer + 1 : longer
   const [low, high] = [numberOf(gte, length), numberOf(lt, length)]
   const middle = (low + high) >> 1n
   if (middle <= low) return null

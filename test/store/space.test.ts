@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
-import { KeyWriter } from '../../src/store/keys.ts'
+import { groupRange, KeyWriter } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { RemovedRanges } from '../../src/store/removed-ranges.ts'
 import { middleOf, Space } from '../../src/store/space.ts'
@@ -122,7 +122,8 @@ test('a middle lies between the ends; only neighbours have none', () => {
       expect(Buffer.compare(middle, lt)).toBeLessThan(0)
     }),
   )
-  expect(middleOf({ gte: Uint8Array.of(1, 2), lt: Uint8Array.of(1, 3) })).toBe(null)
+  expect(middleOf({ gte: Uint8Array.of(1, 2), lt: Uint8Array.of(1, 2, 0) })).toBe(null)
+  expect(middleOf(groupRange(5))).toEqual(Uint8Array.of(0, 5, 128))
   expect([...(middleOf({ gte: Uint8Array.of(1), lt: Uint8Array.of(3) }) ?? [])]).toEqual([2])
 })
 
