@@ -20,8 +20,13 @@ export interface DeliveryOptions {
   readonly keepMs: number
 }
 
-/** The progress of receivers is written at most this often, ms. After a crash as much may be sent again. */
-const progressMs = 100
+/**
+ * Progress of receivers goes along with any entry after the first time, and gets one of its own after the second, ms.
+ * After a crash as much may be sent again.
+ */
+const progressMs = { along: 100, alone: 500 }
+/** Rows that all receivers have are removed when they are so many, or with the next look. */
+const removedTogether = 256
 /** Old rows that are removed with one entry. */
 const removedAtOnce = 512
 /** Time between two looks for deliveries that are too old, ms. */
@@ -42,12 +47,18 @@ export class Deliveries implements DeliveryLog {
   readonly #deps: DeliveriesDeps
   #couriers: readonly Courier[] = []
   #first = 1
+  /** What its row says. */
+  #savedFirst = 1
   /** Of the first row that is there. */
   #oldest: { readonly at: number; readonly offset: number } | null = null
   #next = 1
   #offset = 0
   /** Up to here the rows are in the store. */
   #readable = 1
+  /** Rows of the open batch. */
+  readonly #added: Uint8Array[] = []
+  /** While couriers are woken: the rows that have just become readable. Those who keep up need not read the store. */
+  #fresh: readonly Uint8Array[] = []
   readonly #removals: Effect[] = []
   #isProgressDue = false
   /** Some receiver has no row. The next owner would take it for a new one, which gets nothing of what is there. */
@@ -77,8 +88,9 @@ export class Deliveries implements DeliveryLog {
   async begin(): Promise<void> {
     const { options, timers, logger, lost } = this.#deps
     const broken = (error: unknown): void => this.#deps.broken(error)
-    const { saved, from, oldest, latest } = await readEnds(this.#deps.rows)
+    const { saved, savedFirst, from, oldest, latest } = await readEnds(this.#deps.rows)
     if (this.#isClosed) return
+    this.#savedFirst = savedFirst
     const known = [...saved.values()].map(({ next }) => next)
     this.#next = Math.max(from, ...known, latest === undefined ? 1 : deliveryNumber(latest[0]) + 1)
     this.#first = oldest === undefined ? this.#next : deliveryNumber(oldest[0])
@@ -116,6 +128,7 @@ export class Deliveries implements DeliveryLog {
       const stored = { entity: name, at: now, event, offset: this.#offset }
       const value = jsonRow(stored)
       to.push({ key: deliveryKey(this.#next++), value })
+      this.#added.push(value)
       this.#oldest ??= stored
       this.#offset += value.length
       this.#isProgressDue ||= this.#isAnyNew
@@ -127,21 +140,29 @@ export class Deliveries implements DeliveryLog {
     if (this.#isProgressDue) {
       this.#isProgressDue = false
       this.#isAnyNew = false
+      this.#timer?.()
+      this.#timer = null
       for (const { receiver, progress } of this.#couriers) {
         to.push({ key: progressKey(receiver.key), value: jsonRow(progress) })
       }
     }
-    if (this.#removals.length > 0) to.push({ key: firstDeliveryKey, value: jsonRow(this.#first) })
+    if (this.#first !== this.#savedFirst)
+      to.push({ key: firstDeliveryKey, value: jsonRow(this.#first) })
+    this.#savedFirst = this.#first
     for (const effect of this.#removals.splice(0)) to.push(effect)
   }
 
   /** The batch that took the rows was proposed at `index`. */
   proposed(index: number): void {
     const upTo = this.#next
-    if (upTo === this.#readable) return
+    if (this.#added.length === 0) return
+    const added = this.#added.splice(0)
     this.#deps.rows.whenApplied(index, () => {
-      this.#readable = Math.max(this.#readable, upTo)
+      if (upTo <= this.#readable) return
+      this.#readable = upTo
+      this.#fresh = added
       for (const courier of this.#couriers) courier.wake()
+      this.#fresh = []
       if (this.#isTooMuch) this.#trim()
     })
   }
@@ -172,6 +193,8 @@ export class Deliveries implements DeliveryLog {
   // --- for couriers ---
 
   async read(from: number, limit: number): Promise<readonly NumberedRecord[]> {
+    if (from + this.#fresh.length === this.#readable)
+      return this.#fresh.slice(0, limit).map((row, n) => ({ ...recordOf(row), number: from + n }))
     const upTo = deliveryKey(this.#readable)
     const found = await this.#deps.rows.between(deliveryKey(from), upTo, { limit })
     return found.map(([key, value]) => ({ ...recordOf(value), number: deliveryNumber(key) }))
@@ -215,11 +238,14 @@ export class Deliveries implements DeliveryLog {
 
   #progressLater(): void {
     if (this.#isClosed) return
-    this.#timer ??= this.#deps.timers.after(progressMs, () => {
-      this.#timer = null
+    const { timers } = this.#deps
+    this.#timer ??= timers.after(progressMs.along, () => {
       this.#isProgressDue = true
-      this.#deps.batchDue()
-      if (this.#floor > this.#first) this.#trim()
+      this.#timer = timers.after(progressMs.alone - progressMs.along, () => {
+        this.#timer = null
+        this.#deps.batchDue()
+      })
+      if (this.#floor - this.#first >= removedTogether) this.#trim()
     })
   }
 
@@ -284,14 +310,15 @@ async function readEnds(rows: PartitionRows) {
   for (const [key, value] of await rows.between(progressKey(0), firstDeliveryKey, { limit: 255 })) {
     saved.set(key[1] ?? 0, fromJsonRow(value) as ReceiverProgress)
   }
-  // An owner of 0.3.4 leaves that row as it is.
   const [first] = await rows.between(firstDeliveryKey, deliveryKey(0), { limit: 1 })
-  const from = first === undefined ? 1 : (fromJsonRow(first[1]) as number)
+  const savedFirst = first === undefined ? 1 : (fromJsonRow(first[1]) as number)
+  // An owner of 0.3.4 leaves that row as it is, and counts from 1 again if it finds no other.
+  const from = [...saved.values()].some(({ next }) => next < savedFirst) ? 1 : savedFirst
   const all = [deliveryKey(from), deliveryKey(Number.MAX_SAFE_INTEGER)] as const
   // Backwards LevelDB also looks for the row before the one that it returns.
   const few = await rows.between(...all, { limit: 2 })
   const [latest] = few.length < 2 ? few : await rows.between(...all, { limit: 1, reverse: true })
-  return { saved, from, oldest: few[0], latest }
+  return { saved, savedFirst, from, oldest: few[0], latest }
 }
 
 function recordOf(value: Uint8Array): StoredRecord {

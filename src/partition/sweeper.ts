@@ -118,7 +118,8 @@ export class Sweeper {
     if (!this.#hasWork) return this.stop()
     const now = this.#clock.now()
     if (this.#round === null && this.#plan.takeRound(now)) this.#round = { after: null }
-    const planned = this.#plan.takeDue(now, topicsPerLook)
+    // Busy topics may be due all the time, and must not keep a round from the idle ones.
+    const planned = this.#plan.takeDue(now, topicsPerLook / (this.#round === null ? 1 : 2))
     if (planned.length === 0 && this.#round === null) return
     this.#isBusy = true
     this.#examine(planned).catch(this.#broken)

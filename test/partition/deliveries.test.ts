@@ -1,11 +1,12 @@
 import { expect, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
+import { jsonRow } from '../../src/chat/row-bytes.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits } from '../../src/limits.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../../src/partition/receiver.ts'
-import { deliveryKey, deliveryNumber } from '../../src/partition/rows.ts'
+import { deliveryKey, deliveryNumber, firstDeliveryKey } from '../../src/partition/rows.ts'
 import { publish, topic, uid, withGroup } from './world.ts'
 
 interface Taken {
@@ -37,7 +38,7 @@ const seqs = (taken: readonly Taken[]) =>
 async function settle(it: Awaited<ReturnType<typeof withGroup>>): Promise<void> {
   await it.run()
   await it.commit()
-  it.time.advance(100) // the progress is due
+  it.time.advance(500) // the progress is due
   await it.run()
   await it.commit()
 }
@@ -151,6 +152,7 @@ test('rows that nobody can want again are removed, and the numbers go on', async
   await settle(it)
   taken[0]!.done(true)
   await settle(it)
+  it.time.advance(60_000)
   await settle(it)
   const range = [Uint8Array.of(0x13), Uint8Array.of(0x14)] as const
   expect(await it.partition.rows.between(...range, { limit: 9 })).toEqual([])
@@ -255,6 +257,7 @@ test.for([0, 1, 2])('a new owner begins behind what was removed, with %i left', 
   await settle(it)
   for (const { done } of taken.splice(0).slice(0, 5)) done(true)
   await settle(it)
+  it.time.advance(60_000)
   await settle(it)
   it.partition.follow(2, 9)
   const between = vi.spyOn(it.partition.rows, 'between')
@@ -265,4 +268,51 @@ test.for([0, 1, 2])('a new owner begins behind what was removed, with %i left', 
   const reads = between.mock.calls.filter(([gte]) => gte[0] === deliveryKey(0)[0])
   expect(Math.min(...reads.map(([gte]) => deliveryNumber(gte)))).toBe(6)
   expect(reads.some(([, , { reverse }]) => reverse === true)).toBe(left > 1)
+})
+
+test('a receiver that keeps up costs a steady chat neither entries nor reads', async () => {
+  const { it: one, taken } = receiver({ isOrdered: false })
+  const it = await withGroup({ ...kept, receivers: [one] })
+  await settle(it)
+  const between = vi.spyOn(it.partition.rows, 'between')
+  const before = it.log.length
+  for (let n = 1; n <= 20; n++) {
+    it.ask(`${n}`, publish(n))
+    await it.run()
+    await it.commit()
+    expect(seqs(taken).at(-1)).toBe(n)
+    taken.at(-1)!.done(true)
+    await it.run()
+    it.time.advance(300)
+    await it.run()
+  }
+  expect(it.log.length - before).toBe(20)
+  expect(between).not.toHaveBeenCalled()
+  it.partition.follow(2, 9)
+  await it.lead(3)
+  await settle(it)
+  expect(seqs(taken).slice(20)).toEqual([20])
+})
+
+test('many rows that nobody can want again do not wait for the next look', async () => {
+  const { it: one } = receiver({ isOrdered: false, take: async () => true })
+  const it = await withGroup({ ...kept, receivers: [one] })
+  for (let n = 1; n <= 256; n++) it.ask(`${n}`, publish(n))
+  for (let n = 0; n < 3; n++) await settle(it)
+  expect(await it.partition.rows.between(deliveryKey(0), deliveryKey(999), { limit: 1 })).toEqual(
+    [],
+  )
+})
+
+test('nothing is passed over if an owner of 0.3.4 has counted from 1 again', async () => {
+  const { it: one, taken } = receiver()
+  const it = await withGroup({ ...kept, receivers: [one] })
+  it.ask('a', publish(1))
+  await settle(it)
+  it.partition.follow(2, 9)
+  const key = Buffer.concat([it.partition.rows.prefix, firstDeliveryKey])
+  await it.store.write([{ key, value: jsonRow(500) }])
+  await it.lead(3)
+  await settle(it)
+  expect(seqs(taken)).toEqual([1, 1])
 })

@@ -314,3 +314,19 @@ test('what is written after the round goes in its time, in more topics than can 
   await it.pass(700_000)
   expect(await counts()).not.toContain(1)
 })
+
+test('topics that are due all the time do not keep the round from idle ones', async () => {
+  const first = await filled(1)
+  const busy = Array.from({ length: 40 }, (_, n) => grpTopic(0, n + 1))
+  for (const topic of busy) {
+    void first.ask(topic, { kind: 'sub', create: 'grp' })
+    await first.pass(0)
+  }
+  const it = first.restart({ keepMessagesS: 1 })
+  await it.lead()
+  for (let n = 1; n <= 25; n++) {
+    for (const topic of busy) it.publish(topic, n, n)
+    await it.pass(10_000)
+  }
+  expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([0, 0, 0, 0, 0])
+})
