@@ -85,7 +85,10 @@ export class BackupSchedule {
     } catch (error) {
       this.#failure = reasonOf(error)
       this.#failures.add()
-      logger.warn({ error: this.#failure }, 'the cluster could not back itself up. It tries again')
+      logger.warn(
+        { error: this.#failure },
+        'the cluster could not back itself up. It tries again when a backup is due',
+      )
     }
     this.#isBusy = false
   }

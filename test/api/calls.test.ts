@@ -253,10 +253,8 @@ test('a message to oneself is refused with the topic for notes', async () => {
 
 test.for(['grpc:1', 'chn:1'])('%s is a user, and no group', async (externalId) => {
   await api.post('/v1/users', { externalId })
-  const sent = await api.post(`/v1/topics/${externalId}/messages`, {
-    from: 'shop:7',
-    content: 'hi',
-  })
+  const message = { from: 'shop:7', content: 'hi' }
+  const sent = await api.post(`/v1/topics/${externalId}/messages`, message)
   expect(sent).toMatchObject({ status: 201, body: { topic: expect.stringMatching(/^p2p/) } })
 })
 
