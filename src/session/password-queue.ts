@@ -23,6 +23,8 @@ const maxWaitMs = 3_500
  * that have waited this long, one in each such time gets the priority of the node, ms.
  */
 const starvedMs = 1_000
+/** If one has run that long at a low priority, the next ones need not wait for that during this time, ms. */
+const busyMs = 30_000
 /** How often to look at the derivations that wait, ms. */
 const lookMs = 50
 
@@ -61,6 +63,7 @@ export class PasswordQueue {
   readonly #freeThreads = { ...hashThreadCounts }
   /** When a starved derivation last got the priority of the node, monotonic ms. */
   #raisedAt = -Infinity
+  #busyUntil = -Infinity
   #isLooking = false
 
   constructor(
@@ -134,8 +137,9 @@ export class PasswordQueue {
     const now = this.#clock.monotonic()
     this.#refuseOld(now)
     while (this.#start('normal', now, (job) => !job.isFlood));
-    const isStarved = (job: Job): boolean => now - Math.max(job.since, this.#raisedAt) >= starvedMs
-    if (this.#start('normal', now, isStarved)) this.#raisedAt = now
+    const isStarved = (job: Job): boolean => now < this.#busyUntil || now - job.since >= starvedMs
+    const mayRaise = now - this.#raisedAt >= starvedMs
+    if (mayRaise && this.#start('normal', now, isStarved)) this.#raisedAt = now
     while (this.#start('low', now, (job) => job.isFlood));
     this.#lookAgain()
   }
@@ -148,6 +152,8 @@ export class PasswordQueue {
     this.#freeThreads[priority]--
     void job.run(priority).finally(() => {
       this.#freeThreads[priority]++
+      const end = this.#clock.monotonic()
+      if (priority === 'low' && end - now >= starvedMs) this.#busyUntil = end + busyMs
       this.#next()
     })
     return true

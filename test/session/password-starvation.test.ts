@@ -5,14 +5,20 @@ import { PasswordQueue } from '../../src/session/password-queue.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { testCost } from './edge-fixture.ts'
 
-// A machine that is so busy that a low priority gets no time at all.
+/** Ends the derivations of low priority. Until then the machine is too busy for them. */
+const starved = vi.hoisted((): (() => void)[] => [])
 vi.mock('../../src/session/hash-threads.ts', async (original) => ({
   ...(await original<typeof HashThreads>()),
   deriveKey: (_: unknown, priority: HashThreads.HashPriority) =>
-    new Promise((resolve) => priority === 'normal' && resolve(Buffer.alloc(32))),
+    new Promise((resolve) => {
+      const end = () => resolve(Buffer.alloc(32))
+      if (priority === 'normal') end()
+      else starved.push(end)
+    }),
 }))
 
 function busyNode() {
+  starved.length = 0
   const time = new VirtualTime()
   const queue = new PasswordQueue(testCost, time, time, { add() {} })
   const hashed: string[] = []
@@ -69,3 +75,20 @@ test('who has waited too long is refused, although no derivation has ended', asy
   await node.pass(3_600)
   expect(node.queue.waiting).toBe(0)
 })
+
+test.for([
+  [100, 0],
+  [2_000, 1],
+] as const)(
+  'after a low priority has taken %i ms, %i of the next two are raised',
+  async ([ms, raised]) => {
+    const node = busyNode()
+    node.signUp('office', calmOfAddress.burst + 1)
+    await node.pass(ms)
+    for (const end of starved.splice(0)) end()
+    await node.pass(50)
+    node.signUp('office', 2)
+    await node.pass(50)
+    expect(starved).toHaveLength(2 - raised)
+  },
+)

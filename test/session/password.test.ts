@@ -82,7 +82,7 @@ test('guesses that were sent at once wait for the pauses of those before them', 
   const time = new VirtualTime()
   const desk = new PasswordQueue(testCost, time, time, { add() {} })
   const ended: (readonly [number, boolean | string])[] = []
-  const all = Array.from({ length: 14 }, () =>
+  const all = Array.from({ length: 15 }, () =>
     desk.check(guess('a'), undefined).then((is) => ended.push([time.monotonic(), is])),
   )
   for (let ms = 0; ms < 10_000; ms += 50) {
@@ -93,6 +93,6 @@ test('guesses that were sent at once wait for the pauses of those before them', 
   expect(ended.filter(([, is]) => is === 'too-many-guesses').length).toBeGreaterThanOrEqual(4)
   const looked = ended.filter(([, is]) => is === false).map(([at]) => at)
   expect(looked.length).toBeGreaterThan(6)
-  expect(looked.length).toBeLessThanOrEqual(10)
+  expect(looked.length).toBeLessThanOrEqual(3 + 8) // those that may run, and those that may wait
   expect(looked.at(-1)! - looked[4]!).toBeGreaterThan(1_000)
 })
