@@ -315,10 +315,10 @@ async function readEnds(rows: PartitionRows) {
   // An owner of 0.3.4 leaves that row as it is, and counts from 1 again if it finds no other.
   const from = [...saved.values()].some(({ next }) => next < savedFirst) ? 1 : savedFirst
   const all = [deliveryKey(from), deliveryKey(Number.MAX_SAFE_INTEGER)] as const
-  // Backwards LevelDB also looks for the row before the one that it returns.
-  const few = await rows.between(...all, { limit: 2 })
-  const [latest] = few.length < 2 ? few : await rows.between(...all, { limit: 1, reverse: true })
-  return { saved, savedFirst, from, oldest: few[0], latest }
+  const [oldest] = await rows.between(...all, { limit: 1 })
+  const [latest] =
+    oldest === undefined ? [] : await rows.between(...all, { limit: 1, reverse: true })
+  return { saved, savedFirst, from, oldest, latest }
 }
 
 function recordOf(value: Uint8Array): StoredRecord {

@@ -348,7 +348,7 @@ export class PartitionRows {
       gte: join(this.prefix, rowKey(entity, tables.messages, messageKey(low))),
       lt: join(this.prefix, rowKey(entity, tables.messages, messageKey(high))),
       reverse,
-      limit,
+      limit: Math.min(limit, high - low), // else LevelDB steps over all removed ones beyond the range
       ...(maxBytes === Infinity ? {} : { maxBytes }),
     })
     const offset = this.prefix.length + rowKeyOffset

@@ -267,7 +267,7 @@ test.for([0, 1, 2])('a new owner begins behind what was removed, with %i left', 
   expect(seqs(taken)).toEqual([6, 7, 8].slice(0, left + 1))
   const reads = between.mock.calls.filter(([gte]) => gte[0] === deliveryKey(0)[0])
   expect(Math.min(...reads.map(([gte]) => deliveryNumber(gte)))).toBe(6)
-  expect(reads.some(([, , { reverse }]) => reverse === true)).toBe(left > 1)
+  expect(reads.some(([, , { reverse }]) => reverse === true)).toBe(left > 0)
 })
 
 test('a receiver that keeps up costs a steady chat neither entries nor reads', async () => {

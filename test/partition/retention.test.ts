@@ -330,3 +330,17 @@ test('topics that are due all the time do not keep the round from idle ones', as
   }
   expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([0, 0, 0, 0, 0])
 })
+
+test('the oldest page of history asks for no more rows than it can have', async () => {
+  const { partition, store } = await filled(20)
+  const range = vi.spyOn(store, 'range')
+  const part = {
+    kind: 'history',
+    ranges: [[16, 21]],
+    hidden: [],
+    limit: 24,
+    anonymous: false,
+  } as const
+  expect((await partition.rows.history(entityKey(topics[0]!), part)).messages).toHaveLength(5)
+  expect(range.mock.calls.map(([{ limit }]) => limit)).toEqual([5])
+})
