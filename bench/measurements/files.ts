@@ -77,7 +77,7 @@ async function benchFiles(target: BenchTarget, settings: FilesSettings): Promise
   try {
     const who = await signUp(target)
     const rates = await measureRates({ target, settings, dir, who }, nginx)
-    rmSync(join(dir, 'www'), { recursive: true }) // or the kernel writes it while something is measured
+    rmSync(join(dir, 'www'), { recursive: true, force: true }) // or the kernel writes it while something is measured
     return { rates, ...(await measureCost({ target, settings, dir, who })), clean: true }
   } finally {
     await nginx?.close()
