@@ -15,6 +15,7 @@ const maxLargeReads = 16
 const blocksOfLargeRead = 4
 /** What is fetched from another node at once: as much as a reader of this disk holds (copy-reader.ts). */
 const readsPerPart = 3
+const maxRepairPauseMs = 3_600_000
 
 export interface ClusterStoreDeps {
   readonly self: NodeIndex
@@ -179,7 +180,7 @@ export class ClusterStore implements FileStore {
       if (isFound(found)) await this.#fetch(file, found.file)
     } finally {
       const now = clock.monotonic()
-      damage.nextTry = now + (now - damage.since)
+      damage.nextTry = now + Math.min(now - damage.since, maxRepairPauseMs)
       this.#countLacking()
     }
   }
