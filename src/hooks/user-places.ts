@@ -49,13 +49,13 @@ export class UserPlaces {
         signal.removeEventListener('abort', giveUp)
         line.delete(end)
         if (line.size === 0) this.#lines.delete(uid)
-        this.#gauge?.set(--this.#waiting)
+        this.#count(-1)
         resolve(hasPlace)
       }
       const giveUp = (): void => end(false)
       signal.addEventListener('abort', giveUp)
       this.#lines.set(uid, line.add(end))
-      this.#gauge?.set(++this.#waiting)
+      this.#count(1)
     })
   }
 
@@ -76,5 +76,10 @@ export class UserPlaces {
   /** Nobody waits any longer. */
   close(): void {
     for (const line of this.#lines.values()) for (const end of line) end(false)
+  }
+
+  #count(more: number): void {
+    this.#waiting += more
+    this.#gauge?.set(this.#waiting)
   }
 }

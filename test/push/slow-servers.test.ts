@@ -53,3 +53,17 @@ test('notices that wait for both their server and their user stand in line once'
   await time.advance(1_000)
   expect(seen.taken).toHaveLength(100)
 })
+
+test('a user who waits for slow servers holds one place at a good one, also if notices are replaced', async () => {
+  const { time, seen, send } = virtualWay(answer)
+  for (let n = 0; n < 16; n++) send(`slow${n}/eve`, 'eve')
+  for (let n = 0; n < 20; n++) {
+    for (const topic of [`grpA${n}`, `grpB${n}`, `grpA${n}`]) {
+      await time.advance(10)
+      send('honest/eve', 'eve', topic)
+    }
+  }
+  send('honest/ann')
+  await time.advance(10)
+  expect(seen.taken).toEqual(['honest/ann'])
+})
