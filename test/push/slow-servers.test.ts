@@ -57,8 +57,8 @@ test('notices that wait for both their server and their user stand in line once'
 test('a user who waits for slow servers holds one place at a good one, also if notices are replaced', async () => {
   const { time, seen, send } = virtualWay(answer)
   for (let n = 0; n < 16; n++) send(`slow${n}/eve`, 'eve')
-  for (let n = 0; n < 20; n++) {
-    for (const topic of [`grpA${n}`, `grpB${n}`, `grpA${n}`]) {
+  for (let n = 0; n < 40; n++) {
+    for (const topic of ['grpA', `grpB${n}`]) {
       await time.advance(10)
       send('honest/eve', 'eve', topic)
     }
