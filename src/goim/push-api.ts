@@ -16,7 +16,7 @@ import { isInt32, midOf, userOfMid } from './auth.ts'
 import { livePushOf, publishOf, pushEvent } from './messages.ts'
 import { weightedNodes } from './nodes.ts'
 import type { GoimNodes } from './nodes.ts'
-import { roomOf, topicOfRoom } from './rooms.ts'
+import { groupType, roomOf, topicOfRoom } from './rooms.ts'
 
 /** Keys, users and rooms in one call. Above: a bad request. */
 const maxTargets = 1_000
@@ -99,6 +99,8 @@ function routeCounts(app: FastifyInstance, tools: ApiTools): void {
   }
   get('top', async (request) => {
     const type = `${textIn(request, 'type')}://`
+    // Whoever knows the id of a group may join it.
+    if (type === groupType) await admit(tools, request, 'push')
     const limit = Number(textIn(request, 'limit'))
     if (!isInt32(limit) || limit < 1) throw new Problem('malformed', 'limit: 1 or more')
     const rooms = (await sessions.top(maxTargets)).map(async ({ topic, sessions: count }) => {
@@ -124,8 +126,11 @@ function routeCounts(app: FastifyInstance, tools: ApiTools): void {
   })
 }
 
+/** The key of a bot that is suspended or deleted does nothing. */
 async function admit(tools: ApiTools, request: FastifyRequest, scope: AppScope): Promise<AppKey> {
-  return tools.admit(request.headers.authorization, scope)
+  const key = await tools.admit(request.headers.authorization, scope)
+  if (key.as !== undefined) await tools.api.accounts.acting(key, undefined)
+  return key
 }
 
 function receiverOf(mid: bigint | null): UserId {

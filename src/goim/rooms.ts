@@ -2,7 +2,7 @@ import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { openGroupTopic } from '../session/open-groups.ts'
 
-const groupType = 'grp://'
+export const groupType = 'grp://'
 
 /** The name by which a session enters a room: `grp://AbcDefGhiJk` is a group, all others are open groups. */
 export function nameOfRoom(room: string): string {

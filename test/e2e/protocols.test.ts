@@ -260,6 +260,7 @@ describe("goim's HTTP API", () => {
       ...done,
       data: [{ room_id: '1', count: 2 }],
     })
+    expect(await call('GET', 'online/top?type=grp&limit=5')).toMatchObject({ code: -400 })
     const rooms = await call('GET', 'online/room?type=push&rooms=1&rooms=2')
     expect(rooms).toEqual({ ...done, data: { '1': 2, '2': 0 } })
     const total = (await call('GET', 'online/total')).data
