@@ -39,11 +39,17 @@ export function endWithReader(isServer: boolean): void {
 
 export type Cell = string | number | boolean | null | undefined
 
+/** Above: the cell does not widen its column, and moves only its own row. */
+const maxCellWidth = 200
+
 /** A table. Columns are as wide as their widest cell, and numbers are aligned to the right. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const texts = rows.map((row) => row.map(cellText))
   const widths = head.map((title, i) =>
-    Math.max(title.length, ...texts.map((row) => (row[i] ?? '').length)),
+    texts
+      .map((row) => (row[i] ?? '').length)
+      .filter((width) => width <= maxCellWidth)
+      .reduce((a, b) => Math.max(a, b), title.length),
   )
   const numeric = head.map((_, i) => rows.length > 0 && rows.every((row) => isNumeric(row[i])))
   const line = (cells: readonly string[]) =>

@@ -80,8 +80,11 @@ function groupOf(name: string, rows: readonly Row[]): FoundGroup | null {
   return { topic: name as TopicName, name: nameIn(shown), owner, created, touched, seq, channel }
 }
 
+/** A name may be as long as a message. Above: cut, so that a page stays small. */
+const maxNameLength = 256
+
 /** What a user or group is called, in the form that the apps use (protocol.md 9.4). */
 function nameIn(shown: Json | undefined): string {
   const name = isObject(shown) ? shown['fn'] : undefined
-  return typeof name === 'string' ? name : ''
+  return typeof name === 'string' ? name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, '') : ''
 }

@@ -93,3 +93,14 @@ test('progress is written over on a terminal, and each other line once elsewhere
     `\r\x1b[K${'░'.repeat(20)}  2 left\r\x1b[K${'█'.repeat(10)}${'░'.repeat(10)}  1 left\n`,
   )
 })
+
+test('a very long cell does not widen the rows of others', () => {
+  const lines = table(
+    ['name', 'n'],
+    [
+      ['x'.repeat(201), 1],
+      ['Ann', 2],
+    ],
+  ).split('\n')
+  expect(lines.at(-1)).toBe('Ann   2')
+})
