@@ -12,6 +12,8 @@ export interface ActingUser {
   readonly uid: UserId
   /** Of the account when it was looked at. If the account has a higher one, owners refuse. */
   readonly serial: number
+  /** Whom the audit log names for changes. Missing: they are the user's own. */
+  readonly admin?: string
 }
 
 /** What the owner of the topic answered. */
@@ -36,7 +38,8 @@ export function actAs(
   return new Promise((resolve, reject) => {
     const taker = new AnswerTaker(user, id)
     const said = clientTopicName(topic, user.uid)
-    topics.act(taker, { id: 'api', said, topic, asChan: false, command }, () => {
+    const named = user.admin === undefined ? command : { ...command, admin: user.admin }
+    topics.act(taker, { id: 'api', said, topic, asChan: false, command: named }, () => {
       const answer = taker.answer()
       if (answer instanceof Problem) reject(answer)
       else resolve(answer)

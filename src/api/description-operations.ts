@@ -39,7 +39,7 @@ const changeUser = operation<ChangeBody>({
   answer,
   mints: 'session',
   async run(api, call) {
-    const user = await api.accounts.acting(call.app, call.params['user'])
+    const user = { ...(await api.accounts.acting(call.app, call.params['user'])), admin: call.by }
     return describe(api, user, meTopic(user.uid), call.id, { public: marked(call.body.public) })
   },
 })

@@ -281,10 +281,11 @@ export const groupOperations: readonly Operation[] = [
 /** The group of a call, and its owner, in whose name it is managed. The key of a bot manages its own groups only. */
 export async function ownGroup(
   api: Api,
-  { app, params }: ApiCall<unknown>,
+  { app, by, params }: ApiCall<unknown>,
 ): Promise<{ topic: TopicName; user: ActingUser }> {
   const { topic, owner } = await groupOf(api, params)
-  return { topic, user: await api.accounts.acting(app, owner) }
+  const user = await api.accounts.acting(app, owner)
+  return { topic, user: app.as === undefined ? { ...user, admin: by } : user }
 }
 
 async function groupOf(

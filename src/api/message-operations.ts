@@ -287,6 +287,7 @@ const erase = operation({
   ifGone: { deleted: false },
   async run(api, { app, by, params, query }) {
     const seq = Number(params['seq'])
+    if (app.as !== undefined) await api.accounts.acting(app, undefined)
     const said = app.as ?? (query['as'] === undefined ? undefined : String(query['as']))
     const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
     if (app.as === undefined && reader === undefined) throw new Problem('topic-not-found')

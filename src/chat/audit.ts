@@ -38,7 +38,7 @@ export function audited(
   return { to: auditName(now), fact: { kind: 'audit', entry } }
 }
 
-/** Adds what root did to something of somebody else, if it was done. Reading and talking are left out. */
+/** Adds what root or a program did to something of somebody else, if it was done. Reading and talking are left out. */
 export function withAudit(
   outcome: Outcome,
   actor: Actor,
@@ -46,13 +46,16 @@ export function withAudit(
   whom: string,
   env: Env,
 ): Outcome {
-  const by =
-    actor.realUser ?? (actor.uid === whom || actor.level !== 'root' ? undefined : actor.uid)
-  if (by === undefined || (command.kind !== 'set' && command.kind !== 'del')) return outcome
+  if (command.kind !== 'set' && command.kind !== 'del') return outcome
+  const behind = command.admin ?? actor.realUser
+  const by = behind ?? (actor.uid === whom || actor.level !== 'root' ? undefined : actor.uid)
+  if (by === undefined) return outcome
   const isDone = outcome.parts.some((part) => part.kind === 'ctrl' && part.code < 300)
   if (!isDone) return outcome
   const what = command.kind === 'del' ? `delete ${command.what}` : 'set'
-  const detail = actor.realUser === undefined ? undefined : `as ${actor.uid}`
+  const member = command.kind === 'set' ? command.sub?.user : command.user
+  const about = member === undefined ? '' : `, member ${member}`
+  const detail = behind === undefined ? undefined : `as ${actor.uid}${about}`
   return { ...outcome, outbox: [...outcome.outbox, audited(env, by, what, whom, detail)] }
 }
 

@@ -214,7 +214,12 @@ export interface Keyed {
   readonly key?: string
 }
 
-export interface SetCommand extends Keyed {
+interface Ordered {
+  /** The program that does this in the user's name, for the audit log. No client can set it. Owners up to 0.3.4 ignore it. */
+  readonly admin?: string
+}
+
+export interface SetCommand extends Keyed, Ordered {
   readonly kind: 'set'
   readonly desc?: SetDesc
   /** Files that the request lists beside `desc`. They replace those that were listed before. */
@@ -229,7 +234,7 @@ export interface SetCommand extends Keyed {
   readonly claimed?: Claims
 }
 
-export interface DelCommand extends Keyed {
+export interface DelCommand extends Keyed, Ordered {
   readonly kind: 'del'
   readonly what: 'msg' | 'topic' | 'sub' | 'user' | 'cred'
   readonly delseq?: readonly SeqRange[]

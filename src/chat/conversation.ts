@@ -65,7 +65,7 @@ export class Conversation implements Entity {
 
   evaluate(actor: Actor, command: Command, env: Env): Outcome {
     const outcome = this.#tellingFiles(this.#evaluate(actor, command, env))
-    return actor.realUser === undefined
+    return actor.realUser === undefined && !('admin' in command)
       ? outcome
       : withAudit(outcome, actor, command, this.name, env)
   }

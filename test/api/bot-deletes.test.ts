@@ -19,3 +19,14 @@ test('a bot does not take the edit of somebody else away by way of a message tha
   expect((await bot.call('DELETE', `${path}/1`)).body).toEqual({ deleted: false })
   expect(new Set(await shown())).toEqual(new Set([2, 3]))
 }, 60_000)
+
+test('a suspended bot takes nothing back', async () => {
+  const node = await startNode()
+  onTestFinished(() => node.close())
+  const api = new ApiClient(node.api, await node.newAppKey())
+  for (const externalId of ['shop:7', 'shop:9']) await api.post('/v1/users', { externalId })
+  await api.post('/v1/topics/shop:7/messages', { from: 'shop:9', content: 'abuse' })
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: 'shop:9' }))
+  await api.post('/v1/users/shop:9/suspend')
+  expect((await bot.call('DELETE', '/v1/topics/shop:7/messages/1')).status).toBe(403)
+}, 60_000)

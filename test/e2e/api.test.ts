@@ -207,6 +207,30 @@ test('a suspended user is out, and nobody acts for them', async () => {
   expect(out).toContain('create app key')
 })
 
+test('the audit log tells what a key did in the name of an owner, or of a user', async () => {
+  const make = async (externalId: string) =>
+    (await at(0).post('/v1/users', { externalId })).body.user
+  const [owner, guest] = [await make('audit:owner'), await make('audit:guest')]
+  const { topic } = (await at(0).post('/v1/groups', { owner })).body
+  await at(1).call('PUT', `/v1/groups/${topic}/members/${guest}`, {})
+  await at(2).call('DELETE', `/v1/groups/${topic}/members/${guest}`)
+  await at(0).call('PATCH', `/v1/users/${guest}`, { public: { fn: 'x'.repeat(300) } })
+  const by = expect.stringMatching(/^app /)
+  const detail = `as ${owner}, member ${guest}`
+  const wanted = [
+    { by, what: 'set', whom: topic, detail },
+    { by, what: 'delete sub', whom: topic, detail },
+    { by, what: 'set', whom: guest },
+  ]
+  const entries = async () =>
+    JSON.parse((await cluster.flotilla('admin', 'audit', '--json')).out).entries
+  await expect
+    .poll(entries, { timeout: 20_000 })
+    .toEqual(expect.arrayContaining(wanted.map((it) => expect.objectContaining(it))))
+  const { users } = (await at(0).get('/v1/users?externalId=audit:guest')).body
+  expect(users).toMatchObject([{ name: 'x'.repeat(256) }])
+})
+
 describe('keys', () => {
   test('say what is missing', async () => {
     expect(await at(0, '').get('/v1/users/x')).toMatchObject({
