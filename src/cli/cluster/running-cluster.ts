@@ -33,7 +33,9 @@ export class ClusterInUse implements RunningCluster {
       const { body } = await this.#parts.call('GET', `/v1/users/${user}`)
       return (body as AccountFacts).erased === true
     } catch (error) {
-      if (error instanceof AdminRefused && error.code === 'no-such-user') return false
+      // An account whose row cannot be parsed will never tell, and must not hold up the topics that it wrote in.
+      if (error instanceof AdminRefused && ['no-such-user', 'internal'].includes(error.code))
+        return false
       throw error
     }
   }
