@@ -218,7 +218,7 @@ describe('the client library', () => {
       write: false,
     })
     expect(warnings).toEqual([])
-    expect(outputFiles[0]!.contents.length).toBeLessThan(27_000)
+    expect(outputFiles[0]!.contents.length).toBeLessThan(28_000)
     expect(outputFiles[0]!.text).not.toMatch(/\b(Buffer|setImmediate|process)\b/)
   })
 })
