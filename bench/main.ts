@@ -6,6 +6,7 @@ import { endWithReader, say } from '../src/cli/output.ts'
 import { apiCommand } from './api/api-command.ts'
 import { measurements } from './measurements/commands.ts'
 import { agedCommand } from './measurements/aged.ts'
+import { chatsCommand } from './measurements/chats.ts'
 import { lightCommand } from './measurements/light.ts'
 import { returnCommand } from './measurements/return.ts'
 import { scaleCommand } from './measurements/scale.ts'
@@ -19,6 +20,7 @@ try {
   await words
     .scriptName('npm run bench --')
     .usage('$0 <command>\n\nMeasures a cluster: a temporary one, or one that runs already.')
+    .command(chatsCommand)
     .command(lightCommand)
     .command(returnCommand)
     .command(scaleCommand)

@@ -16,6 +16,7 @@ const bounds = {
   subs: [1, 10_000],
   window: [1, 1_000],
   users: [1, 10_000],
+  contacts: [1, 100],
   trials: [1, 200],
   conns: [1, 50_000],
   settle: [0, 600_000],

@@ -53,6 +53,10 @@ const connectDeadlineMs = 10_000
 export class BenchSession {
   /** Gets the frames of `{data}`. Copy what you keep. */
   onData: ((frame: Buffer) => void) | undefined
+  /** The same for `{info}`. */
+  onInfo: ((frame: Buffer) => void) | undefined
+  /** Who has logged in; empty before that. */
+  user = ''
   /** Topics to which this session is attached, or is being attached. */
   readonly attached = new Map<string, { ok: boolean; done: Promise<void> }>()
   readonly #waiting = new Map<number, Waiting>()
@@ -90,6 +94,12 @@ export class BenchSession {
       this.#socket.send(text(String(id)))
       this.#sweep ??= setInterval(() => this.#expire(), sweepMs).unref()
     })
+  }
+
+  /** Sends a `{note}`, which has no answer. Typing has no `seq`. */
+  note(topic: string, what: 'kp' | 'recv' | 'read', seq?: number): void {
+    const about = seq === undefined ? '' : `,"seq":${seq}`
+    this.#socket.send(`{"note":{"topic":"${topic}","what":"${what}"${about}}}`)
   }
 
   /** Makes a group, and attaches to it. `desc`: JSON. Returns its name. */
@@ -157,7 +167,7 @@ export class BenchSession {
       this.onData?.(frame)
       return
     }
-    if (kind === letterI) return
+    if (kind === letterI) return this.onInfo?.(frame)
     const text = frame.toString()
     if (kind === letterP) {
       if (text.includes('"what":"term"'))

@@ -12,6 +12,7 @@ export class BenchUsers {
   readonly #run = Date.now().toString(36)
   readonly #tokens = new Map<number, Promise<string>>()
   #turn = 0
+  #signUps = 0
 
   /**
    * `max`: how many users there are. Further connections share them. `retry`: pause between attempts
@@ -31,12 +32,15 @@ export class BenchUsers {
     )
     const known = this.#tokens.get(user)
     if (known === undefined) {
-      const token = this.#signUp(session, user)
+      const token = patiently(() => this.#signUp(session, user), this.#retryMs)
       this.#tokens.set(user, token)
       await token
     } else {
       const token = await known
-      await session.ask((id) => `{"login":{"id":"${id}","scheme":"token","secret":"${token}"}}`)
+      const { params } = await session.ask(
+        (id) => `{"login":{"id":"${id}","scheme":"token","secret":"${token}"}}`,
+      )
+      session.user = String(params['user'])
     }
     return session
   }
@@ -93,14 +97,14 @@ export class BenchUsers {
     }
   }
 
+  /** Each attempt takes a new name: one that failed with 504 may have made its account. */
   async #signUp(session: BenchSession, user: number): Promise<string> {
-    const secret = Buffer.from(`b${this.#run}${user < 0 ? 'x' : user}:bench-pass-1`).toString(
-      'base64',
-    )
+    const secret = Buffer.from(`b${this.#run}${this.#signUps++}:bench-pass-1`).toString('base64')
     const text = (id: string) =>
       `{"acc":{"id":"${id}","user":"new","scheme":"basic","secret":"${secret}","login":true,"desc":{"public":{"fn":"bench ${user}"}}}}`
     const { params } = await session.ask(text, signUpDeadlineMs)
     if (typeof params['token'] !== 'string') throw new Error('the answer to a sign-up has no token')
+    session.user = String(params['user'])
     return params['token']
   }
 }

@@ -39,17 +39,24 @@ export class SteadyPublisher {
   }
 
   /** Counts from when a message was due, so that a wait of this process counts as well. */
-  #run(due: number): void {
-    const publish = (): void => {
-      const open: Promise<unknown> = this.#publish()
-        .then(
-          () => this.#latencies.add(performance.now() - due),
-          () => this.failed++,
-        )
-        .finally(() => this.#open.delete(open))
-      this.#open.add(open)
-      this.#run(due + this.#everyMs)
+  #run(first: number): void {
+    const publishDue = (): void => {
+      let due = first
+      // Timers fire once in a millisecond at most.
+      do this.#publishOne(due)
+      while ((due += this.#everyMs) <= performance.now())
+      this.#run(due)
     }
-    this.#timer = setTimeout(publish, Math.max(0, due - performance.now()))
+    this.#timer = setTimeout(publishDue, Math.max(0, first - performance.now()))
+  }
+
+  #publishOne(due: number): void {
+    const open: Promise<unknown> = this.#publish()
+      .then(
+        () => this.#latencies.add(performance.now() - due),
+        () => this.failed++,
+      )
+      .finally(() => this.#open.delete(open))
+    this.#open.add(open)
   }
 }

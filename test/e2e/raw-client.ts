@@ -2,7 +2,7 @@ import WebSocket from 'ws'
 import { until } from './cluster.ts'
 
 /** The stock web app's key: the default of a development cluster. */
-const apiKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
+export const apiKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
 
 export interface Ctrl {
   readonly id?: string
