@@ -1,5 +1,5 @@
 import { unreachable } from '../assert.ts'
-import { otherUser, p2pUsers, soleUser } from '../ids/topic-name.ts'
+import { isP2pUser, otherUser, soleUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, P, channelReaderMode } from './access-mode.ts'
@@ -255,7 +255,7 @@ export class Conversation implements Entity {
    */
   #concerns(uid: UserId): boolean {
     const { kind } = this.#state
-    if (kind === 'p2p') return p2pUsers(this.name).includes(uid)
+    if (kind === 'p2p') return isP2pUser(this.name, uid)
     return kind !== 'slf' || soleUser(this.name) === uid
   }
 

@@ -51,20 +51,25 @@ export function wordAt(text: string, from: number, bit: number): number {
 /** Two words or four, of 32 bits each. */
 type Words = readonly [number, number] | readonly [number, number, number, number]
 
-/** Writes the words, big-endian, as text: 11 characters for two words, 22 for four. */
-export function wordsToText(words: Words): string {
-  let text = ''
+/**
+ * Writes the words, big-endian, as text behind `prefix`: 11 characters for two words, 22 for four. The result is one piece. Of
+ * texts that are joined with `+` V8 makes a tree, and each map that has it as a key then compares it the slow way.
+ */
+export function wordsToText(prefix: string, words: Words): string {
+  const codes: number[] = []
+  for (let at = 0; at < prefix.length; at++) codes.push(prefix.charCodeAt(at))
   let bits = 0
   let held = 0
   for (const word of words) {
     for (let shift = 24; shift >= 0; shift -= 8) {
       bits = ((bits << 8) | ((word >>> shift) & 0xff)) & 0x3fff // fewer than 6 bits are left over
       held += 8
-      for (; held >= 6; held -= 6) text += alphabet[(bits >>> (held - 6)) & 0x3f]!
+      for (; held >= 6; held -= 6) codes.push(alphabet.charCodeAt((bits >>> (held - 6)) & 0x3f))
     }
   }
   // Neither 64 nor 128 is a multiple of 6, so the last character carries only four or two bits.
-  return text + alphabet[(bits << (6 - held)) & 0x3f]!
+  codes.push(alphabet.charCodeAt((bits << (6 - held)) & 0x3f))
+  return String.fromCharCode(...codes)
 }
 
 /** Reverses the four bytes of a word. */

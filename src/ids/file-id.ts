@@ -19,7 +19,7 @@ export const filePath = '/v0/file/s/'
 export function fileIdFromBytes(bytes: Uint8Array, at = 0): FileId {
   assert(bytes.length >= at + fileIdBytes, 'IDS-12', { length: bytes.length, at })
   const word = (i: number): number => readWord(bytes, at + 4 * i)
-  return (prefix + wordsToText([word(0), word(1), word(2), word(3)])) as FileId
+  return wordsToText(prefix, [word(0), word(1), word(2), word(3)]) as FileId
 }
 
 export function fileBytes(file: FileId): Uint8Array {

@@ -55,7 +55,7 @@ export function slfTopic(user: UserId): TopicName {
 /** Makes a group name from the two halves of a minted id. Zero breaks IDS-1. */
 export function grpTopic(high: number, low: number): TopicName {
   assert(high !== 0 || low !== 0, 'IDS-1', { high, low })
-  return ('grp' + idText(high, low)) as TopicName
+  return idText('grp', high, low) as TopicName
 }
 
 /** The topic of two users, the same in either order. Nobody has one with themselves (IDS-4). */
@@ -63,26 +63,30 @@ export function p2pName(a: UserId, b: UserId): TopicName {
   const order = compareUserIds(a, b)
   assert(order !== 0, 'IDS-4', { a })
   const [low, high] = order < 0 ? [a, b] : [b, a]
-  const text = wordsToText([
+  return wordsToText('p2p', [
     wordAt(low, 3, 0),
     wordAt(low, 3, 32),
     wordAt(high, 3, 0),
     wordAt(high, 3, 32),
-  ])
-  return ('p2p' + text) as TopicName
+  ]) as TopicName
 }
 
 /** The two users of a p2p topic, the smaller number first. */
 export function p2pUsers(name: TopicName): [UserId, UserId] {
-  assert(name.length === p2pLength && name.startsWith('p2p'), 'IDS-5', { name })
+  assertP2p(name)
   return [p2pEnd(name, 0), p2pEnd(name, 64)]
+}
+
+/** True if `user` is one of the two of a p2p topic. */
+export function isP2pUser(name: TopicName, user: UserId): boolean {
+  return isP2pEnd(name, 0, user) || isP2pEnd(name, 64, user)
 }
 
 /** The other user of a p2p topic. `user` must be one of the two (IDS-6). */
 export function otherUser(name: TopicName, user: UserId): UserId {
-  const [first, second] = p2pUsers(name)
-  assert(user === first || user === second, 'IDS-6', { name, user })
-  return user === first ? second : first
+  const isFirst = isP2pEnd(name, 0, user)
+  assert(isFirst || isP2pEnd(name, 64, user), 'IDS-6', { name, user })
+  return p2pEnd(name, isFirst ? 64 : 0)
 }
 
 /** The user of a `me`, `fnd` or `slf` topic. Null for other kinds, which have several. */
@@ -190,6 +194,18 @@ function resolveShort(clientName: string, self: UserId): ResolvedTopic {
     default:
       return notFound
   }
+}
+
+function assertP2p(name: TopicName): void {
+  assert(name.length === p2pLength && kindOf(name) === 'p2p', 'IDS-5', { name })
+}
+
+function isP2pEnd(name: TopicName, bit: 0 | 64, user: UserId): boolean {
+  assertP2p(name)
+  if (user.length !== userIdLength) return false
+  return (
+    wordAt(name, 3, bit) === wordAt(user, 3, 0) && wordAt(name, 3, bit + 32) === wordAt(user, 3, 32)
+  )
 }
 
 function p2pEnd(name: string, bit: 0 | 64): UserId {

@@ -43,7 +43,7 @@ export function compareUserIds(a: UserId, b: UserId): number {
 /** Makes an id from the two unsigned 32-bit halves of its number. Zero breaks IDS-1. */
 export function userIdFromHalves(high: number, low: number): UserId {
   assert(high !== 0 || low !== 0, 'IDS-1', { high, low })
-  return (prefix + idText(high, low)) as UserId
+  return idText(prefix, high, low) as UserId
 }
 
 /** Makes an id from its unsigned 64-bit number. Zero breaks IDS-1. */
@@ -56,9 +56,9 @@ export function userIdToBigInt(user: UserId): bigint {
   return (BigInt(highHalf(user, 3)) << 32n) | BigInt(lowHalf(user, 3))
 }
 
-/** The 11 characters of an id: the 8 bytes of its number, little-endian, in base64url. */
-export function idText(high: number, low: number): string {
-  return wordsToText([swapBytes(low), swapBytes(high)])
+/** `kind`, and the 11 characters of an id: the 8 bytes of its number, little-endian, in base64url. */
+export function idText(kind: string, high: number, low: number): string {
+  return wordsToText(kind, [swapBytes(low), swapBytes(high)])
 }
 
 /**

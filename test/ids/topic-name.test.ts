@@ -4,6 +4,7 @@ import {
   clientTopicName,
   fndTopic,
   grpTopic,
+  isP2pUser,
   kindOf,
   meTopic,
   otherUser,
@@ -17,7 +18,7 @@ import {
 } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { topicFromKey, topicKey, topicKeyBytes } from '../../src/ids/topic-key.ts'
-import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { userIdFromBigInt, userIdToBigInt } from '../../src/ids/user-id.ts'
 
 const alice = userIdFromBigInt(1234567890123456789n)
 const bob = userIdFromBigInt(9876543210987654321n)
@@ -135,14 +136,26 @@ describe('p2p', () => {
 
   test('one name for two users, and the users from the name', () => {
     fc.assert(
-      fc.property(anyUser, anyUser, (a, b) => {
+      fc.property(anyUser, anyUser, anyUser, (a, b, c) => {
         fc.pre(a !== b)
         const name = p2pName(a, b)
+        expect([otherUser(name, a), otherUser(name, b)]).toEqual([b, a])
+        expect(isP2pUser(name, c)).toBe(c === a || c === b)
         expect(p2pName(b, a)).toBe(name)
         expect(new Set(p2pUsers(name))).toEqual(new Set([a, b]))
         expect(parseTopicName(name)).toBe(name)
       }),
     )
+  })
+
+  test('a user who differs from one of the two in a single bit is a stranger', () => {
+    expect([isP2pUser(p2p, alice), isP2pUser(p2p, bob)]).toEqual([true, true])
+    for (const user of [alice, bob]) {
+      for (let bit = 0n; bit < 64n; bit++) {
+        expect(isP2pUser(p2p, userIdFromBigInt(userIdToBigInt(user) ^ (1n << bit)))).toBe(false)
+      }
+    }
+    expect(isP2pUser(p2p, '' as typeof alice)).toBe(false)
   })
 
   test('IDS-4, IDS-5, IDS-6: oneself, another kind, a stranger', () => {
