@@ -72,16 +72,22 @@ export class MemoryShare {
 
 /** Counts what is taken of something, by who has it (an address, a user): places, bytes or calls. */
 export class Shares {
-  readonly #taken = new Map<string, number>()
+  readonly #taken = new Map<string, { count: number }>()
+  #all = 0
 
   take(who: string, count = 1): void {
-    this.#taken.set(who, (this.#taken.get(who) ?? 0) + count)
+    const share = this.#taken.get(who)
+    if (share === undefined) this.#taken.set(who, { count })
+    else share.count += count
+    this.#all += count
   }
 
   leave(who: string, count = 1): void {
-    const left = (this.#taken.get(who) ?? 0) - count
-    if (left > 0) this.#taken.set(who, left)
-    else this.#taken.delete(who)
+    const share = this.#taken.get(who)
+    if (share === undefined) return
+    this.#all -= Math.min(count, share.count)
+    share.count -= count
+    if (share.count <= 0) this.#taken.delete(who)
   }
 
   /**
@@ -89,7 +95,7 @@ export class Shares {
    * of all, and others always find some.
    */
   admits(who: string, free: number): boolean {
-    return free > 0 && (this.#taken.get(who) ?? 0) <= free
+    return free > 0 && (this.#all <= free || (this.#taken.get(who)?.count ?? 0) <= free)
   }
 }
 

@@ -1,4 +1,5 @@
 import { P, R, W } from './access-mode.ts'
+import type { InfoEvent } from './event.ts'
 import type { NoteCommand } from './note-command.ts'
 import { acceptable } from './json-merge.ts'
 import { isLarge } from './large-group.ts'
@@ -53,7 +54,7 @@ function mark(t: Turn, member: Member, what: 'recv' | 'read', seq: number): void
   s.members.touch(member)
   if (member.reader) return
   const { uid, sid } = actor
-  d.events.push({
+  const info: InfoEvent = {
     kind: 'info',
     from: uid,
     what,
@@ -61,13 +62,17 @@ function mark(t: Turn, member: Member, what: 'recv' | 'read', seq: number): void
     skipSid: sid,
     skipOwn: false,
     toWatchers: true,
-    ...(isNews ? {} : { onlyOwn: true }),
-  })
+  }
+  d.events.push(isNews ? info : { ...info, onlyOwn: true })
   const own = what === 'read' ? ownReadOf(s, member) : seq
   if (what === 'read' && own === before) return
+  const needs = R | P
   // The app that has read knows `seq`, but not that what is deleted behind it counts as read, too.
-  const whom = own > seq ? { evenAttached: true } : { skipSid: sid }
-  d.events.push(pres('watchers', what, { seq: own, onlyUser: uid, ...whom, needs: R | P }))
+  d.events.push(
+    own > seq
+      ? pres('watchers', what, { seq: own, onlyUser: uid, evenAttached: true, needs })
+      : { kind: 'pres', to: 'watchers', what, seq, onlyUser: uid, skipSid: sid, needs, anyOf: 0 },
+  )
 }
 
 function typing(t: Turn, member: Member, { what, seq }: NoteCommand): void {

@@ -84,7 +84,8 @@ export class Pressure {
 
   /** This user causes much work after all, as a large file does: nobody is to wait for the sake of its own request. */
   heavy(payer: string, now: number): void {
-    for (const user of [this.#latest, this.#before]) if (user.payer === payer) user.at = -Infinity
+    if (this.#latest.payer === payer) this.#latest.at = -Infinity
+    if (this.#before.payer === payer) this.#before.at = -Infinity
     this.#wasHeavy = true
     this.#rouse(now)
   }

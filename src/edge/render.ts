@@ -12,7 +12,7 @@ import { timeText, withTimes } from './times.ts'
 
 /**
  * Server messages as JSON text. Built by hand where one goes out per message, because content and
- * head are JSON text already; order of keys is for people who read traces.
+ * head are JSON text already; order of keys is for people who read traces. JSON leaves out what is undefined.
  */
 
 /** The receiver, whose names for topics are used. */
@@ -38,11 +38,11 @@ export function ctrlMessage(
   text?: string,
 ): ServerMessage {
   const body = {
-    ...(to.id === undefined ? {} : { id: to.id }),
-    ...(to.topic === undefined ? {} : { topic: to.topic }),
+    id: to.id,
+    topic: to.topic,
     code,
     text: text ?? ctrlText(code),
-    ...(params === undefined ? {} : { params: withTimes(params as Json) }),
+    params: params === undefined ? undefined : withTimes(params as Json),
     ts: timeText(ts),
   }
   return new ServerMessage(`{"ctrl":${writeKeptNumbers(body)}}`)
@@ -86,11 +86,7 @@ export function acceptedMessage(
   const topic = to.topic ?? ''
   if (topic !== accepted.topic) {
     accepted.topic = topic
-    accepted.middle = [
-      '"topic":',
-      quoted(topic),
-      ',"code":202,"text":"accepted","params":{"seq":',
-    ].join('')
+    accepted.middle = `"topic":${quoted(topic)},"code":202,"text":"accepted","params":{"seq":`
   }
   if (ts !== accepted.ts) {
     accepted.ts = ts
@@ -102,7 +98,7 @@ export function acceptedMessage(
   )
 }
 
-/** The parts of the last such answer, which the others of its commit share. `join` makes each one piece, where `+` makes a tree. */
+/** The parts of the last such answer, which the others of its commit share. `join` makes one piece, where `+` makes a tree. */
 const accepted = { topic: null as string | null, middle: '', ts: Number.NaN, end: '' }
 
 /** As JSON.stringify, which takes long to begin. */
@@ -116,7 +112,7 @@ function quoted(text: string): string {
 
 export function metaMessage(to: Addressee, part: string, value: Json, ts: number): ServerMessage {
   const body = {
-    ...(to.id === undefined ? {} : { id: to.id }),
+    id: to.id,
     topic: to.topic,
     ts: timeText(ts),
     [part]: withTimes(value, part),
@@ -169,17 +165,20 @@ export function infoMessage(
   onMe: boolean,
 ): ServerMessage {
   const name = clientTopicName(topic, reader.uid, reader.asChan)
-  const body = {
-    topic: onMe ? 'me' : name,
-    ...(onMe ? { src: name } : {}),
-    ...(info.from === '' ? {} : { from: info.from }),
-    what: info.what,
-    ...(info.seq > 0 ? { seq: info.seq } : {}),
-    ...(info.event === undefined ? {} : { event: info.event }),
-    ...(info.payload === undefined ? {} : { payload: info.payload }),
-  }
-  return new ServerMessage(`{"info":${writeKeptNumbers(body)}}`)
+  const { from, what, seq, event, payload } = info
+  if (latest.event === info && latest.name === name && latest.onMe === onMe) return latest.message
+  const about = onMe ? `"topic":"me","src":"${name}"` : `"topic":"${name}"`
+  const who = from === '' ? '' : `,"from":"${from}"`
+  const number = seq > 0 ? `,"seq":${seq}` : ''
+  const isPlain = event === undefined && payload === undefined
+  const end = isPlain ? '}' : `,${writeKeptNumbers({ event, payload }).slice(1)}`
+  const json = `{"info":{${about}${who},"what":${quoted(what)}${number}${end}}`
+  latest = { event: info, name, onMe, message: new ServerMessage(json) }
+  return latest.message
 }
+
+/** All who know the topic by the same name get the same `{info}`, one after the other, and so share its bytes. */
+let latest = { event: {}, name: '', onMe: false, message: new ServerMessage('') }
 
 /**
  * `onMe`: sent on the reader's `me`. The `src` on a user's own topic may be any topic of the user.
@@ -196,18 +195,20 @@ export function presMessage(
   // (protocol.md 12.4).
   const act = actor === reader.uid || (!onMe && actor === src) ? undefined : actor
   const tgt = pres.tgt === reader.uid || pres.tgt === src ? undefined : pres.tgt
+  const ua = pres.ua === '' ? undefined : pres.ua
   const body = {
     topic: onMe ? 'me' : clientTopicName(topic, reader.uid, reader.asChan),
-    ...(src === undefined ? {} : { src }),
+    src,
     what: pres.what,
-    ...(pres.ua === undefined || pres.ua === '' ? {} : { ua: pres.ua, val: pres.ua }),
-    ...(pres.seq === undefined ? {} : { seq: pres.seq }),
-    ...(pres.id2 === undefined ? {} : { id2: pres.id2, val: pres.val }),
-    ...(pres.clear === undefined ? {} : { clear: pres.clear }),
-    ...(pres.delseq === undefined ? {} : { delseq: pres.delseq }),
-    ...(tgt === undefined ? {} : { tgt }),
-    ...(act === undefined ? {} : { act }),
-    ...(pres.dacs === undefined ? {} : { dacs: pres.dacs }),
+    ua,
+    seq: pres.seq,
+    id2: pres.id2,
+    val: pres.id2 === undefined ? ua : pres.val,
+    clear: pres.clear,
+    delseq: pres.delseq,
+    tgt,
+    act,
+    dacs: pres.dacs,
   }
   return new ServerMessage(`{"pres":${JSON.stringify(body)}}`)
 }

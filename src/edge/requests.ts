@@ -107,6 +107,11 @@ export class Requests {
           return 'done'
         }
         if (m[0] !== topicKinds.answer) return 'more'
+        if (isSilent(command)) {
+          this.#charge(from, m)
+          done()
+          return 'done'
+        }
         const history = m[3].find((part) => part.kind === 'history')
         if (awaited !== null) {
           if (history !== undefined) return 'more'
@@ -224,12 +229,17 @@ export class Requests {
   ): void {
     const write = (): void => this.#write(from, request, place, answer, awaited, done, until)
     const attach = answer[4]
-    const [, , , , , , , , outboxMessages = 0, deliveries = 0, tookMs = 0] = answer
-    const ms = outboxMessages * work.outboxMessage + deliveries * work.delivery + tookMs
-    this.#debts.charge(payerOf(from), ms)
+    this.#charge(from, answer)
     if (attach !== null) this.#proxies.granted(request, from.uid, attach)
     if (attach === null || kindOf(request.topic) !== 'me') write()
     else this.#proxies.watch(from, attach, answer[2], until, write)
+  }
+
+  /** For the work that the owner has counted. */
+  #charge(from: Subscriber, answer: AnswerMessage): void {
+    const { 8: outboxMessages = 0, 9: deliveries = 0, 10: tookMs = 0 } = answer
+    const ms = outboxMessages * work.outboxMessage + deliveries * work.delivery + tookMs
+    this.#debts.charge(payerOf(from), ms)
   }
 
   #write(
@@ -251,7 +261,7 @@ export class Requests {
       resumed(request, answered, attach),
       attach?.[3] === true,
     )
-    const rest = isSilent(request.command) ? [] : this.#answering.writeNow(from, to, ts, parts)
+    const rest = this.#answering.writeNow(from, to, ts, parts)
     if (attach === null) this.#notEntered(from, request, place)
     else if (typeof place === 'object') this.#proxies.entered(from, request, place, attach)
     if (detach) this.#proxies.expelled(from.sid, request.topic)

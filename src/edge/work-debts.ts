@@ -140,7 +140,7 @@ export class WorkDebts {
   /** The user has caused work, ms. `payer` '': a program of the operator, which pays nothing. */
   charge(payer: string, ms: number): void {
     if (ms === 0 || payer === '') return
-    const debtor = this.#debtors.get(payer)
+    const debtor = this.#debtors.size === 0 ? undefined : this.#debtors.get(payer)
     if (debtor !== undefined) {
       debtor.ms += ms
       return

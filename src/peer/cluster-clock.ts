@@ -90,6 +90,8 @@ export class ClusterClock implements Clock, TimeExchange {
   readonly #ahead: Gauge
   /** The agreed time minus the monotonic time. */
   #offset: number
+  /** The latest time of the machine that was found to be right. A busy node asks many times in that millisecond. */
+  #checked = Number.NaN
   #source: ClockSource = 'machine'
   /** True once a majority was heard. Before that the others know better than this machine. */
   #isSettled = false
@@ -113,16 +115,17 @@ export class ClusterClock implements Clock, TimeExchange {
 
   now(): number {
     const { machine } = this.#deps
-    const mono = machine.monotonic()
     if (this.#source === 'machine') {
       const wall = machine.now()
-      if (Math.abs(wall - mono - this.#offset) <= toleranceMs) {
-        this.#offset = wall - mono
-        return wall
+      if (wall === this.#checked) return wall
+      const offset = wall - machine.monotonic()
+      if (Math.abs(offset - this.#offset) <= toleranceMs) {
+        this.#offset = offset
+        return (this.#checked = wall)
       }
       this.decide()
     }
-    return mono + this.#offset
+    return machine.monotonic() + this.#offset
   }
 
   monotonic(): number {

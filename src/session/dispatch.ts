@@ -73,23 +73,25 @@ export function dispatch(session: Session, payload: Buffer, codec: ClientCodec):
   if (plain !== null) return run(session, 'pub', plain.pub, plain.extra, '', payload.length)
   const message = decoded(session, payload, codec)
   if (message === null) return
-  for (const verb of names) {
-    const body = message.value[verb]
-    if (body === undefined || body === null) continue
-    // A publish is passed on as text.
-    const kept = verb === 'pub' ? null : parseKeepingNumbers(message.json)
-    const { value, json } = message
-    return run(
-      session,
-      verb,
-      kept === null ? body : kept[verb],
-      value['extra'],
-      json,
-      Buffer.byteLength(json),
-    )
+  const { value, json } = message
+  const verb = verbOf(value)
+  if (verb === undefined) {
+    session.deps.metrics.badShape.add()
+    return unreadable(session, `a message is an object with one of ${names.join(', ')}`)
   }
-  session.deps.metrics.badShape.add()
-  unreadable(session, `a message is an object with one of ${names.join(', ')}`)
+  // A publish is passed on as text.
+  const kept = verb === 'pub' ? null : parseKeepingNumbers(json)
+  run(session, verb, (kept ?? value)[verb], value['extra'], json, Buffer.byteLength(json))
+}
+
+/** Of several verbs the first in their table counts. */
+function verbOf(message: JsonObject): Verb | undefined {
+  let first = names.length
+  for (const key in message) {
+    const at = names.indexOf(key as Verb)
+    if (at >= 0 && at < first && message[key] !== null) first = at
+  }
+  return names[first]
 }
 
 type Message = Extract<DecodedObject, { ok: true }>

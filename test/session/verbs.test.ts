@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -94,6 +95,12 @@ describe('pub', () => {
       noecho: false,
       requestHash: expect.any(Number),
     })
+  })
+
+  test.for(['71', 'é€𝄞'])('the id %s has the hash that earlier versions give it', async (id) => {
+    client.send({ pub: { id, topic: group(3), content: 1 } })
+    await client.ask({ get: { topic: 'me', what: 'desc' } })
+    expect(edge.topics.requests.at(-2)?.command).toMatchObject({ requestHash: crc32(id) })
   })
 
   test.for([
@@ -286,6 +293,12 @@ test('on behalf of another: root only', async () => {
   await boss.ask({ pub: { topic: group(6), content: 1 }, extra: { obo: bob } })
   expect(edge.topics.askers.at(-1)).toMatchObject({ uid: bob, level: 'auth' })
   expect(lastRequest().command).toMatchObject({ head: JSON.stringify({ sender: uid }) })
+  // The same name is another topic for each, whoever has used it last.
+  for (const obo of [undefined, bob, alice, undefined, bob]) {
+    await boss.ask({ get: { topic: 'me', what: 'desc' }, extra: { obo } })
+    expect(lastRequest().topic).toBe(obo ?? uid)
+    expect(edge.topics.askers.at(-1)?.uid).toBe(obo ?? uid)
+  }
   const bad = await boss.ask({ sub: { topic: group(6) }, extra: { obo: 'usr?' } })
   expect(bad.code).toBe(400)
   boss.close()

@@ -10,6 +10,7 @@ import { attachmentsOf, tooManyFiles } from '../set-parts.ts'
 import { membersOf } from '../../wire/json-text.ts'
 import { UnparsedJson } from '../../wire/plain-publish.ts'
 import { crc32 } from 'node:zlib'
+import shortCrc32 from 'crc-32'
 
 interface PubBody extends NamedBody {
   noecho?: Maybe<boolean>
@@ -49,7 +50,7 @@ export const pub: VerbHandler = {
       head,
       content,
       noecho: body.noecho === true,
-      requestHash: key === noKey && body.id ? crc32(body.id) : undefined,
+      requestHash: key === noKey && body.id ? idHash(body.id) : undefined,
       files: files.files,
     }
     return session.request(address, body, later === null ? command : { ...command, ...later })
@@ -117,6 +118,11 @@ function headText(written: string | undefined, sender: string): string | null {
   if (!claimed && !isNamed && sender === '') return written ?? null
   const texts = [...members].map(([key, value]) => `${JSON.stringify(key)}:${value}`)
   return `{${texts.join(',')}}`
+}
+
+/** CRC-32, unsigned. For the few characters of an id a call of native code takes longer than the sum. */
+function idHash(id: string): number {
+  return shortCrc32.str(id) >>> 0
 }
 
 /**

@@ -1,0 +1,20 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { Shares } from '../../src/limits.ts'
+
+test('somebody is admitted while they have no more than is free, whatever others take and leave', () => {
+  const who = fc.constantFrom('a', 'b', 'c')
+  const step = fc.tuple(who, fc.integer({ min: -9, max: 9 }), who, fc.nat(12))
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
+      const shares = new Shares()
+      const taken = { a: 0, b: 0, c: 0 }
+      for (const [user, count, asker, free] of steps) {
+        if (count < 0) shares.leave(user, -count)
+        else shares.take(user, count)
+        taken[user] = Math.max(0, taken[user] + count)
+        expect(shares.admits(asker, free)).toBe(free > 0 && taken[asker] <= free)
+      }
+    }),
+  )
+})
