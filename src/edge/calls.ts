@@ -11,7 +11,7 @@ import { IdTable } from './id-table.ts'
 
 /** Calls of this node that have no answer yet; of one user as many as there is room for. Above: a new call fails at once as `queue-full`. */
 export const maxCalls = 50_000
-/** How often calls are checked for deadlines and repeated, ms. */
+/** Calls that are held back are tried again after this time, ms. Deadlines are checked no more often than that. */
 const sweepMs = 25
 
 /**
@@ -91,7 +91,8 @@ export class Calls {
   readonly #post: Post
   readonly #clock: Clock
   readonly #timers: Timers
-  /** Null while no call is open. */
+  /** The next look at all calls, monotonic ms. One that only waits for its answer wakes nobody before its deadline. */
+  #sweepAt = Infinity
   #sweeping: Cancel | null = null
   #isClosed = false
   readonly #resent: Counter
@@ -169,9 +170,9 @@ export class Calls {
       isDoubtful: false,
       isOpen: true,
     }
-    this.#size++
+    this.#open.set(++this.#size)
     if (payer !== '') this.#shares.take(payer)
-    if (!this.#isClosed) this.#sweeping ??= this.#timers.every(sweepMs, () => this.#sweep())
+    this.#sweepBy(deadline)
     lane.calls.push(call)
     lane.open++
     call.id = this.#byId.add(call)
@@ -184,7 +185,7 @@ export class Calls {
     if (call === undefined) return
     const verdict = call.answered(message, id === call.id, call.isDoubtful)
     if (verdict === 'done') this.#remove(call)
-    else if (verdict === 'again') call.sentTo = 0
+    else if (verdict === 'again') this.#holdBack(call)
   }
 
   refused(from: NodeIndex, [, id, why, owner, term]: RefusedMessage): void {
@@ -203,7 +204,7 @@ export class Calls {
     }
     call.isRefused = true
     if (why === 'term-changed') this.#doubt(call)
-    if (call.sentTo === from) call.sentTo = 0
+    if (call.sentTo === from) this.#holdBack(call)
     if (lane.owner === from && term >= lane.term && owner !== from) lane.owner = 0
     if (owner !== 0 && term > lane.term) this.#setOwner(lane, owner, term)
   }
@@ -229,7 +230,7 @@ export class Calls {
       }
       for (const call of lane.calls) {
         if (!call.isOpen || call.sentTo !== node) continue
-        call.sentTo = 0
+        this.#holdBack(call)
         this.#doubt(call)
       }
     }
@@ -268,7 +269,7 @@ export class Calls {
     sometimes(call.everSent, 'topic: a call was sent again to another owner')
     if (call.sentTo !== 0) call.isDoubtful = true
     if (call.everSent) this.#renumber(call)
-    if (!this.#post(owner, call.make(call.id, call.isDoubtful))) return // held back until the next check or a new owner
+    if (!this.#post(owner, call.make(call.id, call.isDoubtful))) return this.#sweepSoon()
     call.sentTo = owner
     call.everSent = true
   }
@@ -297,7 +298,7 @@ export class Calls {
   #remove(call: Call): void {
     if (!call.isOpen) return
     call.isOpen = false
-    this.#size--
+    this.#open.set(--this.#size)
     if (call.payer !== '') this.#shares.leave(call.payer)
     const { lane } = call
     if (lane.calls.length > 2 * --lane.open) lane.calls = lane.calls.filter((it) => it.isOpen)
@@ -305,22 +306,39 @@ export class Calls {
     for (const id of call.earlier) this.#byId.delete(id)
   }
 
+  #holdBack(call: Call): void {
+    call.sentTo = 0
+    this.#sweepSoon()
+  }
+
+  #sweepSoon(): void {
+    this.#sweepBy(this.#clock.monotonic() + sweepMs)
+  }
+
+  #sweepBy(at: number): void {
+    if (at >= this.#sweepAt || this.#isClosed) return
+    this.#sweepAt = at
+    this.#sweeping?.()
+    this.#sweeping = this.#timers.after(at - this.#clock.monotonic(), () => this.#sweep())
+  }
+
+  /** Calls without an owner need only their deadline: they are sent when one is known. */
   #sweep(): void {
     const now = this.#clock.monotonic()
-    this.#open.set(this.#size)
-    if (this.#size === 0) {
-      this.#sweeping?.()
-      this.#sweeping = null
-      return
-    }
+    let next = Infinity
+    this.#sweepAt = Infinity
     for (const lane of this.#lanes) {
       for (const call of lane.calls) {
         if (!call.isOpen) continue
         if (call.deadline <= now) {
           this.#remove(call)
           call.failed(call.everSent ? 'no-answer' : 'no-owner')
-        } else if (call.sentTo === 0 && lane.owner !== 0) this.#send(call, lane.owner)
+          continue
+        }
+        next = Math.min(next, call.deadline)
+        if (call.sentTo === 0 && lane.owner !== 0) this.#send(call, lane.owner)
       }
     }
+    this.#sweepBy(Math.max(next, now + sweepMs))
   }
 }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import type { Repeat } from '../../src/chat/verbs.ts'
 import { Calls, maxCalls } from '../../src/edge/calls.ts'
@@ -276,4 +276,30 @@ test('one user cannot take the calls of the others, and has them back when they 
   expect(ends).not.toContain('of the node queue-full')
   time.advance(1_100)
   expect(flood()).toBe(maxCalls / 2 - 1)
+})
+
+test('calls that only wait wake the node once, and each fails at its own deadline', () => {
+  const { time, calls, call, ends } = world()
+  const timers = vi.spyOn(time, 'after')
+  calls.owns(2, 3, 1)
+  call('late', 4_000)
+  call('early', 1_000)
+  time.advance(999)
+  expect([ends, timers.mock.calls.length]).toEqual([[], 2])
+  time.advance(1)
+  expect(ends).toEqual(['early no-answer'])
+  time.advance(3_000)
+  expect(ends).toEqual(['early no-answer', 'late no-answer'])
+  expect([time.waiting, timers.mock.calls.length]).toEqual([0, 3])
+})
+
+test('a call that its link does not take is tried again soon, and not at its deadline', () => {
+  const { time, sent, reachable, calls, call } = world()
+  calls.owns(2, 3, 1)
+  reachable.delete(3)
+  call('a', 4_000)
+  time.advance(100)
+  reachable.add(3)
+  time.advance(25)
+  expect(sent).toEqual([{ to: 3, call: 1 }])
 })

@@ -27,7 +27,8 @@ export class Dice implements Random {
   }
 }
 
-const settled = Promise.resolve()
+/** Called from a promise, it ends when all promises have gone as far as they can. */
+const settled = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))
 
 interface Due {
   readonly at: number
@@ -109,11 +110,11 @@ export class ChaosTime implements Clock {
   }
 
   async #turn(): Promise<void> {
-    do {
-      for (let i = 0; i < 6; i++) await settled
+    await settled()
+    while (this.#soon.length > 0) {
       for (const task of this.#soon.splice(0)) task()
-      for (let i = 0; i < 3; i++) await settled
-    } while (this.#soon.length > 0)
+      await settled()
+    }
   }
 
   #push(due: Due): void {
