@@ -72,6 +72,11 @@ export class FrameSocket {
     this.#reader.joinPieces(frameLimits.maxMessageBytes)
   }
 
+  /** From now on frames are written in this version of the peer protocol. */
+  speak(version: number): void {
+    this.#writer.version = version
+  }
+
   /**
    * Adds a message to the next flush. Returns false, and drops it, if it is larger than any message
    * may be.

@@ -84,6 +84,8 @@ const maxProofs = 8
 
 /** The side that connects. It wants one particular node. */
 export class DialerHandshake {
+  /** Of the peer protocol: the one that both have agreed on, once the peer is believed. */
+  version = minPeerVersion
   readonly #context: HandshakeDeps
   readonly #target: NodeIndex
   readonly #hello: PeerMessage
@@ -146,6 +148,7 @@ export class DialerHandshake {
     if (isStale(member, bootId as BootId, newestBoot(index as NodeIndex))) {
       return refuse('stale-boot')
     }
+    this.version = version
     this.#acceptor = { index: index as NodeIndex, name: name as string, bootId: bootId as BootId }
     const answer: PeerMessage = [peerKinds.proof, prove(secrets, 'dialer', this.#hello, challenge)]
     return { send: answer, peer: null, refusal: null, byPeer: false, proven: false }

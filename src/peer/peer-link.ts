@@ -204,6 +204,7 @@ export class PeerLink {
     if (step.peer === null) return
     this.#cancelTimer()
     socket.trust()
+    socket.speak(handshake.version)
     this.#backoff.reset()
     this.#isOverfull = false
     this.#lastHeard = this.#deps.clock.monotonic()

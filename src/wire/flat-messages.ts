@@ -4,12 +4,22 @@ import { maxShortBytes, shortText } from './short-texts.ts'
 import { topicKinds } from './topic-messages.ts'
 
 /**
- * The messages that each publish causes between nodes are *flat*: lists of numbers, texts, bytes and lists. They are written
+ * The messages that each publish or note causes between nodes are *flat*: lists of numbers, texts, bytes and lists. They are written
  * right into their frame and read from there, without the buffer and the view that msgpackr makes for each. The bytes are
  * ordinary msgpack, so each side may use either.
  */
 const flatKinds: boolean[] = []
-for (const kind of [peerKinds.raft, topicKinds.publish, topicKinds.accepted, topicKinds.passed]) {
+for (const kind of [
+  peerKinds.raft,
+  peerKinds.heartbeats,
+  peerKinds.heartbeatResponses,
+  peerKinds.compactNote,
+  peerKinds.compactEvents,
+  topicKinds.publish,
+  topicKinds.accepted,
+  topicKinds.answer,
+  topicKinds.passed,
+]) {
   flatKinds[kind] = true
 }
 

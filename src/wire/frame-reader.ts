@@ -1,4 +1,5 @@
 import { Unpackr } from 'msgpackr'
+import { compactVersion, uncompact } from './compact-messages.ts'
 import { FlatReader } from './flat-messages.ts'
 import {
   array32,
@@ -151,7 +152,8 @@ export class FrameReader {
     for (const message of messages) {
       if (this.#stopped || this.#fault !== null) return
       const whole = this.#joiner === null ? message : this.#joined(this.#joiner, message)
-      if (whole !== null && take(whole) === false) this.stop()
+      if (whole === null) continue
+      if (take(version < compactVersion ? whole : uncompact(whole)) === false) this.stop()
     }
   }
 

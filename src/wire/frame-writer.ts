@@ -9,6 +9,7 @@ import {
   type Checksum,
   type PeerMessage,
 } from './peer-frames.ts'
+import { compact, compactVersion } from './compact-messages.ts'
 import { flatBytes, writeFlat } from './flat-messages.ts'
 import { joinCrc32 } from './join-crc32.ts'
 import { piecesOf } from './pieces.ts'
@@ -71,10 +72,11 @@ export class FrameWriter {
    * if it is larger than any message may be.
    */
   add(message: PeerMessage): boolean {
-    const most = flatBytes(message)
+    const flat = this.version >= compactVersion ? compact(message) : message
+    const most = flatBytes(flat)
     if (most + frameOverheadBytes <= this.#targetFrameBytes) {
       this.#makeRoom(most)
-      this.#end = writeFlat(message, this.#slab, this.#view, this.#end)
+      this.#end = writeFlat(flat, this.#slab, this.#view, this.#end)
       this.#count++
       return true
     }

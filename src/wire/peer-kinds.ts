@@ -25,7 +25,10 @@ export const peerKinds = {
   heartbeatResponses: 18,
   /** One heartbeat for all groups in which nothing happens (node-heartbeat.ts). */
   nodeHeartbeat: 19,
-  // 20 to 37 are about topics (topic-messages.ts).
+  // 20 to 47 are about topics (topic-messages.ts).
+  /** Other forms of two of them, which only links see (compact-messages.ts). */
+  compactNote: 48,
+  compactEvents: 49,
   /** The sender is about to stop. Give it nothing more. */
   draining: 50,
   /**

@@ -3,8 +3,8 @@
  * writer sends. Additions that an old reader skips do not count.
  */
 
-/** Version of frames and messages between nodes: the first byte of every frame. */
-export const peerVersion = 1
+/** Version of frames and messages between nodes: the first byte of every frame. 2: compact-messages.ts. */
+export const peerVersion = 2
 
 /** The oldest version that this code can talk to. A rolling upgrade goes one version at a time. */
 export const minPeerVersion = 1

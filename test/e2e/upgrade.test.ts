@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { makeProducerId } from '../../src/ids/producer-id.ts'
 import { program, TestCluster, until } from './cluster.ts'
+import { chatInPairs } from './chats.ts'
 import { history, RawClient } from './raw-client.ts'
 import { rollUnderLoad } from './rolling.ts'
 
@@ -28,6 +29,22 @@ test.runIf(before !== undefined)(
     })
     expect(isOlder).toContainEqual([false, false, false])
     expect(isOlder.at(-1)).toEqual([true, true, true])
+    await cluster.digestsAgree()
+  },
+)
+
+test.runIf(before !== undefined)(
+  'typing and receipts arrive while nodes of both versions run',
+  { timeout: 200_000 },
+  async () => {
+    await using cluster = await olderCluster()
+    for (const at of [0, 1]) {
+      await cluster.stop(at, 'SIGTERM')
+      cluster.nodes[at]!.program = program
+      await cluster.restart(at)
+    }
+    await cluster.settled(cluster.nodes.map(({ name }) => name))
+    await chatInPairs(cluster)
     await cluster.digestsAgree()
   },
 )
