@@ -32,6 +32,18 @@ export interface Timers {
   soon(task: () => void): void
 }
 
+/** How long work that nobody waits for may wait for more of it, ms. It is a tick of Raft, for which a busy node wakes anyway. */
+export const lullMs = 50
+
+/** Runs `task` once, within {@link lullMs}. All such tasks of a node run together. */
+export function afterLull(timers: Timers, task: () => void): Cancel {
+  const cancel = timers.every(lullMs, () => {
+    cancel()
+    task()
+  })
+  return cancel
+}
+
 /** Writes structured lines; pino fits. No line holds a secret or the content of a message. */
 export interface Logger {
   debug(fields: object, message: string): void

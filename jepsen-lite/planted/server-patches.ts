@@ -67,11 +67,13 @@ export const serverPatches: readonly Patch[] = [
     find: `released: (outcome) => {
       const { events } = outcome
       const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
-      this.#accept(from, call, outcome, partition.term, listened?.presence.listeners ?? 0)
+      const reach = listened?.presence.listeners ?? 0
+      this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
       listened?.publish(events)
     },`,
     replace: `proposed: (outcome) => {
-      if (planted('K17')) this.#accept(from, call, outcome, partition.term, 0)
+      if (command.kind !== 'pub') return
+      if (planted('K17')) this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, 0))
       if (!planted('K18')) return
       this.#topics.tell(topic, outcome.events)
       this.#topics.flush()
@@ -79,10 +81,13 @@ export const serverPatches: readonly Patch[] = [
     released: (outcome) => {
       const { events } = outcome
       const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
-      faultPoint('before-ack')
-      if (!planted('K17')) this.#accept(from, call, outcome, partition.term, 0)
-      faultPoint('after-ack')
-      if (!planted('K18')) listened?.publish(events)
+      const reach = listened?.presence.listeners ?? 0
+      const isPublish = command.kind === 'pub'
+      if (isPublish) faultPoint('before-ack')
+      if (!isPublish || !planted('K17'))
+        this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
+      if (isPublish) faultPoint('after-ack')
+      if (!isPublish || !planted('K18')) listened?.publish(events)
     },`,
   },
   {

@@ -32,9 +32,9 @@ export interface Actor {
   /** The session is attached to the topic, as its edge knows. Only the edge lets pass what needs this. */
   readonly attached: boolean
   /** The administrator who acts on behalf of `uid`. */
-  readonly realUser?: UserId
+  readonly realUser?: UserId | undefined
   /** That of the user's own login. Missing for a publish, and when an administrator acts for them. */
-  readonly serial?: number
+  readonly serial?: number | undefined
 }
 
 /** Any parsed JSON value. The single character U+2421 clears, and null means "no change". */

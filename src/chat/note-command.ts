@@ -12,3 +12,7 @@ export interface NoteCommand {
   readonly event?: string
   readonly payload?: Json
 }
+
+export function isTyping(what: NoteCommand['what']): boolean {
+  return (typingWords as readonly string[]).includes(what)
+}

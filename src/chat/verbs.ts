@@ -1,4 +1,5 @@
 import type { Command } from './command.ts'
+import { isTyping } from './note-command.ts'
 
 /** How far a session has got: connected, greeted with `{hi}`, logged in (protocol.md 1.5). */
 export type SessionState = 'new' | 'hello' | 'auth'
@@ -150,8 +151,12 @@ export function isOffered<R extends TopicRules>(
 
 /** The row of a command. A command that only newer nodes know is offered by no rules. */
 export function rowOf({ kind }: Command): CommandRow {
-  return Object.hasOwn(verbs, kind) ? verbs[kind] : unknownVerb
+  return commandRows.get(kind) ?? unknownVerb
 }
+
+const commandRows = new Map<string, CommandRow>(
+  Object.entries(verbs).flatMap(([verb, row]) => ('repeat' in row ? [[verb, row]] : [])),
+)
 
 export const unknownVerb: CommandRow = {
   states: loggedIn,
@@ -166,4 +171,10 @@ export const unknownVerb: CommandRow = {
 /** True if later requests of the session must wait until this one is done. Who removes others stays where they are. */
 export function isBarrier(command: Command): boolean {
   return rowOf(command).barrier === 'always' && !(command.kind === 'del' && command.what === 'sub')
+}
+
+/** Nobody waits for these notes. Signals of calls and data of apps are notes, too, but somebody does. */
+export function isTypingOrReceipt(command: Command): boolean {
+  if (command.kind !== 'note') return false
+  return command.what === 'recv' || command.what === 'read' || isTyping(command.what)
 }

@@ -1,3 +1,4 @@
+import { mayWait } from '../edge/may-wait.ts'
 import { Files } from '../files/files.ts'
 import { checkKeeper, filesOf } from './file-side.ts'
 import { GroupHost } from '../group/group-host.ts'
@@ -240,7 +241,7 @@ export class FlotillaNode implements RunningNode {
       ...this.#deps,
       self: this.identity.index,
       partitions,
-      post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage, TopicLayer.mayWait(m)),
+      post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage, mayWait(m)),
       nodes: () => this.#others(),
       mayGrow: (partition) => this.#cluster.full.mayGrow(partition),
       logger: this.#deps.logger.child({ room: 'topic' }),
@@ -350,6 +351,7 @@ export class FlotillaNode implements RunningNode {
     this.#clients.leave()
     for (const node of this.#others()) this.#peers.post(node, [peerKinds.draining])
     const withinMs = this.#config.options['drain-timeout-ms'] / 2
+    await this.#replicas.drain()
     await this.#cluster.handover.drain(withinMs)
     await this.#clients.drain(Math.min(1_000, withinMs))
   }

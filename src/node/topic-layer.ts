@@ -83,11 +83,6 @@ export class TopicLayer {
   /** The kinds of messages that `receive` takes. */
   static readonly kinds: readonly number[] = [...ownerKinds, ...edgeKinds]
 
-  /** True for what no client waits for: numbers of messages that nobody on the other node may read. */
-  static mayWait(m: TopicMessage): boolean {
-    return m[0] === topicKinds.passed
-  }
-
   receive(from: NodeIndex, m: TopicMessage): void {
     if (this.gate.isHeld) this.gate.receive(from, m)
     else this.#deliver(from, m)

@@ -21,7 +21,7 @@ import type {
   OwnerMessage,
 } from '../wire/topic-messages.ts'
 import { pubCommandOf, topicKinds } from '../wire/topic-messages.ts'
-import { outcomeMessage } from './outcome-message.ts'
+import { outcomeMessage, talkMessage } from './outcome-message.ts'
 import { AnswerOrder } from './answer-order.ts'
 import { Entering } from './entering.ts'
 import { isGrowing } from './growing.ts'
@@ -205,24 +205,28 @@ export class TopicOwner implements PartitionListener {
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, m[14])) return this.#deny(from, call, partition)
     const actor: Actor = { uid, level, sid, node: from, asChan: false, attached: true }
-    partition.command(topic, actor, pubCommandOf(m), {
+    this.#talk(call, topic, partition, actor, pubCommandOf(m))
+  }
+
+  /** A publish or a note. Neither attaches a session, reads rows, or waits for other partitions. */
+  #talk(
+    call: number,
+    topic: TopicName,
+    partition: Partition,
+    actor: Actor,
+    command: Command,
+  ): void {
+    const from = actor.node
+    partition.command(topic, actor, command, {
       released: (outcome) => {
         const { events } = outcome
         const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
-        this.#accept(from, call, outcome, partition.term, listened?.presence.listeners ?? 0)
+        const reach = listened?.presence.listeners ?? 0
+        this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
         listened?.publish(events)
       },
       refused: (why) => this.#refuse(from, call, topic, why),
     })
-  }
-
-  /** Most publishes are stored, and their answer needs only the number of the message. */
-  #accept(from: NodeIndex, call: number, outcome: Outcome, term: Term, listeners: number): void {
-    const part = outcome.parts[0]
-    const seq = part?.kind === 'ctrl' && part.code === 202 ? part.params?.['seq'] : undefined
-    if (typeof seq !== 'number') return this.#answer(from, call, outcome, term)
-    const repeated = part?.kind === 'ctrl' && part.params?.['repeated'] === true
-    this.#post(from, [topicKinds.accepted, call, seq, this.#clock.now(), listeners, repeated])
   }
 
   #request(from: NodeIndex, m: Request): void {
@@ -230,10 +234,10 @@ export class TopicOwner implements PartitionListener {
     const partition = this.#owner(topic, from, call, isGrowing(command))
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, principal)) return this.#deny(from, call, partition)
-    const who = { uid, level, sid, node: from, asChan, attached }
-    const login =
-      principal && (principal[0] ? { realUser: principal[0] } : { serial: principal[1] })
-    const actor: Actor = { ...who, ...login }
+    const realUser = principal?.[0] ?? undefined
+    const serial = realUser === undefined ? principal?.[1] : undefined
+    const actor: Actor = { uid, level, sid, node: from, asChan, attached, realUser, serial }
+    if (command.kind === 'note') return this.#talk(call, topic, partition, actor, command)
     // From now on this node gets the stream, so that it misses nothing after the evaluation.
     if (command.kind === 'sub') this.#topics.open(partition.id, topic).presence.listen(from)
     const { term } = partition
@@ -252,8 +256,7 @@ export class TopicOwner implements PartitionListener {
           this.#answer(from, call, said, term, this.#topics.reach(topic, outcome))
           this.#history(from, call, topic, partition, outcome, after, pageBytes)
         }
-        const isFree = receipts.length === 0 && !this.#order.waits(line)
-        if (isFree || command.kind === 'note') send()
+        if (receipts.length === 0 && !this.#order.waits(line)) send()
         else {
           const { attach } = outcome
           const letIn = attach && this.#topics.open(partition.id, topic).letIn(uid, attach)

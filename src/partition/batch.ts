@@ -26,8 +26,16 @@ export function releaseOf<T extends Outcome | EntityResult>(sink: Sink<T>, resul
   return { sink: sink as unknown as Sink<Outcome | EntityResult>, result, receipts: [] }
 }
 
-/** The evaluations of one turn, which become one entry. */
+/** The evaluations of one turn, or the notes of several, which become one entry. */
 export class OpenBatch {
+  /** Does nothing if it is closed already. */
+  readonly close: () => void
+  /** The entries before it. */
+  readonly before: ReleaseQueue
+  /** Set by BatchTimer. */
+  closes: 'after-turn' | 'after-lull' | 'after-commit' | null = null
+  /** False while it has nothing but typing, which tells nothing about the state of a topic. */
+  needsLead = false
   readonly releases: Release[] = []
   /** Entities that may have changed. */
   readonly slots: Slot[] = []
@@ -39,6 +47,11 @@ export class OpenBatch {
   #expected = 0
   #counted = 0
   #bytes = 0
+
+  constructor(before: ReleaseQueue, close: (batch: OpenBatch) => void) {
+    this.before = before
+    this.close = () => close(this)
+  }
 
   /** The size of the entry, as far as it is known. */
   get bytes(): number {
@@ -102,6 +115,7 @@ export class ReleaseQueue {
   readonly #commits: Histogram
   #pending: Pending[] = []
   #bytes = 0
+  #uncommitted = 0
 
   /** `commits`: how long it takes until a proposal has committed, s. */
   constructor({ uncommitted, slice }: PartitionMemory, clock: Clock, commits: Histogram) {
@@ -120,9 +134,15 @@ export class ReleaseQueue {
     return this.#pending.length
   }
 
+  /** How many evaluations wait for the commit of their entry. */
+  get uncommitted(): number {
+    return this.#uncommitted
+  }
+
   entry(proposed: { index: Index; term: Term }, bytes: number, releases: readonly Release[]): void {
     const { index, term } = proposed
     this.#add(bytes)
+    this.#uncommitted += releases.length
     const since = this.#clock.monotonic()
     this.#pending.push({ kind: 'entry', index, term, bytes, since, releases, done: false })
   }
@@ -155,6 +175,7 @@ export class ReleaseQueue {
     const found = this.#pending[at]
     if (found === undefined) return false
     assert(found.term === entry.term, 'PARTITION-4', { pending: found.term, entry: entry.term })
+    this.#uncommitted -= found.releases.length
     this.#commits.observe((this.#clock.monotonic() - found.since) / 1_000)
     for (let i = 0; i <= at; i++) {
       const earlier = this.#pending[i]
@@ -204,6 +225,7 @@ export class ReleaseQueue {
   drop(why: OwnerError): void {
     const pending = this.#pending
     this.#pending = []
+    this.#uncommitted = 0
     this.#add(-this.#bytes)
     for (const { releases } of pending) refuseAll(releases, why)
   }

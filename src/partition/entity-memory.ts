@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { FairQueue, MemoryShare, TimeSlice } from '../limits.ts'
 import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
+import { BatchTimer } from './batch-timer.ts'
 import type { Slot } from './entity-cache.ts'
 
 /** What the partitions of one node share. */
@@ -12,6 +13,7 @@ export interface PartitionMemory {
   readonly loads: FairQueue<string>
   /** For evaluations and releases. */
   readonly slice: TimeSlice
+  readonly batches: BatchTimer
   /** So many more facts wait in the outboxes; below 0: fewer. */
   readonly countFacts: (more: number) => void
 }
@@ -49,6 +51,7 @@ export function partitionMemory(
     countFacts: (more) => outboxes.set((facts += more)),
     loads: new FairQueue(maxLoads, waiting),
     slice: new TimeSlice(time),
+    batches: new BatchTimer(time.timers),
     entities: new EntityMemory(bounds.entityBytes, metrics),
     uncommitted: new MemoryShare(bounds.uncommittedBytes, gauge),
   }

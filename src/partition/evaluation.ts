@@ -1,6 +1,7 @@
 import type { Entity, EntityResult, Env, ChatLimits } from '../chat/entity.ts'
-import { rowOf } from '../chat/verbs.ts'
-import type { Command } from '../chat/command.ts'
+import { isTypingOrReceipt, rowOf } from '../chat/verbs.ts'
+import type { Actor, Command } from '../chat/command.ts'
+import { isTyping } from '../chat/note-command.ts'
 import type { Outcome } from '../chat/outcome.ts'
 import { replies } from '../chat/replies.ts'
 import type { OwnerError } from '../errors.ts'
@@ -37,6 +38,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
    * `nothing`: it only reads.
    */
   readonly changes: number | null | 'nothing'
+  /** Nobody waits for it, so its batch may stay open for others (batch-timer.ts). */
+  readonly mayWait?: boolean
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
   readonly tooLarge: T | null
   rule(entity: Entity, env: Env): T
@@ -59,10 +62,29 @@ export function timed(clock: Clock, evaluate: () => Outcome): Outcome {
   return tookMs < longMs ? outcome : { ...outcome, tookMs }
 }
 
+/** What a partition does for the command of a client. */
+export function commandEvaluation(
+  name: string,
+  actor: Actor,
+  command: Command,
+  sink: Sink<Outcome>,
+  clock: Clock,
+): Evaluation<Outcome> {
+  return {
+    name,
+    kind: command.kind,
+    sink,
+    changes: changesOf(command),
+    mayWait: isTypingOrReceipt(command),
+    tooLarge: tooLargeOutcome,
+    rule: (entity, env) => timed(clock, () => entity.evaluate(actor, command, env)),
+  }
+}
+
 /** A publish adds its message and some small rows. A note changes a mark. */
-export function changesOf(command: Command): Evaluation<Outcome>['changes'] {
+function changesOf(command: Command): Evaluation<Outcome>['changes'] {
   if (rowOf(command).writes === null) return 'nothing'
-  if (command.kind === 'note') return 128
+  if (command.kind === 'note') return isTyping(command.what) ? 'nothing' : 128
   if (command.kind !== 'pub') return null
   return Buffer.byteLength(command.content) + (command.head?.length ?? 0) * 3 + 256
 }

@@ -13,7 +13,7 @@ import { encodeEffects } from './effect.ts'
 import { EntityCache, runWaiting, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import { NewerFormat, type OwnerError } from '../errors.ts'
-import { changesOf, RuleEnv, timed, tooLargeOutcome } from './evaluation.ts'
+import { commandEvaluation, RuleEnv } from './evaluation.ts'
 import type { Evaluation, Receipt, Sink } from './evaluation.ts'
 import { IncomingFacts } from './facts.ts'
 import { Inbox } from './inbox.ts'
@@ -98,14 +98,7 @@ export class Partition {
 
   /** Evaluates a client's command. Reads are released in order, too, when they are confirmed. */
   command(name: string, actor: Actor, command: Command, sink: Sink<Outcome>): void {
-    this.#evaluate<Outcome>({
-      name,
-      kind: command.kind,
-      sink,
-      changes: changesOf(command),
-      tooLarge: tooLargeOutcome,
-      rule: (entity, env) => timed(this.#clock, () => entity.evaluate(actor, command, env)),
-    })
+    this.#evaluate(commandEvaluation(name, actor, command, sink, this.#clock))
   }
 
   /** Evaluates a request that comes from the cluster itself. */
@@ -151,6 +144,7 @@ export class Partition {
     }
     if (entries.length > 0) this.#rows.write(payloads, entries.at(-1)!.index, isAwaited)
     if (done) this.#release()
+    if (done && this.#open?.closes === 'after-commit') this.#batch()
   }
 
   lead(term: Term): void {
@@ -199,7 +193,8 @@ export class Partition {
   #runRule<T extends Outcome | EntityResult>(it: Evaluation<T>, slot: Slot, entity: Entity): void {
     const { name, sink, changes } = it
     this.#meters.evaluations.add()
-    const batch = this.#batch()
+    const batch = this.#batch(it.mayWait)
+    batch.needsLead ||= it.mayWait !== true || changes !== 'nothing'
     const before = batch.bytes
     let result: T
     try {
@@ -225,7 +220,7 @@ export class Partition {
       return this.#refuseTooLarge(it)
     }
     it.also?.(batch.effects)
-    if (batch.bytes > limits.maxBatchBytes && this.#open === batch) this.#close(batch)
+    if (batch.bytes > limits.maxBatchBytes) batch.close()
   }
 
   /** No entry may be so large: Raft would send it for ever, and nothing behind it. */
@@ -248,17 +243,15 @@ export class Partition {
     this.#begin()
   }
 
-  /** The open batch. A new one closes at the end of this turn. */
-  #batch(): OpenBatch {
-    if (this.#open !== null) return this.#open
-    const batch = (this.#open = new OpenBatch())
-    this.#deps.timers.soon(() => {
-      if (this.#open === batch) this.#close(batch)
-    })
+  /** The open batch. It closes at the end of this turn, unless all that has joined it `mayWait`. */
+  #batch(mayWait = false): OpenBatch {
+    const batch = (this.#open ??= new OpenBatch(this.#queue, this.#close))
+    this.#memory.batches.plan(batch, mayWait)
     return batch
   }
 
-  #close(batch: OpenBatch): void {
+  readonly #close = (batch: OpenBatch): void => {
+    if (this.#open !== batch) return
     this.#open = null
     if (!this.#owned) return refuseAll(batch.releases, 'not-owner')
     const { effects } = batch
@@ -292,6 +285,10 @@ export class Partition {
   #confirm(batch: OpenBatch): void {
     if (batch.releases.length === 0) return
     const decided = this.#queue.read(this.#lastIndex, this.#term, batch.releases)
+    if (!batch.needsLead) {
+      decided(true)
+      return this.#release()
+    }
     const confirmed = this.#rows.hasten() // the answer comes when the index is applied
     this.#group.readIndex((index) => {
       confirmed()

@@ -1,5 +1,6 @@
 import type { AddressInfo, Server } from 'node:net'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { afterLull } from '../ports.ts'
 import type { Cancel, Clock, Gauge, Logger, Metrics, Random, Timers } from '../ports.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { BulkTable } from './bulk-table.ts'
@@ -90,6 +91,8 @@ export class Peers {
   #dirty: Peer[] = []
   #server: Server | null = null
   #cancelTick: Cancel
+  /** Not null while messages may wait for a write that takes them along. */
+  #cancelLull: Cancel | null = null
   #isClosed = false
 
   constructor(options: PeersOptions) {
@@ -216,13 +219,14 @@ export class Peers {
    * Returns false if it certainly was not sent: the node is down, too much waits for it, or the
    * message is larger than any may be. A message to this node itself is not encoded and arrives at
    * the end of the turn, so do not change it afterwards. You may change any other.
-   * `mayWait`: it is not worth waking the node for. It leaves with the next one that is, or with the next tick.
+   * `mayWait`: it is not worth waking the node for. It leaves with the next one that is, or after `lullMs`.
    */
   post(to: NodeIndex, message: PeerMessage, mayWait = false): boolean {
     if (to === this.#self.index) return this.#loopback.post(message)
     const peer = this.#peers.get(to)
     if (peer === undefined || !peer.isUp) return false
     if (!mayWait) this.#flushSoon(peer)
+    else this.#cancelLull ??= afterLull(this.#deps.timers, () => this.#flushAll())
     return peer.post(message)
   }
 
@@ -254,6 +258,7 @@ export class Peers {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#cancelTick()
+    this.#cancelLull?.()
     this.#server?.close()
     for (const it of [...this.#unproven, ...this.#newcomers.values()]) it.close('closed here')
     for (const peer of this.#peers.values()) this.#drop(peer)
@@ -325,6 +330,11 @@ export class Peers {
     if (peer.isDirty) return
     peer.isDirty = true
     if (this.#dirty.push(peer) === 1) this.#deps.timers.soon(this.#flush)
+  }
+
+  #flushAll(): void {
+    this.#cancelLull = null
+    for (const peer of this.#peers.values()) this.#flushSoon(peer)
   }
 
   readonly #flush = (): void => {

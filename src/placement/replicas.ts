@@ -69,6 +69,11 @@ export class Replicas {
     return this.#turn.catch(() => undefined) // the error has been reported already
   }
 
+  /** The node is about to stop: proposes the receipts that wait for others. */
+  drain(): Promise<void> {
+    return this.#memory.batches.drain()
+  }
+
   groups(): IterableIterator<Group> {
     return this.#open.values()
   }

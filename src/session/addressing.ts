@@ -18,7 +18,7 @@ export interface NamedTopic {
   /** The client used a channel name (`chn…`). */
   readonly asChan: boolean
   /** The public name of an open group, if the client used that. */
-  readonly open?: string
+  readonly open?: string | undefined
 }
 
 /** The topic of a request, and who asks. */
@@ -26,14 +26,23 @@ export interface Address extends NamedTopic {
   readonly from: Subscriber
 }
 
+/** With the name that the client used. */
+export interface SaidAddress extends Address {
+  readonly said: string
+}
+
 /** Reads who asks which topic. */
 export function addressOf(session: Session, body: NamedBody, extra: Extra): Address | Refusal {
   const from = askerOf(session, extra)
+  const last = session.lastAddress
+  if (last?.from === from && last.said === body.topic) return last
   if (isRefusal(from)) return from
   const named = existingTopic(body.topic, from.uid)
   if (isRefusal(named)) return named
   const { topic, asChan, open } = named
-  return open === undefined ? { from, topic, asChan } : { from, topic, asChan, open }
+  const address = { from, said: body.topic ?? '', topic, asChan, open }
+  if (from === session) session.lastAddress = address
+  return address
 }
 
 /** For whoever tries what the API calls a topic or user, `p2p…` or `shop:42`. */

@@ -1,3 +1,5 @@
+import type { Command } from '../chat/command.ts'
+import { isBarrier, isTypingOrReceipt } from '../chat/verbs.ts'
 import { limits } from '../limits.ts'
 import type { ClientCodec } from '../wire/client-codec.ts'
 import type { ClientConnection } from './connection.ts'
@@ -61,11 +63,16 @@ export class RequestQueue {
     else this.#run(payload, codec)
   }
 
+  /** Typing and receipts wait on purpose, and have no answer. So they are not timed. */
+  beginCommand(command: Command): () => void {
+    return this.begin(isBarrier(command), !isTypingOrReceipt(command))
+  }
+
   /** A request begins. Call the result when it is done; further calls do nothing. */
-  begin(isBarrier: boolean): () => void {
+  begin(isBarrier: boolean, isTimed = true): () => void {
     const { clock, metrics, requestMemory } = this.#deps
     const { address } = this.#owner
-    const began = clock.monotonic()
+    const began = isTimed ? clock.monotonic() : 0
     const bytes = this.#bytes
     let isOpen = true
     this.#open++
@@ -77,7 +84,7 @@ export class RequestQueue {
       this.#open--
       requestMemory.leave(address, bytes)
       if (isBarrier) this.#isBarred = false
-      metrics.latency.observe((clock.monotonic() - began) / 1_000)
+      if (isTimed) metrics.latency.observe((clock.monotonic() - began) / 1_000)
       if (this.#owner.isLeaving && this.#open === 0) this.#owner.allAnswered()
       else this.pump()
     }

@@ -112,7 +112,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     ),
     latency: from.histogram(
       'session_request_seconds',
-      'From a request to its last answer.',
+      'From a request to its last answer. Typing and receipts are left out.',
       seconds,
     ),
     roundTrip: from.histogram('session_rtt_seconds', 'From ping to pong.', seconds),

@@ -1,14 +1,13 @@
 import { assert, BrokenInvariant, sometimes } from '../assert.ts'
-import { isBarrier } from '../chat/verbs.ts'
-import type { AuthLevel, Command, Json, SessionId } from '../chat/command.ts'
 import type { SessionState } from '../chat/verbs.ts'
+import type { AuthLevel, Command, Json, SessionId } from '../chat/command.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { MessageRun, ServerMessage } from '../edge/server-message.ts'
 import { ctrlMessage, errorMessage } from '../edge/render.ts'
 import type { Principal, Subscriber } from '../edge/topics.ts'
 import type { Revocation } from '../chat/outcome.ts'
 import type { Person } from './check-secret.ts'
-import type { Address } from './addressing.ts'
+import type { Address, SaidAddress } from './addressing.ts'
 import { closeReasons } from './close-reasons.ts'
 import { tellDevice } from './devices.ts'
 import { dispatch } from './dispatch.ts'
@@ -61,6 +60,8 @@ export class Session
   foregroundAt = 0
   /** The client has said that it understands our notices. */
   knowsNotices = false
+  /** Of its latest request about a topic. The next one is mostly about the same. */
+  lastAddress: SaidAddress | null = null
   /** The client has asked for long pauses: it gets pings only when it has been sent something. */
   #isResting = false
   /** Something was sent since the client's last sign of life. */
@@ -247,7 +248,7 @@ export class Session
   ): void {
     const { id, topic: said } = body
     const request = { id: id ?? undefined, said: said ?? '', topic, asChan, command, cursor }
-    this.deps.topics.request(from, request, this.begin(isBarrier(command)))
+    this.deps.topics.request(from, request, this.#requests.beginCommand(command))
   }
 
   /** A request begins. Call the result when it is done; further calls do nothing. */

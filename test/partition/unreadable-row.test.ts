@@ -60,6 +60,7 @@ test('messages from another partition to such a topic are dropped at once, and f
   )
   await it.run()
   await it.commit()
+  await it.commit() // the last one has waited behind the crowd
   expect(answers).toEqual([121])
   expect(taken).toEqual(targets)
   expect(it.told).not.toContain('lost')

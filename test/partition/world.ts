@@ -43,6 +43,7 @@ export function world(deliveries: DeliveryOptions | null = null) {
   /** By the name of the counter. */
   const counted = new Map<string, number>()
   const errors: object[] = []
+  const memory = ampleMemory(time, time)
   const partition: Partition = new Partition({
     id: 1,
     group: {
@@ -70,7 +71,7 @@ export function world(deliveries: DeliveryOptions | null = null) {
         observe: (value) => void observed.set(name, [...(observed.get(name) ?? []), value]),
       }),
     },
-    memory: ampleMemory(time, time),
+    memory,
     limits: {
       maxSubscriberCount: 10,
       maxChannelReaders: 10,
@@ -127,7 +128,7 @@ export function world(deliveries: DeliveryOptions | null = null) {
     partition.lead(term)
     await run()
   }
-  const seen = { observed, counted, errors }
+  const seen = { observed, counted, errors, memory }
   return { ...seen, partition, time, store, log, told, reads, state, sent, run, commit, ask, lead }
 }
 

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import { defaultPeerSettings } from '../../src/peer/peer-settings.ts'
+import { lullMs } from '../../src/ports.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import {
   allUp,
@@ -54,11 +55,11 @@ describe('messages', () => {
     expect(one.got[0]?.message).toBe(self)
   })
 
-  test('that may wait leave with the next one, in order, or with the next tick', async () => {
-    const ticks: (() => void)[] = []
+  test('that may wait leave with the next one, in order, or after a lull', async () => {
+    const lulls: (() => void)[] = []
     const timers = {
       ...realTimers,
-      every: (_: number, task: () => void) => (ticks.push(task), () => {}),
+      every: (ms: number, task: () => void) => (ms === lullMs && lulls.push(task), () => {}),
     }
     const [one, two] = (await nodes(2, { timers, settings: defaultPeerSettings })) as [
       TestNode,
@@ -71,7 +72,7 @@ describe('messages', () => {
     one.peers.post(2, [20, 2])
     await until(() => two.got.length === 2, 'both to arrive')
     one.peers.post(2, [20, 3], true)
-    for (const tick of ticks) tick()
+    for (const end of lulls) end()
     await until(() => two.got.length === 3, 'the last to arrive')
     expect(numbersOf(two)).toEqual([1, 2, 3])
   })

@@ -78,3 +78,19 @@ test('many short messages that wait share their memory, and keep order and codec
   expect(begun).toEqual(sent)
   expect(buffers.size).toBeLessThan(100)
 })
+
+test('typing and receipts do not count as time for which clients wait', () => {
+  let timed = 0
+  const deps = {
+    requestMemory: new RequestMemory(new MemoryShare(1_000_000, { set() {} })),
+    clock: { monotonic: () => 0 },
+    metrics: { latency: { observe: () => timed++ } },
+  } as unknown as SessionDeps
+  const queue = new RequestQueue({ address: '' } as never, {} as never, deps)
+  for (const what of ['kp', 'recv', 'read'] as const) {
+    queue.beginCommand({ kind: 'note', what, seq: 1 })()
+  }
+  expect(timed).toBe(0)
+  queue.beginCommand({ kind: 'note', what: 'call', seq: 1 })()
+  expect([timed, queue.open]).toEqual([1, 0])
+})

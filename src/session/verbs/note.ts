@@ -1,6 +1,6 @@
 import type { Json } from '../../chat/command.ts'
 import type { NoteCommand } from '../../chat/note-command.ts'
-import { noteWords, typingWords } from '../../chat/note-command.ts'
+import { isTyping, noteWords } from '../../chat/note-command.ts'
 import { addressOf } from '../addressing.ts'
 import type { VerbHandler } from '../dispatch.ts'
 import { isRefusal, refusal } from '../refusal.ts'
@@ -32,19 +32,13 @@ function commandOf(body: NoteBody): NoteCommand | null {
   const seq = body.seq ?? 0
   if (what === undefined || !isGoodSeq(what, seq)) return null
   if (what === 'data' && (body.payload === undefined || body.payload === null)) return null
-  return {
-    kind: 'note',
-    what,
-    seq,
-    ...optional('event', body.event),
-    ...optional('payload', body.payload),
-  }
+  const command = { kind: 'note', what, seq } as const
+  if (body.event === undefined && body.payload === undefined) return command
+  return { ...command, ...optional('event', body.event), ...optional('payload', body.payload) }
 }
 
 /** Typing has no seq. Marks and calls must have one. */
 function isGoodSeq(what: NoteCommand['what'], seq: number): boolean {
   if (!Number.isSafeInteger(seq) || seq < 0) return false
-  if (what === 'data') return true
-  const isTyping = typingWords.some((word) => word === what)
-  return isTyping === (seq === 0)
+  return what === 'data' || isTyping(what) === (seq === 0)
 }
