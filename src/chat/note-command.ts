@@ -1,7 +1,7 @@
 import type { Json } from './command.ts'
 
 /** Typing, recording audio or video, and from 0.26 on uploading a file, a picture or a video. */
-export const typingWords = ['kp', 'kpa', 'kpv', 'kpu', 'kpui', 'kpuv'] as const
+const typingWords = ['kp', 'kpa', 'kpv', 'kpu', 'kpui', 'kpuv'] as const
 /** What a `{note}` may say (protocol.md 7.1). */
 export const noteWords = [...typingWords, 'recv', 'read', 'data', 'call'] as const
 
@@ -13,6 +13,6 @@ export interface NoteCommand {
   readonly payload?: Json
 }
 
-export function isTyping(what: NoteCommand['what']): boolean {
+export function isTyping(what: string): boolean {
   return (typingWords as readonly string[]).includes(what)
 }

@@ -1,4 +1,4 @@
-import { typingWords } from '../chat/note-command.ts'
+import { isTyping } from '../chat/note-command.ts'
 import type { InfoEvent, PresEvent } from '../chat/event.ts'
 
 /** Such news is kept one by one. */
@@ -12,7 +12,7 @@ export const passing = 'passing'
  * by the name used there).
  */
 export function infoKey(place: string, { what, from }: InfoEvent): string {
-  if (typingWords.some((word) => word === what)) return passing
+  if (isTyping(what)) return passing
   if (what === 'read' || what === 'recv') return `${what} ${place} ${from}`
   return each
 }
