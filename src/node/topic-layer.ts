@@ -9,6 +9,7 @@ import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { PublishSpans } from './publish-spans.ts'
 import { BusyTopics } from './busy-topics.ts'
 import { TopicTrace } from './topic-trace.ts'
+import { answersOf, countOf, publishesOf } from '../wire/publish-runs.ts'
 import { edgeKinds, ownerKinds, topicKinds } from '../wire/topic-messages.ts'
 import type { EdgeMessage, OwnerMessage, Post, TopicMessage } from '../wire/topic-messages.ts'
 
@@ -81,7 +82,7 @@ export class TopicLayer {
   }
 
   /** The kinds of messages that `receive` takes. */
-  static readonly kinds: readonly number[] = [...ownerKinds, ...edgeKinds]
+  static readonly kinds: readonly number[] = [...ownerKinds, ...edgeKinds, topicKinds.acceptedRun]
 
   receive(from: NodeIndex, m: TopicMessage): void {
     if (this.gate.isHeld) this.gate.receive(from, m)
@@ -89,6 +90,9 @@ export class TopicLayer {
   }
 
   #deliver(from: NodeIndex, m: TopicMessage): void {
+    if (m[0] === topicKinds.acceptedRun) return this.#deliverEach(from, answersOf(m))
+    if (m[0] === topicKinds.publishRun && this.#isObserved)
+      return this.#deliverEach(from, publishesOf(m))
     if (this.trace.isOn) this.trace.received(from, m)
     if (this.busy.isOn) this.busy.received(m)
     if (this.#spans !== null) this.#spans.received(this.#self, from, m)
@@ -97,8 +101,19 @@ export class TopicLayer {
     else this.hub.receive(from, m as EdgeMessage)
   }
 
+  #deliverEach(from: NodeIndex, messages: readonly TopicMessage[]): void {
+    for (const m of messages) this.#deliver(from, m)
+  }
+
+  /** Somebody looks at single publishes. */
+  get #isObserved(): boolean {
+    return this.trace.isOn || this.busy.isOn || this.#spans !== null
+  }
+
   #count(writer: NodeIndex, m: TopicMessage): void {
-    if (m[0] === topicKinds.publish) this.writers.wrote(partitionOf(m[2], this.#partitions), writer)
+    if (m[0] !== topicKinds.publish && m[0] !== topicKinds.publishRun) return
+    const count = m[0] === topicKinds.publish ? 1 : countOf(m)
+    this.writers.wrote(partitionOf(m[2], this.#partitions), writer, count)
   }
 
   nodeUp(node: NodeIndex): void {

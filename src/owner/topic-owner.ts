@@ -17,11 +17,14 @@ import type {
   OutboxBatch,
   Post,
   Publish,
+  PublishRun,
   Request,
   OwnerMessage,
 } from '../wire/topic-messages.ts'
 import { pubCommandOf, topicKinds } from '../wire/topic-messages.ts'
-import { outcomeMessage, talkMessage } from './outcome-message.ts'
+import { publishesOf } from '../wire/publish-runs.ts'
+import { outcomeMessage } from './outcome-message.ts'
+import { Talk } from './talk.ts'
 import { AnswerOrder } from './answer-order.ts'
 import { Entering } from './entering.ts'
 import { isGrowing } from './growing.ts'
@@ -56,6 +59,7 @@ export class TopicOwner implements PartitionListener {
   readonly #partitions = new Map<GroupId, Partition>()
   readonly #topics: OwnerTopics
   readonly #interests: Interests
+  readonly #talk: Talk
   readonly #order = new AnswerOrder()
   readonly #entering = new Entering()
   readonly #reads: OwnerReads
@@ -80,6 +84,7 @@ export class TopicOwner implements PartitionListener {
     })
     const refuse: Refuse = (from, call, name, why) => this.#refuse(from, call, name, why)
     this.#interests = new Interests(this.#topics, deps.post, refuse)
+    this.#talk = new Talk(this.#topics, deps, refuse)
     this.#revocations = new Revocations(deps)
     this.#reads = new OwnerReads(deps, (from, call, id, why) => this.#refuseIn(from, call, id, why))
   }
@@ -168,6 +173,8 @@ export class TopicOwner implements PartitionListener {
     switch (m[0]) {
       case topicKinds.publish:
         return this.#publish(from, m)
+      case topicKinds.publishRun:
+        return this.#publishRun(from, m)
       case topicKinds.request:
         return this.#request(from, m)
       case topicKinds.interest:
@@ -205,28 +212,18 @@ export class TopicOwner implements PartitionListener {
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, m[14])) return this.#deny(from, call, partition)
     const actor: Actor = { uid, level, sid, node: from, asChan: false, attached: true }
-    this.#talk(call, topic, partition, actor, pubCommandOf(m))
+    this.#talk.one(call, topic, partition, actor, pubCommandOf(m))
   }
 
-  /** A publish or a note. Neither attaches a session, reads rows, or waits for other partitions. */
-  #talk(
-    call: number,
-    topic: TopicName,
-    partition: Partition,
-    actor: Actor,
-    command: Command,
-  ): void {
-    const from = actor.node
-    partition.command(topic, actor, command, {
-      released: (outcome) => {
-        const { events } = outcome
-        const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
-        const reach = listened?.presence.listeners ?? 0
-        this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
-        listened?.publish(events)
-      },
-      refused: (why) => this.#refuse(from, call, topic, why),
-    })
+  #publishRun(from: NodeIndex, m: PublishRun): void {
+    const [, , topic, uid, level, sid] = m
+    const partition = this.#partitions.get(partitionOf(topic, this.#count))
+    const isTaken = partition?.isOwner === true && this.#deps.mayGrow(partition.id)
+    if (!isTaken || this.#revocations.refuses(uid, sid, m[14])) {
+      for (const publish of publishesOf(m)) this.#publish(from, publish) // each gets its refusal
+      return
+    }
+    this.#talk.run(m, partition, { uid, level, sid, node: from, asChan: false, attached: true })
   }
 
   #request(from: NodeIndex, m: Request): void {
@@ -237,7 +234,7 @@ export class TopicOwner implements PartitionListener {
     const realUser = principal?.[0] ?? undefined
     const serial = realUser === undefined ? principal?.[1] : undefined
     const actor: Actor = { uid, level, sid, node: from, asChan, attached, realUser, serial }
-    if (command.kind === 'note') return this.#talk(call, topic, partition, actor, command)
+    if (command.kind === 'note') return this.#talk.one(call, topic, partition, actor, command)
     // From now on this node gets the stream, so that it misses nothing after the evaluation.
     if (command.kind === 'sub') this.#topics.open(partition.id, topic).presence.listen(from)
     const { term } = partition

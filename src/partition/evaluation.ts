@@ -1,8 +1,9 @@
 import type { Entity, EntityResult, Env, ChatLimits } from '../chat/entity.ts'
 import { isTypingOrReceipt, rowOf } from '../chat/verbs.ts'
-import type { Actor, Command } from '../chat/command.ts'
+import type { Actor, Command, PubCommand } from '../chat/command.ts'
 import { isTyping } from '../chat/note-command.ts'
-import type { Outcome } from '../chat/outcome.ts'
+import type { TopicEvent } from '../chat/event.ts'
+import type { OutboxItem, Outcome } from '../chat/outcome.ts'
 import { replies } from '../chat/replies.ts'
 import type { OwnerError } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -38,6 +39,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
    * `nothing`: it only reads.
    */
   readonly changes: number | null | 'nothing'
+  /** How many commands it stands for. Missing: one. */
+  readonly count?: number
   /** Nobody waits for it, so its batch may stay open for others (batch-timer.ts). */
   readonly mayWait?: boolean
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
@@ -79,6 +82,36 @@ export function commandEvaluation(
     tooLarge: tooLargeOutcome,
     rule: (entity, env) => timed(clock, () => entity.evaluate(actor, command, env)),
   }
+}
+
+/** Of a run of publishes: the outcome of each, and the events and outbox messages of all. */
+export interface RunOutcome extends Outcome {
+  readonly each: readonly Outcome[]
+}
+
+/** What it does for publishes of one session that follow each other. They are short and have no heads, so they are neither timed nor too large. */
+export function runEvaluation(
+  name: string,
+  actor: Actor,
+  commands: readonly PubCommand[],
+  sink: Sink<RunOutcome>,
+): Evaluation<RunOutcome> {
+  let changes = 256
+  for (const { content } of commands) changes += 3 * content.length + 64
+  const rule = (entity: Entity, env: Env): RunOutcome => {
+    const each: Outcome[] = []
+    const events: TopicEvent[] = []
+    const outbox: OutboxItem[] = []
+    for (const command of commands) {
+      const outcome = entity.evaluate(actor, command, env)
+      each.push(outcome)
+      for (const event of outcome.events) events.push(event)
+      for (const message of outcome.outbox) outbox.push(message)
+    }
+    return { parts: [], events, outbox, each }
+  }
+  const count = commands.length
+  return { name, kind: 'pub', sink, count, changes, tooLarge: null, rule }
 }
 
 /** A publish adds its message and some small rows. A note changes a mark. */

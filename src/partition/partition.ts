@@ -1,20 +1,20 @@
 import { sometimes } from '../assert.ts'
 import type { EntityRequest } from '../chat/ask.ts'
-import type { Actor, Command } from '../chat/command.ts'
+import type { Actor, Command, PubCommand } from '../chat/command.ts'
 import type { Entity, Env, EntityResult } from '../chat/entity.ts'
 import type { Outcome, OutboxMessage } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock } from '../ports.ts'
 import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
-import { OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
+import { evaluationsIn, OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
 import { Deliveries } from './deliveries.ts'
 import { encodeEffects } from './effect.ts'
 import { EntityCache, runWaiting, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import { NewerFormat, type OwnerError } from '../errors.ts'
-import { commandEvaluation, RuleEnv } from './evaluation.ts'
-import type { Evaluation, Receipt, Sink } from './evaluation.ts'
+import { commandEvaluation, RuleEnv, runEvaluation } from './evaluation.ts'
+import type { Evaluation, Receipt, RunOutcome, Sink } from './evaluation.ts'
 import { IncomingFacts } from './facts.ts'
 import { Inbox } from './inbox.ts'
 import { partitionMeters } from './meters.ts'
@@ -99,6 +99,11 @@ export class Partition {
   /** Evaluates a client's command. Reads are released in order, too, when they are confirmed. */
   command(name: string, actor: Actor, command: Command, sink: Sink<Outcome>): void {
     this.#evaluate(commandEvaluation(name, actor, command, sink, this.#clock))
+  }
+
+  /** The same for publishes that follow each other. They are released together. */
+  publishRun(name: string, actor: Actor, run: readonly PubCommand[], sink: Sink<RunOutcome>): void {
+    this.#evaluate(runEvaluation(name, actor, run, sink))
   }
 
   /** Evaluates a request that comes from the cluster itself. */
@@ -192,7 +197,7 @@ export class Partition {
 
   #runRule<T extends Outcome | EntityResult>(it: Evaluation<T>, slot: Slot, entity: Entity): void {
     const { name, sink, changes } = it
-    this.#meters.evaluations.add()
+    this.#meters.evaluations.add(it.count)
     const batch = this.#batch(it.mayWait)
     batch.needsLead ||= it.mayWait !== true || changes !== 'nothing'
     const before = batch.bytes
@@ -207,7 +212,7 @@ export class Partition {
       sink.refused('internal')
       return this.#again()
     }
-    const made = releaseOf(sink, result)
+    const made = releaseOf(it, result)
     batch.releases.push(made)
     if (changes !== 'nothing') batch.touch(slot)
     if (result.outbox.length > 0) {
@@ -277,7 +282,7 @@ export class Partition {
       slot.lastIndex = proposed.index
       this.#sweeper.noticed(slot.name, slot.entity ?? {}, proposed.index)
     }
-    this.#meters.batch.observe(batch.releases.length)
+    this.#meters.batch.observe(evaluationsIn(batch.releases))
     this.#queue.entry(proposed, data.length, batch.releases)
   }
 

@@ -27,14 +27,14 @@ interface Writers {
 export class MainWriters {
   readonly #partitions: (Writers | undefined)[] = []
 
-  wrote(partition: GroupId, node: NodeIndex): void {
+  wrote(partition: GroupId, node: NodeIndex, publishes = 1): void {
     const { counts } = (this.#partitions[partition] ??= {
       counts: new Map(),
       main: noNode,
       steady: 0,
       quiet: 0,
     })
-    counts.set(node, (counts.get(node) ?? 0) + 1)
+    counts.set(node, (counts.get(node) ?? 0) + publishes)
   }
 
   /** `node` is `noNode` if there is none. `isSteady`: it was so at the last look, and at the one before. */

@@ -16,7 +16,9 @@ for (const kind of [
   peerKinds.compactNote,
   peerKinds.compactEvents,
   topicKinds.publish,
+  topicKinds.publishRun,
   topicKinds.accepted,
+  topicKinds.acceptedRun,
   topicKinds.answer,
   topicKinds.passed,
 ]) {
@@ -44,7 +46,8 @@ export function flatBytes(message: PeerMessage): number {
   return flatKinds[message[0]] === true ? listBytes(message, maxDepth) : Infinity
 }
 
-function listBytes(list: readonly unknown[], depth: number): number {
+/** The same for any list, or for what {@link lengthenFlat} adds. */
+export function listBytes(list: readonly unknown[], depth = maxDepth): number {
   if (depth === 0 || list.length > 0xffff) return Infinity
   let bytes = 3 + 9 * list.length
   for (const value of list) {
@@ -66,7 +69,24 @@ export function writeFlat(
 ): number {
   to[at] = array16
   view.setUint16(at + 1, list.length)
-  at += 3
+  return writeValues(list, to, view, at + 3)
+}
+
+/** Adds values to the message in [from, end), and gives it another kind. There must be room behind it. Returns its new end. */
+export function lengthenFlat(
+  kind: number,
+  values: readonly unknown[],
+  to: Buffer,
+  view: DataView,
+  from: number,
+  end: number,
+): number {
+  view.setUint16(from + 1, view.getUint16(from + 1) + values.length)
+  to[from + 3] = kind
+  return writeValues(values, to, view, end)
+}
+
+function writeValues(list: readonly unknown[], to: Buffer, view: DataView, at: number): number {
   for (const value of list) {
     if (typeof value === 'number') at = writeNumber(value, view, at)
     else if (typeof value === 'string') at = writeText(value, to, view, at)

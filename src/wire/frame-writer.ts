@@ -10,10 +10,12 @@ import {
   type PeerMessage,
 } from './peer-frames.ts'
 import { compact, compactVersion } from './compact-messages.ts'
-import { flatBytes, writeFlat } from './flat-messages.ts'
+import { flatBytes, lengthenFlat, listBytes, writeFlat } from './flat-messages.ts'
 import { joinCrc32 } from './join-crc32.ts'
 import { piecesOf } from './pieces.ts'
+import { follows, further, isJoinable } from './publish-runs.ts'
 import { topicKinds } from './topic-messages.ts'
+import type { Publish } from './topic-messages.ts'
 import { minPeerVersion } from './versions.ts'
 
 export interface FrameWriterOptions {
@@ -49,6 +51,8 @@ export class FrameWriter {
   #end = 0
   /** Messages in the open frame. 0: no frame is open, and #start equals #end. */
   #count = 0
+  /** The last message of the open frame, if further publishes may join it. `at`: where it begins. */
+  #run: { readonly first: Publish; readonly at: number; count: number } | null = null
   #closed: Buffer[] = []
   #closedBytes = 0
 
@@ -72,10 +76,15 @@ export class FrameWriter {
    * if it is larger than any message may be.
    */
   add(message: PeerMessage): boolean {
-    const flat = this.version >= compactVersion ? compact(message) : message
+    const isCompact = this.version >= compactVersion
+    const publish = isCompact && isJoinable(message) ? message : null
+    if (publish !== null && this.#join(publish)) return true
+    this.#run = null
+    const flat = isCompact ? compact(message) : message
     const most = flatBytes(flat)
     if (most + frameOverheadBytes <= this.#targetFrameBytes) {
       this.#makeRoom(most)
+      if (publish !== null) this.#run = { first: publish, at: this.#end, count: 1 }
       this.#end = writeFlat(flat, this.#slab, this.#view, this.#end)
       this.#count++
       return true
@@ -84,6 +93,19 @@ export class FrameWriter {
     if (packed.length + frameOverheadBytes <= this.#maxFrameBytes) this.#put(packed)
     else if (packed.length > this.#maxMessageBytes) return false
     else for (const piece of piecesOf(packed, this.#maxFrameBytes)) this.#put(packr.pack(piece))
+    return true
+  }
+
+  /** False: it does not follow the last message, or the frame has no room for it. */
+  #join(publish: Publish): boolean {
+    const run = this.#run
+    if (run === null || !follows(run.first, run.count, publish)) return false
+    const values = further(publish)
+    const most = this.#end + listBytes(values)
+    if (most > this.#slab.length || most - this.#start > this.#targetFrameBytes) return false
+    const { publishRun } = topicKinds
+    this.#end = lengthenFlat(publishRun, values, this.#slab, this.#view, run.at, this.#end)
+    run.count++
     return true
   }
 
@@ -148,6 +170,7 @@ export class FrameWriter {
     this.#closedBytes += frame.length
     this.#start = this.#end
     this.#count = 0
+    this.#run = null
   }
 
   /** Writes what stands before the messages of a frame. `rest`: the end of the frame, of which only this is needed. */

@@ -46,6 +46,8 @@ export const topicKinds = {
   numbersOnly: 42,
   passed: 43,
   reporting: 44,
+  publishRun: 45,
+  acceptedRun: 46,
 } as const
 
 export type ActorTuple = readonly [
@@ -126,7 +128,12 @@ export type Publish = readonly [
   writtenAt?: number | null,
 ]
 
-export function pubCommandOf(m: Publish): PubCommand {
+/** Publishes that a link has joined: the fields of the first, then those in which each further one differs (publish-runs.ts). */
+export type PublishRun = readonly [45, ...Fields<Required<Publish>>, ...further: unknown[]]
+type Fields<Message> = Message extends readonly [unknown, ...infer Rest] ? Rest : never
+
+/** Of a run: that of its first publish. */
+export function pubCommandOf(m: Publish | PublishRun): PubCommand {
   return {
     kind: 'pub',
     producer: m[6],
@@ -173,6 +180,14 @@ export type Accepted = readonly [
   listeners?: number,
   /** The message was stored before, under the same idempotency key of the API. */
   repeated?: boolean,
+]
+/** owner → edge: all publishes of a run are committed, with the numbers from `seq` on. */
+export type AcceptedRun = readonly [
+  46,
+  calls: readonly number[],
+  seq: number,
+  ts: number,
+  listeners: number,
 ]
 /**
  * owner → edge: messages of the history, in the order in which they were asked for. `cutAt`: the
@@ -325,6 +340,7 @@ export type EntityList = readonly [
 export type OwnerMessage =
   | Request
   | Publish
+  | PublishRun
   | Interest
   | Reporting
   | Watch
@@ -352,10 +368,10 @@ export type EdgeMessage =
   | EntityList
   | StrainMessage
 
-export type TopicMessage = OwnerMessage | EdgeMessage
+export type TopicMessage = OwnerMessage | EdgeMessage | AcceptedRun
 
 export const ownerKinds: readonly OwnerMessage[0][] = [
-  20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42, 44,
+  20, 21, 26, 28, 29, 30, 31, 32, 34, 39, 42, 44, 45,
 ]
 export const edgeKinds: readonly EdgeMessage[0][] = [
   22, 23, 24, 25, 27, 33, 35, 36, 37, 38, 40, 41, 43,
