@@ -1,7 +1,6 @@
 import { sometimes } from '../assert.ts'
 import { afterLull } from '../ports.ts'
 import type { Timers } from '../ports.ts'
-import { evaluationsIn } from './batch.ts'
 import type { OpenBatch } from './batch.ts'
 
 /** A partition is crowded while so many evaluations wait for their commits. */
@@ -50,7 +49,7 @@ export class BatchTimer {
 
 function closeUnlessCrowded(batch: OpenBatch): void {
   const { uncommitted } = batch.before
-  if (uncommitted < crowd || 2 * evaluationsIn(batch.releases) >= uncommitted) return batch.close()
+  if (uncommitted < crowd || 2 * batch.releases.length >= uncommitted) return batch.close()
   sometimes(true, 'partition: a batch stayed open behind a crowd')
   batch.closes = 'after-commit'
 }

@@ -6,7 +6,7 @@ import type { Effect } from './effect.ts'
 import type { Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import type { OwnerError } from '../errors.ts'
-import type { Evaluation, Receipt, Sink } from './evaluation.ts'
+import type { Receipt, Sink } from './evaluation.ts'
 import { dueRow, rowKey } from './rows.ts'
 import { assert } from '../assert.ts'
 import { limits } from '../limits.ts'
@@ -18,24 +18,12 @@ import type { Entry, Index, Term } from '../raft/entry.ts'
 export interface Release {
   readonly sink: Sink<Outcome | EntityResult>
   readonly result: Outcome | EntityResult
-  /** How many commands it answers. */
-  readonly count: number
   receipts: readonly Receipt[]
 }
 
 /** Pairs a result with the sink that waits for it. */
-export function releaseOf<T extends Outcome | EntityResult>(
-  { sink, count = 1 }: Pick<Evaluation<T>, 'sink' | 'count'>,
-  result: T,
-): Release {
-  return { sink: sink as unknown as Sink<Outcome | EntityResult>, result, count, receipts: [] }
-}
-
-/** Each publish of a run counts as an evaluation. */
-export function evaluationsIn(releases: readonly Release[]): number {
-  let all = 0
-  for (const { count } of releases) all += count
-  return all
+export function releaseOf<T extends Outcome | EntityResult>(sink: Sink<T>, result: T): Release {
+  return { sink: sink as unknown as Sink<Outcome | EntityResult>, result, receipts: [] }
 }
 
 /** The evaluations of one turn, or the notes of several, which become one entry. */
@@ -154,7 +142,7 @@ export class ReleaseQueue {
   entry(proposed: { index: Index; term: Term }, bytes: number, releases: readonly Release[]): void {
     const { index, term } = proposed
     this.#add(bytes)
-    this.#uncommitted += evaluationsIn(releases)
+    this.#uncommitted += releases.length
     const since = this.#clock.monotonic()
     this.#pending.push({ kind: 'entry', index, term, bytes, since, releases, done: false })
   }
@@ -187,7 +175,7 @@ export class ReleaseQueue {
     const found = this.#pending[at]
     if (found === undefined) return false
     assert(found.term === entry.term, 'PARTITION-4', { pending: found.term, entry: entry.term })
-    this.#uncommitted -= evaluationsIn(found.releases)
+    this.#uncommitted -= found.releases.length
     this.#commits.observe((this.#clock.monotonic() - found.since) / 1_000)
     for (let i = 0; i <= at; i++) {
       const earlier = this.#pending[i]

@@ -39,8 +39,6 @@ export interface Evaluation<T extends Outcome | EntityResult> {
    * `nothing`: it only reads.
    */
   readonly changes: number | null | 'nothing'
-  /** How many commands it stands for. Missing: one. */
-  readonly count?: number
   /** Nobody waits for it, so its batch may stay open for others (batch-timer.ts). */
   readonly mayWait?: boolean
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
@@ -110,8 +108,7 @@ export function runEvaluation(
     }
     return { parts: [], events, outbox, each }
   }
-  const count = commands.length
-  return { name, kind: 'pub', sink, count, changes, tooLarge: null, rule }
+  return { name, kind: 'pub', sink, changes, tooLarge: null, rule }
 }
 
 /** A publish adds its message and some small rows. A note changes a mark. */

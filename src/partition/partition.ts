@@ -7,7 +7,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock } from '../ports.ts'
 import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
-import { evaluationsIn, OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
+import { OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
 import { Deliveries } from './deliveries.ts'
 import { encodeEffects } from './effect.ts'
 import { EntityCache, runWaiting, type Slot } from './entity-cache.ts'
@@ -197,7 +197,7 @@ export class Partition {
 
   #runRule<T extends Outcome | EntityResult>(it: Evaluation<T>, slot: Slot, entity: Entity): void {
     const { name, sink, changes } = it
-    this.#meters.evaluations.add(it.count)
+    this.#meters.evaluations.add()
     const batch = this.#batch(it.mayWait)
     batch.needsLead ||= it.mayWait !== true || changes !== 'nothing'
     const before = batch.bytes
@@ -212,7 +212,7 @@ export class Partition {
       sink.refused('internal')
       return this.#again()
     }
-    const made = releaseOf(it, result)
+    const made = releaseOf(sink, result)
     batch.releases.push(made)
     if (changes !== 'nothing') batch.touch(slot)
     if (result.outbox.length > 0) {
@@ -282,7 +282,7 @@ export class Partition {
       slot.lastIndex = proposed.index
       this.#sweeper.noticed(slot.name, slot.entity ?? {}, proposed.index)
     }
-    this.#meters.batch.observe(evaluationsIn(batch.releases))
+    this.#meters.batch.observe(batch.releases.length)
     this.#queue.entry(proposed, data.length, batch.releases)
   }
 

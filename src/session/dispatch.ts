@@ -63,14 +63,14 @@ const names = Object.keys(verbs) as readonly Verb[]
  * answers the client.
  */
 export function dispatch(session: Session, payload: Buffer, codec: ClientCodec): void {
+  const mayBePlain = codec === 'json' && payload.length <= session.deps.options.maxMessageBytes
+  const plain = mayBePlain ? readPlainPublish(payload) : null
+  if (plain !== null) return run(session, 'pub', plain.pub, plain.extra, '', payload.length)
   // A binary frame may hold JSON, too, and nobody has checked that it is valid UTF-8.
   if (codec === 'json' && !isUtf8(payload)) {
     session.deps.metrics.malformed.add()
     return unreadable(session, 'send JSON in UTF-8')
   }
-  const mayBePlain = codec === 'json' && payload.length <= session.deps.options.maxMessageBytes
-  const plain = mayBePlain ? readPlainPublish(payload) : null
-  if (plain !== null) return run(session, 'pub', plain.pub, plain.extra, '', payload.length)
   const message = decoded(session, payload, codec)
   if (message === null) return
   const { value, json } = message

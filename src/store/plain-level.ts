@@ -2,8 +2,10 @@ import { Level } from 'level'
 import type { KeyRange, Op } from './store.ts'
 
 export const viewsOnly = { keyEncoding: 'view', valueEncoding: 'view' } as const
-/** A key behind all others, because no group has this number. */
+/** A key behind all others, because no group has this number. No table reaches it, so its compaction merges none. */
 const behindAll = Uint8Array.of(0xff, 0xff, 0xff, 0xff)
+/** A key that no row has. It must not be `behindAll`: a table holds removed keys, too. */
+const unused = Uint8Array.of(0xff, 0xff, 0xff, 0xfe)
 
 /** A batch in the memory of LevelDB. */
 interface NativeBatch {
@@ -99,5 +101,5 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
  */
 export async function flush(db: PlainLevel): Promise<void> {
   await db.compact(behindAll, behindAll)
-  await db.batch([{ type: 'del', key: behindAll }], { ...viewsOnly, sync: true })
+  await db.batch([{ type: 'del', key: unused }], { ...viewsOnly, sync: true })
 }

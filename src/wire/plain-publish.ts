@@ -12,125 +12,46 @@ export class UnparsedJson {
 /** As JSON.parse would return it, but for the content. */
 export interface PlainPublish {
   readonly pub: {
-    id: string | undefined
-    topic: string | undefined
-    noecho: boolean | undefined
-    content: UnparsedJson | undefined
+    readonly id: string | undefined
+    readonly topic: string
+    readonly noecho: boolean | undefined
+    readonly content: UnparsedJson
   }
-  readonly extra: { producer: string | undefined; n: number | undefined } | undefined
+  readonly extra: { readonly producer: string; readonly n: number } | undefined
 }
+
+/** Printable ASCII that needs no escape. */
+const name = String.raw`[ !#-\[\]-~]*`
+/** Letters that JSON.stringify writes as they are. Bytes that are not UTF-8 were decoded as U+FFFD. */
+const letters = String.raw`[^"\\\0-\x1f\ufffd]*`
+/** No part can be read in two ways, so a match takes time in proportion to the text. Numbers of 15 digits are exact. */
+const plainPublish = new RegExp(
+  String.raw`^\{"pub":\{(?:"id":"(${name})",)?"topic":"(${name})",(?:"noecho":(true|false),)?` +
+    String.raw`"content":("${letters}(?:\\["\\bfnrt]${letters})*")\}` +
+    String.raw`(?:,"extra":\{"producer":"(${name})","n":([1-9]\d{0,14})\})?\}$`,
+)
+/** Longer messages are left to the parser, bytes: the matcher remembers a place for each escape. */
+const maxBytes = 64 * 1024
 
 /**
- * Reads the most frequent message of clients, a `{pub}` of a plain text, without making a string of that text and printing it
- * again. It has no head and no white space, and its content is written as JSON.stringify would. Null: it is another message,
- * or no JSON at all, and the whole parser must read it. The caller has checked that the bytes are UTF-8.
+ * Reads the most frequent message of clients, a `{pub}` of a plain text, without parsing that text and printing it again. It has
+ * no head and no white space, its members stand in the order of the stock SDKs, and its content is written as JSON.stringify would.
+ * Null: it is another message, or not JSON in UTF-8, and the whole parser must read it.
  */
 export function readPlainPublish(bytes: Buffer): PlainPublish | null {
-  if (!standsAt(opening, bytes, 0)) return null
-  const scan = new Scan(bytes, opening.length)
-  const pub: PlainPublish['pub'] = {
-    id: undefined,
-    topic: undefined,
-    noecho: undefined,
-    content: undefined,
+  if (bytes.length > maxBytes || !standsAt('{"pub":{', bytes, 0)) return null
+  const match = plainPublish.exec(bytes.toString())
+  if (match === null) return null
+  const { 1: id, 2: topic = '', 3: noecho, 4: content = '', 5: producer, 6: n = '' } = match
+  // Names are kept for long, and as parts of the match they would keep all of its text in memory.
+  const topicAt = '{"pub":{"topic":"'.length + (id === undefined ? 0 : '"id":"",'.length + id.length)
+  const pub = {
+    id,
+    topic: shortText(bytes, topicAt, topicAt + topic.length),
+    noecho: noecho === undefined ? undefined : noecho === 'true',
+    content: new UnparsedJson(content),
   }
-  let members = 0
-  do {
-    if (scan.takes('"id":')) pub.id = scan.id()
-    else if (scan.takes('"topic":')) pub.topic = scan.name()
-    else if (scan.takes('"noecho":true')) pub.noecho = true
-    else if (scan.takes('"noecho":false')) pub.noecho = false
-    else if (scan.takes('"content":')) pub.content = scan.text()
-    else return null
-  } while (++members < maxMembers && scan.takes(','))
-  let extra: PlainPublish['extra']
-  if (scan.takes('},"extra":{"producer":')) {
-    extra = { producer: scan.name(), n: scan.takes(',"n":') ? scan.count() : undefined }
-  }
-  const isWhole = scan.takes('}}') && scan.isAtEnd && pub.content !== undefined
-  return isWhole ? { pub, extra } : null
-}
-
-const opening = '{"pub":{'
-const maxMembers = 4
-const quote = 0x22
-const backslash = 0x5c
-const zero = 0x30
-/** What follows a backslash in the short escapes that JSON.stringify writes. */
-const escapes = new Set(Array.from('"\\bfnrt', (letter) => letter.charCodeAt(0)))
-/** Numbers with more digits may not be exact. */
-const maxDigits = 15
-
-/** Reads values one after the other. After one that it cannot read it takes nothing more. */
-class Scan {
-  readonly #bytes: Buffer
-  #at: number
-
-  constructor(bytes: Buffer, at: number) {
-    this.#bytes = bytes
-    this.#at = at
-  }
-
-  get isAtEnd(): boolean {
-    return this.#at === this.#bytes.length
-  }
-
-  takes(ascii: string): boolean {
-    if (!standsAt(ascii, this.#bytes, this.#at)) return false
-    this.#at += ascii.length
-    return true
-  }
-
-  /** A string without escapes. */
-  id(): string | undefined {
-    const from = this.#at
-    return this.#string(false) ? this.#bytes.toString('utf8', from + 1, this.#at - 1) : this.#fail()
-  }
-
-  /** The same, for one that will come again. */
-  name(): string | undefined {
-    const from = this.#at
-    return this.#string(false) ? shortText(this.#bytes, from + 1, this.#at - 1) : this.#fail()
-  }
-
-  text(): UnparsedJson | undefined {
-    const from = this.#at
-    if (!this.#string(true)) return this.#fail()
-    return new UnparsedJson(this.#bytes.toString('utf8', from, this.#at))
-  }
-
-  /** A whole number from 1 on. */
-  count(): number | undefined {
-    const from = this.#at
-    let value = 0
-    for (; this.#at < from + maxDigits; this.#at++) {
-      const digit = (this.#bytes[this.#at] ?? 0) - zero
-      if (digit < 0 || digit > 9) break
-      value = value * 10 + digit
-    }
-    return this.#at === from || this.#bytes[from] === zero ? this.#fail() : value
-  }
-
-  /** Goes behind a string. False: there is none. */
-  #string(mayEscape: boolean): boolean {
-    const bytes = this.#bytes
-    const { length } = bytes
-    if (bytes[this.#at] !== quote) return false
-    for (let at = this.#at + 1; at < length; at++) {
-      const byte = bytes[at] as number
-      if (byte > backslash) continue
-      if (byte === quote) {
-        this.#at = at + 1
-        return true
-      }
-      if (byte < 0x20) return false
-      if (byte === backslash && !(mayEscape && escapes.has(bytes[++at] ?? 0))) return false
-    }
-    return false
-  }
-
-  #fail(): undefined {
-    this.#at = this.#bytes.length + 1
-    return undefined
-  }
+  if (producer === undefined) return { pub, extra: undefined }
+  const end = bytes.length - '","n":}}'.length - n.length
+  return { pub, extra: { producer: shortText(bytes, end - producer.length, end), n: Number(n) } }
 }
