@@ -63,7 +63,7 @@ export const serverPatches: readonly Patch[] = [
   },
   {
     plants: 'K17, K18',
-    file: 'src/owner/topic-owner.ts',
+    file: 'src/owner/talk.ts',
     find: `released: (outcome) => {
       const { events } = outcome
       const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
@@ -89,6 +89,16 @@ export const serverPatches: readonly Patch[] = [
       if (isPublish) faultPoint('after-ack')
       if (!isPublish || !planted('K18')) listened?.publish(events)
     },`,
+  },
+  {
+    plants: 'before-ack, after-ack',
+    file: 'src/owner/talk.ts',
+    find: 'if (answer !== null) this.#post(from, answer)',
+    replace: `faultPoint('before-ack')
+      if (answer !== null) {
+        this.#post(from, answer)
+        faultPoint('after-ack')
+      }`,
   },
   {
     plants: 'K19',

@@ -112,8 +112,7 @@ export class TopicLayer {
 
   #count(writer: NodeIndex, m: TopicMessage): void {
     if (m[0] !== topicKinds.publish && m[0] !== topicKinds.publishRun) return
-    const count = m[0] === topicKinds.publish ? 1 : countOf(m)
-    this.writers.wrote(partitionOf(m[2], this.#partitions), writer, count)
+    this.writers.wrote(partitionOf(m[2], this.#partitions), writer, countOf(m))
   }
 
   nodeUp(node: NodeIndex): void {

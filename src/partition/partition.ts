@@ -30,12 +30,9 @@ import { Sweeper } from './sweeper.ts'
  * A slice of all topics, as a replicated state machine.
  *
  * The owner is the leader of the partition's Raft group. It evaluates commands against entities in memory, collects the
- * changes of one turn in one entry, and proposes it in the term of the evaluation. When the entry has committed, it
- * releases answers and events in the order of evaluation. Every replica writes the committed effects to its store, together
- * with the applied index.
- *
- * Invariants (docs/internals/partition.md): nothing is released before its commit; the owner drops
- * all state in memory when its term ends; releases keep the order of evaluation.
+ * changes of one turn in one entry, and proposes it in the term of the evaluation. Only when the entry has committed does it
+ * release answers and events, in the order of evaluation. When its term ends it drops all state in memory. Every replica
+ * writes the committed effects to its store, together with the applied index. Invariants: docs/internals/partition.md.
  */
 export class Partition {
   readonly id: GroupId

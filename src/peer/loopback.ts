@@ -1,12 +1,11 @@
 import { TimeSlice } from '../limits.ts'
 import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
-import { beginRun, follows, further, isJoinable } from '../wire/publish-runs.ts'
-import type { Publish } from '../wire/topic-messages.ts'
+import { joined } from '../wire/publish-runs.ts'
 
 /**
  * Messages of this node to itself. They arrive at the end of the turn, in order, without being
- * encoded. If they take long, the others arrive in later turns. Publishes are joined to runs, as by any link.
+ * encoded. If they take long, the others arrive in later turns. Publishes are joined to runs, as on any link.
  */
 export class Loopback {
   readonly #clock: Clock
@@ -17,9 +16,6 @@ export class Loopback {
   readonly #gauge: Gauge
   readonly #refused: Counter
   #waiting: PeerMessage[] = []
-  /** The last message that waits, if further publishes may join it. `list` null: none has yet. */
-  #run: { readonly first: Publish; list: [number, ...unknown[]] | null; count: number } | null =
-    null
   #isClosed = false
 
   constructor(
@@ -43,24 +39,16 @@ export class Loopback {
   /** Returns false, and does not take the message, if too many wait or if this is closed. */
   post(message: PeerMessage): boolean {
     if (this.#isClosed) return false
-    const publish = isJoinable(message) ? message : null
-    if (publish !== null && this.#join(publish)) return true
+    const run = joined(this.#waiting.at(-1), message)
+    if (run !== null) {
+      this.#waiting[this.#waiting.length - 1] = run
+      return true
+    }
     if (this.#waiting.length >= this.#maxWaiting) {
       this.#refused.add()
       return false
     }
-    this.#run = publish === null ? null : { first: publish, list: null, count: 1 }
     if (this.#waiting.push(message) === 1) this.#timers.soon(this.#drain)
-    return true
-  }
-
-  #join(publish: Publish): boolean {
-    const run = this.#run
-    if (run === null || !follows(run.first, run.count, publish)) return false
-    run.list ??= beginRun(run.first)
-    run.list.push(...further(publish))
-    run.count++
-    this.#waiting[this.#waiting.length - 1] = run.list
     return true
   }
 
@@ -72,7 +60,6 @@ export class Loopback {
   readonly #drain = (): void => {
     const batch = this.#waiting
     this.#waiting = []
-    this.#run = null
     this.#gauge.set(batch.length)
     let now = this.#clock.monotonic()
     for (let at = 0; at < batch.length && !this.#isClosed; at++) {

@@ -44,7 +44,8 @@ export function readPlainPublish(bytes: Buffer): PlainPublish | null {
   if (match === null) return null
   const { 1: id, 2: topic = '', 3: noecho, 4: content = '', 5: producer, 6: n = '' } = match
   // Names are kept for long, and as parts of the match they would keep all of its text in memory.
-  const topicAt = '{"pub":{"topic":"'.length + (id === undefined ? 0 : '"id":"",'.length + id.length)
+  const topicAt =
+    '{"pub":{"topic":"'.length + (id === undefined ? 0 : '"id":"",'.length + id.length)
   const pub = {
     id,
     topic: shortText(bytes, topicAt, topicAt + topic.length),

@@ -26,7 +26,7 @@ export function isJoinable(message: PeerMessage): message is Publish {
 }
 
 /** True if `next` may follow the `count` publishes that begin with `first`. Both must be joinable. */
-export function follows(first: Publish, count: number, next: Publish): boolean {
+export function follows(first: Publish | PublishRun, count: number, next: Publish): boolean {
   return (
     count < runLimits.publishes &&
     next[7] === first[7] + count &&
@@ -52,13 +52,21 @@ function aloneBehind(first: Publish | PublishRun): false | null {
   return first[12] === null ? null : false
 }
 
-/** A list to which `further` publishes can be added. */
-export function beginRun(first: Publish): [kind: number, ...unknown[]] {
-  return [topicKinds.publishRun, ...first.slice(1)]
+/** The run that `next` makes with the message before it, or null. If that was a run already, it is changed. */
+export function joined(last: PeerMessage | undefined, next: PeerMessage): PublishRun | null {
+  if (last === undefined || !isJoinable(next)) return null
+  if (last[0] !== topicKinds.publishRun && !isJoinable(last)) return null
+  const before = last as Publish | PublishRun
+  if (!follows(before, countOf(before), next)) return null
+  const run =
+    before[0] === topicKinds.publish ? [topicKinds.publishRun, ...before.slice(1)] : before
+  ;(run as unknown[]).push(...further(next))
+  return run as PublishRun
 }
 
-export function countOf(run: PublishRun): number {
-  return 1 + (run.length - firstFields) / furtherFields
+/** How many publishes a message has. */
+export function countOf(m: Publish | PublishRun): number {
+  return m[0] === topicKinds.publish ? 1 : 1 + (m.length - firstFields) / furtherFields
 }
 
 /** The publishes as the edge has sent them. */

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { forgetStart, noteStart, refuseDamaged } from '../../src/store/damage.ts'
@@ -134,4 +134,19 @@ test('a start that was cut short has the next one look at the tables', async () 
   } finally {
     rmSync(folder, { recursive: true })
   }
+})
+
+test('a sync writes one table, and leaves the others as they are', async () => {
+  const own = mkdtempSync(join(tmpdir(), 'flotilla-syncs-'))
+  onTestFinished(() => rmSync(own, { recursive: true }))
+  const store = await LevelStore.open(own, { onFatal: expect.unreachable, metrics: noMetrics })
+  const list = (): string[] => readdirSync(own).filter((name) => name.endsWith('.ldb'))
+  // LevelDB itself merges none before it has four at its first level.
+  for (let round = 0; round < 5; round++) {
+    const before = list()
+    await store.write([{ key: Buffer.from('head'), value: Buffer.of(round) }])
+    await store.sync()
+    expect(list()).toEqual([...before, expect.any(String)])
+  }
+  await store.close()
 })

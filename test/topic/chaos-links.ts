@@ -1,6 +1,7 @@
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import type { ChaosTime, Dice } from './chaos-time.ts'
+import { JoiningLinks } from './joining-links.ts'
 
 /** What the links tell a node. */
 export interface LinkEnd {
@@ -36,6 +37,7 @@ export class ChaosLinks {
   readonly #links = new Map<string, Link>()
   readonly #time: ChaosTime
   readonly #dice: Dice
+  readonly #joining = new JoiningLinks()
   #connections = 0
 
   constructor(time: ChaosTime, dice: Dice) {
@@ -45,9 +47,10 @@ export class ChaosLinks {
 
   post(from: LinkEnd, to: NodeIndex, message: TopicMessage): boolean {
     if (to === from.index) {
-      this.#time.soon(() => {
-        if (from.alive()) from.receive(from.index, message)
+      const arrive = this.#joining.send(from, message, (arrived) => {
+        if (from.alive()) from.receive(from.index, arrived)
       })
+      if (arrive !== null) this.#time.soon(arrive)
       return true
     }
     if (!from.reaches.has(to)) return false
@@ -55,12 +58,14 @@ export class ChaosLinks {
     const { connection } = link
     if (connection === 0) return true // swallowed: nobody knows yet
     const copy = structuredClone(message) as TopicMessage
+    const arrive = this.#joining.send(connection, copy, (arrived) => {
+      const end = this.ends.get(to)
+      if (link.connection === connection && end?.alive() === true) end.receive(from.index, arrived)
+    })
+    if (arrive === null) return true
     const delay = this.#delay()
     link.last = Math.max(link.last + 0.001, this.#time.monotonic() + delay)
-    this.#time.after(link.last - this.#time.monotonic(), () => {
-      const end = this.ends.get(to)
-      if (link.connection === connection && end?.alive() === true) end.receive(from.index, copy)
-    })
+    this.#time.after(link.last - this.#time.monotonic(), arrive)
     return true
   }
 

@@ -17,6 +17,7 @@ import type { MessageRun, ServerMessage } from '../../src/edge/server-message.ts
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import type { Principal, Subscriber } from '../../src/edge/topics.ts'
 import type { Revocation } from '../../src/chat/outcome.ts'
+import { JoiningLinks } from './joining-links.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { ampleMemory } from '../partition/memory.ts'
 
@@ -39,6 +40,7 @@ export class World {
   isFull = false
 
   readonly partitions: number
+  readonly #joining = new JoiningLinks()
 
   constructor(count: number, leaseMs = 10_000, partitionCount = partitions) {
     this.leaseMs = leaseMs
@@ -65,9 +67,10 @@ export class World {
     if (this.cut.has(`${from} ${to}`)) return true // swallowed
     // What travels between nodes is plain data: a copy shows that nothing is shared.
     const copy = from === to ? message : (structuredClone(message) as TopicMessage)
-    this.time.soon(() => {
-      if (this.nodes[to - 1]?.up === true) this.node(to).topics.receive(from, copy)
+    const arrive = this.#joining.send(`${from} ${to}`, copy, (arrived) => {
+      if (this.nodes[to - 1]?.up === true) this.node(to).topics.receive(from, arrived)
     })
+    if (arrive !== null) this.time.soon(arrive)
     return this.nodes[to - 1]?.up === true
   }
 

@@ -1,0 +1,107 @@
+import { describe, expect, test, vi } from 'vitest'
+import type { PubCommand } from '../../src/chat/command.ts'
+import { makeProducerId } from '../../src/ids/producer-id.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { account, Client, World } from './world.ts'
+
+const group = grpTopic(6, 1)
+const [anna, ben] = [userIdFromHalves(1, 1), userIdFromHalves(1, 2)]
+const texts = ['a', 'b', 'c', 'd']
+const inOrder = texts.map((text, i) => [i + 1, text])
+
+/** Node 1 owns the group. Anna writes through `node`, and Ben reads on node 3. */
+async function scene(node: number) {
+  const world = await new World(3, 10_000, 1).start(1)
+  await account(world, 2, anna, 'anna')
+  await account(world, 2, ben, 'ben')
+  const writer = new Client(world, node, anna, makeProducerId(world.time.now(), 1))
+  const reader = new Client(world, 3, ben, makeProducerId(world.time.now(), 2))
+  await reader.sub(group, { create: 'grp' }, 'new')
+  await writer.sub(group)
+  const received = vi.spyOn(world.node(1).topics, 'receive')
+  const producer = makeProducerId(world.time.now(), 3)
+  return {
+    world,
+    writer,
+    reader,
+    runs: () => received.mock.calls.filter(([, m]) => m[0] === topicKinds.publishRun).length,
+    /** Under a key of the client. */
+    send(n: number, text = texts[n - 1]!): string {
+      const content = JSON.stringify(text)
+      const body = { hash: text.charCodeAt(0), head: null, content, noecho: true }
+      return writer.send(group, { kind: 'pub', producer, n, ...body } satisfies PubCommand)
+    },
+    /** For each request the number of its message, or the code of its refusal. */
+    async results(ids: readonly string[]): Promise<number[]> {
+      await world.settle()
+      return ids.map((id) => writer.answer(id)).map((ctrl) => ctrl?.params?.seq ?? ctrl?.code)
+    },
+  }
+}
+
+describe.each([
+  ['the owner', 1],
+  ['another node', 2],
+])('publishes that are sent together through %s', (_, node) => {
+  test('travel as one run; each gets its number, after the commit', async () => {
+    const { world, writer, reader, runs, results } = await scene(node)
+    const log = world.groupOf(group)
+    log.commits = false
+    const ids = texts.map((text) => writer.publish(group, text))
+    expect(await results(ids)).toEqual(texts.map(() => undefined))
+    expect(reader.data(group)).toEqual([])
+    log.commits = true
+    log.commit()
+    expect(await results(ids)).toEqual([1, 2, 3, 4])
+    expect(reader.data(group)).toEqual(inOrder)
+    expect(runs()).toBe(1)
+  })
+
+  test('of which some were stored before get their old numbers, or a refusal of their own', async () => {
+    const { writer, reader, runs, send, results } = await scene(node)
+    await results([send(1), send(2), writer.publish(group, 'between')])
+    expect(await results([send(1), send(2, 'other'), send(3), send(4)])).toEqual([1, 409, 4, 5])
+    expect(reader.data(group).map(([, text]) => text)).toEqual(['a', 'b', 'between', 'c', 'd'])
+    expect(runs()).toBe(2)
+  })
+
+  test('are each refused while the disks are full', async () => {
+    const { world, runs, send, results } = await scene(node)
+    world.isFull = true
+    expect(await results([send(1), send(2)])).toEqual([507, 507])
+    expect(runs()).toBe(1)
+  })
+
+  test('are each refused by an owner that knows their login to be revoked', async () => {
+    const { world, reader, runs, send, results } = await scene(node)
+    vi.spyOn(world.node(1).hub, 'isRevoked').mockReturnValue(true)
+    expect(await results([send(1), send(2)])).toEqual([403, 403])
+    expect([runs(), reader.data(group)]).toEqual([1, []])
+  })
+
+  test('are stored once by the next owner if their entry is lost', async () => {
+    const { world, writer, reader, results } = await scene(node)
+    const log = world.groupOf(group)
+    log.commits = false
+    const ids = texts.map((text) => writer.publish(group, text))
+    await world.settle()
+    log.commits = true
+    log.elect(3)
+    expect(await results(ids)).toEqual([1, 2, 3, 4])
+    expect(reader.data(group)).toEqual(inOrder)
+  })
+
+  test('each count for the main writer, and in the list of busy topics', async () => {
+    const { world, send, results } = await scene(node)
+    const { writers, busy } = world.node(1).topics
+    const wrote = vi.spyOn(writers, 'wrote')
+    await results([send(1), send(2)])
+    expect(wrote.mock.calls).toEqual([[1, node, 2]])
+    busy.isOn = true
+    const seen = vi.spyOn(busy, 'received').mockReturnValue()
+    expect(await results([send(3), send(4)])).toEqual([3, 4])
+    expect(seen.mock.calls.filter(([m]) => m[0] === topicKinds.publish)).toHaveLength(2)
+  })
+})
