@@ -7,6 +7,7 @@ import { apiCommand } from './api/api-command.ts'
 import { measurements } from './measurements/commands.ts'
 import { agedCommand } from './measurements/aged.ts'
 import { chatsCommand } from './measurements/chats.ts'
+import { pushCommand } from './measurements/push.ts'
 import { lightCommand } from './measurements/light.ts'
 import { returnCommand } from './measurements/return.ts'
 import { scaleCommand } from './measurements/scale.ts'
@@ -21,6 +22,7 @@ try {
     .scriptName('npm run bench --')
     .usage('$0 <command>\n\nMeasures a cluster: a temporary one, or one that runs already.')
     .command(chatsCommand)
+    .command(pushCommand)
     .command(lightCommand)
     .command(returnCommand)
     .command(scaleCommand)

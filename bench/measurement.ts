@@ -64,7 +64,7 @@ export function measurement(
   describe: string,
   builder: (y: Argv) => Argv,
   run: (target: BenchTarget, argv: Arguments) => Promise<Measured>,
-  wish: (argv: Arguments) => Partial<TargetWish> = () => ({}),
+  wish: (argv: Arguments) => Partial<TargetWish> | Promise<Partial<TargetWish>> = () => ({}),
 ): CommandModule<object, CommonArguments> {
   return {
     command,
@@ -73,7 +73,7 @@ export function measurement(
     handler: async (argv) => {
       check('nodes', argv.nodes)
       check('edges', argv.edges)
-      const target = await openTarget({ ...argv, ...wish({ ...argv }) })
+      const target = await openTarget({ ...argv, ...(await wish({ ...argv })) })
       let measured: Measured
       try {
         measured = await run(target, { ...argv })

@@ -1,0 +1,36 @@
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
+import type { Notice } from '../../src/push/notice.ts'
+
+/** Stands for a push service: the webhook of a temporary cluster, in this process. It ends with the process. */
+export class NoticeSink {
+  readonly #expected = new Map<string, (notice: Notice) => void>()
+
+  /** Resolves with the file for the option `push`. */
+  async listen(): Promise<string> {
+    const server = createServer(async (request, response) => {
+      const { data } = (await json(request)) as { data: { user: string; notice: Notice } }
+      this.#expected.get(`${data.user} ${data.notice.topic}`)?.(data.notice)
+      response.end()
+    })
+    await once(server.listen(0, '127.0.0.1').unref(), 'listening')
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+    const secret = `whsec_${randomBytes(32).toString('base64')}`
+    const dir = mkdtempSync(join(tmpdir(), 'flotilla-push-'))
+    process.once('exit', () => rmSync(dir, { recursive: true }))
+    const file = join(dir, 'push.json')
+    writeFileSync(file, JSON.stringify({ webhook: { url, secret } }))
+    return file
+  }
+
+  /** Resolves with the next notice for `user` about `topic`, by the name that this user knows. */
+  next(user: string, topic: string): Promise<Notice> {
+    return new Promise((resolve) => this.#expected.set(`${user} ${topic}`, resolve))
+  }
+}

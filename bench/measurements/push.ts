@@ -1,0 +1,166 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { CommandFailed } from '../../src/cli/exit-codes.ts'
+import { printTable, say } from '../../src/cli/output.ts'
+import { ownCluster } from '../cluster/bench-target.ts'
+import type { BenchTarget } from '../cluster/bench-target.ts'
+import { within } from '../deadline.ts'
+import { Refused } from '../load/bench-session.ts'
+import type { BenchSession } from '../load/bench-session.ts'
+import { BenchUsers } from '../load/bench-users.ts'
+import { Latencies, rounded } from '../load/latencies.ts'
+import { NoticeSink } from '../load/notice-sink.ts'
+import { payload } from '../load/payload.ts'
+import { someAtOnce } from '../load/some-at-once.ts'
+import { SteadyPublisher } from '../load/steady-publisher.ts'
+import { measurement, number, timing, value, valuesOf } from '../measurement.ts'
+import { sampleMachine, usageBetween } from '../peers/machine-usage.ts'
+import { publishLoad } from '../peers/publish-load.ts'
+
+/** Of one load. */
+export interface PushRow {
+  readonly load: string
+  readonly noticesPerS: number | null
+  /** From the `{pub}` until the push service has the notice. */
+  readonly p50Ms: number | null
+  readonly p99Ms: number | null
+  /** Of all nodes together, for a message with its notice. */
+  readonly serverCpuUs: number | null
+  /** Messages that were refused, or whose notice was wrong or never came. */
+  readonly failed: number
+}
+
+const outstandingRequests = 64
+/** A notice that has not come after so long has failed, ms. New owners send none in their first seconds. */
+const noticeWithinMs = 15_000
+
+type Chat = readonly [writer: BenchSession, reader: string]
+
+/** Chats of two in which one writes, and the other has a device and never reads. */
+class UnreadChats {
+  readonly #sink: NoticeSink
+  readonly #writers: readonly BenchSession[]
+  /** Those in which no message is under way. */
+  readonly #quiet: Chat[]
+  latencies = new Latencies()
+
+  private constructor(sink: NoticeSink, writers: readonly BenchSession[], chats: Chat[]) {
+    this.#sink = sink
+    this.#writers = writers
+    this.#quiet = chats
+  }
+
+  /** Each of `count` readers has a chat with `contacts` of as many writers. */
+  static async begin(target: BenchTarget, sink: NoticeSink, count: number, contacts: number) {
+    const writers: BenchSession[] = []
+    const readers: string[] = []
+    say(`  ${2 * count} users sign up`)
+    await new BenchUsers(target.urls, 2 * count).connectMany(2 * count, async (session, i) => {
+      if (i < count) return void writers.push(session)
+      await session.ask((id) => `{"hi":{"id":"${id}","dev":"device ${i}"}}`)
+      readers.push(session.user)
+      session.close()
+    })
+    const chats: Chat[] = []
+    await someAtOnce(outstandingRequests, count * contacts, async (n) => {
+      const chat = [writers[(n + Math.floor(n / count)) % count]!, readers[n % count]!] as const
+      await chat[0].attach(chat[1])
+      chats[n] = chat
+    })
+    return new UnreadChats(sink, writers, chats)
+  }
+
+  /** One message in the next chat, until its notice has come. A chat in which that fails is not used again. */
+  async publish(body: string): Promise<void> {
+    const chat = this.#quiet.shift()
+    if (chat === undefined) throw new Refused('all-chats-busy')
+    const [writer, reader] = chat
+    const began = performance.now()
+    const both = Promise.all([this.#sink.next(reader, writer.user), writer.publish(reader, body)])
+    const [notice, seq] = await within(noticeWithinMs, 'the notice of a message', both)
+    if (notice.seq !== seq || notice.badge < seq) throw new Refused('other-notice')
+    this.latencies.add(performance.now() - began)
+    this.#quiet.push(chat)
+  }
+
+  close(): void {
+    for (const session of this.#writers) session.destroy()
+  }
+}
+
+/** `run` resolves with the number of messages that failed. */
+async function measure(
+  target: BenchTarget,
+  chats: UnreadChats,
+  load: string,
+  run: () => Promise<number>,
+): Promise<PushRow> {
+  say(`  ${load}`)
+  const latencies = (chats.latencies = new Latencies())
+  const before = sampleMachine(target.pids())
+  const failed = await run()
+  const { seconds, serverCpuSeconds } = usageBetween(before, sampleMachine(target.pids()))
+  return {
+    load,
+    noticesPerS: rounded(latencies.count / seconds, 0),
+    p50Ms: rounded(latencies.quantile(0.5), 1),
+    p99Ms: rounded(latencies.quantile(0.99), 1),
+    serverCpuUs: rounded((serverCpuSeconds * 1e6) / latencies.count, 0),
+    failed,
+  }
+}
+
+const sink = new NoticeSink()
+
+export const pushCommand = measurement(
+  'push',
+  'what a message costs whose reader is away and gets a notice; on a cluster of its own',
+  (y) =>
+    y
+      .option('users', number(100, 'who are away; as many others write to them'))
+      .option('contacts', number(6, 'unread chats of each, which count for the badge'))
+      .option('inflight', number(256, 'messages under way while they write as fast as they can'))
+      .option('rates', {
+        type: 'string',
+        default: '30,200',
+        requiresArg: true,
+        describe: 'messages a second of all users together afterwards, several by comma',
+      })
+      .option('warmup', number(15, 'seconds before the first load'))
+      .option('seconds', number(10, 'length of each load'))
+      .option('size', timing.size),
+  async (target, argv) => {
+    ownCluster(target)
+    const [users, contacts] = [value(argv, 'users'), value(argv, 'contacts')]
+    const [warmup, seconds] = [value(argv, 'warmup'), value(argv, 'seconds')]
+    const [inflight, size] = [value(argv, 'inflight'), value(argv, 'size')]
+    const rates = valuesOf(argv, 'rates')
+    if (users < contacts || Math.max(inflight, ...rates) > users * contacts) {
+      const cure =
+        'take more --users: at least --contacts, and a chat for each message of --inflight and of --rates'
+      throw new CommandFailed('usage', cure)
+    }
+    const chats = await UnreadChats.begin(target, sink, users, contacts)
+    const atMost = (forSeconds: number) => async () => {
+      const load = { inflight, seconds: forSeconds, size, mostPublishes: Infinity }
+      return (await publishLoad(target, [chats], load)).errors
+    }
+    const steadily = (perSecond: number) => async () => {
+      const writer = new SteadyPublisher(() => chats.publish(payload(0, size)), perSecond)
+      await pause(seconds * 1_000)
+      await writer.stop()
+      return writer.failed
+    }
+    const rows = [await measure(target, chats, 'warm-up', atMost(warmup))]
+    rows.push(await measure(target, chats, `${inflight} in flight`, atMost(seconds)))
+    for (const rate of rates)
+      rows.push(await measure(target, chats, `${rate} a second`, steadily(rate)))
+    chats.close()
+    const titles = ['notices/s', 'p50 ms', 'p99 ms', 'server µs/message', 'failed']
+    return {
+      result: { rows },
+      clean: rows.every(({ failed }) => failed === 0),
+      show: () => printTable(['', ...titles], rows.map(Object.values)),
+    }
+  },
+  async () => ({ options: { push: await sink.listen() } }),
+)
