@@ -19,17 +19,25 @@ import type { Shown, ShownRequest } from './oldest-shown.ts'
 import type { TopicPart } from './moderate.ts'
 import type { ScheduleRequest, ScheduleResponse } from './scheduled.ts'
 
+/**
+ * Of a request that only reads. `mayBeStale`: the owner need not confirm its lead first, so one that has just been replaced may
+ * answer, with what was committed before. Owners up to 0.3.5 always confirm it.
+ */
+interface Read {
+  readonly mayBeStale?: true
+}
+
 /** Requests of the cluster itself to an entity: edges and account handling send them, not clients. */
 export type EntityRequest =
   | RestoreRequest
   | ShownRequest
   /** User: the user's public card. → UserCard | null (no such user) */
-  | { readonly kind: 'card' }
+  | ({ readonly kind: 'card' } & Read)
   /**
    * p2p, grp, slf: the row for the `me` list of `uid`; user: their rights on `me`. → MeRow | null
    * (not a member any more). `maxMissed`: asks for {@link MeRow.missedAfter}.
    */
-  | { readonly kind: 'row'; readonly uid: UserId; readonly maxMissed?: number }
+  | ({ readonly kind: 'row'; readonly uid: UserId; readonly maxMissed?: number } & Read)
   /** p2p, grp, slf, user: when it last changed, as far as `uid` may see. → RowTimes | null */
   | { readonly kind: 'row-times'; readonly uid: UserId }
   /** p2p: does `uid` want nothing of the other one any more? → boolean */

@@ -34,7 +34,7 @@ export class OpenBatch {
   readonly before: ReleaseQueue
   /** Set by BatchTimer. */
   closes: 'after-turn' | 'after-lull' | 'after-commit' | null = null
-  /** False while it has nothing but typing, which tells nothing about the state of a topic. */
+  /** False while all in it `mayBeStale`. */
   needsLead = false
   readonly releases: Release[] = []
   /** Entities that may have changed. */

@@ -1,3 +1,4 @@
+import type { EntityRequest } from '../chat/ask.ts'
 import type { Entity, EntityResult, Env, ChatLimits } from '../chat/entity.ts'
 import { isTypingOrReceipt, rowOf } from '../chat/verbs.ts'
 import type { Actor, Command, PubCommand } from '../chat/command.ts'
@@ -41,6 +42,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
   readonly changes: number | null | 'nothing'
   /** Nobody waits for it, so its batch may stay open for others (batch-timer.ts). */
   readonly mayWait?: boolean
+  /** It changes nothing, and its answer may be out of date. So the lead is not confirmed for it. */
+  readonly mayBeStale?: boolean
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
   readonly tooLarge: T | null
   rule(entity: Entity, env: Env): T
@@ -77,9 +80,22 @@ export function commandEvaluation(
     sink,
     changes: changesOf(command),
     mayWait: isTypingOrReceipt(command),
+    mayBeStale: command.kind === 'note' && isTyping(command.what),
     tooLarge: tooLargeOutcome,
     rule: (entity, env) => timed(clock, () => entity.evaluate(actor, command, env)),
   }
+}
+
+/** What it does for a request of the cluster itself. */
+export function requestEvaluation(
+  name: string,
+  ask: EntityRequest,
+  sink: Sink<EntityResult>,
+): Evaluation<EntityResult> {
+  const mayBeStale = 'mayBeStale' in ask && ask.mayBeStale === true
+  const rule = (entity: Entity, env: Env): EntityResult => entity.ask(ask, env)
+  const changes = mayBeStale ? 'nothing' : null
+  return { name, kind: ask.kind, sink, changes, mayBeStale, tooLarge: null, rule }
 }
 
 /** Of a run of publishes: the outcome of each, and the events and outbox messages of all. */

@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { EntityRequest } from '../chat/ask.ts'
 import type { Actor, Command, PubCommand } from '../chat/command.ts'
-import type { Entity, Env, EntityResult } from '../chat/entity.ts'
+import type { Entity, EntityResult } from '../chat/entity.ts'
 import type { Outcome, OutboxMessage } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
@@ -13,7 +13,7 @@ import { encodeEffects } from './effect.ts'
 import { EntityCache, runWaiting, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import { NewerFormat, type OwnerError } from '../errors.ts'
-import { commandEvaluation, RuleEnv, runEvaluation } from './evaluation.ts'
+import { commandEvaluation, requestEvaluation, RuleEnv, runEvaluation } from './evaluation.ts'
 import type { Evaluation, Receipt, RunOutcome, Sink } from './evaluation.ts'
 import { IncomingFacts } from './facts.ts'
 import { Inbox } from './inbox.ts'
@@ -105,8 +105,7 @@ export class Partition {
 
   /** Evaluates a request that comes from the cluster itself. */
   ask(name: string, ask: EntityRequest, sink: Sink<EntityResult>): void {
-    const rule = (entity: Entity, env: Env): EntityResult => entity.ask(ask, env)
-    this.#evaluate({ name, kind: ask.kind, sink, changes: null, tooLarge: null, rule })
+    this.#evaluate(requestEvaluation(name, ask, sink))
   }
 
   /** Takes another partition's messages. `done`: the last committed counter; null: send again. */
@@ -196,7 +195,7 @@ export class Partition {
     const { name, sink, changes } = it
     this.#meters.evaluations.add()
     const batch = this.#batch(it.mayWait)
-    batch.needsLead ||= it.mayWait !== true || changes !== 'nothing'
+    batch.needsLead ||= it.mayBeStale !== true
     const before = batch.bytes
     let result: T
     try {

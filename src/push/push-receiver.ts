@@ -253,7 +253,8 @@ export class PushReceiver implements Receiver {
   ): Promise<number> {
     const counts = await Promise.all(
       noticed.map(async (name) => {
-        const row = (await this.#deps.ask(name, { kind: 'row', uid })) as MeRow | null | undefined
+        const row = (await this.#deps.ask(name, { kind: 'row', uid, mayBeStale: true })) as
+          MeRow | null | undefined
         // Whoever has left a topic has nothing to read there. No answer: it counts next time.
         return { name, unread: row === undefined ? null : row === null ? 0 : row.seq - row.read }
       }),
@@ -285,7 +286,8 @@ export class PushReceiver implements Receiver {
 
   async #nameOf(uid: UserId | ''): Promise<string> {
     if (uid === '') return ''
-    const card = (await this.#deps.ask(uid, { kind: 'card' })) as UserCard | null | undefined
+    const card = (await this.#deps.ask(uid, { kind: 'card', mayBeStale: true })) as
+      UserCard | null | undefined
     return shownName(card?.public)
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command } from '../../src/chat/command.ts'
 import type { NoteCommand } from '../../src/chat/note-command.ts'
 import { crowd } from '../../src/partition/batch-timer.ts'
@@ -115,6 +116,43 @@ describe('typing', () => {
     it.send('kp', note('kp'))
     await it.run()
     expect([it.reads.length, it.sent]).toEqual([1, []])
+  })
+})
+
+describe('a question whose answer may be stale', () => {
+  async function withQuestion() {
+    const it = await withReader()
+    const askRow = (mayBeStale?: true): void =>
+      it.partition.ask(
+        topic,
+        { kind: 'row', uid: actor.uid, ...(mayBeStale && { mayBeStale }) },
+        {
+          released: ({ response }) => void it.sent.push(`row ${(response as MeRow).seq}`),
+          refused: (why) => void it.sent.push(`row ${why}`),
+        },
+      )
+    return { ...it, askRow }
+  }
+
+  test('needs no word from the followers, as others do', async () => {
+    const it = await withQuestion()
+    it.askRow(true)
+    await it.run()
+    expect([it.reads.length, it.sent]).toEqual([0, ['row 2']])
+    it.askRow()
+    await it.run()
+    expect([it.reads.length, it.sent]).toEqual([1, ['row 2']])
+  })
+
+  test('tells of nothing that has not committed', async () => {
+    const it = await withQuestion()
+    it.ask('pub', publish(3))
+    await it.run()
+    it.askRow(true)
+    await it.run()
+    expect(it.sent).toEqual([])
+    await it.commit()
+    expect(it.sent).toEqual(['pub 202', 'row 3'])
   })
 })
 
