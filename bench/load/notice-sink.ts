@@ -6,7 +6,13 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import type { Notice } from '../../src/push/notice.ts'
+
+/** What the load needs of a notice (docs/operating/push.md). */
+interface Notice {
+  readonly topic: string
+  readonly seq: number
+  readonly badge: number
+}
 
 /** Stands for a push service: the webhook of a temporary cluster, in this process. It ends with the process. */
 export class NoticeSink {

@@ -4,7 +4,7 @@ import { isNodeIndex, type NodeIndex } from '../ids/node-index.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import { isCount, isName } from '../wire/peer-frames.ts'
-import { commonPeerVersion, minPeerVersion, peerVersion } from '../wire/versions.ts'
+import { commonPeerVersion, isPeerVersion, minPeerVersion, peerVersion } from '../wire/versions.ts'
 import type { BootId, PeerMembers, PeerAddress, PeerIdentity, PeerSelf } from './identity.ts'
 
 /**
@@ -133,7 +133,7 @@ export class DialerHandshake {
     if (kind !== peerKinds.challenge || message.length !== 9) return refuse('malformed')
     if (!isIdentity(index, name, bootId) || !isNonce(nonce)) return refuse('malformed')
     if (!isDisk(incarnation, previousBoot)) return refuse('malformed')
-    if (version !== peerVersion && version !== minPeerVersion) return refuse('other-version')
+    if (!isPeerVersion(version)) return refuse('other-version')
     const challenge = message.slice(0, 8)
     this.#received = challenge
     const { members, newestBoot } = this.#context

@@ -13,7 +13,7 @@ import {
 } from './peer-frames.ts'
 import { peerKinds } from './peer-kinds.ts'
 import { PieceJoiner } from './pieces.ts'
-import { minPeerVersion, peerVersion } from './versions.ts'
+import { isPeerVersion } from './versions.ts'
 
 export interface FrameReaderOptions {
   readonly checksum: Checksum
@@ -140,7 +140,7 @@ export class FrameReader {
       return
     }
     const version = body[0] as number
-    if (version < minPeerVersion || version > peerVersion) {
+    if (!isPeerVersion(version)) {
       this.#fault = 'frame-version'
       return
     }

@@ -13,7 +13,7 @@ import { compact, compactVersion } from './compact-messages.ts'
 import { flatBytes, lengthenFlat, listBytes, writeFlat } from './flat-messages.ts'
 import { joinCrc32 } from './join-crc32.ts'
 import { piecesOf } from './pieces.ts'
-import { follows, further, isJoinable } from './publish-runs.ts'
+import { follows, further, isJoinable, runVersion } from './publish-runs.ts'
 import { topicKinds } from './topic-messages.ts'
 import type { Publish } from './topic-messages.ts'
 import { minPeerVersion } from './versions.ts'
@@ -76,11 +76,10 @@ export class FrameWriter {
    * if it is larger than any message may be.
    */
   add(message: PeerMessage): boolean {
-    const isCompact = this.version >= compactVersion
-    const publish = isCompact && isJoinable(message) ? message : null
+    const publish = this.version >= runVersion && isJoinable(message) ? message : null
     if (publish !== null && this.#join(publish)) return true
     this.#run = null
-    const flat = isCompact ? compact(message) : message
+    const flat = this.version >= compactVersion ? compact(message) : message
     const most = flatBytes(flat)
     if (most + frameOverheadBytes <= this.#targetFrameBytes) {
       this.#makeRoom(most)

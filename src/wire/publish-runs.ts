@@ -9,6 +9,9 @@ import type { Accepted, AcceptedRun, Publish, PublishRun } from './topic-message
  * and each keeps its own call. So an edge sends, repeats and gives up single publishes, and knows nothing of runs.
  */
 
+/** The first version of the peer protocol that has them. */
+export const runVersion = 3
+
 /** Publishes in one run, and characters of each. Above: the next run begins; the publish travels alone. */
 export const runLimits = { publishes: 64, chars: 2_048 } as const
 

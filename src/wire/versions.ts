@@ -3,11 +3,17 @@
  * writer sends. Additions that an old reader skips do not count.
  */
 
-/** Version of frames and messages between nodes: the first byte of every frame. 2: compact-messages.ts. */
-export const peerVersion = 2
+/** Version of frames and messages between nodes: the first byte of every frame. 2: compact-messages.ts. 3: publish-runs.ts. */
+export const peerVersion = 3
 
-/** The oldest version that this code can talk to. A rolling upgrade goes one version at a time. */
+/** The oldest version that this code can talk to. */
 export const minPeerVersion = 1
+
+export function isPeerVersion(version: unknown): version is number {
+  return (
+    Number.isInteger(version) && Number(version) >= minPeerVersion && Number(version) <= peerVersion
+  )
+}
 
 /** The version to speak with a peer that knows `min` to `max`. 0 if there is none in common. */
 export function commonPeerVersion(theirs: { readonly min: number; readonly max: number }): number {

@@ -139,7 +139,8 @@ test('a start that was cut short has the next one look at the tables', async () 
 test('a sync writes one table, and leaves the others as they are', async () => {
   const own = mkdtempSync(join(tmpdir(), 'flotilla-syncs-'))
   onTestFinished(() => rmSync(own, { recursive: true }))
-  const store = await LevelStore.open(own, { onFatal: expect.unreachable, metrics: noMetrics })
+  const onFatal = (error: Error): void => expect.unreachable(error.message)
+  const store = await LevelStore.open(own, { onFatal, metrics: noMetrics })
   const list = (): string[] => readdirSync(own).filter((name) => name.endsWith('.ldb'))
   // LevelDB itself merges none before it has four at its first level.
   for (let round = 0; round < 5; round++) {

@@ -2,9 +2,14 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Loopback } from '../../src/peer/loopback.ts'
 import { noMetrics } from '../../src/ports.ts'
-import { compactVersion } from '../../src/wire/compact-messages.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
-import { commandsOf, countOf, publishesOf, runLimits } from '../../src/wire/publish-runs.ts'
+import {
+  commandsOf,
+  countOf,
+  publishesOf,
+  runLimits,
+  runVersion,
+} from '../../src/wire/publish-runs.ts'
 import { pubCommandOf, topicKinds } from '../../src/wire/topic-messages.ts'
 import type { Publish, PublishRun } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -23,7 +28,7 @@ const publishes = (count: number, changes = {}): Publish[] =>
 
 function throughFrames(
   messages: readonly PeerMessage[],
-  { version = compactVersion, targetFrameBytes = 1 << 20 } = {},
+  { version = runVersion, targetFrameBytes = 1 << 20 } = {},
 ): PeerMessage[] {
   const writer = newWriter({ targetFrameBytes })
   writer.version = version
@@ -118,7 +123,7 @@ describe.each([
 })
 
 test('a node of an earlier release gets single publishes', () => {
-  expect(throughFrames(publishes(5), { version: compactVersion - 1 })).toEqual(publishes(5))
+  expect(throughFrames(publishes(5), { version: runVersion - 1 })).toEqual(publishes(5))
 })
 
 test.each([
@@ -133,7 +138,7 @@ test.each([
 
 test('no publish joins what has left', () => {
   const writer = newWriter()
-  writer.version = compactVersion
+  writer.version = runVersion
   const frames = publishes(2).flatMap((m) => (writer.add(m) ? writer.take() : []))
   const arrived: PeerMessage[] = []
   newReader().push(Buffer.concat(frames), (message) => void arrived.push(message))
