@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,11 +21,7 @@ export class NoticeSink {
 
   /** Resolves with the file for the option `push`. */
   async listen(): Promise<string> {
-    const server = createServer(async (request, response) => {
-      const { data } = (await json(request)) as { data: { user: string; notice: Notice } }
-      this.#expected.get(`${data.user} ${data.notice.topic}`)?.(data.notice)
-      response.end()
-    })
+    const server = createServer((request, response) => void this.#take(request, response))
     await once(server.listen(0, '127.0.0.1').unref(), 'listening')
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
     const secret = `whsec_${randomBytes(32).toString('base64')}`
@@ -33,6 +30,12 @@ export class NoticeSink {
     const file = join(dir, 'push.json')
     writeFileSync(file, JSON.stringify({ webhook: { url, secret } }))
     return file
+  }
+
+  async #take(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { data } = (await json(request)) as { data: { user: string; notice: Notice } }
+    this.#expected.get(`${data.user} ${data.notice.topic}`)?.(data.notice)
+    response.end()
   }
 
   /** Resolves with the next notice for `user` about `topic`, by the name that this user knows. */

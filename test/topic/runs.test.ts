@@ -28,13 +28,13 @@ async function scene(node: number) {
     reader,
     runs: () => received.mock.calls.filter(([, m]) => m[0] === topicKinds.publishRun).length,
     /** Under a key of the client. */
-    send(n: number, text = texts[n - 1]!): string {
+    send: (n: number, text = texts[n - 1]!): string => {
       const content = JSON.stringify(text)
       const body = { hash: text.charCodeAt(0), head: null, content, noecho: true }
       return writer.send(group, { kind: 'pub', producer, n, ...body } satisfies PubCommand)
     },
     /** For each request the number of its message, or the code of its refusal. */
-    async results(ids: readonly string[]): Promise<number[]> {
+    results: async (ids: readonly string[]): Promise<number[]> => {
       await world.settle()
       return ids.map((id) => writer.answer(id)).map((ctrl) => ctrl?.params?.seq ?? ctrl?.code)
     },
