@@ -9,7 +9,7 @@ import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
 import { LevelRows } from './level-rows.ts'
 import { RowCursor, isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
-import { PlainLevel, flush, viewsOnly } from './plain-level.ts'
+import { PlainLevel, viewsOnly } from './plain-level.ts'
 import { RemovedRanges } from './removed-ranges.ts'
 import type {
   KeyRange,
@@ -101,7 +101,7 @@ export class LevelStore implements Store {
       {
         batch: (writes) => this.#batch(writes),
         clear: (range) => lasting.write(() => clearPiece(db, range)),
-        flush: () => lasting.write(() => flush(db)),
+        flush: () => lasting.write(() => db.flush()),
       },
       options,
     )

@@ -2,10 +2,11 @@ import { Level } from 'level'
 import type { KeyRange, Op } from './store.ts'
 
 export const viewsOnly = { keyEncoding: 'view', valueEncoding: 'view' } as const
-/** A key behind all others, because no group has this number. No table reaches it, so its compaction merges none. */
-const behindAll = Uint8Array.of(0xff, 0xff, 0xff, 0xff)
-/** A key that no row has. It must not be `behindAll`: a table holds removed keys, too. */
-const unused = Uint8Array.of(0xff, 0xff, 0xff, 0xfe)
+/** Keys behind all others, because no group has this number. */
+const lastKey = Uint8Array.of(0xff, 0xff, 0xff, 0xff)
+const lastKeyButOne = Uint8Array.of(0xff, 0xff, 0xff, 0xfe)
+/** A store is busy if it gets so many bytes of values from one flush to the next. */
+export const busyBytes = 8 * 1024 * 1024
 
 /** A batch in the memory of LevelDB. */
 interface NativeBatch {
@@ -46,6 +47,8 @@ function listedKey(text: string): Buffer {
 export class PlainLevel extends Level<Uint8Array, Uint8Array> {
   /** For the next write. Null: a write is under way, or the last one failed. */
   #batch: NativeBatch | null = null
+  /** Of the values since the last flush. */
+  #writtenBytes = 0
 
   /**
    * Writes a batch whose keys and values are bytes already. abstract-level would copy, check and
@@ -66,10 +69,26 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
         bytes += value.length
       }
     }
+    this.#writtenBytes += bytes
     await batch._write({ sync: false })
     if (bytes > keptBatchBytes) return batch.close()
     batch._clear()
     this.#batch = batch
+  }
+
+  /**
+   * Writes the memtable to a table file, which LevelDB syncs together with its manifest. A synced write would not be enough: it
+   * syncs only the newest write-ahead log, and an older one may still be unsynced. A compaction reports no error, so a write
+   * afterwards asks for the one that LevelDB has kept.
+   *
+   * If that write removes `lastKey`, the next table reaches it, and the next flush merges it with the young tables. So removed
+   * texts leave a quiet store, where LevelDB would merge nothing for long. A busy one is merged often enough without that.
+   */
+  async flush(): Promise<void> {
+    const key = this.#writtenBytes < busyBytes ? lastKey : lastKeyButOne
+    this.#writtenBytes = 0
+    await this.compact(lastKey, lastKey)
+    await this.batch([{ type: 'del', key }], { ...viewsOnly, sync: true })
   }
 
   compact(start: Uint8Array, end: Uint8Array): Promise<void> {
@@ -91,15 +110,4 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
     }
     return names
   }
-}
-
-/**
- * Writes the memtable to a table file, which LevelDB syncs together with its manifest. A synced
- * write would not be enough: it syncs only the newest write-ahead log, and an older one may still
- * be unsynced. A compaction reports no error, so a write afterwards asks for the one that LevelDB
- * has kept.
- */
-export async function flush(db: PlainLevel): Promise<void> {
-  await db.compact(behindAll, behindAll)
-  await db.batch([{ type: 'del', key: unused }], { ...viewsOnly, sync: true })
 }

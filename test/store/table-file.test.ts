@@ -1,11 +1,12 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { forgetStart, noteStart, refuseDamaged } from '../../src/store/damage.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
+import { busyBytes } from '../../src/store/plain-level.ts'
 import { Scrub } from '../../src/store/scrub.ts'
 import { StoreBroken } from '../../src/store/store.ts'
 import { checkTable } from '../../src/store/table-file.ts'
@@ -136,18 +137,38 @@ test('a start that was cut short has the next one look at the tables', async () 
   }
 })
 
-test('a sync writes one table, and leaves the others as they are', async () => {
-  const own = mkdtempSync(join(tmpdir(), 'flotilla-syncs-'))
-  onTestFinished(() => rmSync(own, { recursive: true }))
-  const onFatal = (error: Error): void => expect.unreachable(error.message)
-  const store = await LevelStore.open(own, { onFatal, metrics: noMetrics })
-  const list = (): string[] => readdirSync(own).filter((name) => name.endsWith('.ldb'))
-  // LevelDB itself merges none before it has four at its first level.
-  for (let round = 0; round < 5; round++) {
-    const before = list()
-    await store.write([{ key: Buffer.from('head'), value: Buffer.of(round) }])
-    await store.sync()
-    expect(list()).toEqual([...before, expect.any(String)])
+describe('a sync', () => {
+  async function newStore() {
+    const own = mkdtempSync(join(tmpdir(), 'flotilla-syncs-'))
+    const onFatal = (error: Error): void => expect.unreachable(error.message)
+    const store = await LevelStore.open(own, { onFatal, metrics: noMetrics })
+    onTestFinished(() => store.close().then(() => rmSync(own, { recursive: true })))
+    const list = (): string[] => readdirSync(own).filter((name) => name.endsWith('.ldb'))
+    const holds = (text: string): boolean =>
+      list().some((name) => readFileSync(join(own, name)).includes(text))
+    const put = async (value: Buffer | null): Promise<void> => {
+      await store.write([{ key: Buffer.from('row'), value }])
+      await store.sync()
+    }
+    return { list, holds, put }
   }
-  await store.close()
+
+  test('of a busy store writes one table, and leaves the others as they are', async () => {
+    const { list, put } = await newStore()
+    // LevelDB itself merges none before it has four at its first level.
+    for (let round = 0; round < 5; round++) {
+      const before = list()
+      await put(Buffer.alloc(busyBytes, round))
+      expect(list()).toEqual([...before, expect.any(String)])
+    }
+  })
+
+  test('of a quiet store takes a removed text out of the tables', async () => {
+    const { holds, put } = await newStore()
+    await put(Buffer.from('first'))
+    await put(Buffer.from('my secret'))
+    expect(holds('my secret')).toBe(true)
+    await put(null)
+    expect(holds('my secret')).toBe(false)
+  })
 })
