@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { PubCommand } from '../../src/chat/command.ts'
 import { makeProducerId } from '../../src/ids/producer-id.ts'
-import { grpTopic } from '../../src/ids/topic-name.ts'
+import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { account, Client, World } from './world.ts'
@@ -79,6 +79,26 @@ describe.each([
     vi.spyOn(world.node(1).hub, 'isRevoked').mockReturnValue(true)
     expect(await results([send(1), send(2)])).toEqual([403, 403])
     expect([runs(), reader.data(group)]).toEqual([1, []])
+  })
+
+  test('are each refused at once by a partition that has too much to do', async () => {
+    const { world, send, results } = await scene(node)
+    vi.spyOn(world.node(1).partition(1), 'publishRun').mockImplementation((...[, , , sink]) =>
+      sink.refused('queue-full'),
+    )
+    expect(await results([send(1), send(2)])).toEqual([503, 503])
+  })
+
+  test('bring a chat back to the list of somebody who has left it', async () => {
+    const { writer, reader, runs, results } = await scene(node)
+    const chat = p2pName(anna, ben)
+    await writer.sub(chat)
+    await reader.sub(chat)
+    await reader.ask(chat, { kind: 'leave', unsub: true })
+    await reader.me()
+    const before = reader.pres('acs').length
+    expect(await results(texts.map((text) => writer.publish(chat, text)))).toEqual([1, 2, 3, 4])
+    expect([runs(), reader.pres('acs').length]).toEqual([1, before + 1])
   })
 
   test('are stored once by the next owner if their entry is lost', async () => {
