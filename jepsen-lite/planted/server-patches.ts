@@ -101,6 +101,12 @@ export const serverPatches: readonly Patch[] = [
       }`,
   },
   {
+    plants: 'K38',
+    file: 'src/wire/publish-runs.ts',
+    find: 'call, seq + i,',
+    replace: "call, seq + (planted('K38') ? calls.length - 1 - i : i),",
+  },
+  {
     plants: 'K19',
     file: 'src/partition/partition.ts',
     find: 'this.#entities = this.#newCache() this.#inbox',

@@ -74,4 +74,5 @@ export const cases: readonly Case[] = [
   { ...usual, bug: 'K35', nemeses: ['restart-nodes'], catchers: ['connections'], seconds: 40 },
   { ...scene, bug: 'K36', workload: 'kill-while-told', catchers: ['events'] },
   { ...scene, bug: 'K37', workload: 'refused-notice', catchers: ['notices'] },
+  { ...usual, bug: 'K38', nemeses: ['kill'], catchers: ['fifo', 'order', 'durable'] },
 ]

@@ -21,12 +21,26 @@ export interface PublisherOptions {
 }
 
 const reconnectMs = [20, 250] as const
+const lastTriesMs = 10_000
 /** Messages up to so large are mixed in, bytes. */
 const maxPadBytes = 2_000
+/** So often a lane keeps its messages back until it has several, and at most so many. A third of all then go together. */
+const together = { share: 0.05, most: 16 } as const
+
+type Result = Pick<CallResult, 'outcome' | 'params' | 'error'>
+
+/** A retry under a key must carry the same body, so it is drawn once. */
+interface Message {
+  /** Counts the messages of the lane. */
+  readonly n: number
+  readonly body: MessageBody
+  readonly key: IdempotencyKey | undefined
+}
 
 /**
- * One lane: one operation at a time. After an unknown outcome the process and the connection are
- * left behind; a new connection is a new sender, because order is promised per connection only.
+ * One lane. Mostly it sends one message at a time, as people do; now and then several without waiting, as programs do, so that nodes
+ * join them to runs. After an unknown outcome its processes and the connection are left behind; a new connection is a new sender,
+ * because order is promised per connection only.
  */
 export class Publisher {
   readonly #options: PublisherOptions
@@ -44,61 +58,87 @@ export class Publisher {
   }
 
   async run(until: Deadline): Promise<void> {
-    const { context, generator, prng, topics, retries } = this.#options
+    const { context, prng, topics, retries } = this.#options
     while (performance.now() < until.at) {
-      if (!(await generator.step(until.at))) continue
+      const count = await this.#due(until)
+      if (count === 0) continue
       const topic = context.load.pick(prng, topics)
-      const id = `${this.#options.name}.${++this.#count}`
-      // A retry under a key must carry the same body, so it is drawn once.
-      const padBytes = prng.chance(0.02) ? prng.below(maxPadBytes) : 0
-      const body = context.load.body(prng, id, padBytes)
-      if (!retries) await this.#attempt(topic, body, undefined)
-      else await this.#untilStored(topic, body, until.at)
+      // A producer may begin with any number, so its second message could take the place of a first one that was refused.
+      const length = retries && !this.#sent.has(topic) ? 1 : count
+      let left = Array.from({ length }, () => this.#next(topic))
+      // Whoever gives up on a number leaves a hole, so the last messages may be tried a little longer.
+      do left = await this.#attempt(topic, left)
+      while (retries && left.length > 0 && performance.now() < until.at + lastTriesMs)
     }
     this.#client?.close()
   }
 
-  /** Whoever gives up on a number leaves a hole, so the last message may be tried a little longer. */
-  async #untilStored(topic: string, body: MessageBody, until: number): Promise<void> {
-    const n = (this.#sent.get(topic) ?? 0) + 1
-    this.#sent.set(topic, n)
-    const key = { producer: this.#producer, n }
-    while (performance.now() < until + 10_000)
-      if ((await this.#attempt(topic, body, key)).outcome === 'ok') return
+  /** Waits for one step of the generator, or for several. Returns how many messages are due. */
+  async #due(until: Deadline): Promise<number> {
+    const { generator, prng } = this.#options
+    const steps = prng.chance(together.share) ? 2 + prng.below(together.most - 1) : 1
+    let count = 0
+    for (let i = 0; i < steps; i++) if (await generator.step(until.at)) count++
+    return count
   }
 
-  async #attempt(
-    topic: string,
-    body: MessageBody,
-    key: IdempotencyKey | undefined,
-  ): Promise<Pick<CallResult, 'outcome'>> {
-    const { context, name, seat, prng } = this.#options
+  #next(topic: string): Message {
+    const { context, name, prng, retries } = this.#options
+    const n = ++this.#count
+    const padBytes = prng.chance(0.02) ? prng.below(maxPadBytes) : 0
+    const body = context.load.body(prng, `${name}.${n}`, padBytes)
+    if (!retries) return { n, body, key: undefined }
+    const key = { producer: this.#producer, n: (this.#sent.get(topic) ?? 0) + 1 }
+    this.#sent.set(topic, key.n)
+    return { n, body, key }
+  }
+
+  /** Sends the messages without waiting in between. Returns those that were not acknowledged. */
+  async #attempt(topic: string, messages: readonly Message[]): Promise<Message[]> {
     const client = await this.#connected()
-    const process = `${name}/${this.#life}`
-    const value = { id: body.id, sender: process, n: this.#count }
-    const at = { process, f: 'publish', key: topic, ...(client && { node: client.node }) } as const
-    context.history.record({ ...at, type: 'invoke', user: seat.user, value })
+    const ends = messages.map((message, i) => this.#invoke(topic, message, i, client))
     // Nothing was published yet, so this is a certain failure whatever became of the attach.
     const obstacle = client ? await this.#attach(client, topic) : 'not connected'
-    if (!client || obstacle !== undefined) {
-      context.history.record({ ...at, type: 'fail', value, error: obstacle ?? '' })
-      await sleep(prng.between(...reconnectMs))
-      return { outcome: 'fail' }
-    }
-    const { outcome, params, error } = await client.publish(topic, body, { key })
-    const told = outcome === 'ok' ? { ...value, seq: params['seq'] } : value
-    context.history.record({
-      ...at,
-      type: outcome,
-      value: told,
-      ...(error !== undefined && { error }),
-    })
-    if (outcome === 'ok') context.load.stored(body)
-    if (outcome === 'info') this.#leave()
-    else if (outcome === 'fail') this.#attached.delete(topic)
+    const outcomes = await Promise.all(
+      messages.map(async ({ body, key }, i) => {
+        const result: Result =
+          client && obstacle === undefined
+            ? await client.publish(topic, body, { key })
+            : { outcome: 'fail', params: {}, error: obstacle ?? '' }
+        ends[i]?.(result)
+        return result.outcome
+      }),
+    )
+    if (outcomes.includes('info')) this.#leave()
+    else if (outcomes.includes('fail')) this.#attached.delete(topic)
+    const left = messages.filter((_, i) => outcomes[i] !== 'ok')
     // A retry with the reason still there would be a busy loop.
-    if (outcome !== 'ok') await sleep(prng.between(...reconnectMs))
-    return { outcome }
+    if (left.length > 0) await sleep(this.#options.prng.between(...reconnectMs))
+    return left
+  }
+
+  /** Records that a publish begins; the result records its end. A process has one operation at a time, so each `place` has its own. */
+  #invoke(
+    topic: string,
+    { n, body }: Message,
+    place: number,
+    client: ChatClient | undefined,
+  ): (result: Result) => void {
+    const { context, name, seat } = this.#options
+    const sender = `${name}/${this.#life}`
+    const process = place === 0 ? sender : `${sender}+${place}`
+    const value = { id: body.id, sender, n }
+    const at = { process, f: 'publish', key: topic, ...(client && { node: client.node }) } as const
+    context.history.record({ ...at, type: 'invoke', user: seat.user, value })
+    return ({ outcome, params, error }) => {
+      context.history.record({
+        ...at,
+        type: outcome,
+        value: outcome === 'ok' ? { ...value, seq: params['seq'] } : value,
+        ...(error !== undefined && { error }),
+      })
+      if (outcome === 'ok') context.load.stored(body)
+    }
   }
 
   /** Topic by topic, so that one without a majority does not keep us from the others. */

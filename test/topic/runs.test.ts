@@ -59,6 +59,28 @@ describe.each([
     expect(runs()).toBe(1)
   })
 
+  test('reach the nodes of readers in order, so that none has to ask again', async () => {
+    const { world, writer, reader, results } = await scene(node)
+    await world.settle()
+    const received = vi.spyOn(world.node(1).topics, 'receive')
+    received.mockClear()
+    await results(texts.map((text) => writer.publish(group, text)))
+    expect(reader.data(group)).toEqual(inOrder)
+    const asked = received.mock.calls.filter(
+      ([from, m]) => from === 3 && m[0] !== topicKinds.strain,
+    )
+    expect(asked).toEqual([])
+  })
+
+  test('wait for an earlier number that is missing, unless the producer is new', async () => {
+    const { writer, send, results } = await scene(node)
+    expect(await results([send(2), send(4)])).toEqual([1, 409])
+    const late = send(1)
+    await results([late])
+    expect(writer.answer(late)?.text).toBe('key retired')
+    expect(await results([send(3), send(4)])).toEqual([2, 3])
+  })
+
   test('of which some were stored before get their old numbers, or a refusal of their own', async () => {
     const { writer, reader, runs, send, results } = await scene(node)
     await results([send(1), send(2), writer.publish(group, 'between')])
