@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { printTable, say } from '../../src/cli/output.ts'
 import { ownCluster } from '../cluster/bench-target.ts'
@@ -9,12 +8,10 @@ import type { BenchSession } from '../load/bench-session.ts'
 import { BenchUsers } from '../load/bench-users.ts'
 import { Latencies, rounded } from '../load/latencies.ts'
 import { NoticeSink } from '../load/notice-sink.ts'
-import { payload } from '../load/payload.ts'
 import { someAtOnce } from '../load/some-at-once.ts'
-import { SteadyPublisher } from '../load/steady-publisher.ts'
-import { measurement, number, timing, value, valuesOf } from '../measurement.ts'
-import { sampleMachine, usageBetween } from '../peers/machine-usage.ts'
-import { publishLoad } from '../peers/publish-load.ts'
+import { measurement, number, value } from '../measurement.ts'
+import { loadOptions, loadsOf, runLoads } from './chat-loads.ts'
+import type { LoadUsage } from './chat-loads.ts'
 
 /** Of one load. */
 export interface PushRow {
@@ -41,7 +38,7 @@ class UnreadChats {
   readonly #writers: readonly BenchSession[]
   /** Those in which no message is under way. */
   readonly #quiet: Chat[]
-  latencies = new Latencies()
+  #latencies = new Latencies()
 
   private constructor(sink: NoticeSink, writers: readonly BenchSession[], chats: Chat[]) {
     this.#sink = sink
@@ -78,8 +75,15 @@ class UnreadChats {
     const both = Promise.all([this.#sink.next(reader, writer.user), writer.publish(reader, body)])
     const [notice, seq] = await within(noticeWithinMs, 'the notice of a message', both)
     if (notice.seq !== seq || notice.badge < seq) throw new Refused('other-notice')
-    this.latencies.add(performance.now() - began)
+    this.#latencies.add(performance.now() - began)
     this.#quiet.push(chat)
+  }
+
+  /** Of the messages since the last call. */
+  takeTimes(): Latencies {
+    const taken = this.#latencies
+    this.#latencies = new Latencies()
+    return taken
   }
 
   close(): void {
@@ -87,18 +91,11 @@ class UnreadChats {
   }
 }
 
-/** `run` resolves with the number of messages that failed. */
-async function measure(
-  target: BenchTarget,
+function rowOf(
   chats: UnreadChats,
-  load: string,
-  run: () => Promise<number>,
-): Promise<PushRow> {
-  say(`  ${load}`)
-  const latencies = (chats.latencies = new Latencies())
-  const before = sampleMachine(target.pids())
-  const failed = await run()
-  const { seconds, serverCpuSeconds } = usageBetween(before, sampleMachine(target.pids()))
+  { load, seconds, serverCpuSeconds, failed }: LoadUsage,
+): PushRow {
+  const latencies = chats.takeTimes()
   return {
     load,
     noticesPerS: rounded(latencies.count / seconds, 0),
@@ -118,42 +115,18 @@ export const pushCommand = measurement(
     y
       .option('users', number(100, 'who are away; as many others write to them'))
       .option('contacts', number(6, 'unread chats of each, which count for the badge'))
-      .option('inflight', number(256, 'messages under way while they write as fast as they can'))
-      .option('rates', {
-        type: 'string',
-        default: '30,200',
-        requiresArg: true,
-        describe: 'messages a second of all users together afterwards, several by comma',
-      })
-      .option('warmup', number(15, 'seconds before the first load'))
-      .option('seconds', number(10, 'length of each load'))
-      .option('size', timing.size),
+      .options(loadOptions(256, '30,200')),
   async (target, argv) => {
     ownCluster(target)
     const [users, contacts] = [value(argv, 'users'), value(argv, 'contacts')]
-    const [warmup, seconds] = [value(argv, 'warmup'), value(argv, 'seconds')]
-    const [inflight, size] = [value(argv, 'inflight'), value(argv, 'size')]
-    const rates = valuesOf(argv, 'rates')
-    if (users < contacts || Math.max(inflight, ...rates) > users * contacts) {
+    const loads = loadsOf(argv)
+    if (users < contacts || loads.chats > users * contacts) {
       const cure =
         'take more --users: at least --contacts, and a chat for each message of --inflight and of --rates'
       throw new CommandFailed('usage', cure)
     }
     const chats = await UnreadChats.begin(target, sink, users, contacts)
-    const atMost = (forSeconds: number) => async () => {
-      const load = { inflight, seconds: forSeconds, size, mostPublishes: Infinity }
-      return (await publishLoad(target, [chats], load)).errors
-    }
-    const steadily = (perSecond: number) => async () => {
-      const writer = new SteadyPublisher(() => chats.publish(payload(0, size)), perSecond)
-      await pause(seconds * 1_000)
-      await writer.stop()
-      return writer.failed
-    }
-    const rows = [await measure(target, chats, 'warm-up', atMost(warmup))]
-    rows.push(await measure(target, chats, `${inflight} in flight`, atMost(seconds)))
-    for (const rate of rates)
-      rows.push(await measure(target, chats, `${rate} a second`, steadily(rate)))
+    const rows = await runLoads(target, chats, loads, (usage) => rowOf(chats, usage))
     chats.close()
     const titles = ['notices/s', 'p50 ms', 'p99 ms', 'server µs/message', 'failed']
     return {
