@@ -4,7 +4,8 @@ import type { Need } from './world.ts'
 
 /** A file that some faults need, or why there is none. */
 export type FoundFile =
-  { readonly path: string } | { readonly path: undefined; readonly why: string }
+  | { readonly path: string }
+  | { readonly path: undefined; readonly why: string }
 
 export type FoundFiles = ReadonlyMap<Need, FoundFile>
 

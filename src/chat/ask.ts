@@ -172,7 +172,15 @@ export type EntityRequest =
 
 /** The kinds of rules: those for commands, and those of everything that is no topic. */
 export type EntityRules =
-  TopicRules | 'name' | 'tag' | 'file' | 'usage' | 'invitations' | 'audit' | 'apps' | 'keys'
+  | TopicRules
+  | 'name'
+  | 'tag'
+  | 'file'
+  | 'usage'
+  | 'invitations'
+  | 'audit'
+  | 'apps'
+  | 'keys'
 
 export interface EntityRequestRow {
   /** The rules that know the request. Others answer null. */

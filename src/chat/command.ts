@@ -39,7 +39,12 @@ export interface Actor {
 
 /** Any parsed JSON value. The single character U+2421 clears, and null means "no change". */
 export type Json =
-  null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
+  | null
+  | boolean
+  | number
+  | string
+  | readonly Json[]
+  | { readonly [key: string]: Json }
 
 export interface DefaultAccess {
   readonly auth?: string
@@ -130,7 +135,13 @@ export interface Claims {
 }
 
 export type Command =
-  SubCommand | LeaveCommand | PubCommand | GetCommand | SetCommand | DelCommand | NoteCommand
+  | SubCommand
+  | LeaveCommand
+  | PubCommand
+  | GetCommand
+  | SetCommand
+  | DelCommand
+  | NoteCommand
 
 export interface LeaveCommand {
   readonly kind: 'leave'

@@ -123,8 +123,7 @@ export function highestOutside(
         place.at = lastBelow(place.list, end, place.at)
         const span = place.list[place.at]
         if (span === undefined) continue
-        if (span[1] >= end)
-          end = from = span[0] // the highest number is in it
+        if (span[1] >= end) end = from = span[0] // the highest number is in it
         else from = Math.max(from, span[1])
         if (from >= end) break
       }

@@ -132,8 +132,7 @@ export class Pulls {
       const { topic, attachment } = pull
       if (!isCurrent(pull)) line.pulls.delete(topic.name)
       else if (attachment.since >= topic.cursor) this.#caughtUp(line, pull)
-      else if (attachment.subscriber.isSlow)
-        return // the session reports when it can take more
+      else if (attachment.subscriber.isSlow) return // the session reports when it can take more
       else if (this.#asking >= maxPages) return void this.#waiting.add(sid)
       else return this.#ask(sid, line, pull)
     }

@@ -254,7 +254,9 @@ export class PushReceiver implements Receiver {
     const counts = await Promise.all(
       noticed.map(async (name) => {
         const row = (await this.#deps.ask(name, { kind: 'row', uid, mayBeStale: true })) as
-          MeRow | null | undefined
+          | MeRow
+          | null
+          | undefined
         // Whoever has left a topic has nothing to read there. No answer: it counts next time.
         return { name, unread: row === undefined ? null : row === null ? 0 : row.seq - row.read }
       }),
@@ -287,7 +289,9 @@ export class PushReceiver implements Receiver {
   async #nameOf(uid: UserId | ''): Promise<string> {
     if (uid === '') return ''
     const card = (await this.#deps.ask(uid, { kind: 'card', mayBeStale: true })) as
-      UserCard | null | undefined
+      | UserCard
+      | null
+      | undefined
     return shownName(card?.public)
   }
 

@@ -24,7 +24,8 @@ export const maxPendingReads = 65_536
 export const maxReadRounds = 64
 
 export type ReadIndexResult =
-  { readonly term: number; readonly error?: never } | { readonly error: 'no-leader' | 'reads-full' }
+  | { readonly term: number; readonly error?: never }
+  | { readonly error: 'no-leader' | 'reads-full' }
 
 /** The host of this member asks for a read. */
 export function askRead(core: Core, context: number): ReadIndexResult {

@@ -55,7 +55,10 @@ export function mintApiKey(salt: Uint8Array, sequence: number): string {
 }
 
 export type ApiKeyVerdict =
-  'valid' | 'not 32 characters of base64url' | 'unknown version' | 'signed with another salt'
+  | 'valid'
+  | 'not 32 characters of base64url'
+  | 'unknown version'
+  | 'signed with another salt'
 
 /** Says whether a key is valid, and why not. */
 export function checkApiKey(salt: Uint8Array, key: string): ApiKeyVerdict {

@@ -10,7 +10,14 @@ export interface SharedLimit {
 }
 
 export type LimitName =
-  'connections' | 'accounts' | 'contacts' | 'resets' | 'codes' | 'requests' | 'guesses' | 'stored'
+  | 'connections'
+  | 'accounts'
+  | 'contacts'
+  | 'resets'
+  | 'codes'
+  | 'requests'
+  | 'guesses'
+  | 'stored'
 export type SharedLimits = (name: LimitName) => SharedLimit
 
 /** For a process that takes its clients alone. */

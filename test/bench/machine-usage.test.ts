@@ -62,8 +62,8 @@ describe('usage', () => {
   })
 
   test('is what was added between two samples', () => {
-    const before = sample(1_000, [[1, 10], [2, 5]], 3, 100) // prettier-ignore
-    const after = sample(3_000, [[1, 11], [4, 0.5]], 4, 150) // prettier-ignore
+    const before = sample(1_000, [[1, 10], [2, 5]], 3, 100) // oxfmt-ignore
+    const after = sample(3_000, [[1, 11], [4, 0.5]], 4, 150) // oxfmt-ignore
     expect(usageBetween(before, after)).toEqual({
       seconds: 2,
       serverCpuSeconds: 1.5,

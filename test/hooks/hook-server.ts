@@ -12,7 +12,9 @@ export interface HookEvent {
 
 /** What the server answers: a status, or a status with headers and a body. `hang`: nothing. */
 export type HookAnswer =
-  number | 'hang' | { status: number; headers?: Record<string, string>; body?: string }
+  | number
+  | 'hang'
+  | { status: number; headers?: Record<string, string>; body?: string }
 
 /** A receiver of hooks that checks each signature with the specification's own library. */
 export class HookServer implements AsyncDisposable {

@@ -235,7 +235,7 @@ test.each([
     const items = [created(0, 'Ann'), created(1, 'x'.repeat(size))]
     const messages = items.map((item, at) => ({ counter: at + 1, item }))
     taken.length = 0
-    it.partition.receiveOutbox(2, messages, () => {}, () => {}) // prettier-ignore
+    it.partition.receiveOutbox(2, messages, () => {}, () => {}) // oxfmt-ignore
     await settle(it)
     expect(taken.map(({ delivery }) => delivery.entity)).toEqual(users)
   },

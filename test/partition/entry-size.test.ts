@@ -50,7 +50,7 @@ test('what no entry could hold is refused before it is proposed, and those aroun
 
 test('a fact that breaks its rule is refused once, then taken without effect, and those behind it go on', async () => {
   const it = await withGroup()
-  const broken = { kind: 'user-state', uid, get state(): never { throw new Error('a bug') } } // prettier-ignore
+  const broken = { kind: 'user-state', uid, get state(): never { throw new Error('a bug') } } // oxfmt-ignore
   const fine: Fact = { kind: 'card-changed', uid }
   const messages: OutboxMessage[] = [
     { counter: 1, item: { to: topic, fact: broken as unknown as Fact } },
@@ -58,7 +58,7 @@ test('a fact that breaks its rule is refused once, then taken without effect, an
   ]
   const answers: (number | null)[] = []
   const deliver = async (): Promise<void> => {
-    it.partition.receiveOutbox(7, messages, (upTo) => answers.push(upTo), () => {}) // prettier-ignore
+    it.partition.receiveOutbox(7, messages, (upTo) => answers.push(upTo), () => {}) // oxfmt-ignore
     await it.run()
     await it.commit()
   }
