@@ -24,7 +24,7 @@ export const plantedBugs = {
   K35: 'an edge sends its clients away when another node is gone',
   K36: 'the next owner of a partition does not know which events the hook has not accepted',
   K37: 'a notice that the push service has refused counts as sent',
-  K38: 'the publishes of a run are acknowledged with each other’s numbers',
+  K38: 'the publishes of a run are acknowledged with swapped numbers',
 } as const
 
 export type PlantedBug = keyof typeof plantedBugs
