@@ -6,10 +6,11 @@ import { SteadyPublisher } from '../load/steady-publisher.ts'
 import { number, timing, value, valuesOf } from '../measurement.ts'
 import type { Arguments } from '../measurement.ts'
 import { sampleMachine, usageBetween } from '../peers/machine-usage.ts'
+import type { MachineUsage } from '../peers/machine-usage.ts'
 import { publishLoad } from '../peers/publish-load.ts'
 
 /** What happened during one load. `failed`: messages. */
-export type LoadUsage = ReturnType<typeof usageBetween> & {
+export interface LoadUsage extends MachineUsage {
   readonly load: string
   readonly failed: number
 }
