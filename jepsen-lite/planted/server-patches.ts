@@ -207,7 +207,7 @@ export const serverPatches: readonly Patch[] = [
   },
   {
     plants: 'K29',
-    file: 'src/edge/work-debts.ts',
+    file: 'src/edge/debtors-share.ts',
     find: 'least: 50,',
     replace: "least: planted('K29') ? 1 : 50,",
   },

@@ -20,7 +20,7 @@ import type { Proxies } from './proxies.ts'
 import { AwaitedPage, pageOf } from './reads.ts'
 import { errorMessage, replyMessage } from './render.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
-import { work } from './work-debts.ts'
+import { changeWork, work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
 /** Sends requests of sessions to the owners of their topics, and writes the answers. */
@@ -108,7 +108,7 @@ export class Requests {
         }
         if (m[0] !== topicKinds.answer) return 'more'
         if (isSilent(command)) {
-          this.#charge(from, m)
+          this.#charge(from, command, m)
           done()
           return 'done'
         }
@@ -229,16 +229,16 @@ export class Requests {
   ): void {
     const write = (): void => this.#write(from, request, place, answer, awaited, done, until)
     const attach = answer[4]
-    this.#charge(from, answer)
+    this.#charge(from, request.command, answer)
     if (attach !== null) this.#proxies.granted(request, from.uid, attach)
     if (attach === null || kindOf(request.topic) !== 'me') write()
     else this.#proxies.watch(from, attach, answer[2], until, write)
   }
 
   /** For the work that the owner has counted. */
-  #charge(from: Subscriber, answer: AnswerMessage): void {
+  #charge(from: Subscriber, { kind }: Command, answer: AnswerMessage): void {
     const { 8: outboxMessages = 0, 9: deliveries = 0, 10: tookMs = 0 } = answer
-    const ms = outboxMessages * work.outboxMessage + deliveries * work.delivery + tookMs
+    const ms = changeWork(kind, outboxMessages) + deliveries * work.delivery + tookMs
     this.#debts.charge(payerOf(from), ms)
   }
 

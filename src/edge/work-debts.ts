@@ -1,6 +1,9 @@
+import type { Command } from '../chat/command.ts'
 import type { Cancel, Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import { Attention } from './attention.ts'
+import { DebtorsShare } from './debtors-share.ts'
 import { lruCache } from './lru-cache.ts'
+import type { Strain } from './pressure.ts'
 
 /**
  * What requests cost all nodes together, ms of one core. These are estimates, so that the same
@@ -15,6 +18,12 @@ export const work = {
   delivery: 3e-3,
   /** A question to a topic, a user, a tag or a name. */
   question: 0.08,
+  /** A commit that serves one request. Changes are all over the partitions, so they seldom share one as messages do. */
+  commit: 1,
+  /** A new account: the commits of its login name, of itself and of its tags. */
+  signUp: 4,
+  /** The hash of a password. Only floods pay for it (session/password-queue.ts). */
+  password: 50,
   /** A message to another topic or user that a request causes. */
   outboxMessage: 0.2,
   /** A byte of a list or of history, from its owner to the client. */
@@ -40,24 +49,19 @@ export function requestWork(bytes: number): number {
   return work.request + (bytes > smallRequestBytes ? bytes * work.byteIn : 0)
 }
 
+/**
+ * What the changes of a command cost, ms. Its outbox messages take two more commits, where they arrive and where they are removed.
+ * Several partitions write those together.
+ */
+export function changeWork(kind: Command['kind'], outboxMessages: number): number {
+  if (outboxMessages > 0) return 3 * work.commit + outboxMessages * work.outboxMessage
+  return kind === 'set' || kind === 'del' ? work.commit : 0
+}
+
 /** Work that a user may cause at once, ms. Above: the user is in debt. */
-const allowanceMs = 100
+const allowanceMs = 50
 /** Work that each user may always cause, ms a second: a hundred small messages, and a little more. */
 const freePerS = 60
-/** What a node works for all users in debt together, ms a second. */
-const budget = {
-  /** However much there is to do. */
-  least: 50,
-  /** From here on nobody waits. */
-  most: 4_000,
-  /** With so much a node has nothing left for others, so it begins here when somebody has to wait. */
-  allOfIt: 1_000,
-  /** While nobody waits for others it grows by so much in a second, or by this share of itself. */
-  growth: 50,
-  growthShare: 0.3,
-  /** While somebody does it is halved in so many ms. */
-  halvedInMs: 200,
-} as const
 /** How often debts are counted while there are any, ms. */
 const payEveryMs = 5
 /** Time above this since the last count does not count, ms: the node or its machine has too much to do. */
@@ -78,7 +82,7 @@ interface Debtor extends Debt {
 
 /** Says whether users wait for the work of others: both must be so (pressure.ts). */
 export interface Waits {
-  readonly all: { readonly isLate: boolean; readonly isWaitedFor: boolean }
+  readonly all: Strain
   /** Somebody who has caused little work so far has sent something, at monotonic ms. */
   light(payer: string, now: number): void
   /** This user has caused much work, at monotonic ms. */
@@ -97,15 +101,13 @@ export class WorkDebts {
   readonly #timers: Timers
   readonly #waits: Counter
   readonly #count: Gauge
-  readonly #budgetGauge: Gauge
+  readonly #shareGauge: Gauge
+  readonly #share: DebtorsShare
   readonly #debts = lruCache<string, Debt>(maxRemembered)
   readonly #debtors = new Map<string, Debtor>()
   readonly #attention: Attention
   #paying: Cancel | null = null
   #paidAt = 0
-  /** For all users in debt together, ms of work a second. */
-  #budget: number = budget.most
-  #budgetAt = 0
 
   constructor(deps: { clock: Clock; timers: Timers; metrics: Metrics; pressure: Waits }) {
     this.#pressure = deps.pressure
@@ -119,11 +121,11 @@ export class WorkDebts {
       'work_debtors',
       'Users whose requests wait because they have caused too much work',
     )
-    this.#budgetGauge = deps.metrics.gauge(
+    this.#shareGauge = deps.metrics.gauge(
       'work_debtors_share',
       'What the node works for these users together, as a share of one core; 4: they do not wait',
     )
-    this.#budgetAt = deps.clock.monotonic()
+    this.#share = new DebtorsShare(deps.clock.monotonic())
     this.#attention = new Attention(deps.timers, () => this.#look())
   }
 
@@ -152,9 +154,9 @@ export class WorkDebts {
     debt.at = now
     if (debt.ms <= allowanceMs / 2) this.#pressure.light(payer, now)
     if (debt.ms <= allowanceMs) return
-    this.#pressure.heavy(payer, now)
+    this.#heavy(payer, now)
     this.#attention.rouse()
-    if (this.#budget >= budget.most) debt.ms = allowanceMs
+    if (this.#share.isUnlimited) debt.ms = allowanceMs
     else this.#begin(payer, debt)
   }
 
@@ -184,8 +186,8 @@ export class WorkDebts {
   #pay(): void {
     const now = this.#clock.monotonic()
     const elapsed = Math.min(now - this.#paidAt, latestMs)
-    const isFree = this.#budget >= budget.most
-    const each = isFree ? Infinity : (elapsed * this.#budget) / 1_000 / this.#debtors.size
+    const isFree = this.#share.isUnlimited
+    const each = isFree ? Infinity : (elapsed * this.#share.msPerS) / 1_000 / this.#debtors.size
     this.#paidAt = now
     const free: (readonly [payer: string, waiting: Debtor['waiting']])[] = []
     for (const [payer, debtor] of this.#debtors) {
@@ -217,21 +219,16 @@ export class WorkDebts {
   /** Sees whether users wait for others. Returns true while somebody is in debt. */
   #look(): boolean {
     const now = this.#clock.monotonic()
-    const elapsed = now - this.#budgetAt
-    this.#budgetAt = now
-    const { isLate, isWaitedFor } = this.#pressure.all
-    if (!isWaitedFor) this.#budget = budget.most
-    else if (isLate) {
-      const left = Math.min(this.#budget, budget.allOfIt) * 0.5 ** (elapsed / budget.halvedInMs)
-      this.#budget = Math.max(budget.least, left)
-    } else {
-      const growth = Math.max(budget.growth, this.#budget * budget.growthShare)
-      this.#budget = Math.min(budget.most, this.#budget + (elapsed * growth) / 1_000)
-    }
-    this.#budgetGauge.set(this.#budget / 1_000)
     // A large debt takes long to pay, and its work to do.
     const [debtor] = this.#debtors.keys()
-    if (debtor !== undefined) this.#pressure.heavy(debtor, now)
+    if (debtor !== undefined) this.#heavy(debtor, now)
+    this.#share.follow(this.#pressure.all, now)
+    this.#shareGauge.set(this.#share.msPerS / 1_000)
     return debtor !== undefined
+  }
+
+  #heavy(payer: string, now: number): void {
+    this.#share.used(now)
+    this.#pressure.heavy(payer, now)
   }
 }

@@ -111,7 +111,6 @@ export class ClientServer {
     const metrics = sessionMetrics(deps.metrics)
     const times = { idleMs: options.idleMs, deadlineMs: options.handshakeMs }
     const { requiredCredentials: required, fixedCode } = options
-    const cost = { costLog2: options.passwordCostLog2, blockSize: 8, parallel: 1 }
     this.#deps = {
       topics: deps.topics,
       options,
@@ -123,13 +122,14 @@ export class ClientServer {
       table: tableFor(options, metrics, limits),
       heartbeat: new Heartbeat(clock, timers, times, metrics.roundTrip),
       tokens: new TokenMint((nowMs) => deps.tokenKeys(nowMs)),
-      passwords: new PasswordQueue(
-        cost,
+      passwords: new PasswordQueue({
+        cost: { costLog2: options.passwordCostLog2, blockSize: 8, parallel: 1 },
         clock,
         timers,
-        metrics.passwordsRefused,
-        limits('guesses'),
-      ),
+        debts: deps.topics.debts,
+        refused: metrics.passwordsRefused,
+        guesses: limits('guesses'),
+      }),
       signUp: new SignUpPolicy(options, deps.topics, limits('accounts')),
       contacts: new AddressGate(options.contactsPerUser, 3_600, limits('contacts')),
       requestMemory: new RequestMemory(

@@ -1,8 +1,11 @@
+import { work } from '../edge/work-debts.ts'
+import type { WorkDebts } from '../edge/work-debts.ts'
 import type { Clock, Counter, Timers } from '../ports.ts'
 import { hashThreadCounts, type HashPriority } from './hash-threads.ts'
 import { LoginBackoff } from './login-backoff.ts'
 import { PasswordFloods } from './password-floods.ts'
 import { ownLimit } from './shared-limits.ts'
+import type { SharedLimit } from './shared-limits.ts'
 import { hashPassword, isPassword, nobodysPassword } from './password.ts'
 import type { PasswordCost } from './password.ts'
 
@@ -25,6 +28,10 @@ const maxWaitMs = 3_500
 const starvedMs = 1_000
 /** If one has run that long at a low priority, the next ones need not wait for that during this time, ms. */
 const busyMs = 30_000
+/** A derivation that takes so many times as long as the fastest one has shared its processor with others. */
+const crowdedTimes = 1.5
+/** Who pays for those (edge/work-debts.ts): all floods together, because addresses are cheap. */
+const floodsPayer = 'password floods'
 /** How often to look at the derivations that wait, ms. */
 const lookMs = 50
 
@@ -45,15 +52,28 @@ interface Job {
   readonly refuse: (why: Unchecked) => void
 }
 
+export interface PasswordQueueDeps {
+  readonly cost: PasswordCost
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly debts: Pick<WorkDebts, 'charge' | 'isInDebt'>
+  readonly refused: Counter
+  readonly guesses?: SharedLimit
+}
+
 /**
  * Runs the expensive part of logins, a few at a time. Addresses take turns, so an address that
  * floods the node with guesses delays only itself. After wrong guesses the next one of the same
  * address at the same login is delayed. Whether it may run is checked when its turn comes.
+ *
+ * A low priority is not enough where processors are scarce: each thread that wakes waits for the end of a time slice of the flood, and
+ * a commit wakes many. So a flood is charged for its derivations there, and gives way as other heavy work does.
  */
 export class PasswordQueue {
   readonly #cost: PasswordCost
   readonly #clock: Clock
   readonly #timers: Timers
+  readonly #debts: PasswordQueueDeps['debts']
   readonly #refused: Counter
   readonly #backoff: LoginBackoff
   readonly #floods = new PasswordFloods()
@@ -64,19 +84,15 @@ export class PasswordQueue {
   /** When a starved derivation last got the priority of the node, monotonic ms. */
   #raisedAt = -Infinity
   #busyUntil = -Infinity
+  #fastestMs = Infinity
   #isLooking = false
 
-  constructor(
-    cost: PasswordCost,
-    clock: Clock,
-    timers: Timers,
-    refused: Counter,
-    guesses = ownLimit,
-  ) {
+  constructor({ cost, clock, timers, debts, refused, guesses = ownLimit }: PasswordQueueDeps) {
     this.#backoff = new LoginBackoff(guesses)
     this.#cost = cost
     this.#clock = clock
     this.#timers = timers
+    this.#debts = debts
     this.#refused = refused
   }
 
@@ -111,7 +127,7 @@ export class PasswordQueue {
   #take<T>(
     address: string,
     guess: Guess | null,
-    work: (priority: HashPriority) => Promise<T>,
+    derive: (priority: HashPriority) => Promise<T>,
   ): Promise<T | Unchecked> {
     const line = this.#lines.get(address) ?? []
     const isCrowded =
@@ -125,7 +141,7 @@ export class PasswordQueue {
       return Promise.resolve(isCrowded ? 'too-many-guesses' : 'queue-full')
     }
     return new Promise((resolve, reject) => {
-      const run = (priority: HashPriority): Promise<void> => work(priority).then(resolve, reject)
+      const run = (priority: HashPriority): Promise<void> => derive(priority).then(resolve, reject)
       line.push({ since, guess, isFlood, run, refuse: resolve })
       this.#lines.set(address, line)
       this.#waiting++
@@ -140,7 +156,7 @@ export class PasswordQueue {
     const isStarved = (job: Job): boolean => now < this.#busyUntil || now - job.since >= starvedMs
     const mayRaise = now - this.#raisedAt >= starvedMs
     if (mayRaise && this.#start('normal', now, isStarved)) this.#raisedAt = now
-    while (this.#start('low', now, (job) => job.isFlood));
+    while (!this.#debts.isInDebt(floodsPayer) && this.#start('low', now, (job) => job.isFlood));
     this.#lookAgain()
   }
 
@@ -152,11 +168,20 @@ export class PasswordQueue {
     this.#freeThreads[priority]--
     void job.run(priority).finally(() => {
       this.#freeThreads[priority]++
-      const end = this.#clock.monotonic()
-      if (priority === 'low' && end - now >= starvedMs) this.#busyUntil = end + busyMs
+      this.#ended(priority, now)
       this.#next()
     })
     return true
+  }
+
+  #ended(priority: HashPriority, began: number): void {
+    const now = this.#clock.monotonic()
+    const tookMs = now - began
+    this.#fastestMs = Math.min(this.#fastestMs, tookMs)
+    if (priority === 'normal') return
+    if (tookMs >= starvedMs) this.#busyUntil = now + busyMs
+    if (tookMs <= crowdedTimes * this.#fastestMs) return
+    this.#debts.charge(floodsPayer, Math.min(tookMs, work.password))
   }
 
   /** Time alone ends a delay, and makes a job starved or too old. */

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { invitationsName } from '../chat/invitations.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Topics } from '../edge/topics.ts'
+import { work } from '../edge/work-debts.ts'
 import { AddressGate } from './address-gate.ts'
 import { policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -48,6 +49,18 @@ export class SignUpPolicy {
     }
     if (countsAnonymousOnly && !request.isAnonymous) return null
     return this.#gate.admits(request.address, nowMs) ? null : refusal('rate-limited')
+  }
+
+  /**
+   * Resolves when the address may make one more account, and charges it for that: a new user has no debts, so the user cannot pay.
+   * Its sign-ups pay apart from its logins, so that they hold up nobody who has an account.
+   */
+  async pay({ address, isByRoot }: SignUpRequest): Promise<void> {
+    if (isByRoot) return
+    const { debts } = this.#topics
+    const payer = `sign-ups ${address}`
+    await debts.paid(payer)
+    debts.charge(payer, work.signUp)
   }
 
   /**

@@ -2,7 +2,8 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { work } from '../../src/edge/work-debts.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { SendQueue, TurnFlusher } from '../../src/session/send-queue.ts'
 import { eventually, group, TestClient, TestEdge } from './edge-fixture.ts'
@@ -78,6 +79,32 @@ test('large messages of strangers make nobody wait who comes from elsewhere', as
     return debts.isInDebt('127.0.0.1')
   })
   expect(debts.isInDebt('')).toBe(false)
+})
+
+test('an address that has made many accounts waits with the next one, and not with its logins', async () => {
+  await using edge = await TestEdge.open()
+  const ann = await edge.user('ann')
+  const { debts, pressure } = edge.topics
+  const charge = vi.spyOn(debts, 'charge')
+  const stranger = await TestClient.open(edge.url)
+  await stranger.hi()
+  const signUp = () => stranger.ask({ acc: { user: 'new', scheme: 'anonymous' } })
+  expect((await signUp()).code).toBe(201)
+  const payer = 'sign-ups 127.0.0.1'
+  expect(charge).toHaveBeenCalledWith(payer, work.signUp)
+
+  pressure.all = { isLate: true, isWaitedFor: true }
+  await eventually(() => {
+    debts.charge(payer, 1e6)
+    return debts.isInDebt(payer)
+  })
+  const accounts = edge.topics.accounts.length
+  const waiting = signUp()
+  const client = await edge.client(ann)
+  expect((await client.ask({ sub: { topic: group(1) } })).code).toBe(200)
+  expect(edge.topics.accounts).toHaveLength(accounts)
+  pressure.all = { isLate: false, isWaitedFor: false }
+  expect((await waiting).code).toBe(201)
 })
 
 test('when the queues of all clients are full, one that does not read may only have 64 KiB waiting', () => {

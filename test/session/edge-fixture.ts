@@ -27,6 +27,8 @@ export const stockKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
 export const tokenKey = Buffer.alloc(32, 7)
 /** Cheap on purpose: what it costs to guess is not what these tests are about. */
 export const testCost = { costLog2: 4, blockSize: 8, parallel: 1 }
+/** Of a node on which nobody has to wait for others. */
+export const noDebts = { charge() {}, isInDebt: () => false }
 
 /** A client address with topics in memory behind it. */
 export class TestEdge {

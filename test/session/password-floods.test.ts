@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { calmOfAddress, calmOfNode, PasswordFloods } from '../../src/session/password-floods.ts'
 import { PasswordQueue } from '../../src/session/password-queue.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
-import { testCost } from './edge-fixture.ts'
+import { noDebts, testCost } from './edge-fixture.ts'
 
 /** How many of `count` derivations are no flood, if one comes every `everyMs`. */
 function calmOnes(
@@ -34,7 +34,13 @@ test('very many addresses together are a flood, too', () => {
 
 test('only a flood gives way to the rest of the node', async () => {
   const time = new VirtualTime()
-  const queue = new PasswordQueue(testCost, time, time, { add: () => {} })
+  const queue = new PasswordQueue({
+    cost: testCost,
+    clock: time,
+    timers: time,
+    debts: noDebts,
+    refused: { add: () => {} },
+  })
   const lowest = (): number => {
     const stats = readdirSync('/proc/self/task').map((id) =>
       readFileSync(`/proc/self/task/${id}/stat`, 'utf8'),

@@ -1,26 +1,38 @@
 import { expect, test, vi } from 'vitest'
+import { work } from '../../src/edge/work-debts.ts'
 import type * as HashThreads from '../../src/session/hash-threads.ts'
 import { calmOfAddress } from '../../src/session/password-floods.ts'
 import { PasswordQueue } from '../../src/session/password-queue.ts'
+import type { PasswordQueueDeps } from '../../src/session/password-queue.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
-import { testCost } from './edge-fixture.ts'
+import { noDebts, testCost } from './edge-fixture.ts'
 
 /** Ends the derivations of low priority. Until then the machine is too busy for them. */
 const starved = vi.hoisted((): (() => void)[] => [])
+/** Ends the others. */
+const machine = vi.hoisted(() => ({ runs: (end: () => void): unknown => end() }))
 vi.mock('../../src/session/hash-threads.ts', async (original) => ({
   ...(await original<typeof HashThreads>()),
   deriveKey: (_: unknown, priority: HashThreads.HashPriority) =>
     new Promise((resolve) => {
       const end = () => resolve(Buffer.alloc(32))
-      if (priority === 'normal') end()
+      if (priority === 'normal') machine.runs(end)
       else starved.push(end)
     }),
 }))
 
-function busyNode() {
+/** `hashMs`: what a derivation takes that has a processor to itself. */
+function busyNode(debts: PasswordQueueDeps['debts'] = noDebts, hashMs = 0) {
   starved.length = 0
   const time = new VirtualTime()
-  const queue = new PasswordQueue(testCost, time, time, { add() {} })
+  machine.runs = (end) => (hashMs === 0 ? end() : time.after(hashMs, end))
+  const queue = new PasswordQueue({
+    cost: testCost,
+    clock: time,
+    timers: time,
+    debts,
+    refused: { add() {} },
+  })
   const hashed: string[] = []
   return {
     queue,
@@ -92,3 +104,36 @@ test.for([
     expect(starved).toHaveLength(2 - raised)
   },
 )
+
+test.for([
+  [50, []],
+  [150, [work.password]],
+] as const)(
+  'a derivation of a flood that takes %i ms instead of 50 is charged %j',
+  async ([ms, charged]) => {
+    const charge = vi.fn()
+    const node = busyNode({ ...noDebts, charge }, 50)
+    node.signUp('office', calmOfAddress.burst)
+    await node.pass(500)
+    node.signUp('office')
+    await node.pass(ms)
+    for (const end of starved.splice(0)) end()
+    await new Promise(setImmediate)
+    expect(node.hashed).toHaveLength(calmOfAddress.burst + 1)
+    expect(charge.mock.calls.map(([, price]) => price)).toEqual(charged)
+  },
+)
+
+test('floods in debt leave their threads alone, and people still get in', async () => {
+  let isInDebt = true
+  const node = busyNode({ ...noDebts, isInDebt: () => isInDebt })
+  node.signUp('office', calmOfAddress.burst + 10)
+  node.signUp('home')
+  await node.pass(2_000)
+  expect(starved).toHaveLength(0)
+  expect(node.hashed).toContain('home')
+  expect(node.hashed).toHaveLength(1 + calmOfAddress.burst + 2)
+  isInDebt = false
+  await node.pass(50)
+  expect(starved).toHaveLength(2)
+})

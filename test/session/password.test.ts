@@ -3,7 +3,7 @@ import { PasswordQueue } from '../../src/session/password-queue.ts'
 import { hashPassword, isPassword, nobodysPassword } from '../../src/session/password.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
-import { testCost } from './edge-fixture.ts'
+import { noDebts, testCost } from './edge-fixture.ts'
 
 test('a password is known by its text, and by nothing else', async () => {
   const stored = await hashPassword('pässword:1', testCost)
@@ -39,12 +39,18 @@ const { clock, timers } = realSystem((error) => {
 const guess = (address: string) => ({ address, login: address, password: 'guess' })
 
 test('a flood from one address does not hold up another', async () => {
-  const desk = new PasswordQueue({ ...testCost, costLog2: 10 }, clock, timers, { add() {} })
+  const queue = new PasswordQueue({
+    cost: { ...testCost, costLog2: 10 },
+    clock,
+    timers,
+    debts: noDebts,
+    refused: { add() {} },
+  })
   const order: string[] = []
   const checks = Array.from({ length: 60 }, (_, i) =>
-    desk.check({ ...guess('flood'), login: `${i}` }, undefined).then(() => order.push('flood')),
+    queue.check({ ...guess('flood'), login: `${i}` }, undefined).then(() => order.push('flood')),
   )
-  checks.push(desk.check(guess('calm'), undefined).then(() => order.push('calm')))
+  checks.push(queue.check(guess('calm'), undefined).then(() => order.push('calm')))
   await Promise.all(checks)
   // Whoever waits in one line with the others comes last. Threads of low priority may overtake each other.
   expect(order.indexOf('calm')).toBeLessThan(45)
@@ -53,11 +59,17 @@ test('a flood from one address does not hold up another', async () => {
 
 test('guesses of one address at many logins leave room for others', async () => {
   const time = new VirtualTime()
-  const desk = new PasswordQueue(testCost, time, time, { add() {} })
+  const queue = new PasswordQueue({
+    cost: testCost,
+    clock: time,
+    timers: time,
+    debts: noDebts,
+    refused: { add() {} },
+  })
   const flood = Array.from({ length: 600 }, (_, i) =>
-    desk.check({ ...guess('flood'), login: `${i}` }, undefined),
+    queue.check({ ...guess('flood'), login: `${i}` }, undefined),
   )
-  expect(await desk.check(guess('calm'), await hashPassword('guess', testCost))).toBe(true)
+  expect(await queue.check(guess('calm'), await hashPassword('guess', testCost))).toBe(true)
   const answers = await Promise.all(flood)
   expect(answers.filter((answer) => answer === 'queue-full').length).toBeGreaterThan(300)
 })
@@ -66,24 +78,36 @@ test('the queue is bounded, and what waited too long is refused', async () => {
   let refused = 0
   let now = 0
   const virtual = { now: () => 0, monotonic: () => now }
-  const desk = new PasswordQueue(testCost, virtual, timers, { add: () => void refused++ })
-  const answers = Array.from({ length: 600 }, (_, i) => desk.hash('x', `a${i}`))
-  expect(desk.waiting).toBe(512)
+  const queue = new PasswordQueue({
+    cost: testCost,
+    clock: virtual,
+    timers,
+    debts: noDebts,
+    refused: { add: () => void refused++ },
+  })
+  const answers = Array.from({ length: 600 }, (_, i) => queue.hash('x', `a${i}`))
+  expect(queue.waiting).toBe(512)
   expect(refused).toBe(600 - 512 - 3)
   now = 10_000
   const hashes = await Promise.all(answers)
   expect(hashes.filter((hash) => hash !== undefined)).toHaveLength(3)
   expect(refused).toBe(597)
-  expect(desk.waiting).toBe(0)
-  expect(await desk.hash('x', 'a')).toBeTypeOf('string')
+  expect(queue.waiting).toBe(0)
+  expect(await queue.hash('x', 'a')).toBeTypeOf('string')
 })
 
 test('guesses that were sent at once wait for the pauses of those before them', async () => {
   const time = new VirtualTime()
-  const desk = new PasswordQueue(testCost, time, time, { add() {} })
+  const queue = new PasswordQueue({
+    cost: testCost,
+    clock: time,
+    timers: time,
+    debts: noDebts,
+    refused: { add() {} },
+  })
   const ended: (readonly [number, boolean | string])[] = []
   const all = Array.from({ length: 15 }, () =>
-    desk.check(guess('a'), undefined).then((is) => ended.push([time.monotonic(), is])),
+    queue.check(guess('a'), undefined).then((is) => ended.push([time.monotonic(), is])),
   )
   for (let ms = 0; ms < 10_000; ms += 50) {
     time.advance(50)

@@ -308,8 +308,8 @@ const list = (names: string): string[] => names.split(/, | and /)
 class WatchedPasswords extends PasswordQueue {
   pending: Promise<unknown> | null = null
 
-  constructor({ clock, timers }: VirtualEdge['deps']) {
-    super(testCost, clock, timers, { add() {} })
+  constructor({ clock, timers, topics }: VirtualEdge['deps']) {
+    super({ cost: testCost, clock, timers, debts: topics.debts, refused: { add() {} } })
   }
 
   override check(...it: Parameters<PasswordQueue['check']>): ReturnType<PasswordQueue['check']> {

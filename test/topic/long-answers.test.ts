@@ -87,6 +87,23 @@ test('a search in all topics costs its user something for each, even if nothing 
   expect(sum).toBeGreaterThanOrEqual(2 * 20 * work.question)
 })
 
+test('a change costs its commits, and to attach again costs none', async () => {
+  const { world, a } = await scene()
+  const charge = vi.spyOn(world.node(2).hub.debts, 'charge')
+  const commitsOf = async (request: () => Promise<{ code: number }>): Promise<number> => {
+    charge.mockClear()
+    expect(await request()).toMatchObject({ code: 200 })
+    const sum = charge.mock.calls.reduce((all, [, ms]) => all + ms, 0)
+    return Math.floor(sum / work.commit)
+  }
+  const group = grpTopic(7, 1)
+  const set = { kind: 'set', desc: { private: 'x' } } as const
+  expect(await commitsOf(() => a.sub(group, { create: 'grp' }))).toBe(3)
+  expect(await commitsOf(() => a.ask(group, set))).toBe(1)
+  expect(await commitsOf(() => a.ask(group, { kind: 'leave', unsub: false }))).toBe(0)
+  expect(await commitsOf(() => a.sub(group))).toBe(0)
+})
+
 test('a search of long messages costs more than one of short messages', async () => {
   const { world, a } = await scene()
   for (let i = 0; i < 2; i++) a.publish(team, 'é'.repeat(50_000))

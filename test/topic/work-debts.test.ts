@@ -44,15 +44,15 @@ function work(debts: WorkDebts, uid: UserId, atMost = Infinity): { pieces: numbe
 test('who causes little never waits, and who causes much waits for the rest', () => {
   const { time, debts } = scene()
   const heavy = work(debts, anna)
-  expect(heavy.pieces).toBe(11) // 100 ms may be done at once
+  expect(heavy.pieces).toBe(6) // 50 ms may be done at once
   for (let second = 0; second < 10; second++) {
     for (let i = 0; i < 100; i++) debts.charge(ben, 0.5)
     expect(debts.isInDebt(ben)).toBe(false)
     time.advance(1_000)
   }
   expect(debts.isInDebt(anna)).toBe(true)
-  expect(heavy.pieces).toBeGreaterThan(11 + 45) // a twentieth of the time
-  expect(heavy.pieces).toBeLessThan(11 + 55)
+  expect(heavy.pieces).toBeGreaterThan(6 + 45) // a twentieth of the time
+  expect(heavy.pieces).toBeLessThan(6 + 55)
 })
 
 test('an owner that stands still in an evaluation does not hold its user up for minutes', () => {
@@ -72,14 +72,14 @@ test('those in debt share equally, however many there are', () => {
   const all = [anna, ben, carl].map((uid) => work(debts, uid))
   time.advance(60_000)
   for (const { pieces } of all) {
-    expect(pieces).toBeGreaterThan(11 + 92)
-    expect(pieces).toBeLessThan(11 + 108)
+    expect(pieces).toBeGreaterThan(6 + 92)
+    expect(pieces).toBeLessThan(6 + 108)
   }
 })
 
 test('what waits for the payment of a debt begins one by one', () => {
   const { time, debts } = scene()
-  debts.charge(anna, 105)
+  debts.charge(anna, 55)
   const begun: number[] = []
   for (let n = 0; n < 5; n++) debts.whenPaid(anna, () => void begun.push(time.monotonic()))
   time.advance(1_000)
@@ -91,6 +91,7 @@ test('what waits for the payment of a debt begins one by one', () => {
 test('who is in debt gets more and more while no node is late', () => {
   const { time, debts, pressure } = scene()
   const heavy = work(debts, anna, 5_000)
+  time.advance(1_000)
   pressure.all = { isLate: false, isWaitedFor: true }
   const before = heavy.pieces
   time.advance(4_000)
@@ -98,8 +99,32 @@ test('who is in debt gets more and more while no node is late', () => {
   expect(heavy.pieces).toBeLessThan(before + 100)
   time.advance(30_000)
   expect(heavy.pieces).toBe(5_000)
+})
+
+test('a quiet hour does not let heavy work begin all at once, and yet it soon has a node that is not late', () => {
+  const { time, debts, pressure } = scene()
+  pressure.all = { isLate: false, isWaitedFor: true }
+  time.advance(3_600_249)
+  const heavy = work(debts, anna, 5_000)
+  time.advance(200)
+  expect(heavy.pieces).toBeGreaterThan(6)
+  expect(heavy.pieces).toBeLessThan(6 + 5)
+  time.advance(1_000)
+  expect(heavy.pieces).toBe(5_000)
   debts.charge(anna, 10_000)
   expect(debts.isInDebt(anna)).toBe(false)
+})
+
+test('who comes after an attack does not have to live with what the attackers had', () => {
+  const { time, debts, pressure } = scene()
+  const attacker = work(debts, anna, 20)
+  time.advance(3_000)
+  expect(attacker.pieces).toBe(20)
+  pressure.all = { isLate: false, isWaitedFor: true }
+  time.advance(1_500)
+  const heavy = work(debts, ben, 5_000)
+  time.advance(1_200)
+  expect(heavy.pieces).toBe(5_000)
 })
 
 test('nobody pays while there is nobody else, however much there is to do', () => {
@@ -125,11 +150,11 @@ test('while the event loop is late, users in debt get less', () => {
 
 test('a debt of long ago is forgotten', () => {
   const { time, debts } = scene()
-  debts.charge(anna, 75)
+  debts.charge(anna, 40)
   time.advance(1_200)
-  debts.charge(anna, 75)
+  debts.charge(anna, 40)
   expect(debts.isInDebt(anna)).toBe(false)
-  debts.charge(anna, 75)
+  debts.charge(anna, 40)
   expect(debts.isInDebt(anna)).toBe(true)
 })
 

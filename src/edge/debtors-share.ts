@@ -1,0 +1,79 @@
+import type { Strain } from './pressure.ts'
+
+/** In ms of work a second. */
+const share = {
+  /** However much there is to do. */
+  least: 50,
+  /** It begins here, and again after a pause. */
+  first: 100,
+  /** With so much a node has nothing left for others, so it shrinks from here when somebody has to wait. */
+  allOfIt: 1_000,
+  /** From here on nobody waits. */
+  most: 4_000,
+} as const
+/** It doubles in so many ms until a node is late for the first time, and is halved in as many while one is. */
+const stepMs = 200
+/** Afterwards it grows by so much in a second, or by this part of itself. */
+const growth = 50
+const growthPart = 0.3
+/** If nobody has used it for so long, ms, it says nothing about what the nodes can take. */
+const pauseMs = 1_000
+
+/**
+ * What a node works for all users in debt together: as much as nobody else has to wait for. It is found as TCP finds its window
+ * (RFC 5681): a slow start that doubles, halving under strain, careful growth, and a new start after a pause.
+ * All times are monotonic ms.
+ */
+export class DebtorsShare {
+  #msPerS: number = share.most
+  #isStarting = true
+  #at: number
+  #usedAt = -Infinity
+
+  constructor(now: number) {
+    this.#at = now
+  }
+
+  get msPerS(): number {
+    return this.#msPerS
+  }
+
+  get isUnlimited(): boolean {
+    return this.#msPerS >= share.most
+  }
+
+  /** Somebody has caused more work than is free. */
+  used(now: number): void {
+    if (now - this.#usedAt > pauseMs) this.#at = now // it does not grow for the time before
+    this.#usedAt = now
+  }
+
+  /** Takes `strain` for what it was since the last call. */
+  follow({ isLate, isWaitedFor }: Strain, now: number): void {
+    const elapsed = now - this.#at
+    this.#at = now
+    if (!isWaitedFor) this.#msPerS = share.most
+    else if (now - this.#usedAt > pauseMs) this.#restart()
+    else if (isLate) this.#shrink(elapsed)
+    else this.#grow(elapsed)
+  }
+
+  #restart(): void {
+    this.#msPerS = share.first
+    this.#isStarting = true
+  }
+
+  #shrink(elapsed: number): void {
+    const left = Math.min(this.#msPerS, share.allOfIt) * 0.5 ** (elapsed / stepMs)
+    this.#msPerS = Math.max(share.least, left)
+    this.#isStarting = false
+  }
+
+  #grow(elapsed: number): void {
+    const before = this.#msPerS
+    const grown = this.#isStarting
+      ? before * 2 ** (elapsed / stepMs)
+      : before + (Math.max(growth, before * growthPart) * elapsed) / 1_000
+    this.#msPerS = Math.min(share.most, grown)
+  }
+}
