@@ -11,8 +11,10 @@ const share = {
   /** From here on nobody waits. */
   most: 4_000,
 } as const
-/** It doubles in so many ms until a node is late for the first time, and is halved in as many while one is. */
+/** At its start it doubles in so many ms. While a node is late it is halved in as many. */
 const stepMs = 200
+/** The start is over when nodes have been late for so long in all, ms. One stall makes a node late for half of that. */
+const mostLateMs = 500
 /** Afterwards it grows by so much in a second, or by this part of itself. */
 const growth = 50
 const growthPart = 0.3
@@ -26,7 +28,8 @@ const pauseMs = 1_000
  */
 export class DebtorsShare {
   #msPerS: number = share.most
-  #isStarting = true
+  /** Since the start. */
+  #lateMs = 0
   #at: number
   #usedAt = -Infinity
 
@@ -60,18 +63,19 @@ export class DebtorsShare {
 
   #restart(): void {
     this.#msPerS = share.first
-    this.#isStarting = true
+    this.#lateMs = 0
   }
 
   #shrink(elapsed: number): void {
     const left = Math.min(this.#msPerS, share.allOfIt) * 0.5 ** (elapsed / stepMs)
     this.#msPerS = Math.max(share.least, left)
-    this.#isStarting = false
+    this.#lateMs += elapsed
   }
 
   #grow(elapsed: number): void {
     const before = this.#msPerS
-    const grown = this.#isStarting
+    const isStarting = this.#lateMs < mostLateMs
+    const grown = isStarting
       ? before * 2 ** (elapsed / stepMs)
       : before + (Math.max(growth, before * growthPart) * elapsed) / 1_000
     this.#msPerS = Math.min(share.most, grown)

@@ -50,8 +50,8 @@ export function requestWork(bytes: number): number {
 }
 
 /**
- * What the changes of a command cost, ms. Its outbox messages take two more commits, where they arrive and where they are removed.
- * Several partitions write those together.
+ * What the changes of a command cost, ms. A `set` or `del` is taken for one commit. Outbox messages take two more, where they arrive and
+ * where they are removed; several partitions write those together.
  */
 export function changeWork(kind: Command['kind'], outboxMessages: number): number {
   if (outboxMessages > 0) return 3 * work.commit + outboxMessages * work.outboxMessage
@@ -119,7 +119,7 @@ export class WorkDebts {
     )
     this.#count = deps.metrics.gauge(
       'work_debtors',
-      'Users whose requests wait because they have caused too much work',
+      'Users and addresses whose requests wait because they have caused too much work',
     )
     this.#shareGauge = deps.metrics.gauge(
       'work_debtors_share',

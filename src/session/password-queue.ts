@@ -30,8 +30,6 @@ const starvedMs = 1_000
 const busyMs = 30_000
 /** A derivation that takes so many times as long as the fastest one has shared its processor with others. */
 const crowdedTimes = 1.5
-/** Who pays for those (edge/work-debts.ts): all floods together, because addresses are cheap. */
-const floodsPayer = 'password floods'
 /** How often to look at the derivations that wait, ms. */
 const lookMs = 50
 
@@ -48,6 +46,8 @@ interface Job {
   readonly since: number
   readonly guess: Guess | null
   readonly isFlood: boolean
+  /** Who is charged if it is part of a flood: its address, apart from that address's logins by token. */
+  readonly payer: string
   readonly run: (priority: HashPriority) => Promise<void>
   readonly refuse: (why: Unchecked) => void
 }
@@ -67,7 +67,7 @@ export interface PasswordQueueDeps {
  * address at the same login is delayed. Whether it may run is checked when its turn comes.
  *
  * A low priority is not enough where processors are scarce: each thread that wakes waits for the end of a time slice of the flood, and
- * a commit wakes many. So a flood is charged for its derivations there, and gives way as other heavy work does.
+ * a commit wakes many. So an address that floods is charged for its derivations there, and gives way as other heavy work does.
  */
 export class PasswordQueue {
   readonly #cost: PasswordCost
@@ -142,7 +142,7 @@ export class PasswordQueue {
     }
     return new Promise((resolve, reject) => {
       const run = (priority: HashPriority): Promise<void> => derive(priority).then(resolve, reject)
-      line.push({ since, guess, isFlood, run, refuse: resolve })
+      line.push({ since, guess, isFlood, payer: `passwords ${address}`, run, refuse: resolve })
       this.#lines.set(address, line)
       this.#waiting++
       this.#next()
@@ -156,7 +156,7 @@ export class PasswordQueue {
     const isStarved = (job: Job): boolean => now < this.#busyUntil || now - job.since >= starvedMs
     const mayRaise = now - this.#raisedAt >= starvedMs
     if (mayRaise && this.#start('normal', now, isStarved)) this.#raisedAt = now
-    while (!this.#debts.isInDebt(floodsPayer) && this.#start('low', now, (job) => job.isFlood));
+    while (this.#start('low', now, (job) => job.isFlood && !this.#debts.isInDebt(job.payer)));
     this.#lookAgain()
   }
 
@@ -168,20 +168,20 @@ export class PasswordQueue {
     this.#freeThreads[priority]--
     void job.run(priority).finally(() => {
       this.#freeThreads[priority]++
-      this.#ended(priority, now)
+      this.#ended(job, priority, now)
       this.#next()
     })
     return true
   }
 
-  #ended(priority: HashPriority, began: number): void {
+  #ended({ payer }: Job, priority: HashPriority, began: number): void {
     const now = this.#clock.monotonic()
     const tookMs = now - began
     this.#fastestMs = Math.min(this.#fastestMs, tookMs)
     if (priority === 'normal') return
     if (tookMs >= starvedMs) this.#busyUntil = now + busyMs
     if (tookMs <= crowdedTimes * this.#fastestMs) return
-    this.#debts.charge(floodsPayer, Math.min(tookMs, work.password))
+    this.#debts.charge(payer, Math.min(tookMs, work.password))
   }
 
   /** Time alone ends a delay, and makes a job starved or too old. */

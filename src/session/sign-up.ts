@@ -3,10 +3,13 @@ import { invitationsName } from '../chat/invitations.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Topics } from '../edge/topics.ts'
 import { work } from '../edge/work-debts.ts'
+import { limits } from '../limits.ts'
 import { AddressGate } from './address-gate.ts'
 import { policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import type { CredBody } from './schema.ts'
+import { inTime } from './session-deps.ts'
+import type { SessionDeps } from './session-deps.ts'
 import type { SessionOptions } from './session-options.ts'
 import { ownLimit } from './shared-limits.ts'
 
@@ -14,6 +17,10 @@ import { ownLimit } from './shared-limits.ts'
 export const invitationMethod = 'invite'
 /** Apps that know only e-mail addresses bring an invitation as one of this domain. */
 const invitationDomain = '@invite'
+/** Sign-ups that wait for the debts of their addresses, and those that have given up but are still in line. Above: no further one waits. */
+const maxWaiting = 512
+/** So long one waits, ms. It needs the rest of its time to make the account. */
+const maxWaitMs = limits.requestDeadlineMs / 2
 
 /** What is asked for, before anything was done for it. */
 export interface SignUpRequest {
@@ -29,6 +36,7 @@ export class SignUpPolicy {
   readonly #options: SessionOptions
   readonly #topics: Topics
   readonly #gate: AddressGate
+  #waiting = 0
 
   constructor(options: SessionOptions, topics: Topics, accounts = ownLimit) {
     this.#options = options
@@ -52,15 +60,29 @@ export class SignUpPolicy {
   }
 
   /**
-   * Resolves when the address may make one more account, and charges it for that: a new user has no debts, so the user cannot pay.
-   * Its sign-ups pay apart from its logins, so that they hold up nobody who has an account.
+   * Charges the address for one more account: a new user has no debts, so the user cannot pay. Its sign-ups pay apart from its logins,
+   * so that they hold up nobody who has an account. While they are in debt this waits, for `maxWaitMs` at most. False: it was not its turn.
    */
-  async pay({ address, isByRoot }: SignUpRequest): Promise<void> {
-    if (isByRoot) return
+  async pay(
+    { address, isByRoot }: SignUpRequest,
+    deps: Pick<SessionDeps, 'timers'>,
+  ): Promise<boolean> {
+    if (isByRoot) return true
     const { debts } = this.#topics
     const payer = `sign-ups ${address}`
-    await debts.paid(payer)
+    if (debts.isInDebt(payer)) {
+      if (this.#waiting >= maxWaiting) return false
+      this.#waiting++
+      const turn = new Promise<true>((resolve) =>
+        debts.whenPaid(payer, () => {
+          this.#waiting--
+          resolve(true)
+        }),
+      )
+      if ((await inTime(deps, maxWaitMs, turn)) === undefined) return false
+    }
     debts.charge(payer, work.signUp)
+    return true
   }
 
   /**

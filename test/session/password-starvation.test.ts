@@ -1,11 +1,12 @@
 import { expect, test, vi } from 'vitest'
-import { work } from '../../src/edge/work-debts.ts'
+import { WorkDebts } from '../../src/edge/work-debts.ts'
+import { noMetrics } from '../../src/ports.ts'
 import type * as HashThreads from '../../src/session/hash-threads.ts'
 import { calmOfAddress } from '../../src/session/password-floods.ts'
 import { PasswordQueue } from '../../src/session/password-queue.ts'
-import type { PasswordQueueDeps } from '../../src/session/password-queue.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
-import { noDebts, testCost } from './edge-fixture.ts'
+import { testCost } from './edge-fixture.ts'
+import { SetPressure } from './memory-topics.ts'
 
 /** Ends the derivations of low priority. Until then the machine is too busy for them. */
 const starved = vi.hoisted((): (() => void)[] => [])
@@ -22,10 +23,13 @@ vi.mock('../../src/session/hash-threads.ts', async (original) => ({
 }))
 
 /** `hashMs`: what a derivation takes that has a processor to itself. */
-function busyNode(debts: PasswordQueueDeps['debts'] = noDebts, hashMs = 0) {
+function busyNode(hashMs = 0) {
   starved.length = 0
   const time = new VirtualTime()
-  machine.runs = (end) => (hashMs === 0 ? end() : time.after(hashMs, end))
+  const speed = { hashMs }
+  machine.runs = (end) => (hashMs === 0 ? end() : time.after(speed.hashMs, end))
+  const pressure = new SetPressure()
+  const debts = new WorkDebts({ clock: time, timers: time, metrics: noMetrics, pressure })
   const queue = new PasswordQueue({
     cost: testCost,
     clock: time,
@@ -36,6 +40,9 @@ function busyNode(debts: PasswordQueueDeps['debts'] = noDebts, hashMs = 0) {
   const hashed: string[] = []
   return {
     queue,
+    speed,
+    pressure,
+    debts,
     hashed,
     signUp(address: string, times = 1) {
       for (let n = 0; n < times; n++)
@@ -105,35 +112,43 @@ test.for([
   },
 )
 
-test.for([
-  [50, []],
-  [150, [work.password]],
-] as const)(
-  'a derivation of a flood that takes %i ms instead of 50 is charged %j',
-  async ([ms, charged]) => {
-    const charge = vi.fn()
-    const node = busyNode({ ...noDebts, charge }, 50)
-    node.signUp('office', calmOfAddress.burst)
-    await node.pass(500)
-    node.signUp('office')
-    await node.pass(ms)
+/** Five a second for 20 s at a node that is late. Those of low priority take `lowMs`, the others 50. Returns how many were hashed. */
+async function hashedOfHundred(lowMs: number, addressOf: (n: number) => string): Promise<number> {
+  const node = busyNode(50)
+  node.pressure.all = { isLate: true, isWaitedFor: true }
+  await node.pass(1_000)
+  for (let n = 0; n < 100; n++) {
+    node.signUp(addressOf(n))
+    await node.pass(lowMs)
     for (const end of starved.splice(0)) end()
     await new Promise(setImmediate)
-    expect(node.hashed).toHaveLength(calmOfAddress.burst + 1)
-    expect(charge.mock.calls.map(([, price]) => price)).toEqual(charged)
-  },
-)
+    await node.pass(200 - lowMs)
+  }
+  return node.hashed.length
+}
 
-test('floods in debt leave their threads alone, and people still get in', async () => {
-  let isInDebt = true
-  const node = busyNode({ ...noDebts, isInDebt: () => isInDebt })
-  node.signUp('office', calmOfAddress.burst + 10)
+test('an address that floods a late node is held back where processors are scarce', async () => {
+  const hashed = await hashedOfHundred(150, () => 'flood')
+  expect(hashed).toBeGreaterThan(30)
+  expect(hashed).toBeLessThan(55)
+})
+
+test('it is not where there are processors to spare', async () => {
+  expect(await hashedOfHundred(50, () => 'flood')).toBe(100)
+})
+
+test('nor are many people who come at the same time', async () => {
+  expect(await hashedOfHundred(150, (n) => `home ${n}`)).toBe(100)
+})
+
+test('the few passwords of people are free, however long they take', async () => {
+  const node = busyNode(50)
+  const charge = vi.spyOn(node.debts, 'charge')
   node.signUp('home')
-  await node.pass(2_000)
-  expect(starved).toHaveLength(0)
-  expect(node.hashed).toContain('home')
-  expect(node.hashed).toHaveLength(1 + calmOfAddress.burst + 2)
-  isInDebt = false
   await node.pass(50)
-  expect(starved).toHaveLength(2)
+  node.speed.hashMs = 500
+  node.signUp('home')
+  await node.pass(500)
+  expect(node.hashed).toHaveLength(2)
+  expect(charge).not.toHaveBeenCalled()
 })

@@ -1,8 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { SignUpInvitations } from '../../src/admin/sign-up-invitations.ts'
+import { WorkDebts } from '../../src/edge/work-debts.ts'
+import { noMetrics } from '../../src/ports.ts'
+import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
+import { SignUpPolicy } from '../../src/session/sign-up.ts'
 import { realClock } from '../../src/node/system.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, TestClient, TestEdge } from './edge-fixture.ts'
+import { MemoryTopics, SetPressure } from './memory-topics.ts'
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -126,4 +132,30 @@ describe('one address', () => {
     expect((await client.ask(basic('ann'))).code).toBe(201)
     expect((await client.ask(basic('ben'))).code).toBe(429)
   })
+})
+
+test('sign-ups of an address in debt wait for 2 s, 512 at most, and those that have given up cost nothing', async () => {
+  const time = new VirtualTime()
+  const pressure = new SetPressure()
+  const debts = new WorkDebts({ clock: time, timers: time, metrics: noMetrics, pressure })
+  const policy = new SignUpPolicy(defaultSessionOptions, new MemoryTopics(debts))
+  const pay = (address: string): Promise<boolean> =>
+    policy.pay({ address, isAnonymous: true, isByRoot: false, credentials: [] }, { timers: time })
+  pressure.all = { isLate: true, isWaitedFor: true }
+  time.advance(1_000)
+  debts.charge('sign-ups flood', 250)
+
+  const answers: boolean[] = []
+  for (let n = 0; n < 600; n++) void pay('flood').then((isPaid) => answers.push(isPaid))
+  expect(await pay('home')).toBe(true)
+  expect(answers).toHaveLength(600 - 512)
+  time.advance(2_000)
+  await new Promise(setImmediate)
+  expect(answers).toEqual(Array.from({ length: 600 }, () => false))
+
+  time.advance(6_000)
+  debts.charge('sign-ups flood', 60)
+  const next = pay('flood')
+  time.advance(1_900)
+  expect(await next).toBe(true)
 })

@@ -115,6 +115,22 @@ test('a quiet hour does not let heavy work begin all at once, and yet it soon ha
   expect(debts.isInDebt(anna)).toBe(false)
 })
 
+test('one stall does not end the start of heavy work', () => {
+  const { time, debts, pressure } = scene()
+  const heavy = work(debts, anna, 5_000)
+  time.advance(250)
+  pressure.all = { isLate: false, isWaitedFor: true }
+  time.advance(1_400)
+  expect(heavy.pieces).toBe(5_000)
+})
+
+test('the share does not start anew while one large debt is paid', () => {
+  const { time, debts } = scene()
+  debts.charge(anna, 550)
+  time.advance(9_000) // at 50 ms a second, and not at 100
+  expect(debts.isInDebt(anna)).toBe(true)
+})
+
 test('who comes after an attack does not have to live with what the attackers had', () => {
   const { time, debts, pressure } = scene()
   const attacker = work(debts, anna, 20)

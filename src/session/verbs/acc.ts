@@ -156,12 +156,12 @@ async function create(
     isByRoot: session.level === 'root',
     credentials: body.cred ?? [],
   }
+  const until = deadlineOf(deps)
   const against = request.isByRoot
     ? await refuseRevoked(session)
     : deps.signUp.refuses(request, deps.clock.monotonic())
   if (against !== null) return against
-  await deps.signUp.pay(request)
-  const until = deadlineOf(deps)
+  if (!(await deps.signUp.pay(request, deps))) return refusal('queue-full')
   const level: AuthLevel = isBasic ? 'auth' : 'anon'
   const uid = minted(() => deps.mint.user(), deps.logger)
   if (uid === null) return refusal('no-id')
