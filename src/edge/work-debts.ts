@@ -123,7 +123,7 @@ export class WorkDebts {
     )
     this.#shareGauge = deps.metrics.gauge(
       'work_debtors_share',
-      'What the node works for these users together, as a share of one core; 4: they do not wait',
+      'What the node works for these users together, as a share of one core; 4: they do not wait. It starts at 0.1',
     )
     this.#share = new DebtorsShare(deps.clock.monotonic())
     this.#attention = new Attention(deps.timers, () => this.#look())
