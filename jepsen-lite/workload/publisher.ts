@@ -63,9 +63,7 @@ export class Publisher {
       const count = await this.#due(until)
       if (count === 0) continue
       const topic = context.load.pick(prng, topics)
-      // A producer may begin with any number, so its second message could take the place of a first one that was refused.
-      const length = retries && !this.#sent.has(topic) ? 1 : count
-      let left = Array.from({ length }, () => this.#next(topic))
+      let left = Array.from({ length: count }, () => this.#next(topic))
       // Whoever gives up on a number leaves a hole, so the last messages may be tried a little longer.
       do left = await this.#attempt(topic, left)
       while (retries && left.length > 0 && performance.now() < until.at + lastTriesMs)

@@ -84,7 +84,7 @@ export class Producers {
       return verdict.kind === 'gap' && alone === true ? next : verdict
     }
     if (this.#floors?.covers(uid, id) === true) return forgotten
-    return alone === false && n > 1 ? gap : next
+    return n > 1 && alone !== true ? gap : next
   }
 
   add(uid: UserId, id: string, n: number, seq: number, hash: number, now: number): void {

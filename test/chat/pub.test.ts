@@ -127,10 +127,10 @@ describe('idempotency keys (P3)', () => {
     expect(answer(w, publish({ n: 4 }))).toBe('out of order')
     expect(answer(w, publish({ n: 3 }))).toBe(3)
     expect(answer(w, publish({ n: 1 }), ben)).toBe(4) // another user's producer of that name
-    expect(answer(w, publish({ producer: 'p2', n: 70 }))).toBe(5) // first seen: starts there
-    expect(answer(w, publish({ producer: 'p2', n: 69 }))).toBe('key retired')
-    expect(answer(w, publish({ producer: 'p2', n: 71, hash: -1 }))).toBe(6)
-    expect(answer(w, publish({ producer: 'p2', n: 71, hash: 0xffffffff }))).toBe(6)
+    expect(answer(w, publish({ producer: 'p2', n: 2 }))).toBe('out of order')
+    expect(answer(w, publish({ producer: 'p2', n: 1 }))).toBe(5)
+    expect(answer(w, publish({ producer: 'p2', n: 2, hash: -1 }))).toBe(6)
+    expect(answer(w, publish({ producer: 'p2', n: 2, hash: 0xffffffff }))).toBe(6)
     expect(stored(w)).toBe(6)
   })
 
@@ -216,30 +216,27 @@ test('whatever is sent again, and in whatever order, is stored once', () => {
   const sends = fc.array(
     fc.record({
       producer: fc.constantFrom('a', 'b'),
-      n: fc.integer({ min: 1, max: 12 }),
+      n: fc.integer({ min: 1, max: 5 }),
       hash: fc.constantFrom(1, 1, 1, 2),
     }),
-    { maxLength: 60 },
+    { maxLength: 60, size: 'max' },
   )
   fc.assert(
     fc.property(sends, (list) => {
       const w = group()
       const twin = new Map<string, { seq: number; hash: number }>()
       const last = new Map<string, number>()
-      const first = new Map<string, number>()
       let seq = 0
       for (const one of list) {
         const { producer, n, hash } = one
         const known = twin.get(`${producer} ${n}`)
         let expected: unknown
         if (known !== undefined) expected = known.hash === hash ? known.seq : 'key reused'
-        else if (n < (first.get(producer) ?? n)) expected = 'key retired'
-        else if (n > (last.get(producer) ?? n - 1) + 1) expected = 'out of order'
+        else if (n > (last.get(producer) ?? 0) + 1) expected = 'out of order'
         else {
           expected = ++seq
           twin.set(`${producer} ${n}`, { seq, hash })
           last.set(producer, n)
-          if (!first.has(producer)) first.set(producer, n)
         }
         expect(answer(w, publish(one))).toBe(expected)
       }

@@ -72,13 +72,12 @@ describe.each([
     expect(asked).toEqual([])
   })
 
-  test('wait for an earlier number that is missing, unless the producer is new', async () => {
-    const { writer, send, results } = await scene(node)
-    expect(await results([send(2), send(4)])).toEqual([1, 409])
-    const late = send(1)
-    await results([late])
-    expect(writer.answer(late)?.text).toBe('key retired')
-    expect(await results([send(3), send(4)])).toEqual([2, 3])
+  test('wait for an earlier number that is missing, even the first', async () => {
+    const { reader, send, results } = await scene(node)
+    expect(await results([send(2), send(3)])).toEqual([409, 409])
+    expect(await results([send(1), send(3), send(4)])).toEqual([1, 409, 409])
+    expect(await results([send(2), send(3), send(4)])).toEqual([2, 3, 4])
+    expect(reader.data(group)).toEqual(inOrder)
   })
 
   test('of which some were stored before get their old numbers, or a refusal of their own', async () => {
