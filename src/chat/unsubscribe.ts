@@ -39,16 +39,17 @@ export function evaluateDelTopic(t: Turn): void {
   d.parts.push(replies.ok)
 }
 
-/** `{del sub}`: an admin removes a member from a group (protocol.md 5.4). */
+/**
+ * `{del sub}`: an admin removes a member from a group (protocol.md 5.4). Tinode refuses that for members who have blocked the
+ * group, who could then come back whenever they like. Here their block stays on record, and still stops invitations.
+ */
 export function evaluateDelSub(t: Turn, victim: Member['uid'] | undefined): void {
-  const { s, actor, d } = t
+  const { s, d } = t
   const refusal = refuseRemoval(t, victim)
   if (refusal !== null) return void d.parts.push(refusal)
   const member = victim === undefined ? undefined : s.members.subscribed(victim)
   if (member === undefined) return void d.parts.push(replies.noAction)
-  if (member.uid === s.description.owner || (member.want & J) === 0 || member.uid === actor.uid) {
-    return void d.parts.push(replies.denied)
-  }
+  if (member.uid === s.description.owner) return void d.parts.push(replies.denied)
   d.parts.push(replies.ok)
   takeOut(t, member)
   d.events.push({ kind: 'evict', uid: member.uid, unsub: true })

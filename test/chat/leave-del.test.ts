@@ -153,12 +153,12 @@ describe('removing a member', () => {
     expect(w.told.get(ben)).toContainEqual(expect.objectContaining({ what: 'gone', src: team }))
   })
 
-  test('neither the owner nor who blocked the group himself', () => {
+  test('not the owner, but whoever has blocked the group', () => {
     const w = group()
     w.run(anna, team, { kind: 'set', sub: { user: ben, mode: 'JRWPA' } })
     expect(codes(w.run(ben, team, del({ what: 'sub', user: anna })))).toEqual([403])
     w.run(carl, team, { kind: 'set', sub: { mode: 'RW' } })
-    expect(codes(w.run(anna, team, del({ what: 'sub', user: carl })))).toEqual([403])
+    expect(codes(w.run(anna, team, del({ what: 'sub', user: carl })))).toEqual([200])
   })
 })
 
