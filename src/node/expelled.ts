@@ -26,7 +26,8 @@ const says: Readonly<Record<Expulsion, (node: string) => string>> = {
 const cures: Readonly<Record<Expulsion, (node: string, data: string) => string>> = {
   removed: (_node, data) =>
     `Cure: to use this machine again, move ${data} away and join as a new member: flotilla token new, then flotilla serve --join`,
-  'wiped-disk': (node, data) => lost(node, data),
+  'wiped-disk': (node, data) =>
+    `${lost(node, data)}. But if you have founded this cluster anew on purpose, as for a restore, keep ${data}: stop the nodes of the old cluster for good, and start ${node} again`,
   'old-copy': (node, data) => lost(node, data),
 }
 

@@ -176,14 +176,19 @@ export class AcceptorHandshake {
   }
 
   receive(message: PeerMessage): HandshakeStep {
-    if (message[0] === peerKinds.refuse) {
-      const secrets = this.#context.secrets()
-      const challenge = [...(this.#challenge ?? [])]
-      return refusedBy(message, (reason) =>
-        prove(secrets, 'dialer refuses', this.#hello ?? [], [...challenge, reason]),
-      )
-    }
+    if (message[0] === peerKinds.refuse) return this.#refused(message)
     return this.#hello === null ? this.#answer(message) : this.#check(message)
+  }
+
+  #refused(message: PeerMessage): HandshakeStep {
+    const { secrets, self, members } = this.#context
+    const hello = this.#hello ?? []
+    const step = refusedBy(message, (reason) =>
+      prove(secrets(), 'dialer refuses', hello, [...(this.#challenge ?? []), reason]),
+    )
+    const isStranger =
+      step.refusal === 'wiped-disk' && isFoundedApart(self, members(), hello[4] as NodeIndex)
+    return isStranger ? { ...step, refusal: 'other-cluster' } : step
   }
 
   #answer(message: PeerMessage): HandshakeStep {
@@ -305,6 +310,17 @@ function diskFault(
   if (known !== '' && incarnation !== known) return 'wiped-disk'
   const knownBoot = member?.bootId ?? 0
   return bootId > knownBoot && previousBoot < knownBoot ? 'old-copy' : null
+}
+
+/**
+ * True if a node that does not know this disk must be of another cluster with the same id: one that was founded from the same
+ * file, as for a restore. A cluster records the disk of a member once, so here none can know another one. That proves nothing if
+ * this node is alone, or if `peer` is a founder that was never seen: then founders who lost their disks may have begun anew.
+ */
+function isFoundedApart(self: PeerSelf, members: PeerMembers, peer: NodeIndex): boolean {
+  const recorded = [...members.values()].filter(({ incarnation = '' }) => incarnation !== '')
+  const isOwnRecorded = members.get(self.index)?.incarnation === self.incarnation
+  return isOwnRecorded && recorded.length > 1 && members.get(peer)?.incarnation !== ''
 }
 
 function isStale(member: PeerAddress | undefined, bootId: BootId, newestSeen: BootId): boolean {

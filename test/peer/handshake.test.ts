@@ -183,6 +183,24 @@ describe('a refusal', () => {
     expect(acceptor).toMatchObject({ refusal: 'wiped-disk', byPeer: true, proven: true })
   })
 
+  /** Node 2 has the disk 8, and node 1 of the old cluster dials it. `disks`: what its own cluster has recorded; 0: nothing yet. */
+  test.for([
+    ['all have begun anew, as for a restore', { 1: 7, 2: 8, 3: 9 }, 'other-cluster'],
+    ['the dialer had joined the old cluster', { 2: 8, 3: 9 }, 'other-cluster'],
+    ['the dialer is a founder that was never seen', { 1: 0, 2: 8, 3: 9 }, 'wiped-disk'],
+    ['it has begun anew all alone', { 2: 8 }, 'wiped-disk'],
+    ['its disk is not recorded', { 1: 7, 2: 0, 3: 9 }, 'wiped-disk'],
+  ] as const)('of a cluster that was founded twice: %s', ([, disks, refusal]) => {
+    const own: PeerMembers = new Map(
+      Object.entries(disks).map(([index, disk]) => [
+        Number(index),
+        { ...members.get(Number(index))!, incarnation: disk === 0 ? '' : diskOf(disk) },
+      ]),
+    )
+    const { acceptor } = run(knows(2, 2), { members: own, incarnation: diskOf(8) })
+    expect(acceptor).toMatchObject({ refusal, byPeer: true, peer: null })
+  })
+
   test('reaches the node that is refused, whichever side dials', async () => {
     const told: string[] = []
     const handlers = {
