@@ -49,7 +49,7 @@ export function actAs(
 
 /** Publishes as `actAs` does. The chat of two users, and a user's own notes, begin with their first message. */
 export async function publishAs(
-  topics: Pick<Topics, 'act'>,
+  topics: Pick<Topics, 'act' | 'ask'>,
   user: ActingUser,
   id: string,
   topic: TopicName,
@@ -59,6 +59,10 @@ export async function publishAs(
     return await actAs(topics, user, id, topic, command)
   } catch (error) {
     if (!['p2p', 'slf'].includes(kindOf(topic)) || !isClosed(error)) throw error
+    // A `{sub}` would lift the sender's own block.
+    const hasBlocked = await topics.ask(topic, { kind: 'blocks', uid: user.uid })
+    if (hasBlocked === undefined) throw new Problem('no-owner')
+    if (hasBlocked === true) throw new Problem('denied', `${user.uid} has blocked this chat`)
     // The chat has not begun yet, or the sender has left it.
     await actAs(topics, user, id, topic, { kind: 'sub' })
     return actAs(topics, user, id, topic, command)

@@ -6,6 +6,7 @@ import { onlyAdmins } from '../chat/writers.ts'
 import { kindOf, parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { noUser } from './accounts.ts'
 import { actAs } from './acting.ts'
 import type { ActingUser } from './acting.ts'
 import { topicFactsOf } from './message-operations.ts'
@@ -66,7 +67,8 @@ const create = operation<CreateBody>({
     refused: {
       type: 'array',
       items: { type: 'string' },
-      description: 'members who do not let this owner add them; missing: none',
+      description:
+        'members who were not added: they do not let this owner add them, are in too many topics, or the group is full. Missing: none',
     },
   },
   mints: 'group',
@@ -77,6 +79,8 @@ const create = operation<CreateBody>({
     const user = await api.accounts.acting(app, body.owner)
     // If one is unknown, there is no group.
     const found = await Promise.all((body.members ?? []).map((who) => api.accounts.facts(who)))
+    const deleted = found.find(({ state }) => state === 'del')
+    if (deleted !== undefined) throw noUser(deleted.uid)
     const others = new Set(found.map(({ uid }) => uid).filter((uid) => uid !== user.uid))
     const topic = id as TopicName
     const { tags, public: shown } = body
@@ -103,7 +107,7 @@ const create = operation<CreateBody>({
   },
 })
 
-/** Adds a first member. Returns true if they do not want that. */
+/** Adds a first member. Returns true if that cannot be done. The group is there by now, and the caller must learn its name. */
 async function isRefusedBy(
   api: Api,
   owner: ActingUser,
@@ -114,7 +118,7 @@ async function isRefusedBy(
     await actAs(api.topics, owner, api.mint.session(), topic, { kind: 'set', sub: { user } })
     return false
   } catch (error) {
-    if (error instanceof Problem && error.status === 403) return true
+    if (error instanceof Problem && [403, 404, 422].includes(error.status)) return true
     throw error
   }
 }

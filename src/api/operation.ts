@@ -16,7 +16,7 @@ import type { ClusterSessions } from './cluster-sessions.ts'
 export interface Api {
   readonly hub: Hub
   /** Over which programs act for users. A hook may be asked about their messages. */
-  readonly topics: Pick<Topics, 'act'>
+  readonly topics: Pick<Topics, 'act' | 'ask'>
   readonly accounts: Accounts
   readonly sessions: ClusterSessions
   readonly mint: IdSource

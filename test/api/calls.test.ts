@@ -213,13 +213,14 @@ test('a group begins with its members, or not at all', async () => {
   const group = await api.get(`/v1/groups/${body.topic}`)
   const nine = await api.get('/v1/users/shop:9')
   expect(new Set(group.body.members)).toEqual(new Set([group.body.owner, nine.body.user]))
-
   const before = (await api.get('/v1/users/shop:7')).body.topics
-  const unknown = await make('shop:9', 'shop:nobody')
-  expect(unknown).toMatchObject({
+  const gone = (await api.post('/v1/users', { externalId: 'shop:deleted' })).body
+  expect(await make('shop:9', 'shop:nobody')).toMatchObject({
     status: 404,
     body: { detail: 'there is no user shop:nobody; POST /v1/users makes one' },
   })
+  await api.call('DELETE', `/v1/users/${gone.user}`)
+  expect((await make('shop:9', gone.user)).status).toBe(404)
   expect((await api.get('/v1/users/shop:7')).body.topics).toEqual(before)
 })
 
