@@ -10,6 +10,7 @@ import type { AppKey, AppKeyRequest } from './app-keys.ts'
 import type { AuditEntry } from './audit.ts'
 import type { RestoreRequest } from './bring-back.ts'
 import type { NoticeRequest, NoticeResponse } from './devices.ts'
+import type { PublishKeys } from './evaluate-pub.ts'
 import type { NewAccount } from './fact.ts'
 import type { FileRequest, FileUsage } from './file-request.ts'
 import type { IdempotencyRequest, KeyedRequest } from './idempotency-keys.ts'
@@ -118,6 +119,8 @@ export type EntityRequest =
   | { readonly kind: 'name-find' }
   /** Topic: removes rows of deleted messages, as many as one batch may. → true while some are left */
   | { readonly kind: 'sweep' }
+  /** Conversation: was this publish stored? → CtrlPart: the answer for a repetition | null (no; or an owner up to 0.3.6) */
+  | { readonly kind: 'published-before'; readonly uid: UserId; readonly keys: PublishKeys }
   /** Conversation: nothing more can come from this producer, so it is forgotten. → true */
   | { readonly kind: 'producer-end'; readonly uid: UserId; readonly producer: string }
   /** p2p: a call has rung for too long (`isLate`), or has lost one of its sessions. → true */
@@ -215,6 +218,7 @@ export const entityRequests = {
   'name-find': { of: ['name'], repeat: 'again' },
   blocks: { of: ['conversation'], repeat: 'again' },
   sweep: { of: ['conversation'], repeat: 'again' },
+  'published-before': { of: ['conversation'], repeat: 'again' },
   'producer-end': { of: ['conversation'], repeat: 'again' },
   'call-end': { of: ['conversation'], repeat: 'again' },
   'invitation-create': { of: ['invitations'], repeat: 'again', grows: true },
@@ -246,6 +250,7 @@ export const entityRequests = {
   'restore-member': { of: ['conversation'], repeat: 'again', grows: true },
   'restore-account': { of: ['user'], repeat: 'once', grows: true },
   schedule: { of: ['conversation'], repeat: 'again', grows: true },
+  'scheduled-before': { of: ['conversation'], repeat: 'again' },
   scheduled: { of: ['conversation'], repeat: 'again' },
   unschedule: { of: ['conversation'], repeat: 'again' },
   'send-scheduled': { of: ['conversation'], repeat: 'again' },

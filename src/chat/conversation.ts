@@ -15,7 +15,7 @@ import type { ChatLimits, Entity, Env, Row, EntityResult } from './entity.ts'
 import { evaluateGet } from './evaluate-get.ts'
 import { unseen } from './get-desc.ts'
 import { evaluateNote } from './evaluate-note.ts'
-import { evaluatePub } from './evaluate-pub.ts'
+import { earlierAnswer, evaluatePub } from './evaluate-pub.ts'
 import { evaluateSet, followLimit } from './evaluate-set.ts'
 import { evaluateSub } from './evaluate-sub.ts'
 import type { TopicEvent } from './event.ts'
@@ -146,12 +146,15 @@ export class Conversation implements Entity {
       case 'notice-readers':
         return respond(noticeReaders(this.#state, ask, env.now))
       case 'schedule':
+      case 'scheduled-before':
       case 'scheduled':
       case 'unschedule':
       case 'send-scheduled':
         return this.#tellingFiles(answerSchedule(this.#state, ask, env))
       case 'import-reactions':
         return importReactions(this.#state, ask, env.now)
+      case 'published-before':
+        return respond(earlierAnswer(this.#state, ask.uid, ask.keys, env.now))
       case 'producer-end':
         this.#state.producers.end(ask.uid, ask.producer)
         return respond(true)

@@ -1,4 +1,5 @@
 import { sometimes } from '../assert.ts'
+import type { UserId } from '../ids/user-id.ts'
 import { J, P, R, W } from './access-mode.ts'
 import type { Actor, PubCommand } from './command.ts'
 import { editedBy } from './edits.ts'
@@ -35,29 +36,10 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   const hash = command.hash >>> 0 // an unsigned number, as it is stored
   if (!isKey(producer, n)) return draft(malformedReply(badKey))
 
-  // A repeated publish that was stored gets the same answer, even if its sender may not write any
-  // more.
-  const { idempotencyKey } = command
-  const sent = idempotencyKey === undefined ? undefined : s.rare.sentKeys.find(idempotencyKey.key)
-  if (sent !== undefined) {
-    sometimes(true, 'chat: a call of the API came twice')
-    const isSame = sent.request === idempotencyKey?.request
-    return isSame ? accepted(sent.seq, silence, true) : draft(replies.keyOfAnother)
-  }
-  const verdict =
-    idempotencyKey === undefined ? s.producers.look(uid, producer, n, command.alone) : next
-  if (verdict.kind === 'known') {
-    sometimes(true, 'chat: a publish came twice')
-    return verdict.hash === hash ? accepted(verdict.seq, silence) : draft(replies.keyReused)
-  }
-  const { requestHash } = command
-  const first =
-    requestHash === undefined ? undefined : s.repeats.find(uid, requestHash, hash, env.now)
-  // Of a message that is gone the next owner knows nothing, so this one must not either.
-  if (first !== undefined && s.hiddenFrom('', first, first + 1).length === 0) {
-    sometimes(true, 'chat: a client without keys sent a message again')
-    return accepted(first, silence)
-  }
+  const { idempotencyKey, requestHash } = command
+  const verdict = verdictOn(s, uid, command)
+  const repeated = answerAgain(s, uid, command, verdict, env.now)
+  if (repeated !== null) return repeated
   const sender = s.members.subscribed(uid)
   const mode = (sender ?? visitorOf(s, uid, actor.level))?.mode ?? 0
   if (!system && (mode & (J | W)) !== (J | W)) return draft(replies.denied)
@@ -95,6 +77,55 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   if (sender?.isUnknown === true) events.push(introduce(s, sender, env.now))
   if (isCall) events.push(...beginCall(s, seq, actor, command, env))
   return accepted(seq, events)
+}
+
+/** What tells a publish that is sent again from a new one. */
+export type PublishKeys = Pick<
+  PubCommand,
+  'producer' | 'n' | 'alone' | 'hash' | 'requestHash' | 'idempotencyKey'
+>
+
+/** What the publish would be answered because it was stored before. Null: it was not. Changes nothing. */
+export function earlierAnswer(
+  s: TopicState,
+  uid: UserId,
+  keys: PublishKeys,
+  now: number,
+): CtrlPart | null {
+  const outcome = answerAgain(s, uid, keys, verdictOn(s, uid, keys), now)
+  return outcome === null ? null : (outcome.parts[0] as CtrlPart)
+}
+
+function verdictOn(s: TopicState, uid: UserId, keys: PublishKeys): Verdict {
+  if (keys.idempotencyKey !== undefined) return next
+  return s.producers.look(uid, keys.producer, keys.n, keys.alone)
+}
+
+/** A repeated publish that was stored gets the same answer, even if its sender may not write any more. Null: it is none. */
+function answerAgain(
+  s: TopicState,
+  uid: UserId,
+  keys: PublishKeys,
+  verdict: Verdict,
+  now: number,
+): Outcome | null {
+  const { idempotencyKey, requestHash } = keys
+  const hash = keys.hash >>> 0
+  const sent = idempotencyKey === undefined ? undefined : s.rare.sentKeys.find(idempotencyKey.key)
+  if (sent !== undefined) {
+    sometimes(true, 'chat: a call of the API came twice')
+    const isSame = sent.request === idempotencyKey?.request
+    return isSame ? accepted(sent.seq, silence, true) : draft(replies.keyOfAnother)
+  }
+  if (verdict.kind === 'known') {
+    sometimes(true, 'chat: a publish came twice')
+    return verdict.hash === hash ? accepted(verdict.seq, silence) : draft(replies.keyReused)
+  }
+  const first = requestHash === undefined ? undefined : s.repeats.find(uid, requestHash, hash, now)
+  // Of a message that is gone the next owner knows nothing, so this one must not either.
+  if (first === undefined || s.hiddenFrom('', first, first + 1).length > 0) return null
+  sometimes(true, 'chat: a client without keys sent a message again')
+  return accepted(first, silence)
 }
 
 /** Why this message is not taken, even from somebody who may write. Null: it is. */

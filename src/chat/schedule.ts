@@ -12,6 +12,7 @@ import { malformedReply, policy, replies, respond } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { maxScheduled, maxScheduledBytes, maxTopicBytes, maxWaitDays } from './scheduled.ts'
 import type { DueMessage, ScheduleRequest } from './scheduled.ts'
+import type { IdempotencyKey } from './sent-keys.ts'
 import { bringPeerBack } from './sub-p2p.ts'
 import type { TopicState } from './topic-state.ts'
 import { isClosedTo } from './writers.ts'
@@ -26,6 +27,8 @@ export function answerSchedule(s: TopicState, ask: ScheduleRequest, env: Env): E
   switch (ask.kind) {
     case 'schedule':
       return respond(schedule(s, ask, env))
+    case 'scheduled-before':
+      return respond(scheduledBefore(s, ask.idempotencyKey))
     case 'scheduled':
       return respond(s.rare.scheduled.of(ask.uid))
     case 'unschedule': {
@@ -47,14 +50,8 @@ type NewMessage = Extract<ScheduleRequest, { kind: 'schedule' }>
 
 function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   const { uid, at, head, content, files, idempotencyKey } = ask
-  const { key: id, request } = idempotencyKey
-  const known = s.rare.scheduled.requestOf(id) ?? s.rare.sentKeys.find(id)?.request
-  const accepted: CtrlPart = { kind: 'ctrl', code: 202, params: { scheduled: id } }
-  if (known !== undefined) {
-    sometimes(true, 'chat: a message was scheduled twice')
-    if (known !== request) return replies.keyOfAnother
-    return { ...accepted, params: { scheduled: id, repeated: true } }
-  }
+  const known = scheduledBefore(s, idempotencyKey)
+  if (known !== null) return known
   if (!s.live) return replies.topicNotFound
   const mode = s.members.subscribed(uid)?.mode ?? 0
   if ((mode & (J | W)) !== (J | W) || s.readOnly || isClosedTo(s, mode)) return replies.denied
@@ -75,7 +72,16 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   }
   s.rare.scheduled.add(uid, { at, head, content, files, idempotencyKey })
   s.rare.attachments.hold(files ?? [], 1)
-  return accepted
+  return { kind: 'ctrl', code: 202, params: { scheduled: idempotencyKey.key } }
+}
+
+/** The answer to a call that has scheduled its message before. Null: it has not. */
+function scheduledBefore(s: TopicState, { key, request }: IdempotencyKey): CtrlPart | null {
+  const known = s.rare.scheduled.requestOf(key) ?? s.rare.sentKeys.find(key)?.request
+  if (known === undefined) return null
+  sometimes(true, 'chat: a message was scheduled twice')
+  if (known !== request) return replies.keyOfAnother
+  return { kind: 'ctrl', code: 202, params: { scheduled: key, repeated: true } }
 }
 
 /** Sends what is due, as its authors would now. What they may not write any more is not sent. */

@@ -27,6 +27,8 @@ const overheadBytes = 300
 export type ScheduleRequest =
   /** Keeps a message until its time. → CtrlPart: the answer for its author */
   | ({ readonly kind: 'schedule'; readonly uid: UserId } & NewScheduled)
+  /** Was that done before? → CtrlPart: the answer for a repetition | null */
+  | { readonly kind: 'scheduled-before'; readonly idempotencyKey: IdempotencyKey }
   /** → ScheduledMessage[]: those of this user, the next one first */
   | { readonly kind: 'scheduled'; readonly uid: UserId }
   /** Deletes one, or all of this user. → boolean: there was one */
@@ -138,15 +140,21 @@ export class Scheduled {
     return [...authors].flatMap((from) => this.of(from).map((it) => ({ ...it, from })))
   }
 
-  /** Messages of a user for the same time are sent in the order in which they were scheduled: 1 ms apart. */
+  /** Messages of a user are sent in the order of their times; those for the same time in the order of the calls, 1 ms apart. */
   add(uid: UserId, { idempotencyKey, ...message }: NewScheduled): void {
     const { key: id, request } = idempotencyKey
     const { at } = message
-    const same = this.#all().filter(
-      ({ uid: of, due }) => of === uid && due >= at && due < at + maxScheduled,
-    )
-    const due = Math.max(at, ...same.map((it) => it.due + 1))
+    const near = this.#all()
+      .filter((it) => it.uid === uid && it.due >= at && it.due < at + 2 * maxScheduled)
+      .sort(inOrder)
+    const before = near.findLastIndex((it) => read(it).at <= at)
+    let due = (near[before]?.due ?? at - 1) + 1
     this.#write({ uid, id, due, row: jsonRow({ ...message, request }) })
+    for (const later of near.slice(before + 1)) {
+      if (later.due > due) break
+      this.#remove(later)
+      this.#write({ ...later, due: ++due })
+    }
   }
 
   /** It was not sent. Its author can see why for a while. */
@@ -196,13 +204,15 @@ export class Scheduled {
 
   #take(isWanted: (it: Waiting) => boolean, most: number): DueMessage[] {
     const taken = this.#all().filter(isWanted).sort(inOrder).slice(0, most)
-    for (const it of taken) {
-      this.#byId.delete(it.id)
-      this.#bytes -= it.row.length + overheadBytes
-      this.#note(it, null)
-    }
-    if (taken.length > 0) this.#next = null
+    for (const it of taken) this.#remove(it)
     return taken.map((it) => ({ ...read(it), uid: it.uid, id: it.id }))
+  }
+
+  #remove(it: Waiting): void {
+    this.#byId.delete(it.id)
+    this.#bytes -= it.row.length + overheadBytes
+    this.#next = null
+    this.#note(it, null)
   }
 
   #write(it: Waiting): void {

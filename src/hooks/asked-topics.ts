@@ -1,13 +1,17 @@
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
-import type { SessionId } from '../chat/command.ts'
+import type { PubCommand, SessionId } from '../chat/command.ts'
+import type { CtrlPart } from '../chat/replies.ts'
 import { addressee } from '../edge/addressee.ts'
-import { errorMessage } from '../edge/render.ts'
+import { errorMessage, replyMessage } from '../edge/render.ts'
+import type { Addressee } from '../edge/render.ts'
+import type { ServerMessage } from '../edge/server-message.ts'
 import type { Principal, Subscriber, TopicRequest, Topics, Unanswered } from '../edge/topics.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
-import type { BeforeHook } from './before-hook.ts'
+import type { BeforeHook, HookVerdict } from './before-hook.ts'
 
 /**
  * The edge, with a hook that is asked about each message before it goes to the owner of its topic. A message that waits
@@ -19,6 +23,8 @@ export class AskedTopics implements Topics {
   readonly #clock: Clock
   /** The last request that waits, by session and topic. Those behind it keep their order. */
   readonly #waiting = new Map<string, Promise<void>>()
+  /** The API sends the first message of a chat twice, as the same object: before the chat has begun, and then again. */
+  readonly #accepted = new WeakMap<PubCommand, HookVerdict>()
 
   constructor(topics: Topics, hook: Pick<BeforeHook, 'ask'>, clock: Clock) {
     this.#topics = topics
@@ -69,16 +75,32 @@ export class AskedTopics implements Topics {
   async #ask(from: Subscriber, request: TopicRequest): Promise<TopicRequest | null> {
     const { command, topic } = request
     if (command.kind !== 'pub') return request
-    const verdict = await this.#hook.ask(topic, from.uid, command)
-    if (verdict.kind === 'accept') return { ...request, command: verdict.command }
+    const verdict = this.#accepted.get(command) ?? (await this.#hook.ask(topic, from.uid, command))
+    if (verdict.kind === 'accept') {
+      if (from.isProgram === true) this.#accepted.set(command, verdict)
+      return { ...request, command: verdict.command }
+    }
     const to = addressee(from, request)
-    const now = this.#clock.now()
     from.deliver(
       verdict.kind === 'refuse'
-        ? errorMessage(to, 'policy', now, { what: 'hook', reason: verdict.reason })
-        : errorMessage(to, 'hook-failed', now),
+        ? await this.#refusal(to, topic, wasSent(from.uid, command), verdict.reason)
+        : errorMessage(to, 'hook-failed', this.#clock.now()),
     )
     return null
+  }
+
+  /** A hook may refuse the repetition of a message that it has accepted, as filters for spam do. Its sender must hear that it is stored. */
+  async #refusal(
+    to: Addressee,
+    topic: TopicName,
+    question: EntityRequest,
+    reason: string,
+  ): Promise<ServerMessage> {
+    const earlier = await this.#topics.ask(topic, question)
+    const now = this.#clock.now()
+    if (earlier === undefined) return errorMessage(to, 'no-owner', now)
+    if (earlier === null) return errorMessage(to, 'policy', now, { what: 'hook', reason })
+    return replyMessage(to, earlier as CtrlPart, now)
   }
 
   eased(sid: SessionId): void {
@@ -108,4 +130,13 @@ export class AskedTopics implements Topics {
   order(entity: string, ask: EntityRequest): Promise<EntityResponse | Unanswered> {
     return this.#topics.order(entity, ask)
   }
+}
+
+/** Asks a topic whether it has taken the message before. */
+function wasSent(uid: UserId, command: PubCommand): EntityRequest {
+  const { producer, n, hash, requestHash, idempotencyKey, sendAt } = command
+  if (sendAt !== undefined && idempotencyKey !== undefined)
+    return { kind: 'scheduled-before', idempotencyKey }
+  const keys = { producer, n, hash, requestHash, idempotencyKey }
+  return { kind: 'published-before', uid, keys }
 }

@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { maxSentAtOnce } from '../../src/chat/schedule.ts'
 import {
@@ -75,6 +76,22 @@ test('messages for the same time are sent in the order in which they were writte
   w.told.clear()
   due(w)
   expect(texts(w)).toEqual(['"b"', '"c"', '"d"'])
+})
+
+test('messages are sent in the order of their times, however close those are', () => {
+  fc.assert(
+    fc.property(fc.array(fc.oneof(fc.nat(3), fc.nat(300)), { maxLength: 12 }), (delays) => {
+      const w = group()
+      const start = w.now + minute
+      delays.forEach((ms, i) => later(w, ben, String(i), 0, { at: start + ms }))
+      const expected = [...delays.keys()].sort((a, b) => delays[a]! - delays[b]!)
+      w.now += 2 * minute
+      w.told.clear()
+      due(w)
+      expect(texts(w)).toEqual(expected.map((i) => `"${i}"`))
+    }),
+    { numRuns: 30, examples: [[[90, 40, 0]], [[1, 0, 0, 2, 0]]] },
+  )
 })
 
 test('the same call again finds the first: while it waits, when it was sent, and when it was deleted', () => {
