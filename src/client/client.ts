@@ -181,7 +181,7 @@ export class FlotillaClient {
       ...(head === undefined ? {} : { head }),
       content,
     }
-    const extra = key === undefined ? {} : { extra: key }
+    const extra = key === undefined ? {} : { extra: { ...others.extra, ...key } }
     return (await this.request('pub', body, { ...others, ...extra })).outcome
   }
 
@@ -318,8 +318,13 @@ export class FlotillaClient {
     return await this.request('set', { topic, ...parts }, { answers: Object.keys(parts).length })
   }
 
+  /** The server tells only other sessions of deleted messages. Subscriptions of this client get them as `meta`. */
   async del(topic: string, what: string, more: object = {}): Promise<CallOutcome> {
-    return (await this.request('del', { topic, what, ...more })).outcome
+    const { outcome } = await this.request('del', { topic, what, ...more })
+    const since = outcome.kind === 'ok' ? outcome.params['del'] : undefined
+    if (since !== undefined && !this.#isLoose(topic))
+      await this.request('get', { topic, what: 'del', del: { since } })
+    return outcome
   }
 
   /**

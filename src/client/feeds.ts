@@ -89,12 +89,15 @@ export class Feeds {
    * answers without `params.seq`; its description tells the seq, a moment later.
    */
   #attach(subscription: Subscription, done: (outcome: CallOutcome) => void): void {
-    const { topic, handlers, place } = subscription
-    // Sent again, `set` would undo what the user has changed since.
-    const body = { topic, set: subscription.wasAttached ? undefined : handlers.set }
-    const options = { extra: { cursor: place ?? beyondAll } }
+    const { topic, handlers, place, wasAttached } = subscription
+    // Only the first time is the user's doing. A later one must not undo a block, a removal or another change since.
+    const body = {
+      topic: subscription.visited ?? topic,
+      set: wasAttached ? undefined : handlers.set,
+    }
+    const extra = { cursor: place ?? beyondAll, ...(wasAttached && { attachOnly: true }) }
     subscription.isAttaching = true
-    this.#session.request('sub', body, options, ({ outcome }) => {
+    this.#session.request('sub', body, { extra }, ({ outcome }) => {
       subscription.isAttaching = false
       if (outcome.kind !== 'ok' || !this.#isOpen(subscription)) {
         done(outcome)

@@ -12,8 +12,8 @@ export interface TopicHandlers {
   /** Attached, for the first time or again. */
   attached?(outcome: CallOutcome): void
   /**
-   * The subscription is over and will not come back: the user left or was evicted, the topic was
-   * deleted, or the server refused.
+   * The subscription is over and will not come back: the user left, blocked the topic or was
+   * removed, the topic was deleted, or the server refused.
    */
   ended?(why: CallOutcome): void
 }
@@ -32,6 +32,8 @@ export interface SubscribeOptions extends TopicHandlers {
 export class Subscription {
   /** The server's name for the topic. A new group has it after the first attach. */
   topic: string
+  /** The name of an open group, such as `live://1000`. Whoever attaches by `topic` instead becomes a member. */
+  readonly visited: string | null
   isAttached = false
   /** A request to attach is under way. */
   isAttaching = false
@@ -44,6 +46,7 @@ export class Subscription {
 
   constructor(topic: string, options: SubscribeOptions) {
     this.topic = topic
+    this.visited = topic.includes('://') ? topic : null
     this.handlers = options
     this.#cursor = new Cursor<Data>(options.since ?? null, (data) => options.data?.(data))
   }

@@ -1,0 +1,119 @@
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
+import { FlotillaClient, MessageList, Publisher } from '../../src/client/client.ts'
+import type { CallOutcome } from '../../src/client/client.ts'
+import { freePorts } from '../../src/node/free-ports.ts'
+import { startNode } from '../../src/node/start-node.ts'
+import type { EmbeddedNode } from '../../src/node/start-node.ts'
+import { ApiClient } from '../e2e/api-client.ts'
+
+/** What depends on the rules of a real node, which fake-server.ts does not have. */
+let node: EmbeddedNode
+let api: ApiClient
+const clients: FlotillaClient[] = []
+let users = 0
+
+beforeAll(async () => {
+  const [port] = await freePorts(1, '127.0.0.1')
+  node = await startNode({ options: { 'goim-listen': [`tcp://127.0.0.1:${port}`] } }) // for open groups
+  api = new ApiClient(node.api, await node.newAppKey())
+})
+afterEach(() => clients.splice(0).forEach((client) => client.close()))
+afterAll(() => node?.close())
+
+async function person(): Promise<{ client: FlotillaClient; user: string }> {
+  const { user } = (await api.post('/v1/users', { externalId: `shop:${++users}` })).body
+  const { token } = (await api.post(`/v1/users/${user}/tokens`)).body
+  const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
+  clients.push(client)
+  await client.connect()
+  await client.loginToken(token)
+  return { client, user }
+}
+
+/** `next`: says whether the subscription was attached again, or has ended. */
+async function read(client: FlotillaClient, topic: string) {
+  let decided: ((how: CallOutcome | 'attached') => void) | undefined
+  const { subscription } = await client.subscribe(topic, {
+    attached: () => decided?.('attached'),
+    ended: (why) => decided?.(why),
+  })
+  return { topic: subscription!.topic, next: new Promise((resolve) => (decided = resolve)) }
+}
+
+const membersOf = async (topic: string) => (await api.get(`/v1/groups/${topic}`)).body.members
+
+describe('a subscription that attaches again', () => {
+  test('does not lift the block of its user, and neither does a message of the API', async () => {
+    const [ann, bob] = [await person(), await person()]
+    const { next } = await read(ann.client, bob.user)
+    await ann.client.set(bob.user, { sub: { mode: 'N' } })
+    expect(await next).toMatchObject({ kind: 'fail', code: 403 })
+    const sent = await api.post(`/v1/topics/${bob.user}/messages`, { from: ann.user, content: 'x' })
+    expect([sent.status, sent.body.detail]).toEqual([403, `${ann.user} has blocked this chat`])
+    const { metas } = await ann.client.get(bob.user, { what: 'desc' })
+    expect(metas[0]?.desc).toMatchObject({ acs: { want: expect.not.stringContaining('J') } })
+  })
+
+  test('does not join a group from which its user was removed meanwhile', async () => {
+    const [ann, bob] = [await person(), await person()]
+    const { topic } = (await api.post('/v1/groups', { owner: ann.user })).body
+    const { next } = await read(bob.client, topic)
+    // So the news of the removal does not reach the subscription.
+    await bob.client.request('leave', { topic })
+    await api.call('DELETE', `/v1/groups/${topic}/members/${bob.user}`)
+    bob.client.reconnect()
+    expect(await next).toMatchObject({ kind: 'fail', code: 403 })
+    expect(await membersOf(topic)).toEqual([ann.user])
+  })
+
+  test('goes on in a channel, on `me`, and as a visitor of an open group', async () => {
+    const [ann, bob] = [await person(), await person()]
+    const { topic } = (await api.post('/v1/groups', { owner: ann.user, channel: true })).body
+    const open = await read(bob.client, 'live://1000')
+    const others = [topic.replace('grp', 'chn'), 'me', 'fnd', 'slf', ann.user]
+    const all = [open, ...(await Promise.all(others.map((it) => read(bob.client, it))))]
+    bob.client.reconnect()
+    expect(await Promise.all(all.map(({ next }) => next))).toEqual(all.map(() => 'attached'))
+    expect((await api.get(`/v1/users/${bob.user}`)).body.topics).not.toContain(open.topic)
+  })
+})
+
+test('a member who has blocked a group can be removed, and is not invited again', async () => {
+  const [ann, bob] = [await person(), await person()]
+  const group = { owner: ann.user, byInvitation: true, members: [bob.user] }
+  const { topic } = (await api.post('/v1/groups', group)).body
+  await bob.client.subscribe(topic)
+  await bob.client.set(topic, { sub: { mode: 'N' } })
+  const member = `/v1/groups/${topic}/members/${bob.user}`
+  expect((await api.call('DELETE', member)).body).toEqual({ removed: true })
+  expect((await bob.client.subscribe(topic)).outcome.code).toBe(403)
+  expect((await api.call('PUT', member)).status).toBe(403)
+})
+
+test('a message under a key keeps its other extras, such as the files that it lists', async () => {
+  const { client } = await person()
+  await client.subscribe('slf')
+  const attachments = Array.from(
+    { length: 200 },
+    (_, i) => `/v0/file/s/${`${i}A`.padStart(22, 'A')}`,
+  )
+  const options = { extra: { attachments } }
+  const plain = await client.publish('slf', 'too many files', options)
+  expect(plain.kind).toBe('fail')
+  expect(await new Publisher(client).publish('slf', 'too many files', options)).toEqual(plain)
+})
+
+test('a list leaves out what its own client has deleted', async () => {
+  const { client } = await person()
+  await client.subscribe('slf')
+  for (const text of ['a', 'b', 'c']) await client.publish('slf', text)
+  const list = new MessageList(client, 'slf')
+  const shown = () => list.current().messages.map(({ content }) => content)
+  const stop = list.subscribe(() => {})
+  await vi.waitFor(() => expect(shown()).toEqual(['a', 'b', 'c']), 10_000)
+  await client.del('slf', 'msg', { delseq: [{ low: 1 }] })
+  expect(shown()).toEqual(['b', 'c'])
+  await client.del('slf', 'msg', { delseq: [{ low: 3 }], hard: true })
+  expect(shown()).toEqual(['b'])
+  stop()
+})
