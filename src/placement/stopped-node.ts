@@ -1,4 +1,5 @@
 import { finishInstalls } from '../group/staging.ts'
+import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
 import { noMetrics } from '../ports.ts'
 import { logFolder, storeFolder } from '../store/folders.ts'
@@ -13,8 +14,8 @@ export interface StoppedNode {
   readonly data: string
   readonly log: Log
   readonly store: Store
-  /** How many the cluster has. Null: the store does not know the cluster. */
-  readonly partitions: number | null
+  /** Null: the store does not know the cluster. */
+  readonly state: MetaState | null
   readonly close: () => Promise<void>
 }
 
@@ -32,7 +33,7 @@ export async function openStoppedNode(data: string): Promise<StoppedNode> {
     try {
       await finishInstalls(log, store)
       const { state } = await readSaved(store)
-      return { data, log, store, partitions: state?.partitions ?? null, close }
+      return { data, log, store, state, close }
     } catch (error) {
       await store.close()
       throw error

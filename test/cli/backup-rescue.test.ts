@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -10,7 +10,10 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { program } from '../../src/cli/program.ts'
+import { storedIdentity, storeIdentity } from '../../src/config/identity.ts'
+import type { MetaState } from '../../src/meta/meta-state.ts'
 import { startNode } from '../../src/node/start-node.ts'
+import { whyNotOneCluster } from '../../src/placement/one-cluster.ts'
 import { RawClient } from '../e2e/raw-client.ts'
 
 /** A stopped node whose files are in a bucket. */
@@ -101,6 +104,46 @@ test('without the bucket it goes on only if told to, and says what is missing', 
   const { exit, err } = await rescue('--incomplete')
   expect(exit).toBe('ok')
   expect(err).toMatch(/4 files had no whole copy.*--file-s3/)
+})
+
+test('a folder of a cluster that was founded again is refused, and a copy is not', async () => {
+  const copy = join(dir, 'copy')
+  cpSync(data, copy, { recursive: true })
+  expect((await rescue(copy, '--incomplete')).exit).toBe('ok')
+  storeIdentity(copy, { ...storedIdentity(copy)!, incarnation: 'f'.repeat(32) })
+  const { exit, err } = await rescue(copy, '--incomplete')
+  expect(exit).toBe('refused')
+  expect(err).toContain(`${data} and ${copy} are not of one cluster`)
+  expect(err).toContain('Name only the folders of one cluster')
+})
+
+/** Each is compared with node 1 of cluster c, which knows the disks a, b and c. `disks`: null without a meta state. */
+test.for([
+  ['a node that lags', 'c', 2, 'b', ['', 'b'], null],
+  ['a node that joined later', 'c', 4, 'd', ['a', 'b', 'c', 'd'], null],
+  ['a node that heals', 'c', 2, 'b', null, null],
+  ['a folder of an older version', 'c', 2, undefined, ['', '', ''], null],
+  ['a damaged identity', 'c', null, 'b', ['a', 'b'], null],
+  ['another cluster', 'd', 4, 'd', [], 'have the ids'],
+  ['another cluster without its store', 'd', 4, 'd', null, 'have the ids'],
+  ['a founder after a restore', 'c', 2, 'y', null, 'node 2'],
+  ['a node that joined after a restore', 'c', 4, 'd', ['', '', 'z', 'd'], 'node 3'],
+] as const)('what shows another cluster: %s', ([, clusterId, index, incarnation, disks, shows]) => {
+  const stateOf = (clusterId: string, disks: readonly string[]) => {
+    const members = disks.map((incarnation, at) => ({ index: at + 1, name: 'n', incarnation }))
+    return { clusterId, members } as unknown as MetaState
+  }
+  const first = { data: mkdtempSync(join(dir, 'first-')), state: stateOf('c', ['a', 'b', 'c']) }
+  const other = {
+    data: mkdtempSync(join(dir, 'other-')),
+    state: disks && stateOf(clusterId, disks),
+  }
+  const identity =
+    index === null ? '{' : JSON.stringify({ clusterId, name: 'n', index, incarnation })
+  writeFileSync(join(other.data, 'identity.json'), identity)
+  const expected = shows === null ? null : expect.stringContaining(shows)
+  expect(whyNotOneCluster([first, other])).toEqual(expected)
+  expect(whyNotOneCluster([other, first])).toEqual(expected)
 })
 
 test('a bucket that cannot be read ends the rescue', async () => {

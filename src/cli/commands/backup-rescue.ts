@@ -5,6 +5,7 @@ import { createBackup } from '../../backup/create.ts'
 import { bucketOfFiles, keptFilesInBucket, Rescue } from '../../backup/rescue.ts'
 import { realClock } from '../../node/system.ts'
 import { packageVersion } from '../../node/version.ts'
+import { whyNotOneCluster } from '../../placement/one-cluster.ts'
 import type { StoppedNode } from '../../placement/stopped-node.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
@@ -52,10 +53,7 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
     const bucket = fileS3 === undefined ? null : bucketIn(fileS3)
     try {
       for (const folder of data) nodes.push(await opened(folder))
-      const partitions = nodes.find((node) => node.partitions !== null)?.partitions
-      if (partitions === undefined || partitions === null) {
-        throw new CommandFailed('refused', 'none of these nodes has ever been in a cluster')
-      }
+      const partitions = partitionsOf(nodes)
       const rescue = await Rescue.open(nodes, partitions, realClock.now(), bucket)
       const lost = `${rescue.missing.length} of ${partitions} partitions`
       const lacks: string[] = []
@@ -94,6 +92,19 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
       for (const node of nodes) await node.close()
     }
   },
+}
+
+/** Throws CommandFailed unless the nodes are of one cluster: the logs of two cannot be compared. */
+function partitionsOf(nodes: readonly StoppedNode[]): number {
+  const why = whyNotOneCluster(nodes)
+  if (why !== null) {
+    const cure =
+      'Name only the folders of one cluster with --data, and rescue the others into another place'
+    throw new CommandFailed('refused', `${why}. ${cure}`)
+  }
+  const partitions = nodes.find(({ state }) => state !== null)?.state?.partitions
+  if (partitions !== undefined) return partitions
+  throw new CommandFailed('refused', 'none of these nodes has ever been in a cluster')
 }
 
 function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {
