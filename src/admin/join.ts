@@ -68,9 +68,12 @@ const tokenSpreadsMs = 3_000
 
 /** Holds what a join asks for, so that it asks for the same after a crash. */
 const attemptFile = 'joining.json'
+/** Holds the lock of a command that has chosen the data folder itself. */
+export const takenFolder = 'taken'
 /** What the folder may hold after a join that did not finish. */
 const ownFiles = new Set([
   attemptFile,
+  takenFolder,
   secretFile,
   secretsFile,
   'identity.json',

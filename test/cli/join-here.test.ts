@@ -1,9 +1,10 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { leaveFolder, machineName } from '../../src/cli/cluster/chosen-folder.ts'
 import { joinHere } from '../../src/cli/cluster/join-here.ts'
 import type { JoinHere } from '../../src/cli/cluster/join-here.ts'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
@@ -13,6 +14,10 @@ import type { Options } from '../../src/config/options.ts'
 import { freePorts } from '../../src/node/free-ports.ts'
 import { readMembership } from '../../src/config/membership.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
+import type { NodeFacts } from '../../src/admin/facts.ts'
+import { noMetrics } from '../../src/ports.ts'
+import { logFolder } from '../../src/store/folders.ts'
+import { NodeDisk } from '../../src/store/node-disk.ts'
 import { administrationOf, FakeMeta, foundedBy } from '../admin/fake-meta.ts'
 
 const secret = new Uint8Array(32).fill(5)
@@ -20,12 +25,14 @@ let dir: string
 let meta: FakeMeta
 let admin: AdminHttp
 let administration: ReturnType<typeof administrationOf>
+let facts: NodeFacts | undefined
 let token: string
 let said: string
 
 beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), 'flotilla-here-'))
   meta = new FakeMeta(foundedBy(1))
+  facts = undefined
   said = ''
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((said += String(text)), true))
   administration = administrationOf(meta, secret)
@@ -33,7 +40,7 @@ beforeEach(async () => {
     listen: '127.0.0.1:0',
     token: () => 'x',
     clusterName: 'c',
-    facts: () => undefined,
+    facts: () => facts,
     administration: () => administration,
     people: () => undefined,
     backups: () => undefined,
@@ -163,6 +170,68 @@ test('a name or a port that was chosen here and is taken is chosen anew', async 
   expect(b.name).not.toBe(a.name)
   expect(b.name.startsWith(a.name)).toBe(true)
   expect(b.peer).not.toBe(a.peer) // nobody listens there yet, but the cluster knows that it is taken
+})
+
+/** The command without --name and --data, given in `dir`. */
+async function plainJoin(more: Partial<JoinHere> = {}): Promise<string> {
+  vi.spyOn(process, 'cwd').mockReturnValue(dir)
+  const data = await joinHere(wish({ name: undefined, data: undefined, ...more }))
+  onTestFinished(() => leaveFolder(data))
+  return data
+}
+
+/** The same, by a process that has ended. */
+async function endedJoin(more: Partial<JoinHere> = {}): Promise<string> {
+  const data = await plainJoin(more)
+  await leaveFolder(data)
+  return data
+}
+
+test('commands without name and folder get a node each, and after a stop the same nodes', async () => {
+  const first = await Promise.all([plainJoin(), plainJoin()])
+  const all = [...first, await plainJoin()]
+  expect(new Set(all).size).toBe(3)
+  for (const data of all) await leaveFolder(data)
+  const again = await Promise.all(all.map(() => plainJoin({ token: undefined })))
+  expect(again.toSorted()).toEqual(all.toSorted())
+  expect(meta.state().members).toHaveLength(4)
+})
+
+test('of its earlier folders a command takes the one with its address, role and zone', async () => {
+  const wishes: Partial<JoinHere>[] = [
+    { addresses: { peer: '127.0.0.1:7444' } },
+    { addresses: { peer: '127.0.0.1:7445' } },
+  ]
+  const folders = await Promise.all(wishes.map(plainJoin))
+  for (const data of folders) await leaveFolder(data)
+  for (const [at, more] of wishes.entries()) expect(await endedJoin(more)).toBe(folders[at])
+  expect(folders).not.toContain(await endedJoin({ role: 'edge' }))
+  expect(folders).not.toContain(await endedJoin({ zone: 'east' }))
+})
+
+test('an earlier folder is passed over while its node runs, or if it is of another cluster', async () => {
+  const data = await endedJoin()
+  const log = new NodeDisk(logFolder(data), noMetrics)
+  await log.lock()
+  expect(await plainJoin()).not.toBe(data)
+  await log.close()
+  const tells = (id: string) => ({ status: () => ({ cluster: { id } }) }) as NodeFacts
+  facts = tells('another')
+  expect(await plainJoin()).not.toBe(data)
+  facts = tells(readMembership(data)!.clusterId)
+  expect(await plainJoin()).toBe(data)
+})
+
+test('without name and folder, a refused join leaves nothing, and an interrupted one goes on', async () => {
+  await expect(plainJoin({ token: 'join-half' })).rejects.toThrow('copied whole')
+  expect(readdirSync(dir)).toEqual([])
+  const name = `${machineName(false)}-0a1b`
+  const addresses = { peer: '127.0.0.1:7777', client: '127.0.0.1:6777', admin: '127.0.0.1:5777' }
+  const before = { name, ...addresses, zone: '', bootId: 5, incarnation: 'e'.repeat(32) }
+  mkdirSync(join(dir, name))
+  writeFileSync(join(dir, name, 'joining.json'), JSON.stringify(before))
+  expect(await plainJoin()).toBe(join(dir, name))
+  expect(meta.state().members[1]).toMatchObject({ name, bootId: 5 })
 })
 
 test('an interrupted join goes on with what it had asked for', async () => {

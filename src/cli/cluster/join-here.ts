@@ -1,7 +1,5 @@
-import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs'
+import { existsSync, readdirSync, rmdirSync } from 'node:fs'
 import { connect } from 'node:net'
-import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isAddress, splitAddress } from '../../config/address.ts'
 import { adminCall } from '../../admin/admin-call.ts'
@@ -15,6 +13,7 @@ import { realClock } from '../../node/system.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { say } from '../output.ts'
+import { claimedName, earlierName, leaveFolder, machineName } from './chosen-folder.ts'
 import { freeBlock } from './cluster-folder.ts'
 import { inheritedOptions } from './inherited-options.ts'
 
@@ -46,10 +45,10 @@ export async function joinHere(options: JoinHere): Promise<string> {
   checkForm(options)
   const isChosen = options.name === undefined && options.data === undefined
   let isNameTaken = false
-  let name = options.name ?? nameOf(options.data)
+  let name = isChosen ? await earlierName(options) : (options.name ?? nameOf(options.data))
   for (let turn = 1; ; turn++) {
-    if (isChosen) tokenOf(options)
-    name ??= isChosen ? claimedName(isNameTaken) : machineName(isNameTaken)
+    if (isChosen && name === undefined) tokenOf(options)
+    name ??= isChosen ? await claimedName(isNameTaken) : machineName(isNameTaken)
     const data = resolve(options.data ?? name)
     if (existsSync(join(data, membershipFile))) {
       const known = readMembership(data) as Membership
@@ -74,6 +73,7 @@ export async function joinHere(options: JoinHere): Promise<string> {
       const mayStay = mayChoose && turn < maxChoices
       isNameTaken = error instanceof JoinRefused && error.code === 'name-taken'
       const isLeft = isNew && !(mayStay && !isNameTaken)
+      if (isLeft) await leaveFolder(data)
       if (isLeft && existsSync(data) && readdirSync(data).length === 0) rmdirSync(data)
       if (mayStay) {
         if (isNameTaken) name = undefined
@@ -157,34 +157,6 @@ function addressTowards(member: string): Promise<string | undefined> {
 function nameOf(data: string | undefined): string | undefined {
   if (data === undefined) return undefined
   return attemptedSelf(resolve(data))?.name
-}
-
-/** The name of the machine. If the cluster has that name already, something random is added. */
-function machineName(isTaken: boolean): string {
-  const plain = hostname()
-    .split('.')[0]!
-    .toLowerCase()
-    .replaceAll(/[^a-z0-9-]+/g, '-')
-    .replace(/^-+/, '')
-    .slice(0, 24)
-  const first = plain === '' ? 'node' : plain
-  return isTaken ? `${first}-${randomBytes(2).toString('hex')}` : first
-}
-
-/**
- * Chooses a name for which this machine has no folder, and makes the folder. If two do this at
- * once, only one gets the name.
- */
-function claimedName(isTaken: boolean): string {
-  for (let mustDiffer = isTaken; ; mustDiffer = true) {
-    const name = machineName(mustDiffer)
-    try {
-      mkdirSync(name, { mode: 0o700 })
-      return name
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-    }
-  }
 }
 
 function tell({ index, cluster, self }: Membership, data: string): void {
