@@ -4,14 +4,15 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
-import type { NodeFacts } from '../../src/admin/facts.ts'
+import type { Administration } from '../../src/admin/administration.ts'
+import type { NodeFacts, NodesReport, NodeStatus } from '../../src/admin/facts.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { MemberVitals, Vitals } from '../../src/admin/vitals.ts'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { joinCommand } from '../../src/cli/commands/token.ts'
 import { program } from '../../src/cli/program.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
-import { fakeFacts } from '../admin/fake-facts.ts'
+import { fakeFacts, idleAdministration } from '../admin/fake-facts.ts'
 
 /** The cluster file names n1 alone. n2 joined later and says where it is; n3 has a version that does not say it. */
 const names = ['n1', 'n2', 'n3'] as const
@@ -23,6 +24,10 @@ let out: string
 const down = new Set<string>()
 /** How often nodes were asked for the members. */
 let asked = 0
+/** Whether n1 was removed, and whether it has ended. */
+let fate: 'member' | 'removed' | 'ended' = 'member'
+/** What differs if another node than n2 has its address on this machine. */
+let stranger: { node?: Partial<NodeStatus['node']>; cluster?: NodeStatus['cluster'] } = {}
 
 const vitalsOf = (i: number): Vitals | null => {
   if (down.has(names[i]!)) return null
@@ -40,7 +45,7 @@ const vitalsOf = (i: number): Vitals | null => {
 const members = (): MemberVitals[] =>
   names.map((name, i) => ({ index: (i + 1) as NodeIndex, name, vitals: vitalsOf(i) }))
 
-async function open(name: string, i: number): Promise<AdminHttp> {
+async function open(name: string, i: number, listen = '127.0.0.1:0'): Promise<AdminHttp> {
   const usual = fakeFacts({ readiness: { ready: true, reasons: [] }, drains: 0 })
   const status = usual.status()
   const facts: NodeFacts = {
@@ -54,19 +59,39 @@ async function open(name: string, i: number): Promise<AdminHttp> {
         client: nodes[at]!.address,
         state: 'voter',
         up: true,
-        bootId: null,
+        bootId: status.node.bootId,
         rttMs: 1,
       }))
-      return { ...status, members, node: { ...status.node, name, index: (i + 1) as NodeIndex } }
+      const other = name === 'n2' ? stranger : {}
+      const node = { ...status.node, name, index: i + 1, ...other.node }
+      return { ...status, ...other, members, node }
+    },
+    nodes: async () => {
+      const empty = {
+        state: 'draining',
+        up: true,
+        actual: { replicas: 0 },
+        preferred: { replicas: 0 },
+      }
+      const left = members().filter((it) => it.name !== 'n1' || fate === 'member')
+      return { moving: 0, nodes: left.map((it) => ({ ...it, ...empty })) } as unknown as NodesReport
     },
     vitals: async () => ({ nodes: members() }),
   }
+  const administration: Administration = {
+    ...idleAdministration,
+    remove: async () => {
+      fate = name === 'n1' ? 'ended' : 'removed'
+      if (fate === 'ended') await nodes[0]!.close() // before it has answered
+      return { ok: true, value: null }
+    },
+  }
   return openAdminHttp({
-    listen: '127.0.0.1:0',
+    listen,
     token: () => 't',
     clusterName: 'c',
     facts: () => facts,
-    administration: () => undefined,
+    administration: () => administration,
     people: () => undefined,
     backups: () => undefined,
     metrics: new MetricRegistry({}),
@@ -75,7 +100,7 @@ async function open(name: string, i: number): Promise<AdminHttp> {
 
 beforeAll(async () => {
   dir = mkdtempSync(join(tmpdir(), 'flotilla-members-'))
-  nodes = await Promise.all(names.map(open))
+  nodes = await Promise.all(names.map((name, i) => open(name, i)))
   const [first] = nodes
   const n1 = { name: 'n1', client: '127.0.0.1:1', peer: '127.0.0.1:2', admin: first!.address }
   writeFileSync(
@@ -92,7 +117,10 @@ beforeEach(() => {
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => ((out += String(text)), true))
   vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
 })
-afterEach(() => {
+afterEach(async () => {
+  if (fate === 'ended') nodes[0] = await open('n1', 0, nodes[0]!.address)
+  fate = 'member'
+  stranger = {}
   vi.restoreAllMocks()
   down.clear()
 })
@@ -173,4 +201,27 @@ test('a new node is sent to members of now, and not to the one that it replaces'
   const [first, second] = nodes.map(({ address }) => address)
   expect(await joins()).toBe(`flotilla serve --join ${first} --join ${second} --token join-x`)
   expect(await joins('n1')).toBe(`flotilla serve --join ${second} --token join-x`)
+})
+
+const removal = ['nodes', 'remove', 'n1', '--admin-token', 't']
+
+test('a node is removed through another one, though only its own address is known', async () => {
+  for (const door of doors()) {
+    fate = 'member'
+    const { done } = await json(...removal, ...door)
+    expect([done, fate]).toEqual([expect.stringContaining('n1 is removed'), 'removed'])
+  }
+})
+
+test.for([
+  { node: { name: 'n3' } },
+  { node: { bootId: 'of a cluster that was founded again' } },
+  { cluster: { id: 'other', name: 'c' } },
+])('a removal that nobody confirms says so, and does not ask %j for n2', async (other) => {
+  stranger = other
+  await expect(json(...removal, ...doors()[1]!)).rejects.toMatchObject({
+    exit: 'unreachable',
+    message: expect.stringMatching(/^n1 may be removed.*flotilla nodes --admin/s),
+  })
+  expect(JSON.parse(out)).toEqual({ node: 'n1', done: null })
 })

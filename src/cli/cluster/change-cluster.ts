@@ -5,8 +5,9 @@ import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { AdminRefused } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
-import { askAny, reasonOf } from './find-cluster.ts'
+import { askAll, askAny, reasonOf } from './find-cluster.ts'
 import type { KnownNode } from './find-cluster.ts'
+import { stayingFirst } from './members.ts'
 
 /** Shows people how a wait goes on. */
 export interface ProgressListener {
@@ -28,10 +29,23 @@ const silenceMs = 30_000
 const spreadsMs = 5_000
 /** If a node says that it holds nothing, wait this long for the rest of the cluster, ms. */
 const settleMs = 10_000
+/** The reason of each node follows. */
+const nobody = 'nobody could do it:\n'
+
+/** The cluster was asked to remove a node, and nobody has said whether it did. */
+export class RemovalUnconfirmed extends CommandFailed {
+  constructor(name: string, why: string) {
+    super(
+      'unreachable',
+      `${name} may be removed: that was asked for, and no node has confirmed it. A node that is removed may end before it answers.\n${why}\n` +
+        `To check, on the machine of another node: flotilla nodes --admin HOST:PORT. If that still lists ${name}, repeat the removal there`,
+    )
+  }
+}
 
 /** Changes a cluster, through whichever node can answer, and waits until the changes are done. */
 export class ClusterChange {
-  readonly #nodes: readonly KnownNode[]
+  #nodes: readonly KnownNode[]
   readonly #listener: ProgressListener
   readonly #patienceMs: number
 
@@ -44,6 +58,16 @@ export class ClusterChange {
     this.#nodes = nodes
     this.#listener = listener
     this.#patienceMs = patienceMs
+  }
+
+  /** Those that it asks, in their order. */
+  get nodes(): readonly KnownNode[] {
+    return this.#nodes
+  }
+
+  /** Call it before `name` is removed: perhaps only that node was known. */
+  async findOthersThan(name: string): Promise<void> {
+    this.#nodes = await stayingFirst(this.#nodes, name)
   }
 
   /** What any node says about all of them. Throws CommandFailed. */
@@ -84,7 +108,7 @@ export class ClusterChange {
       }
       if (performance.now() > end || refusal === undefined) {
         const exit = refusal === undefined ? 'unreachable' : 'refused'
-        throw new CommandFailed(exit, `nobody could do it:\n${reasons.join('\n')}`)
+        throw new CommandFailed(exit, `${nobody}${reasons.join('\n')}`)
       }
       this.#listener.progress(`waiting: ${refusal.message}`)
       await pause(lookEveryMs)
@@ -131,21 +155,20 @@ export class ClusterChange {
     })
   }
 
-  /** Removes a node for ever. Returns true if somebody else has done it already. */
+  /** Removes a node for ever. Returns true if somebody else has done it already. Throws RemovalUnconfirmed if nobody tells. */
   async remove(name: string, force: boolean): Promise<boolean> {
     const { index } = await this.member(name)
-    let asked = 0
     try {
-      await this.ask(async (admin) => {
-        asked++
-        await admin.remove(name, force)
-      })
+      await this.ask((admin) => admin.remove(name, force))
       return false
     } catch (error) {
+      if (!(error instanceof CommandFailed)) throw error
       // The answer may have been lost, so look at the state.
-      const { nodes } = await this.report()
-      if (asked > 0 && !nodes.some((node) => node.index === index)) return true
-      throw error
+      const isUnanswered = error.exit === 'unreachable'
+      const reports = await askAll(this.#nodes, (admin) => admin.nodes())
+      const report = reports.find((it) => 'value' in it)?.value
+      if (report?.nodes.every((node) => node.index !== index)) return !isUnanswered
+      throw isUnanswered ? new RemovalUnconfirmed(name, error.message.replace(nobody, '')) : error
     }
   }
 

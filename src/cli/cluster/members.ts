@@ -1,8 +1,9 @@
 import type { MemberReport } from '../../admin/facts.ts'
 import type { Vitals } from '../../admin/vitals.ts'
+import { isEdgeNameOf } from '../../node/edge-name.ts'
 import type { AdminClient } from './admin-client.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { askAny, reasonOf } from './find-cluster.ts'
+import { askAll, askAny, reasonOf } from './find-cluster.ts'
 import type { KnownNode, NodeAnswer } from './find-cluster.ts'
 
 /** A member of the cluster as it is now. */
@@ -52,6 +53,37 @@ export async function allMembers(known: readonly KnownNode[]): Promise<KnownMemb
       return { name, vitals, admins, report: reportOf(name) }
     },
   )
+}
+
+/**
+ * Whom to ask while `leaving` is removed. If the node that answers ends with it, the members that this machine reaches come
+ * first. Throws CommandFailed `unreachable` if no node answers.
+ */
+export async function stayingFirst(
+  known: readonly KnownNode[],
+  leaving: string,
+): Promise<readonly KnownNode[]> {
+  const ends = (name: string): boolean => name === leaving || isEdgeNameOf(leaving, name)
+  const { node, cluster, members } = await askAny(known, (admin) => admin.status())
+  if (!ends(node.name)) return known
+  const { nodes } = await askAny(known, (admin) => admin.vitals())
+  const said = nodes.flatMap(({ name, vitals }) =>
+    ends(name) || vitals?.admin === undefined
+      ? []
+      : [{ name, admin: known[0]!.admin.at(vitals.admin) }],
+  )
+  // An address may be 127.0.0.1 of another machine. Here another node may have it, even one with the same name and cluster id.
+  const answers = await askAll(said, async (admin) => {
+    const there = await admin.status()
+    const isMember = members.some(
+      ({ name, bootId }) => name === there.node.name && bootId === there.node.bootId,
+    )
+    return isMember && there.cluster.id === cluster.id ? there.node.name : null
+  })
+  const reached = said.filter(
+    ({ name }, at) => 'value' in answers[at]! && answers[at].value === name,
+  )
+  return [...reached, ...known]
 }
 
 /** Asks each of {@link allMembers}, wherever it answers. */

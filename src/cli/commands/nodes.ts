@@ -1,6 +1,6 @@
 import type { CommandModule } from 'yargs'
 import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
-import { ClusterChange, memberPatienceMs } from '../cluster/change-cluster.ts'
+import { ClusterChange, memberPatienceMs, RemovalUnconfirmed } from '../cluster/change-cluster.ts'
 import { fewCopies, moreNodes } from '../cluster/diagnosis.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
 import { askAll, askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -153,14 +153,19 @@ async function changing(
     ...found.filter(({ name }) => name !== argv.name),
     ...found.filter(({ name }) => name === argv.name),
   ]
+  const change = new ClusterChange(nodes, line, memberPatienceMs)
   try {
-    const done = await run(new ClusterChange(nodes, line, memberPatienceMs), line, nodes)
+    const done = await run(change, line, nodes)
     // Perhaps others have removed further nodes meanwhile.
-    const rings = await askAll(nodes, (admin) => admin.ring())
+    const rings = await askAll(change.nodes, (admin) => admin.ring())
     const [few = ''] = rings.flatMap((it) => ('value' in it ? [fewCopies(it.value)] : []))
     if (few !== '') say(`${few}; ${moreNodes}`)
     if (argv.json) printJson({ node: argv.name, done })
     else say(done)
+  } catch (error) {
+    // An empty stdout would say that nothing was done.
+    if (argv.json && error instanceof RemovalUnconfirmed) printJson({ node: argv.name, done: null })
+    throw error
   } finally {
     line.end()
   }
@@ -179,6 +184,7 @@ async function removed(
       `${name} is not dead: the others are linked to it. Leave --dead out, or stop it first`,
     )
   }
+  await change.findOthersThan(name)
   if (!isDead && member.role !== 'edge') {
     if (!member.up) {
       say(`${name} does not answer; if it will not come back, --dead removes it at once`)
