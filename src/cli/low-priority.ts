@@ -7,5 +7,12 @@ import { constants, setPriority } from 'node:os'
  */
 export function takeLowPriority(): void {
   const threads = process.platform === 'linux' ? readdirSync('/proc/self/task').map(Number) : [0]
-  for (const thread of threads) setPriority(thread, constants.priority.PRIORITY_LOW)
+  for (const thread of threads) {
+    try {
+      setPriority(thread, constants.priority.PRIORITY_LOW)
+    } catch (error) {
+      const hasEnded = (error as { info?: { code?: string } }).info?.code === 'ESRCH'
+      if (!hasEnded) throw error
+    }
+  }
 }

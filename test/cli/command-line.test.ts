@@ -111,11 +111,14 @@ test('ring says why another node leads than the preferred one', () => {
   expect(remark(null, 'n2')).toBe('no owner known')
 })
 
-test('whoever takes low priority takes it for the threads that compress, too', async () => {
+test('whoever takes low priority takes it for the threads that compress, too, though one ends', async () => {
   const code = `
     const { getPriority } = require('node:os')
     const { readFile, readdirSync } = require('node:fs')
     readFile(process.execPath, async () => { // now there are threads for files
+      const ended = String(2 ** 22 + 1) // Linux gives no thread this number
+      require('node:fs').readdirSync = (path) => [ended, ...readdirSync(path)]
+      require('node:module').syncBuiltinESMExports()
       const { takeLowPriority } = await import(process.argv[1])
       takeLowPriority()
       const threads = readdirSync('/proc/self/task').map(Number)
