@@ -60,7 +60,7 @@ function give(
   env: Env,
 ): EntityResult {
   const member = s.kind === 'grp' ? s.members.subscribed(to) : undefined
-  const isFit = member !== undefined && !member.reader && !member.banned
+  const isFit = member !== undefined && !member.reader && (member.mode & J) !== 0
   if (!isFit || s.description.suspended.includes(to)) return respond('no-member')
   if (s.description.owner === to) return respond(false)
   const d = draft()

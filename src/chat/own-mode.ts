@@ -40,9 +40,12 @@ export function changeOwnMode(
 
 function decide(t: Turn, member: Member, asked: AccessMode | undefined): Change | null {
   const { s, actor, env } = t
-  if (member.banned) return null
   const { given } = member
   const keep = { want: member.want, given, takesOver: false }
+  if (member.banned) {
+    // They can still block. Otherwise whoever harasses them would lift the ban only for each message.
+    return asked !== undefined && (asked & J) === 0 ? { ...keep, want: member.want & ~J } : null
+  }
   if (asked === undefined) {
     if ((member.want & J) !== 0) return keep
     const { defaults, channel } = s.description

@@ -21,6 +21,7 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
   const rights = actor.asChan ? readerRights(t, asked) : newcomerRights(t, asked)
   if (rights === null) {
     sometimes(s.members.get(actor.uid)?.banned === true, 'chat: a ban outlived a leave')
+    if (((asked ?? J) & J) !== 0) liftBlock(t)
     return replies.denied
   }
   const { members } = s
@@ -40,6 +41,14 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
   listed(t, member)
   if ((member.want & J) === 0) t.d.events.push({ kind: 'evict', uid: member.uid, unsub: false })
   return member
+}
+
+/** Whoever asks to join blocks the group no longer, even if they are refused. Otherwise nobody could ever invite them to a closed one. */
+function liftBlock({ s, actor }: Turn): void {
+  const former = s.members.get(actor.uid)
+  if (former === undefined || (former.want & J) !== 0) return
+  former.want |= J
+  s.members.touch(former)
 }
 
 /**

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import { J } from '../../src/chat/access-mode.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { anna, ben, carl, codes, people, pub, team } from './world.ts'
+import { anna, ben, carl, chat, codes, people, pub, team } from './world.ts'
 
 const give = (user: UserId, mode: string) => ({ kind: 'set', sub: { user, mode } }) as const
 const [join, leave] = [{ kind: 'sub' }, { kind: 'leave', unsub: true }] as const
@@ -17,6 +19,22 @@ test('who blocks a group and leaves can be banned all the same, and be let in ag
   expect(codes(w.run(ben, team, join))).toEqual([403])
   expect(codes(w.run(anna, team, give(ben, 'JRWP')))).toEqual([200])
   expect(codes(w.run(ben, team, join))).toEqual([200])
+})
+
+test.for([
+  ['group', team, { kind: 'sub', create: 'grp' }],
+  ['chat', chat, join],
+] as const)('who is banned from a %s can block it, and gets nothing else', ([, topic, begin]) => {
+  const w = people()
+  w.run(anna, topic, begin)
+  w.run(ben, topic, join)
+  w.run(anna, topic, give(ben, 'N'))
+  expect(codes(w.run(ben, topic, { kind: 'set', sub: { mode: 'JRWP' } }))).toEqual([403])
+  expect(codes(w.run(ben, topic, { kind: 'set', sub: { mode: 'N' } }))).toEqual([200])
+  expect(codes(w.run(ben, topic, join))).toEqual([403])
+  w.run(anna, topic, give(ben, 'JRWP'))
+  const { acs } = w.ask(topic, { kind: 'row', uid: ben }) as MeRow
+  expect([acs.want & J, acs.given & J]).toEqual([0, J])
 })
 
 test.each(['reads', 'has left'])('a reader of a channel who %s can be banned', (state) => {
