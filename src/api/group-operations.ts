@@ -140,7 +140,7 @@ const read = operation({
     members: { type: 'array', items: { type: 'string' } },
   },
   async run(api, call) {
-    const { topic } = await ownGroup(api, call)
+    const topic = await managedGroup(api, call)
     const {
       owner,
       created,
@@ -172,7 +172,7 @@ const remove = operation({
   answer: { deleted: { type: 'boolean', description: 'false: it was gone already' } },
   ifGone: { deleted: false },
   async run(api, call) {
-    const { topic } = await ownGroup(api, call)
+    const topic = await managedGroup(api, call)
     const order = { kind: 'close-topic', admin: call.by } as const
     return { deleted: (await api.accounts.order(topic, order)) === true }
   },
@@ -220,15 +220,15 @@ const give = operation({
   says: 'Makes a member the owner of a group, whoever owns it now.',
   params: member,
   answer: { changed: { type: 'boolean', description: 'false: it was theirs already' } },
-  async run(api, { app, params, by }) {
-    const { topic, owner } = await groupOf(api, params)
-    if (app.as !== undefined && app.as !== owner) {
-      throw new Problem('denied', `this key acts as ${app.as} only, who does not own the group`)
-    }
-    const to = await api.accounts.find(params['user'] ?? '')
-    const changed = await api.accounts.order(topic, { kind: 'give-topic', to, admin: by })
+  async run(api, call) {
+    const topic = await managedGroup(api, call)
+    const to = await api.accounts.find(call.params['user'] ?? '')
+    const changed = await api.accounts.order(topic, { kind: 'give-topic', to, admin: call.by })
     if (typeof changed === 'boolean') return { changed }
-    throw new Problem('policy', 'they are no full member of this group, or suspended')
+    throw new Problem(
+      'policy',
+      'they are no full member of this group, have blocked it, or are suspended',
+    )
   },
 })
 
@@ -288,8 +288,20 @@ export async function ownGroup(
   { app, by, params }: ApiCall<unknown>,
 ): Promise<{ topic: TopicName; user: ActingUser }> {
   const { topic, owner } = await groupOf(api, params)
-  const user = await api.accounts.acting(app, owner)
-  return { topic, user: app.as === undefined ? { ...user, admin: by } : user }
+  if (app.as !== undefined) return { topic, user: await api.accounts.acting(app, owner) }
+  const user = await api.accounts.acting(app, owner).catch((error: unknown) => {
+    if (!(error instanceof Problem) || error.error !== 'denied') throw error
+    const cure = `PUT /v1/groups/${topic}/owner/{user} gives it to another member`
+    throw new Problem('denied', `the owner of the group, ${owner}, is suspended: ${cure}`)
+  })
+  return { topic, user: { ...user, admin: by } }
+}
+
+/** The same for calls that do nothing in the owner's name, and so work while the owner is suspended. */
+async function managedGroup(api: Api, { app, params }: ApiCall<unknown>): Promise<TopicName> {
+  const { topic, owner } = await groupOf(api, params)
+  if (app.as !== undefined) await api.accounts.acting(app, owner)
+  return topic
 }
 
 async function groupOf(

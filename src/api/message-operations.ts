@@ -194,11 +194,18 @@ const list = operation({
     const view = { user, id, topic, last }
     const after = time === undefined ? Number(query['after']) : await cursorAt(api, view, time, 0)
     const next = Math.min(after + Number(query['limit']), last)
-    if (next <= after) return { messages: [], next: after, last }
-    const data = { since: after + 1, before: next + 1, limit: limits.maxHistoryPage }
+    const nothingNew = { messages: [], next: after, last }
+    // A bot asks all the same: `last` is only for those who may read.
+    if (next <= after && app.as === undefined) return nothingNew
+    const data = {
+      since: Math.min(after, last) + 1,
+      before: next + 1,
+      limit: limits.maxHistoryPage,
+    }
     const asked = { what: ['data'], data, withReactions: true } as const
     const command = { kind: 'get', query: asked } as const
     const { messages } = await actAs(api.topics, user, id, topic, command)
+    if (next <= after) return nothingNew
     // Millions may be gone in a row: by retention, or by the leap of a restore.
     if (messages.length === 0)
       return { messages: [], next: await cursorAt(api, view, 0, next), last }

@@ -78,18 +78,6 @@ describe('a subscription that attaches again', () => {
   })
 })
 
-test('a member who has blocked a group can be removed, and is not invited again', async () => {
-  const [ann, bob] = [await person(), await person()]
-  const group = { owner: ann.user, byInvitation: true, members: [bob.user] }
-  const { topic } = (await api.post('/v1/groups', group)).body
-  await bob.client.subscribe(topic)
-  await bob.client.set(topic, { sub: { mode: 'N' } })
-  const member = `/v1/groups/${topic}/members/${bob.user}`
-  expect((await api.call('DELETE', member)).body).toEqual({ removed: true })
-  expect((await bob.client.subscribe(topic)).outcome.code).toBe(403)
-  expect((await api.call('PUT', member)).status).toBe(403)
-})
-
 test('a message under a key keeps its other extras, such as the files that it lists', async () => {
   const { client } = await person()
   await client.subscribe('slf')

@@ -1,0 +1,68 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { startNode } from '../../src/node/start-node.ts'
+import type { EmbeddedNode } from '../../src/node/start-node.ts'
+import { ApiClient } from '../e2e/api-client.ts'
+import { RawClient } from '../e2e/raw-client.ts'
+
+let node: EmbeddedNode
+let api: ApiClient
+let users = 0
+
+beforeAll(async () => {
+  node = await startNode()
+  api = new ApiClient(node.api, await node.newAppKey())
+})
+afterAll(() => node?.close())
+
+async function newUser(): Promise<string> {
+  return (await api.post('/v1/users', { externalId: `shop:${++users}` })).body.user
+}
+
+async function closedGroup() {
+  const [owner, member] = [await newUser(), await newUser()]
+  const made = await api.post('/v1/groups', { owner, byInvitation: true, members: [member] })
+  return { owner, member, topic: made.body.topic as string, path: `/v1/groups/${made.body.topic}` }
+}
+
+test('a member who has blocked a group is not given it, can be removed, and returns only of their own will', async () => {
+  const { member, topic, path } = await closedGroup()
+  const { token } = (await api.post(`/v1/users/${member}/tokens`)).body
+  const client = await RawClient.logIn(node.client, token)
+  await client.must({ set: { topic, sub: { mode: 'N' } } })
+  expect((await api.call('PUT', `${path}/owner/${member}`)).status).toBe(422)
+  expect((await api.call('DELETE', `${path}/members/${member}`)).body).toEqual({ removed: true })
+  expect((await api.call('PUT', `${path}/members/${member}`)).status).toBe(403)
+  expect((await client.ask({ sub: { topic } })).code).toBe(403)
+  expect((await api.call('PUT', `${path}/members/${member}`)).status).toBe(200)
+  expect((await client.ask({ sub: { topic } })).code).toBe(200)
+  client.close()
+})
+
+test('a group whose owner is suspended is read and deleted; for the rest it needs another owner', async () => {
+  const { owner, member, path } = await closedGroup()
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: owner }))
+  await api.post(`/v1/users/${owner}/suspend`)
+  expect((await bot.call('DELETE', path)).status).toBe(403)
+  expect((await bot.call('PUT', `${path}/owner/${member}`)).status).toBe(403)
+  expect((await api.get(path)).body).toMatchObject({ owner })
+  expect(await api.call('DELETE', `${path}/members/${member}`)).toMatchObject({
+    status: 403,
+    body: { detail: expect.stringContaining(`PUT ${path}/owner/`) },
+  })
+  expect((await api.call('DELETE', path)).body).toEqual({ deleted: true })
+})
+
+test('only a bot that may read a group learns how many messages it has', async () => {
+  const { owner, member, topic } = await closedGroup()
+  const path = `/v1/topics/${topic}/messages`
+  await api.post(path, { from: owner, content: 'secret' })
+  const [inside, outside] = [
+    new ApiClient(node.api, await node.newAppKey({ as: member })),
+    new ApiClient(node.api, await node.newAppKey({ as: await newUser() })),
+  ]
+  for (const after of [1, 999]) {
+    const nothing = { messages: [], next: after, last: 1 }
+    expect((await inside.get(`${path}?after=${after}`)).body).toEqual(nothing)
+    expect((await outside.get(`${path}?after=${after}`)).status).toBe(403)
+  }
+})
