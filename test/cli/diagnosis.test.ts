@@ -24,6 +24,7 @@ function node(
     clock: { source: 'machine', aheadMs: 3 },
     ring: { partitions: [{ actual: name }] },
     vitals: { syncs: { bounds: [0.001, 0.025], counts: [2_000, 0, 0] }, diskFreeBytes: 2 ** 36 },
+    secretVersion: 2,
     ...changes,
   } as unknown as Said
   return {
@@ -53,6 +54,12 @@ const vitals = (more: object): Said['vitals'] =>
 
 test.each<[string, 'bad' | 'care', string, Examined]>([
   ['nodes', 'bad', 'n2: does not answer', { ...node('n2'), said: null }],
+  [
+    'secret',
+    'bad',
+    'n2: it does not take the admin token that others take',
+    { ...node('n2'), said: null, refusesToken: true },
+  ],
   [
     'uploads',
     'bad',
@@ -184,5 +191,21 @@ test('what a node passes on from elsewhere has no control characters', () => {
   const stalled = [{ receiver: 'push', waiting: 1, since: now, why: 'one\ttwo\nthree' }]
   expect(worse(diagnose([node('n2', { status: status({ stalled }) })], now))).toMatchObject([
     { says: expect.stringContaining('one·two·three') },
+  ])
+})
+
+const unlinked = [{ name: 'n2', state: 'voter', up: false, rttMs: null }]
+
+test('for a node that was shut out, neither the network nor the partitions are blamed', () => {
+  const out = node('n1', {
+    secretVersion: 1,
+    readiness: { ready: false, reasons: ['a minority'] },
+    status: status({ members: unlinked }),
+    ring: { partitions: [{ actual: null }] } as unknown as Said['ring'],
+  })
+  expect(diagnose([out, node('n2')], now).filter(({ grade }) => grade !== 'good')).toMatchObject([
+    { what: 'readiness' },
+    { says: 'n1: it has secret 1, and 2 counts', cure: expect.stringContaining('secrets.json') },
+    { what: 'links', cure: expect.stringContaining('"secret"') },
   ])
 })

@@ -39,6 +39,14 @@ export class AdminRefused extends Error {
   }
 }
 
+/**
+ * The node has done nothing, and another may take the same token: one that has missed a change of the secret knows only
+ * the old one.
+ */
+export function refusesToken(error: unknown): boolean {
+  return error instanceof AdminRefused && error.code === 'not-allowed'
+}
+
 /** A node gave an answer that is of no use. */
 export class AdminUnclear extends Error {
   override readonly name = 'AdminUnclear'
@@ -54,7 +62,7 @@ export class AdminUnclear extends Error {
   }
 }
 
-const otherToken =
+export const otherToken =
   'this cluster does not take the admin token that was sent. Was its secret changed, or is it another cluster? `secrets.json` in the data folder of a node has the secret that counts: say --secret-file'
 
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */

@@ -3,11 +3,11 @@ import { adminRefusals } from '../../admin/admin-refusals.ts'
 import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { AdminRefused } from './admin-client.ts'
+import { AdminRefused, refusesToken } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
-import { askAll, askAny, reasonOf } from './find-cluster.ts'
+import { askAll, reasonOf } from './find-cluster.ts'
 import type { KnownNode } from './find-cluster.ts'
-import { stayingFirst } from './members.ts'
+import { askForNodes, stayingFirst } from './members.ts'
 
 /** Shows people how a wait goes on. */
 export interface ProgressListener {
@@ -72,7 +72,7 @@ export class ClusterChange {
 
   /** What any node says about all of them. Throws CommandFailed. */
   report(): Promise<NodesReport> {
-    return askAny(this.#nodes, (admin) => admin.nodes())
+    return askForNodes(this.#nodes)
   }
 
   /** Throws CommandFailed `refused` if there is no such member. */
@@ -93,18 +93,23 @@ export class ClusterChange {
     for (;;) {
       const reasons: string[] = []
       let refusal: AdminRefused | undefined
+      let unaccepted: string | undefined
       for (const { admin } of this.#nodes) {
         try {
           return await request(admin)
         } catch (error) {
           if (error instanceof ConfigRefused) throw error // about a file here, not about the node
-          const isRefused = error instanceof AdminRefused
+          if (refusesToken(error)) unaccepted ??= reasonOf(error)
+          const isRefused = error instanceof AdminRefused && !refusesToken(error)
           if (isRefused && !adminRefusals[error.code].passing) {
             throw new CommandFailed('refused', error.message)
           }
           if (isRefused) refusal ??= error
           reasons.push(`  ${admin.address}: ${reasonOf(error)}`)
         }
+      }
+      if (refusal === undefined && unaccepted !== undefined) {
+        throw new CommandFailed('refused', unaccepted)
       }
       if (performance.now() > end || refusal === undefined) {
         const exit = refusal === undefined ? 'unreachable' : 'refused'

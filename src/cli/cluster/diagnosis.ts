@@ -21,7 +21,11 @@ export interface Examined {
     readonly clock: ClockFacts
     readonly ring: RingReport
     readonly vitals: Vitals | null
+    /** Of the newest secret that it has. */
+    readonly secretVersion: number
   } | null
+  /** True: it has said nothing, because it does not take the admin token that others take. */
+  readonly refusesToken?: boolean
   /** What it tells the other nodes. It counts if it cannot be asked from here. Missing: nothing. */
   readonly heard?: Vitals
   readonly clientPort: ClientPort
@@ -60,8 +64,13 @@ const certificateDays = 14
 export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
   const found = nodes.flatMap(answerOf)
   const heard = nodes.flatMap(factsOf)
+  // A node that is cut off knows of no leaders, so one that is ready tells about the partitions.
+  const witness = [...found.filter(({ readiness }) => readiness.ready), ...found].slice(0, 1)
+  const secret = oldSecrets(nodes)
+  const isSilent = (node: Examined): boolean =>
+    factsOf(node).length === 0 && node.refusesToken !== true
   return [
-    finding('nodes', 'bad', nodes, (node) => factsOf(node).length === 0 && 'does not answer', {
+    finding('nodes', 'bad', nodes, (node) => isSilent(node) && 'does not answer', {
       good: `all ${nodes.length} answer${edgesAmong(nodes)}`,
       cure: 'start them, or look at the network; if one will not come back: flotilla nodes remove NAME --dead',
     }),
@@ -77,18 +86,31 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
       good: 'those that must be the same on every node are',
       cure: 'give all nodes the same cluster file and environment, and restart those that differ one by one',
     }),
+    secret,
     finding('links', 'bad', found, ({ status }) => brokenLinks(status), {
       good: `a message takes ${slowestLink(found)} ms at most between any two nodes and back`,
-      cure: 'let every node reach the peer address of every other',
+      cure: linkCure([secret]),
     }),
-    finding('partitions', 'bad', found.slice(0, 1), ({ ring }) => leaderless(ring), {
+    finding('partitions', 'bad', witness, ({ ring }) => leaderless(ring), {
       good: 'every partition has a leader',
       cure: 'bring back a majority of the nodes that hold them: flotilla ring',
     }),
-    finding('copies', 'care', found.slice(0, 1), ({ ring }) => fewCopies(ring), {
+    finding('copies', 'care', witness, ({ ring }) => fewCopies(ring), {
       good: 'every partition has as many replicas as it should',
       cure: moreNodes,
     }),
+    ...upkeep(found, heard, now),
+    ...clientPorts(nodes, now),
+  ]
+}
+
+/** What nodes need of their machines, and of the services around them. */
+function upkeep(
+  found: readonly (Said & { readonly name: string })[],
+  heard: readonly Facts[],
+  now: number,
+): Finding[] {
+  return [
     finding('clocks', 'care', heard, wrongClock, {
       good: 'they agree',
       cure: 'set the clocks by NTP: docs/operating/wrong-clock.md',
@@ -117,8 +139,30 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
       good: `each node has room for ${Math.min(...found.map(({ status }) => status.shares.connections))} clients or more`,
       cure: 'raise the limit of open files (ulimit -n, LimitNOFILE) to 65,536',
     }),
-    ...clientPorts(nodes, now),
   ]
+}
+
+export const copySecrets =
+  'stop it, copy secrets.json from the data folder of another node into its own, and start it: docs/operating/changing-the-secret.md'
+
+function oldSecrets(nodes: readonly Examined[]): Finding {
+  const newest = Math.max(...nodes.map(({ said }) => said?.secretVersion ?? 0))
+  const old = ({ said, refusesToken }: Examined): string | false =>
+    said === null
+      ? refusesToken === true && 'it does not take the admin token that others take'
+      : said.secretVersion < newest && `it has secret ${said.secretVersion}, and ${newest} counts`
+  return finding('secret', 'bad', nodes, old, {
+    good: 'the nodes have the same',
+    cure: `a new secret spreads within seconds. If the node stays without it, ${copySecrets}`,
+  })
+}
+
+/** `causes`: findings that keep nodes from linking if they are bad, however good the network is. */
+function linkCure(causes: readonly Finding[]): string {
+  const cause = causes.find(({ grade }) => grade === 'bad')
+  return cause === undefined
+    ? 'let every node reach the peer address of every other'
+    : `nodes refuse each other: first do what "${cause.what}" says`
 }
 
 /** What clients meet at the addresses of the nodes. */

@@ -9,7 +9,7 @@ import { withCure } from '../../config/machine-cure.ts'
 import { newestSecret } from '../../config/secret-versions.ts'
 import { accessKeys, readSecret } from '../../config/secrets.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { AdminClient, AdminRefused, AdminUnclear } from './admin-client.ts'
+import { AdminClient, AdminRefused, AdminUnclear, refusesToken } from './admin-client.ts'
 import type { Credentials } from './admin-client.ts'
 import { joinedNodes } from './joined-nodes.ts'
 
@@ -149,8 +149,8 @@ function credentialsOf(
 }
 
 /**
- * Returns the first answer that a node gives. Throws CommandFailed `unreachable` with the reason of
- * each node.
+ * Returns the first answer that a node gives. Throws CommandFailed `refused` if a node refuses the request, or all that
+ * answer refuse the token; `unreachable` with the reason of each node.
  */
 export async function askAny<T>(
   nodes: readonly KnownNode[],
@@ -158,18 +158,21 @@ export async function askAny<T>(
 ): Promise<T> {
   const reasons: string[] = []
   let isStopped = true
+  let unaccepted: string | undefined
   for (const { admin } of nodes) {
     try {
       return await ask(admin)
     } catch (error) {
       if (error instanceof ConfigRefused) throw error // about a file here, not about the node
-      if (error instanceof AdminRefused) throw new CommandFailed('refused', error.message)
+      if (refusesToken(error)) unaccepted ??= reasonOf(error)
+      else if (error instanceof AdminRefused) throw new CommandFailed('refused', error.message)
       if (error instanceof AdminUnclear && error.isFinal)
         throw new CommandFailed('refused', error.reason)
       reasons.push(`  ${admin.address}: ${reasonOf(error)}`)
       isStopped &&= (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
     }
   }
+  if (unaccepted !== undefined) throw new CommandFailed('refused', unaccepted)
   if (isStopped) reasons.push('Start the cluster with: flotilla up; or a node with: flotilla serve')
   throw new CommandFailed('unreachable', `no node answered:\n${reasons.join('\n')}`)
 }

@@ -1,4 +1,4 @@
-import type { MemberReport } from '../../admin/facts.ts'
+import type { MemberReport, NodesReport } from '../../admin/facts.ts'
 import type { Vitals } from '../../admin/vitals.ts'
 import { isEdgeNameOf } from '../../node/edge-name.ts'
 import type { AdminClient } from './admin-client.ts'
@@ -28,8 +28,16 @@ export interface MemberAnswer<T> extends KnownMember {
  */
 export async function allMembers(known: readonly KnownNode[]): Promise<KnownMember[]> {
   const [{ members }, { nodes }] = await Promise.all([
-    askAny(known, (admin) => admin.status()),
-    askAny(known, (admin) => admin.vitals()),
+    askLinked(
+      known,
+      (admin) => admin.status(),
+      (it) => it.members.filter(({ state }) => state !== 'gone').map(({ up }) => up),
+    ),
+    askLinked(
+      known,
+      (admin) => admin.vitals(),
+      (it) => it.nodes.map(({ vitals }) => vitals !== null),
+    ),
   ])
   const named = await Promise.all(
     known.map(async ({ name, admin }) => ({
@@ -84,6 +92,33 @@ export async function stayingFirst(
     ({ name }, at) => 'value' in answers[at]! && answers[at].value === name,
   )
   return [...reached, ...known]
+}
+
+/** What a node with links says about all of them. Throws CommandFailed. */
+export function askForNodes(known: readonly KnownNode[]): Promise<NodesReport> {
+  return askLinked(
+    known,
+    (admin) => admin.nodes(),
+    ({ nodes }) => nodes.map(({ up }) => up),
+  )
+}
+
+/**
+ * As `askAny`. But a node that is cut off or shut out knows nothing new: if the first reaches no majority, the answer with
+ * the most links counts. `links`: for each member, whether the node that answers reaches it.
+ */
+async function askLinked<T>(
+  known: readonly KnownNode[],
+  ask: (admin: AdminClient) => Promise<T>,
+  links: (answer: T) => readonly boolean[],
+): Promise<T> {
+  const count = (answer: T): number => links(answer).filter(Boolean).length
+  const first = await askAny(known, ask)
+  if (known.length === 1 || count(first) * 2 > links(first).length) return first
+  const all = (await askAll(known, ask)).flatMap((answer) =>
+    'value' in answer ? [answer.value] : [],
+  )
+  return all.reduce((best, answer) => (count(answer) > count(best) ? answer : best), first)
 }
 
 /** Asks each of {@link allMembers}, wherever it answers. */

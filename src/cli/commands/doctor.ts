@@ -1,4 +1,5 @@
 import type { CommandModule } from 'yargs'
+import { otherToken } from '../cluster/admin-client.ts'
 import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { examinePort } from '../cluster/client-port.ts'
@@ -30,6 +31,7 @@ async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
     status: await admin.status(),
     clock: await admin.clock(),
     ring: await admin.ring(),
+    secretVersion: (await admin.secret()).version,
   }))
   return Promise.all(
     answers.flatMap(({ name, answer, vitals, report }) => {
@@ -37,9 +39,9 @@ async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
       const { role = 'data', client } = report
       const said = 'value' in answer ? { ...answer.value, vitals } : null
       const heard = vitals === null ? {} : { heard: vitals }
-      return [
-        examinePort(client).then((clientPort) => ({ name, role, said, ...heard, clientPort })),
-      ]
+      const refusesToken = 'error' in answer && answer.error === otherToken
+      const node = { name, role, said, refusesToken, ...heard }
+      return [examinePort(client).then((clientPort) => ({ ...node, clientPort }))]
     }),
   )
 }

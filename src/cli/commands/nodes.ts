@@ -3,8 +3,9 @@ import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
 import { ClusterChange, memberPatienceMs, RemovalUnconfirmed } from '../cluster/change-cluster.ts'
 import { fewCopies, moreNodes } from '../cluster/diagnosis.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
-import { askAll, askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { askAll, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
+import { askForNodes } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { bar, print, printJson, ProgressLine, say, table } from '../output.ts'
 import { joinCommand, newToken, validOption } from './token.ts'
@@ -129,7 +130,7 @@ export const nodesCommand: CommandModule<object, Asked & { watch: boolean }> = {
     const nodes = findCluster(argv)
     let last = ''
     for (;;) {
-      const report = await askAny(nodes, (admin) => admin.nodes())
+      const report = await askForNodes(nodes)
       const text = argv.json ? JSON.stringify(report) : shown(report)
       if (argv.watch && process.stdout.isTTY && !argv.json) print(`\x1b[2J\x1b[H${text}`)
       else if (argv.json && !argv.watch) printJson(report)

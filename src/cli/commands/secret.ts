@@ -1,9 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { CommandModule } from 'yargs'
 import type { SecretReport } from '../../admin/secret-rotation.ts'
-import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { askAll, askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
+import { otherToken } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
+import { copySecrets } from '../cluster/diagnosis.ts'
 import { parseDuration } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, say } from '../output.ts'
@@ -34,11 +36,8 @@ const rotateCommand: CommandModule<object, Asked & { 'keep-logins': string }> = 
     if (keepLoginsMs === undefined) {
       throw new CommandFailed('usage', '--keep-logins takes a number and s, m, h or d: 0s, 1h, 14d')
     }
-    const nodes = findCluster(argv)
-    const { admin, version } = await askAny(nodes, async (it) => ({
-      admin: it,
-      version: (await it.secret()).version,
-    }))
+    const { admin, report: before } = await bestInformed(findCluster(argv))
+    const { version } = before
     try {
       await askAny([{ name: null, admin }], () => admin.rotateSecret(version, keepLoginsMs))
     } catch (error) {
@@ -51,8 +50,7 @@ const rotateCommand: CommandModule<object, Asked & { 'keep-logins': string }> = 
       )
     }
     const report = await spread(admin)
-    if (argv.json) printJson(report)
-    else tell(report)
+    show(argv, report)
     refuseUnfinished(report)
   },
 }
@@ -61,14 +59,21 @@ const statusCommand: CommandModule<object, Asked> = {
   command: 'status',
   describe: 'tell which secret counts, and which nodes lack it',
   builder: (y) => y.options(whereaboutsOptions).option('json', jsonOption) as never,
-  handler: (argv) => show(argv, (admin) => admin.secret()),
+  handler: async (argv) => {
+    const { report } = await bestInformed(findCluster(argv))
+    show(argv, report)
+    refuseUnfinished(report)
+  },
 }
 
 const endCommand: CommandModule<object, Asked> = {
   command: 'end',
   describe: 'accept the newest secret only, although some nodes lack it: they are shut out',
   builder: (y) => y.options(whereaboutsOptions).option('json', jsonOption) as never,
-  handler: (argv) => show(argv, (admin) => admin.endSecrets()),
+  handler: async (argv) => {
+    const { admin } = await bestInformed(findCluster(argv))
+    show(argv, await askAny([{ name: null, admin }], () => admin.endSecrets()))
+  },
 }
 
 export const secretCommand: CommandModule = {
@@ -83,15 +88,33 @@ export const secretCommand: CommandModule = {
   handler: () => {},
 }
 
-async function show(
-  argv: Asked,
-  ask: (admin: AdminClient) => Promise<SecretReport>,
-): Promise<void> {
-  const nodes: readonly KnownNode[] = findCluster(argv)
-  const report = await askAny(nodes, ask)
-  if (argv.json) printJson(report)
+/**
+ * The node with the newest secret; of several, the one that hears most others. A node that was shut out takes its own
+ * secret for the one that counts. Throws CommandFailed.
+ */
+async function bestInformed(
+  nodes: readonly KnownNode[],
+): Promise<{ readonly admin: AdminClient; readonly report: SecretReport }> {
+  const ask = async (admin: AdminClient) => ({ admin, report: await admin.secret() })
+  const answers = await askAll(nodes, ask)
+  const [best] = answers
+    .flatMap((answer) => ('value' in answer ? [answer.value] : []))
+    .toSorted(
+      ({ report: a }, { report: b }) =>
+        b.version - a.version || a.missing.length - b.missing.length,
+    )
+  if (best === undefined) return askAny(nodes, ask) // says why
+  // Whoever has only an old secret is refused by all but the nodes that were shut out, and those are not ready.
+  const isRefused = answers.some((answer) => 'error' in answer && answer.error === otherToken)
+  if (isRefused && !(await askAny([{ name: null, admin: best.admin }], (it) => it.ready())).ready) {
+    throw new CommandFailed('refused', otherToken)
+  }
+  return best
+}
+
+function show({ json }: Asked, report: SecretReport): void {
+  if (json) printJson(report)
   else tell(report)
-  refuseUnfinished(report)
 }
 
 /** Waits until all nodes have the new secret, or long enough for those that run. */
@@ -120,8 +143,14 @@ function tell({ version, missing, acceptsOlder, loginsUntilMs }: SecretReport): 
 }
 
 function refuseUnfinished({ missing, acceptsOlder }: SecretReport): void {
-  if (!acceptsOlder) return
+  if (missing.length === 0 && !acceptsOlder) return
   const names = missing.join(', ')
+  if (!acceptsOlder) {
+    throw new CommandFailed(
+      'unhealthy',
+      `no sign that ${names} ${missing.length === 1 ? 'has' : 'have'} this secret. Start a node that is down. For one that says "the cluster secrets differ": ${copySecrets}`,
+    )
+  }
   throw new CommandFailed(
     'unhealthy',
     `${names} did not take the new secret. Start ${names}, and the change ends by itself; or shut out who lacks it: flotilla secret end`,
