@@ -255,7 +255,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 503,
     passing: true,
     says: () =>
-      'nobody leads the cluster, as far as this node knows. A majority of the meta voters must run and reach each other; then ask again',
+      'nobody leads the cluster or serves the partition in question, as far as this node knows. A majority of the nodes must run and reach each other, and a restore must be finished; flotilla doctor says what is missing',
   },
   'not-owner': {
     status: 503,

@@ -4,6 +4,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { NodeNotes } from './trace.ts'
 import type { VitalsReport } from './vitals.ts'
 import type { NodeRole } from '../meta/meta-state.ts'
+import type { UnfinishedRestore } from '../partition/restore-marks.ts'
 
 /**
  * What a running node says about itself. The admin endpoints read it, and the command line reads
@@ -88,6 +89,8 @@ export interface NodeStatus {
   readonly topics: number
   /** How the backups go that the cluster takes by itself. Null: it takes none. Missing: an older version. */
   readonly backups?: ScheduleFacts | null
+  /** Null: no restore keeps partitions closed that this node leads. Missing: an older version. */
+  readonly restore?: UnfinishedRestore | null
   /** What keeps files of clients from being stored, and what helps; empty: nothing. Missing: an older version. */
   readonly fileProblem?: string
   /** Hooks and push, if they do not take the events of this node. Missing: an older version. */

@@ -11,6 +11,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { confMembers } from '../meta/group-scene.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { dataMembers, liveMembers, roleOf } from '../meta/meta-state.ts'
+import type { UnfinishedRestore } from '../partition/restore-marks.ts'
 import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { Cancel, Clock, Timers } from '../ports.ts'
@@ -81,6 +82,7 @@ export interface NodeFactsDeps {
   /** What nodes reported lately about the groups that they lead. */
   reports(): LedBy
   backups(): ScheduleFacts | null
+  restore(): UnfinishedRestore | null
   fileProblem(): string
   stalled(): readonly StalledReceiver[]
   readonly options: Options
@@ -232,6 +234,7 @@ export class NodeFactsReader implements NodeFacts {
       sessions: this.#of.clients().sessions,
       topics: this.#of.topics(),
       backups: this.#of.backups(),
+      restore: this.#of.restore(),
       fileProblem: this.#of.fileProblem(),
       stalled: this.#of.stalled(),
       settings: sharedSettings(this.#of.options),

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { StoredFiles } from '../files/stored-files.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { restoreCure } from '../partition/restore-marks.ts'
 import type { Clock, Logger } from '../ports.ts'
 import { isCutFailure } from './cut-messages.ts'
 import type {
@@ -73,7 +74,8 @@ export class BackupFailed extends Error {
   }
 }
 
-const noLeader = 'not every partition has a leader. See flotilla ring, and try again'
+const noLeader =
+  'not every partition has a leader that serves it. See flotilla doctor, and try again'
 
 /**
  * Takes cuts of the cluster, and writes the rows of backups to it. Each node can do it: it asks the others.
@@ -124,7 +126,11 @@ export class Backups {
 
   /** Throws BackupFailed. You may try again. */
   async cut(): Promise<NewCut> {
-    const { clock, partitions, logger } = this.#deps
+    const { clock, partitions, logger, restorer } = this.#deps
+    const restore = restorer.unfinished()
+    if (restore !== null) {
+      throw new BackupFailed(`a restore is not finished; ${restoreCure(restore.backup)}`)
+    }
     const id = randomBytes(9).toString('base64url')
     const members = this.#deps.members()
     const began = clock.monotonic()

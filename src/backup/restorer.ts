@@ -2,11 +2,15 @@ import { groupPrefix } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { decodeEffects, encodeEffects } from '../partition/effect.ts'
 import type { Partition } from '../partition/partition.ts'
+import { completeSuffix } from '../partition/restore-marks.ts'
+import type { RestoreMarks, UnfinishedRestore } from '../partition/restore-marks.ts'
 import { backupRange, dueRowFor, restoringKey } from '../partition/rows.ts'
 import type { Timers } from '../ports.ts'
 import type { Index, Term } from '../raft/entry.ts'
 import type { Store } from '../store/store.ts'
 import type { PutResult, RestoreState } from './cut-messages.ts'
+
+export { restoreCure } from '../partition/restore-marks.ts'
 
 /** What a restore needs of a partition's group. */
 export interface RestoredGroup {
@@ -23,6 +27,7 @@ export interface RestorerDeps {
   held(): readonly { readonly partition: Partition; readonly group: RestoredGroup }[]
   /** Why nothing can be written now. Null: there is room. */
   full(): string | null
+  readonly marks: RestoreMarks
   readonly timers: Timers
 }
 
@@ -35,7 +40,7 @@ function withDueRows(rows: Uint8Array): Uint8Array {
 
 /** What the mark of a partition says when it has all rows of the backup. Before that it is the id alone. */
 export function completeMark(backup: string): string {
-  return `${backup} complete`
+  return backup + completeSuffix
 }
 
 /** A commit takes ms; if it takes this long the group has no majority, ms. */
@@ -50,6 +55,12 @@ export class Restorer {
 
   constructor(deps: RestorerDeps) {
     this.#deps = deps
+  }
+
+  /** Null: none, as far as the partitions that this node leads can tell. */
+  unfinished(): UnfinishedRestore | null {
+    const led = this.#deps.held().filter(({ group }) => group.isLeader)
+    return this.#deps.marks.unfinished(led.map(({ partition }) => partition.id))
   }
 
   /** The same backup may be restored again after an interruption; then nothing counts as occupied. */
@@ -81,6 +92,7 @@ export class Restorer {
     const proposed = group.propose(withDueRows(rows), term)
     if ('error' in proposed) return 0
     const isThere = await this.#applied(partition, proposed.index)
+    this.#deps.marks.note(id, await this.#markRow(id))
     // What commits in the term of the proposal, at its index, is the proposal.
     return isThere && group.isLeader && group.term === term ? true : 0
   }
@@ -100,8 +112,12 @@ export class Restorer {
     return (await Promise.all(served)).flat()
   }
 
+  #markRow(id: GroupId): Promise<Uint8Array | undefined> {
+    return this.#deps.store.get(Buffer.concat([groupPrefix(id), restoringKey]))
+  }
+
   async #markOf(id: GroupId): Promise<string | null> {
-    const mark = await this.#deps.store.get(Buffer.concat([groupPrefix(id), restoringKey]))
+    const mark = await this.#markRow(id)
     return mark === undefined ? null : Buffer.from(mark).toString()
   }
 

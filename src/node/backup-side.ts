@@ -39,6 +39,7 @@ export interface BackupSideDeps {
 
 export interface BackupSide {
   readonly backups: Backups
+  readonly restorer: Pick<Restorer, 'unfinished'>
   /** How the backups go that the cluster takes by itself. Null: it takes none. */
   scheduled(): ScheduleFacts | null
   down(node: NodeIndex): void
@@ -79,10 +80,12 @@ export function backupSideOf(deps: BackupSideDeps): BackupSide {
     kinds,
   })
   router.register(Object.values(kinds), (from, message) => void requests.receive(from, message))
+  const { marks } = replicas
+  const restorer = new Restorer({ store, held, full: () => node.space.reason, marks, timers })
   const backups: Backups = new Backups({
     partitions: deps.partitions,
     cuts,
-    restorer: new Restorer({ store, held, full: () => node.space.reason, timers }),
+    restorer,
     files: deps.files.stored,
     // Edges hold nothing of a cut.
     members: () => {
@@ -103,6 +106,7 @@ export function backupSideOf(deps: BackupSideDeps): BackupSide {
   const own = ownBackups(deps.config, node, meta)
   return {
     backups,
+    restorer,
     scheduled: () => own?.schedule.facts() ?? null,
     down: (other) => requests.down(other),
     close: () => {

@@ -300,6 +300,7 @@ export class FlotillaNode implements RunningNode {
       idsAheadMs: () => this.#mint.aheadMs,
       reports: () => this.#cluster.placement.reports(),
       backups: () => this.#backups.scheduled(),
+      restore: () => this.#backups.restorer.unfinished(),
       fileProblem: () => this.#files.problem,
       stalled: () => this.people.deliveries.stalled(),
       drain: () => this.drain(),

@@ -9,6 +9,7 @@ import type { PartitionMemory } from './entity-memory.ts'
 import type { OnlineUsers } from './evaluation.ts'
 import type { SendOutbox } from './outbox.ts'
 import type { Partition } from './partition.ts'
+import type { RestoreMarks } from './restore-marks.ts'
 
 /** What a partition needs from the group that replicates it. */
 export interface PartitionGroup {
@@ -47,4 +48,6 @@ export interface PartitionDeps {
   readonly carry: SendOutbox
   /** Missing or null: nobody outside the cluster gets deliveries. */
   readonly deliveries?: DeliveryOptions | null
+  /** Hears whether a restore keeps a new leader from owning the partition. */
+  readonly marks?: RestoreMarks
 }

@@ -19,6 +19,7 @@ import { knowEffects } from './effect.ts'
 import type { Inbox } from './inbox.ts'
 import type { Outbox } from './outbox.ts'
 import { RemovedRows } from './removed-rows.ts'
+import type { RestoreMarks } from './restore-marks.ts'
 import {
   appliedKey,
   behindEntity,
@@ -327,8 +328,10 @@ export class PartitionRows {
   }
 
   /** Fills the outbox and inbox of a new owner. False: a restore writes here, so nobody may own the partition. */
-  async readMail(outbox: Outbox, inbox: Inbox): Promise<boolean> {
-    if ((await this.#store.get(join(this.prefix, restoringKey))) !== undefined) return false
+  async readMail(outbox: Outbox, inbox: Inbox, marks?: RestoreMarks): Promise<boolean> {
+    const mark = await this.#store.get(join(this.prefix, restoringKey))
+    marks?.note(this.#id, mark)
+    if (mark !== undefined) return false
     await this.#inSteps(mailRange, ([key, value]) => {
       const row = readMailRow(key.subarray(this.prefix.length), value)
       if (row.kind === 'counter') outbox.restoreCounter(row.target, row.counter)

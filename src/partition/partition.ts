@@ -341,8 +341,8 @@ export class Partition {
     const deliveries = this.#newDeliveries()
     this.#rows.whenApplied(this.#lastIndex, () => {
       if (this.#outbox !== outbox) return // the term ended meanwhile
-      const inbox = this.#inbox
-      Promise.all([this.#rows.readMail(outbox, inbox), deliveries?.begin()]).then(
+      const mail = this.#rows.readMail(outbox, this.#inbox, this.#deps.marks)
+      Promise.all([mail, deliveries?.begin()]).then(
         ([isReady]) => {
           if (this.#outbox !== outbox || !isReady) return deliveries?.close()
           this.#deliveries = deliveries

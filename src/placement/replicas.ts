@@ -15,6 +15,7 @@ import { partitionMemory } from '../partition/entity-memory.ts'
 import type { PartitionMemory, PartitionMemoryBounds } from '../partition/entity-memory.ts'
 import { Partition } from '../partition/partition.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
+import { RestoreMarks } from '../partition/restore-marks.ts'
 import type { Cancel, Clock, Logger, Metrics, Timers } from '../ports.ts'
 import { partitionsOf } from '../ring/table.ts'
 import type { Log } from '../store/log.ts'
@@ -30,6 +31,7 @@ type GroupAccess = Pick<Group, 'propose' | 'readIndex' | 'applied' | 'isLeader' 
  * until the meta leader says that nobody needs them. It opens and forgets them one after the other.
  */
 export class Replicas {
+  readonly marks: RestoreMarks
   readonly #deps: ReplicaDeps
   readonly #memory: PartitionMemory
   readonly #open = new Map<GroupId, Group>()
@@ -44,6 +46,7 @@ export class Replicas {
   constructor(deps: ReplicaDeps) {
     this.#deps = deps
     this.#memory = partitionMemory(deps.memory, deps.metrics, deps)
+    this.marks = new RestoreMarks(deps.logger.child({ room: 'partition' }))
   }
 
   /**
@@ -160,6 +163,7 @@ export class Replicas {
       listener: owner,
       carry: (target, messages, done) => hub.carry(id, target, messages, done),
       deliveries: this.#deps.deliveries,
+      marks: this.marks,
     })
     if (this.#isClosed) return
     this.#openGroup(id, partition)

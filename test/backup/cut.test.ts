@@ -10,6 +10,7 @@ import type { StoredFiles } from '../../src/files/stored-files.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { RestoreMarks } from '../../src/partition/restore-marks.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
 
@@ -40,6 +41,7 @@ async function worldWith(random: Prng, gate: 'holds' | 'only pretends') {
         store: node.store,
         held: () => [],
         full: () => null,
+        marks: new RestoreMarks(silentLogger),
         timers: world.time,
       }),
       files: {} as StoredFiles,

@@ -9,7 +9,9 @@ import { groupPrefix } from '../../src/ids/group-id.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
+import { RestoreMarks } from '../../src/partition/restore-marks.ts'
 import { backupRange, isEntityRow, restoringKey } from '../../src/partition/rows.ts'
+import { Seen } from '../peer/surroundings.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
 
 const anna = userIdFromBigInt(77n)
@@ -20,6 +22,7 @@ const ids = Array.from({ length: partitions }, (_, i) => i + 1)
 let backup: Map<number, Effect[]>
 let world: World
 let restorer: Restorer
+let seen: Seen
 
 beforeEach(async () => {
   const first = new World(1)
@@ -51,6 +54,7 @@ beforeEach(async () => {
   }
   world = new World(1)
   await world.start(1)
+  seen = new Seen()
   restorer = restorerOf(world)
 })
 
@@ -73,6 +77,7 @@ function restorerOf(of: World): Restorer {
     store: of.node(1).store,
     held: () => held,
     full: () => null,
+    marks: new RestoreMarks(seen.logger),
     timers: of.time,
   })
 }
@@ -120,6 +125,16 @@ describe('a restore', () => {
     for (const id of ids) await put(id, [...backup.get(id)!, complete])
     await put(1, [{ key: restoringKey, value: null }])
     expect(await settled(restorer.prepare('backup 1'))).toEqual([ids, [1], ids.slice(1)])
+  })
+
+  test('is known until it is finished, and logged once', async () => {
+    for (const row of [mark, complete]) {
+      for (const id of ids) await put(id, [row])
+      expect(restorer.unfinished()).toEqual({ backup: 'backup 1', partitions })
+    }
+    await settled(restorer.finish())
+    expect(restorer.unfinished()).toBe(null)
+    expect(seen.lines).toEqual([expect.stringMatching(/^warn .*restore PLACE backup 1"/)])
   })
 
   test('is refused where somebody lives already', async () => {

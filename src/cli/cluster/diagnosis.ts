@@ -7,6 +7,7 @@ import type {
 } from '../../admin/facts.ts'
 import { percentile } from '../../admin/figures.ts'
 import type { Vitals } from '../../admin/vitals.ts'
+import { restoreCure } from '../../backup/restorer.ts'
 import { aheadText } from '../duration.ts'
 import { harmless } from '../harmless.ts'
 
@@ -67,6 +68,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
   // A node that is cut off knows of no leaders, so one that is ready tells about the partitions.
   const witness = [...found.filter(({ readiness }) => readiness.ready), ...found].slice(0, 1)
   const secret = oldSecrets(nodes)
+  const restore = unfinishedRestore(found)
   const isSilent = (node: Examined): boolean =>
     factsOf(node).length === 0 && node.refusesToken !== true
   return [
@@ -89,12 +91,16 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     secret,
     finding('links', 'bad', found, ({ status }) => brokenLinks(status), {
       good: `a message takes ${slowestLink(found)} ms at most between any two nodes and back`,
-      cure: linkCure([secret]),
+      cure: cureAfter([secret], 'let every node reach the peer address of every other'),
     }),
     finding('partitions', 'bad', witness, ({ ring }) => leaderless(ring), {
       good: 'every partition has a leader',
-      cure: 'bring back a majority of the nodes that hold them: flotilla ring',
+      cure: cureAfter(
+        [restore],
+        'bring back a majority of the nodes that hold them: flotilla ring',
+      ),
     }),
+    restore,
     finding('copies', 'care', witness, ({ ring }) => fewCopies(ring), {
       good: 'every partition has as many replicas as it should',
       cure: moreNodes,
@@ -157,12 +163,22 @@ function oldSecrets(nodes: readonly Examined[]): Finding {
   })
 }
 
-/** `causes`: findings that keep nodes from linking if they are bad, however good the network is. */
-function linkCure(causes: readonly Finding[]): string {
+function unfinishedRestore(found: readonly (Said & { readonly name: string })[]): Finding {
+  const [backup = ''] = found.flatMap(({ status }) => status.restore?.backup ?? [])
+  const closed = ({ status: { restore } }: Said): string =>
+    restore
+      ? `a restore is not finished, so ${restore.partitions} of its partitions serve no topics`
+      : ''
+  return finding('restore', 'bad', found, closed, {
+    good: 'none is unfinished',
+    cure: restoreCure(harmless(backup)),
+  })
+}
+
+/** `causes`: findings that bring another one about if they are bad. Then its `usual` cure would mislead. */
+function cureAfter(causes: readonly Finding[], usual: string): string {
   const cause = causes.find(({ grade }) => grade === 'bad')
-  return cause === undefined
-    ? 'let every node reach the peer address of every other'
-    : `nodes refuse each other: first do what "${cause.what}" says`
+  return cause === undefined ? usual : `first do what the line "${cause.what}" says`
 }
 
 /** What clients meet at the addresses of the nodes. */

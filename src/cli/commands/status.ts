@@ -1,11 +1,13 @@
 import type { CommandModule } from 'yargs'
 import type { NodeStatus, Readiness } from '../../admin/facts.ts'
 import type { Vitals } from '../../admin/vitals.ts'
+import { restoreCure } from '../../backup/restorer.ts'
 import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { askMembers } from '../cluster/members.ts'
 import type { MemberAnswer } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
+import { harmless } from '../harmless.ts'
 import { print, printJson, printTable } from '../output.ts'
 
 interface NodeReport {
@@ -36,14 +38,21 @@ export const statusCommand: CommandModule<object, Whereabouts & { json: boolean 
     const reports = answers.map(reportOf)
     if (argv.json) printJson({ nodes: reports })
     else show(reports)
-    const unwell = reports.filter((report) => !report.ready)
-    if (unwell.length > 0) {
-      throw new CommandFailed(
-        'unhealthy',
-        `not ready: ${unwell.map(({ name }) => name).join(', ')}`,
-      )
-    }
+    refuseUnwell(reports)
   },
+}
+
+/** Nodes stay ready during a restore, because it can only be repeated through one that is. */
+function refuseUnwell(reports: readonly NodeReport[]): void {
+  const complaints: string[] = []
+  const unready = reports.filter(({ ready }) => !ready).map(({ name }) => name)
+  if (unready.length > 0) complaints.push(`not ready: ${unready.join(', ')}`)
+  const [backup] = reports.flatMap(({ status }) => status?.restore?.backup ?? [])
+  if (backup !== undefined) {
+    const cure = restoreCure(harmless(backup))
+    complaints.push(`no topics are served until the restore is finished; ${cure}`)
+  }
+  if (complaints.length > 0) throw new CommandFailed('unhealthy', complaints.join('\n'))
 }
 
 function reportOf({
