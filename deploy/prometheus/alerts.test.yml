@@ -46,3 +46,37 @@ tests:
             exp_annotations:
               summary: 64 partitions have no leader, so nobody can write to their topics
               cure: A majority of their replicas is down or cut off. Bring the nodes back that `flotilla status` names.
+  - interval: 15s
+    name: a certificate for clients comes near its end, and another node has none
+    input_series:
+      - series: flotilla_client_certificate_end_timestamp_seconds{node="n1"}
+        values: 1209720+0x20 # 14 days and 2 minutes
+      - series: flotilla_client_certificate_end_timestamp_seconds{node="n2"}
+        values: 0+0x20
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: FlotillaClientCertificateEnds
+      - eval_time: 3m
+        alertname: FlotillaClientCertificateEnds
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: The certificate of n1 for clients ends within 14 days, or has ended
+              cure: Replace the files of client-tls-cert and client-tls-key. The node takes them without a restart.
+  - interval: 15s
+    name: a certificate for other nodes comes near its end, and another node has none
+    input_series:
+      - series: flotilla_peer_certificate_end_timestamp_seconds{node="n1"}
+        values: 1209720+0x20 # 14 days and 2 minutes
+      - series: flotilla_peer_certificate_end_timestamp_seconds{node="n2"}
+        values: 0+0x20
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: FlotillaPeerCertificateEnds
+      - eval_time: 3m
+        alertname: FlotillaPeerCertificateEnds
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: The certificate of n1 for other nodes ends within 14 days, or has ended
+              cure: Replace the files of peer-tls-cert and peer-tls-key, and of peer-tls-ca if it is the authority that ends. The node takes them without a restart. After the end it gets no new links.

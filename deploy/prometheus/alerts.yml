@@ -51,6 +51,18 @@ groups:
         annotations:
           summary: 'The newest backup is {{ $value | humanizeDuration }} old'
           cure: Each node logs why it could not take one, and `flotilla doctor` shows it. Then make one by hand with `flotilla backup create`.
+      - alert: FlotillaClientCertificateEnds
+        expr: (flotilla_client_certificate_end_timestamp_seconds > 0) - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate of {{ $labels.node }} for clients ends within 14 days, or has ended'
+          cure: Replace the files of client-tls-cert and client-tls-key. The node takes them without a restart.
+      - alert: FlotillaPeerCertificateEnds
+        expr: (flotilla_peer_certificate_end_timestamp_seconds > 0) - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate of {{ $labels.node }} for other nodes ends within 14 days, or has ended'
+          cure: Replace the files of peer-tls-cert and peer-tls-key, and of peer-tls-ca if it is the authority that ends. The node takes them without a restart. After the end it gets no new links.
       - alert: FlotillaWrongClock
         expr: abs(flotilla_clock_ahead_seconds) > 2
         for: 5m

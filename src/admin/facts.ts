@@ -95,6 +95,11 @@ export interface NodeStatus {
   readonly fileProblem?: string
   /** Hooks and push, if they do not take the events of this node. Missing: an older version. */
   readonly stalled?: readonly StalledReceiver[]
+  /**
+   * When other nodes stop accepting the certificate that this one uses, ms since 1970. Null: `peer-tls` is off. Missing: an
+   * older version.
+   */
+  readonly peerCertificateEnds?: number | null
   /** Options that must be the same on every node, but for defaults. Missing: an older version. */
   readonly settings?: Readonly<Record<string, string>>
 }

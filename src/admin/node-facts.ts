@@ -85,6 +85,7 @@ export interface NodeFactsDeps {
   restore(): UnfinishedRestore | null
   fileProblem(): string
   stalled(): readonly StalledReceiver[]
+  peerCertificateEnds(): number | null
   readonly options: Options
   drain(): Promise<void>
 }
@@ -237,6 +238,7 @@ export class NodeFactsReader implements NodeFacts {
       restore: this.#of.restore(),
       fileProblem: this.#of.fileProblem(),
       stalled: this.#of.stalled(),
+      peerCertificateEnds: this.#of.peerCertificateEnds(),
       settings: sharedSettings(this.#of.options),
     }
   }

@@ -116,6 +116,23 @@ export function checkCertificates(
   return remarks
 }
 
+/**
+ * When others stop accepting it, ms since 1970. Nodes trust `ca` alone, so between them the certificates that lead to it
+ * count, too, and so does the authority. Clients may know other ways to an authority of theirs.
+ */
+export function certificateEnd({ cert, ca }: TlsCredentials): number {
+  const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo)
+  if (ca === undefined) return endOf(new X509Certificate(cert))
+  const authorities = pemBlocks(ca).map((text) => new X509Certificate(text))
+  let end = Infinity
+  for (const one of pemBlocks(cert).map((text) => new X509Certificate(text))) {
+    end = Math.min(end, endOf(one))
+    const signers = authorities.filter((by) => one.verify(by.publicKey))
+    if (signers.length > 0) return Math.min(end, Math.max(...signers.map(endOf)))
+  }
+  return end
+}
+
 /** `host`: a name or an address. */
 export function isFor(certificate: X509Certificate, host: string): boolean {
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined

@@ -23,6 +23,7 @@ export function factsOf(
     | 'trace'
     | 'clusterName'
     | 'options'
+    | 'peerCertificateEnds'
   > & {
     readonly node: NodeDeps
     readonly config: NodeConfig
@@ -59,6 +60,7 @@ export function factsOf(
     ...deps,
     clusterName: config.cluster.name,
     options: config.options,
+    peerCertificateEnds: () => node.certificates.peerEnds(),
     clock,
     timers,
     version,

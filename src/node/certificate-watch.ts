@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { X509Certificate } from 'node:crypto'
 import {
+  certificateEnd,
   certificateRemarks,
   clientCertificate,
   peerCertificate,
@@ -10,7 +11,16 @@ import type { CertificateFiles } from '../config/certificates.ts'
 import { ConfigRefused } from '../config/cluster-file.ts'
 import type { OptionName, Options } from '../config/options.ts'
 import type { PeerTls } from '../peer/transport.ts'
-import type { Cancel, CertificateSource, Clock, Logger, Timers, TlsCredentials } from '../ports.ts'
+import type {
+  Cancel,
+  CertificateSource,
+  Clock,
+  Gauge,
+  Logger,
+  Metrics,
+  Timers,
+  TlsCredentials,
+} from '../ports.ts'
 
 /** How often the files are looked at, ms. Not told by the system: mounted files are often swapped by a link. */
 const lookMs = 5_000
@@ -21,22 +31,48 @@ export interface NodeCertificates {
   readonly client: CertificateSource | undefined
   /** Undefined: links between nodes are not encrypted. */
   readonly peer: PeerTls | undefined
+  /** When other nodes stop accepting the one in use, ms since 1970. Null: there is none. */
+  peerEnds(): number | null
   close(): void
 }
 
 /** Throws ConfigRefused. */
-export function certificatesOf(options: Options, deps: CertificateWatchDeps): NodeCertificates {
+export function certificatesOf(
+  options: Options,
+  deps: CertificateWatchDeps & { readonly metrics: Metrics },
+): NodeCertificates {
   const has = { client: options['client-tls-cert'] !== '', peer: options['peer-tls'] !== 'off' }
   const client = has.client ? new CertificateWatch(options, clientCertificate, deps) : undefined
   const peer = has.peer ? new CertificateWatch(options, peerCertificate, deps) : undefined
+  showEnd(
+    client,
+    deps.metrics.gauge(
+      'client_certificate_end_timestamp_seconds',
+      'When the certificate for clients ends; 0: there is none',
+    ),
+  )
+  showEnd(
+    peer,
+    deps.metrics.gauge(
+      'peer_certificate_end_timestamp_seconds',
+      'When the certificate for other nodes ends, or its authority if that is earlier; 0: there is none',
+    ),
+  )
   return {
     client,
     peer: peer && { credentials: peer, isRequired: options['peer-tls'] === 'required' },
+    peerEnds: () => peer?.ends ?? null,
     close: () => {
       client?.close()
       peer?.close()
     },
   }
+}
+
+function showEnd(watch: CertificateWatch | undefined, gauge: Gauge): void {
+  const show = (): void => gauge.set((watch?.ends ?? 0) / 1_000)
+  show()
+  watch?.onChange(show)
 }
 
 export interface CertificateWatchDeps {
@@ -57,6 +93,7 @@ export class CertificateWatch implements CertificateSource {
   readonly #listeners: ((fresh: TlsCredentials) => void)[] = []
   readonly #cancel: Cancel
   #current: TlsCredentials
+  #ends: number
   /** What the files looked like when they were taken, and when they were looked at last. */
   #read = ''
   #seen = ''
@@ -69,12 +106,18 @@ export class CertificateWatch implements CertificateSource {
     this.#files = files
     this.#deps = deps
     this.#current = readCertificate(options, files)
+    this.#ends = certificateEnd(this.#current)
     this.#tell('certificate in use')
     this.#cancel = deps.timers.every(lookMs, () => void this.look())
   }
 
   current(): TlsCredentials {
     return this.#current
+  }
+
+  /** Of the one in use, ms since 1970. */
+  get ends(): number {
+    return this.#ends
   }
 
   onChange(listener: (fresh: TlsCredentials) => void): void {
@@ -121,6 +164,7 @@ export class CertificateWatch implements CertificateSource {
     const remarks = certificateRemarks(fresh, this.#files.cert, [], this.#deps.clock.now())
     const refused = remarks.filter(({ isRefused }) => isRefused)
     if (refused.length > 0) throw new ConfigRefused('the certificate', refused)
+    this.#ends = certificateEnd(fresh)
     this.#current = fresh
     for (const listener of this.#listeners) listener(fresh)
     this.#tell('new certificate in use')

@@ -249,6 +249,7 @@ export class NodeRun {
     this.#certificates = certificatesOf(this.config.options, {
       ...this.#system,
       logger: this.#log,
+      metrics: this.#metrics,
     })
   }
 

@@ -135,6 +135,12 @@ test.each<[string, 'bad' | 'care', string, Examined]>([
     'n2: its certificate has expired',
     node('n2', {}, { certificateEnds: now - dayMs }),
   ],
+  [
+    'peer certificates',
+    'care',
+    'n2: its certificate ends in 3 days',
+    node('n2', { status: status({ peerCertificateEnds: now + 3 * dayMs }) }),
+  ],
 ])('%s: %s, %s', (what, grade, says, second) => {
   expect(worse(diagnose([node('n1'), second], now))).toEqual([{ what, grade, says }])
 })
@@ -207,5 +213,15 @@ test('for a node that was shut out, neither the network nor the partitions are b
     { what: 'readiness' },
     { says: 'n1: it has secret 1, and 2 counts', cure: expect.stringContaining('secrets.json') },
     { what: 'links', cure: expect.stringContaining('"secret"') },
+  ])
+})
+
+test('the network is not blamed for links that an expired certificate prevents', () => {
+  const expired = node('n1', {
+    status: status({ members: unlinked, peerCertificateEnds: now - 1 }),
+  })
+  expect(diagnose([expired], now).filter(({ grade }) => grade === 'bad')).toMatchObject([
+    { what: 'links', cure: expect.stringContaining('"peer certificates"') },
+    { what: 'peer certificates', says: 'n1: its certificate has expired' },
   ])
 })

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { ClusterCut, EmptyCluster } from '../../src/cli/cluster/backup-client.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
+import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
 import { program } from '../../src/cli/program.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
@@ -60,4 +61,14 @@ test('a restore that broke off is named, also after a restart, until it is finis
   await repeated.finish()
   await run('status')
   await run('doctor')
+})
+
+test('a certificate between nodes that has expired is named', async () => {
+  await makeOwnCertificates(data, Date.now() - 400 * 24 * 3_600_000)
+  const noClientTls = { 'client-tls-cert': '', 'client-tls-key': '' }
+  node = await startNode({
+    data,
+    options: { ...ownTlsOptions(data), ...noClientTls, 'log-level': 'error' },
+  })
+  await expect(run('doctor')).rejects.toThrow('not well: peer certificates')
 })

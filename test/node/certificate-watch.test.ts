@@ -1,11 +1,12 @@
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { X509Certificate } from 'node:crypto'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
 import { clientCertificate } from '../../src/config/certificates.ts'
 import { defaultOptions } from '../../src/config/options.ts'
-import { CertificateWatch } from '../../src/node/certificate-watch.ts'
+import { certificatesOf, CertificateWatch } from '../../src/node/certificate-watch.ts'
 import { Seen } from '../peer/surroundings.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'flotilla-watch-'))
@@ -100,4 +101,36 @@ test.for([
   expect(watch.current() !== before).toBe(isTakenLater)
   const errors = seen.lines.filter((line) => line.startsWith('error'))
   expect(errors).toEqual([expect.stringContaining(says)])
+})
+
+test('the ends are those of the certificates in use; between nodes the authority counts, too', async () => {
+  const own = join(dir, 'ends')
+  const endOf = (file: string): number =>
+    Date.parse(new X509Certificate(readFileSync(join(own, 'tls', file))).validTo)
+  let now = Date.now()
+  await makeOwnCertificates(own, now)
+  const seen = new Seen()
+  const certificates = certificatesOf(
+    { ...defaultOptions(), ...ownTlsOptions(own) },
+    {
+      clock: { now: () => now, monotonic: () => 0 },
+      timers: { after: () => () => {}, every: () => () => {}, soon: () => {} },
+      logger: seen.logger,
+      metrics: seen,
+    },
+  )
+  const shown = (of: string): number =>
+    seen.values.get(`${of}_certificate_end_timestamp_seconds`)! * 1_000
+  const ends = () => [shown('client'), shown('peer'), certificates.peerEnds()]
+  const first = endOf('node.pem')
+  expect(ends()).toEqual([first, first, first])
+
+  now = endOf('ca.pem') - 200 * 24 * 3_600_000 // the new certificate outlasts its authority
+  await makeOwnCertificates(own, now)
+  for (const watch of [certificates.client, certificates.peer?.credentials] as CertificateWatch[]) {
+    await watch.look()
+    await watch.look()
+  }
+  expect(endOf('node.pem')).toBeGreaterThan(endOf('ca.pem'))
+  expect(ends()).toEqual([endOf('node.pem'), endOf('ca.pem'), endOf('ca.pem')])
 })

@@ -68,6 +68,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
   // A node that is cut off knows of no leaders, so one that is ready tells about the partitions.
   const witness = [...found.filter(({ readiness }) => readiness.ready), ...found].slice(0, 1)
   const secret = oldSecrets(nodes)
+  const peerTls = peerCertificates(found, now)
   const restore = unfinishedRestore(found)
   const isSilent = (node: Examined): boolean =>
     factsOf(node).length === 0 && node.refusesToken !== true
@@ -91,7 +92,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     secret,
     finding('links', 'bad', found, ({ status }) => brokenLinks(status), {
       good: `a message takes ${slowestLink(found)} ms at most between any two nodes and back`,
-      cure: cureAfter([secret], 'let every node reach the peer address of every other'),
+      cure: cureAfter([secret, peerTls], 'let every node reach the peer address of every other'),
     }),
     finding('partitions', 'bad', witness, ({ ring }) => leaderless(ring), {
       good: 'every partition has a leader',
@@ -106,16 +107,14 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
       cure: moreNodes,
     }),
     ...upkeep(found, heard, now),
-    ...clientPorts(nodes, now),
+    closedPorts(nodes),
+    clientCertificates(nodes, now),
+    peerTls,
   ]
 }
 
 /** What nodes need of their machines, and of the services around them. */
-function upkeep(
-  found: readonly (Said & { readonly name: string })[],
-  heard: readonly Facts[],
-  now: number,
-): Finding[] {
+function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): Finding[] {
   return [
     finding('clocks', 'care', heard, wrongClock, {
       good: 'they agree',
@@ -163,7 +162,7 @@ function oldSecrets(nodes: readonly Examined[]): Finding {
   })
 }
 
-function unfinishedRestore(found: readonly (Said & { readonly name: string })[]): Finding {
+function unfinishedRestore(found: readonly Found[]): Finding {
   const [backup = ''] = found.flatMap(({ status }) => status.restore?.backup ?? [])
   const closed = ({ status: { restore } }: Said): string =>
     restore
@@ -181,30 +180,47 @@ function cureAfter(causes: readonly Finding[], usual: string): string {
   return cause === undefined ? usual : `first do what the line "${cause.what}" says`
 }
 
-/** What clients meet at the addresses of the nodes. */
-function clientPorts(nodes: readonly Examined[], now: number): Finding[] {
-  const certificate = ({ clientPort }: Examined): string => oldCertificate(clientPort, now)
-  const isExpired = nodes.some(
-    ({ clientPort: { certificateEnds } }) => (certificateEnds ?? now) < now,
-  )
-  return [
-    finding(
-      'client addresses',
-      'bad',
-      nodes,
-      ({ said, clientPort }) => said !== null && closedPort(clientPort),
-      {
-        good: 'this machine reaches all of them',
-        cure: 'open the port, or correct the address in the cluster file',
-      },
-    ),
-    finding('certificates', isExpired ? 'bad' : 'care', nodes, certificate, {
-      good: nodes.some(({ clientPort }) => clientPort.certificateEnds !== null)
-        ? `valid for ${certificateDays} days or more`
-        : 'clients connect without TLS',
-      cure: 'replace the files; the nodes take them without a restart',
-    }),
-  ]
+function closedPorts(nodes: readonly Examined[]): Finding {
+  const closed = ({ said, clientPort }: Examined) => said !== null && closedPort(clientPort)
+  return finding('client addresses', 'bad', nodes, closed, {
+    good: 'this machine reaches all of them',
+    cure: 'open the port, or correct the address in the cluster file',
+  })
+}
+
+/** `ends`: of the certificate of a node, ms since 1970; null: it has none. `none`: what to say if no node has one. */
+function certificates(
+  what: string,
+  nodes: readonly { readonly name: string; readonly ends: number | null }[],
+  now: number,
+  { none, cure }: { readonly none: string; readonly cure: string },
+): Finding {
+  const isExpired = nodes.some(({ ends }) => (ends ?? now) < now)
+  return finding(what, isExpired ? 'bad' : 'care', nodes, ({ ends }) => oldCertificate(ends, now), {
+    good: nodes.some(({ ends }) => ends !== null)
+      ? `valid for ${certificateDays} days or more`
+      : none,
+    cure: `${cure}; the nodes take them without a restart`,
+  })
+}
+
+function clientCertificates(nodes: readonly Examined[], now: number): Finding {
+  const all = nodes.map(({ name, clientPort }) => ({ name, ends: clientPort.certificateEnds }))
+  return certificates('certificates', all, now, {
+    none: 'clients connect without TLS',
+    cure: 'replace the files',
+  })
+}
+
+function peerCertificates(found: readonly Found[], now: number): Finding {
+  const all = found.map(({ name, status }) => ({ name, ends: status.peerCertificateEnds ?? null }))
+  const isKnown = found.some(({ status }) => status.peerCertificateEnds !== undefined)
+  return certificates('peer certificates', all, now, {
+    none: isKnown
+      ? 'nodes link without TLS'
+      : 'nodes of this version do not tell: flotilla config check',
+    cure: 'replace the files of peer-tls-cert and peer-tls-key, and of peer-tls-ca if it is the authority that ends',
+  })
 }
 
 /** `wrong` says what is wrong with one node; empty or false: nothing. */
@@ -229,6 +245,7 @@ function edgesAmong(nodes: readonly Examined[]): string {
 }
 
 type Said = NonNullable<Examined['said']>
+type Found = Said & { readonly name: string }
 
 function answerOf({ name, role, said }: Examined) {
   return said === null ? [] : [{ name, role, ...said }]
@@ -360,9 +377,9 @@ function closedPort({ isOpen, address }: ClientPort): string {
   return isOpen ? '' : `nobody answers at ${address}`
 }
 
-function oldCertificate({ certificateEnds }: ClientPort, now: number): string {
-  if (certificateEnds === null) return ''
-  const days = Math.floor((certificateEnds - now) / dayMs)
+function oldCertificate(ends: number | null, now: number): string {
+  if (ends === null) return ''
+  const days = Math.floor((ends - now) / dayMs)
   return days >= certificateDays
     ? ''
     : days < 0
