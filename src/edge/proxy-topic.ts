@@ -350,18 +350,22 @@ export class ProxyTopic {
   #evict(event: EvictEvent): void {
     for (const attachment of this.sessions.ofUser(event.uid)) {
       if (!this.#takeOut(attachment, event)) continue
-      if (attachment.subscriber.sid === event.exceptSid) continue
-      const topic = clientTopicName(this.name, attachment.uid, attachment.asChan)
-      const { unsub } = event
-      const to = { id: undefined, topic }
-      const notice = ctrlMessage(to, 205, this.#deps.now(), { unsub }, 'evicted')
-      attachment.subscriber.deliver(notice)
+      if (attachment.subscriber.sid !== event.exceptSid) this.#tellEvicted(attachment, event.unsub)
     }
     if (this.isIdle) this.#deps.idle(this)
   }
 
+  #tellEvicted({ subscriber, uid, asChan }: Attachment, unsub: boolean): void {
+    const to = { id: undefined, topic: clientTopicName(this.name, uid, asChan) }
+    subscriber.deliver(ctrlMessage(to, 205, this.#deps.now(), { unsub }, 'evicted'))
+  }
+
+  /** Tinode's clients hear of it on `me`. A translator must know at once where its session is attached. */
   #close(event: TopicEvent): void {
-    for (const attachment of this.sessions.values()) this.#takeOut(attachment, event)
+    for (const attachment of this.sessions.values()) {
+      const isOut = this.#takeOut(attachment, event)
+      if (isOut && attachment.subscriber.isTranslated === true) this.#tellEvicted(attachment, true)
+    }
     this.watchers.clear()
     this.#known.clear()
     if (this.isIdle) this.#deps.idle(this)

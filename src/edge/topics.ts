@@ -43,6 +43,8 @@ export interface Subscriber {
    * Missing: they always may.
    */
   mayApproach?(): boolean
+  /** The client speaks another protocol, and a translator attaches for it. Missing: it does not. */
+  readonly isTranslated?: boolean
   /** A program of the operator acts as `uid`. Missing: the user does. */
   readonly isProgram?: true
   /**

@@ -4,7 +4,6 @@ import type {
   ProtocolServices,
   Translator,
 } from '../session/client-protocol.ts'
-import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { cookieOf } from '../session/api-key.ts'
 import { isRefusal } from '../session/refusal.ts'
@@ -16,7 +15,8 @@ import { empty, GoimFrameReader, goimOperations, writeFrame } from './frames.ts'
 import type { GoimFrame } from './frames.ts'
 import { framePush, operationOf, publishOf, pushIn, pushOf } from './messages.ts'
 import { OwnChats } from './own-chats.ts'
-import { nameOfRoom, topicOfRoom } from './rooms.ts'
+import { OwnRoom } from './own-room.ts'
+import { nameOfRoom } from './rooms.ts'
 import type { SessionCounts } from './session-counts.ts'
 
 /** Operations that one connection may want. Above: further ones are not added. */
@@ -42,13 +42,12 @@ export class GoimClient implements Translator {
   #state: 'new' | 'joining' | 'open' = 'new'
   /** What came behind the auth frame, before that was answered. */
   #early: GoimFrame[] = []
-  #room = ''
-  /** The topic of the room. Null: in none. */
-  #topic: TopicName | null = null
+  readonly #room: OwnRoom
 
   constructor(client: TranslatedClient, deps: GoimClientDeps) {
     this.#client = client
     this.#deps = deps
+    this.#room = new OwnRoom(client)
   }
 
   // --- from the client ---
@@ -111,7 +110,7 @@ export class GoimClient implements Translator {
       this.#client.resume()
       for (const frame of this.#early.splice(0)) this.#take(frame)
     }
-    this.#accept(auth.accepts, () => this.#enter(auth.room, done))
+    this.#accept(auth.accepts, () => this.#room.enter(auth.room, done))
   }
 
   #serve(frame: GoimFrame): void {
@@ -123,7 +122,7 @@ export class GoimClient implements Translator {
       case goimOperations.heartbeat:
         return this.#beat(answer)
       case goimOperations.changeRoom:
-        return this.#enter(body.toString('utf8'), () =>
+        return this.#room.enter(body.toString('utf8'), () =>
           answer(goimOperations.changeRoomAnswer, body),
         )
       case goimOperations.subscribe:
@@ -135,7 +134,7 @@ export class GoimClient implements Translator {
         for (const one of numbersIn(body)) this.#accepts.delete(one)
         return answer(goimOperations.unsubscribeAnswer, body)
       case goimOperations.send:
-        if (this.#room !== '') return this.#publish(body, (text) => answer(operation, text))
+        if (this.#room.isIn) return this.#publish(body, (text) => answer(operation, text))
         return answer(operation, empty)
       default:
         return answer(operation, empty)
@@ -148,12 +147,13 @@ export class GoimClient implements Translator {
       body.writeInt32BE(count)
       answer(goimOperations.heartbeatAnswer, body)
     }
-    if (this.#room === '') reply(0)
-    else void this.#deps.counts.of(this.#room).then(reply)
+    if (this.#room.isIn) return void this.#deps.counts.of(this.#room.name).then(reply)
+    this.#room.comeBack()
+    reply(0)
   }
 
   #publish(body: Buffer, answer: (text: Buffer) => void): void {
-    const message = { topic: nameOfRoom(this.#room), noecho: true, ...publishOf(body) }
+    const message = { topic: nameOfRoom(this.#room.name), noecho: true, ...publishOf(body) }
     this.#client.request('pub', message, ({ code }) =>
       answer(code < 300 ? empty : Buffer.from(JSON.stringify({ code }))),
     )
@@ -164,33 +164,11 @@ export class GoimClient implements Translator {
     for (const one of added) if (this.#accepts.size < maxAccepts) this.#accepts.add(one)
     if (this.#chats !== null || this.#accepts.size === 0) return done(false)
     this.#chats = new OwnChats(this.#client, this.#deps, this.#uid)
-    this.#subscribe('me', () => done(true))
-  }
-
-  /** Leaves the room and enters the next, if that can be entered. A client is not told whether it could. */
-  #enter(room: string, done: () => void): void {
-    if (room === this.#room) return done()
-    if (this.#room !== '') this.#client.request('leave', { topic: nameOfRoom(this.#room) })
-    this.#topic = topicOfRoom(room)
-    this.#room = this.#topic === null ? '' : room
-    if (this.#topic === null) return done()
-    this.#subscribe(nameOfRoom(room), (code) => {
-      if (code >= 300 && this.#room === room) this.#leave()
-      done()
-    })
-  }
-
-  /** No frame tells a client that the topic does not answer now. It would wait for messages in vain, so it is closed, and comes again. */
-  #subscribe(topic: string, done: (code: number) => void): void {
-    this.#client.request('sub', { topic }, ({ code }) => {
+    this.#client.request('sub', { topic: 'me' }, ({ code }) => {
+      // No frame tells a client that it would wait for messages in vain. So it is closed, and comes again.
       if (isPassing(code)) this.#client.refuse('not now', tryAgainLater)
-      else done(code)
+      else done(true)
     })
-  }
-
-  #leave(): void {
-    this.#room = ''
-    this.#topic = null
   }
 
   // --- from the session ---
@@ -204,7 +182,7 @@ export class GoimClient implements Translator {
       if (!this.#accepts.has(op)) return
       this.#client.sendShared(message, 'push', () => framePush(op, body, isWebSocket))
     } else if (data !== undefined) {
-      const isChat = data.topic !== this.#topic
+      const isChat = data.topic !== this.#room.topic
       // A push does not say who writes. Visitors of a room may share one user.
       const isOwn = isChat && data.from === this.#uid
       if (isOwn || (isChat && !this.#accepts.has(operationOf(data)))) return
@@ -212,14 +190,16 @@ export class GoimClient implements Translator {
       if (isChat) this.#chats?.received(data)
     } else if (pres?.topic === 'me' && pres.what === 'msg') {
       const { src = '', seq } = pres
-      if (src.startsWith('usr') && seq !== undefined) this.#chats?.heard(src, seq)
+      if (seq === undefined) return
+      if (src.startsWith('usr')) this.#chats?.heard(src, seq)
+      else this.#room.heard(src, seq)
     } else if (ctrl !== undefined) this.#evicted(ctrl)
   }
 
   #evicted({ code, topic }: CtrlObject): void {
     if (code !== 205 || topic === undefined) return
     this.#chats?.left(topic)
-    if (topic === this.#topic) this.#leave()
+    this.#room.left(topic)
   }
 }
 

@@ -3,7 +3,7 @@ import { clientTopicName, kindOf, resolveTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { CtrlObject, DataObject, ProtocolServices } from '../session/client-protocol.ts'
-import { askAgain, isPassing } from '../session/translated-client.ts'
+import { askAgain, isPassing, liveCursor } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { cutTo, kimContentOf } from './contents.ts'
 import type { KimContent } from './contents.ts'
@@ -22,8 +22,6 @@ const maxKnown = maxFound
 const maxContentsLength = 1_000_000
 /** A client that never had anything gets what came since then, ms. */
 const firstMs = 15 * 86_400_000
-/** The cursor of a stream that begins now. */
-const live = Number.MAX_SAFE_INTEGER
 
 /** What an index says of a message. Contents are fetched later. */
 export interface FoundMessage extends Pick<DataObject, 'topic' | 'seq' | 'ts'> {
@@ -111,7 +109,7 @@ export class KimHistory {
    * Attaches to a topic in which the user is, and gives the code of the answer. `cursor`: the stream begins behind it;
    * missing: it is live.
    */
-  async attach(topic: string, cursor = live): Promise<number> {
+  async attach(topic: string, cursor = liveCursor): Promise<number> {
     return this.attached.has(topic) ? 200 : this.#begin(topic, cursor, true)
   }
 
@@ -119,7 +117,7 @@ export class KimHistory {
   async join(topic: string): Promise<number> {
     // An `attach` that is under way may be refused.
     const isIn = this.attached.has(topic) && ((await this.#entered.get(topic)) ?? 200) < 300
-    return isIn ? 200 : this.#begin(topic, live, false)
+    return isIn ? 200 : this.#begin(topic, liveCursor, false)
   }
 
   #begin(topic: string, cursor: number, attachOnly: boolean): Promise<number> {

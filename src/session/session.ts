@@ -42,6 +42,8 @@ export class Session
   readonly deps: SessionDeps
   /** The client's address, to limit guessing. */
   readonly address: string
+  readonly greeting: 200 | 201
+  readonly isTranslated: boolean
   /** Empty before the login. */
   uid = '' as UserId
   level: AuthLevel = 'anon'
@@ -82,6 +84,8 @@ export class Session
     this.deps = deps
     this.sid = sid
     this.address = address
+    this.greeting = connection.greeting
+    this.isTranslated = connection.isTranslated === true
     this.#connection = connection
     this.#requests = new RequestQueue(this, connection, deps)
     this.#pulse = deps.heartbeat.begin(this)
@@ -99,10 +103,6 @@ export class Session
   /** True if the session ends as soon as it has its answers, and begins nothing more. */
   get isLeaving(): boolean {
     return this.#farewell !== null
-  }
-
-  get greeting(): 200 | 201 {
-    return this.#connection.greeting
   }
 
   get hasEnded(): boolean {
@@ -226,7 +226,7 @@ export class Session
     if (this.#hasEnded) return true
     heartbeat.expect(this.#pulse, Infinity)
     table.identify(this)
-    if (this.#connection.isTranslated !== true) void tellDevice(this)
+    if (!this.isTranslated) void tellDevice(this)
     return true
   }
 

@@ -278,6 +278,9 @@ export class TranslatedClient implements ClientConnection {
 const protocolError = 1002
 export const tryAgainLater = 1013
 
+/** The cursor of a stream that begins now. */
+export const liveCursor = Number.MAX_SAFE_INTEGER
+
 /** An owner that did not answer is asked again after so long, ms. */
 const againMs = 1_000
 

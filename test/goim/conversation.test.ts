@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ServerMessage } from '../../src/edge/server-message.ts'
 import { goimProtocol } from '../../src/goim/goim-protocol.ts'
 import { userIdToBigInt } from '../../src/ids/user-id.ts'
+import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { UserCard } from '../../src/chat/command.ts'
@@ -284,4 +285,32 @@ test.for(['new', 'nch'])('a note of a member is no push of the operator: %s', as
   await client.publish(topic, 'said')
   await goim.holds('the message', () => goim.pushed.includes('5 said'))
   expect(goim.pushed).toEqual(['5 said'])
+})
+
+test('a chat that was deleted begins anew for a client that stays connected', async () => {
+  const { goim, client: own } = await entered('tcp', 'abe', '', '[5]')
+  const { client } = await person('bea')
+  await client.subscribe(own.user!)
+  await client.publish(own.user!, 'before')
+  await goim.holds('the first', () => goim.pushed.length === 1)
+  const chat = p2pName(own.user as UserId, client.user as UserId)
+  await live.world.node(1).hub.order(chat, { kind: 'close-topic', admin: 'test' })
+  await client.request('sub', { topic: own.user! })
+  await client.publish(own.user!, 'anew')
+  await goim.holds('the next', () => goim.pushed.length === 2)
+  expect(goim.pushed).toEqual(['5 before', '5 anew'])
+})
+
+test('who is out of their room does not join again by themselves, and is back when they are let in', async () => {
+  const { client } = await person('cyd')
+  const topic = (await client.subscribe('new')).subscription!.topic
+  const { goim, client: own } = await entered('tcp', 'dot', `grp://${topic.slice(3)}`)
+  await client.request('del', { topic, what: 'sub', user: own.user! })
+  await expect.poll(async () => (await goim.ask(2)).body.readInt32BE()).toBe(0)
+  await eventually(() => live.world.node(1).hub.attachedTo(meTopic(own.user as UserId)).length > 0)
+  await client.publish(topic, 'without her')
+  await client.set(topic, { sub: { user: own.user! } })
+  await client.publish(topic, 'with her')
+  await goim.holds('the message', () => goim.pushed.length > 0)
+  expect(goim.pushed).toEqual(['5 with her'])
 })

@@ -1,8 +1,11 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { p2pName } from '../../src/ids/topic-name.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { bodies, decodeBody, encodeBody } from '../../src/kim/bodies.ts'
 import { writePacket } from '../../src/kim/packets.ts'
 import { kimProtocol } from '../../src/kim/kim-protocol.ts'
+import { eventually } from '../session/edge-fixture.ts'
 import { LiveWorld } from '../session/live-world.ts'
 import { kimSecret, kimToken, StockKimClient } from './stock-client.ts'
 import type { HeardPacket } from './stock-client.ts'
@@ -77,10 +80,10 @@ test('a request that comes again with its sequence is one message, and gets the 
   expect(lou.pushes.map(textOf)).toEqual(['once', 'next'])
 })
 
-async function uidOf(login: string): Promise<string> {
+async function uidOf(login: string): Promise<UserId> {
   const name = `nam:basic:${login}`
   const found = await live.world.node(1).hub.ask(name, { kind: 'login-find' })
-  return (found as { uid: string }).uid
+  return (found as { uid: UserId }).uid
 }
 
 test('what came while a client was away stands in its index, each message once', async () => {
@@ -348,4 +351,16 @@ test('a client whose index fails gets what comes afterwards, and meanwhile', asy
   await sam.talk('user', 'ria', 'afterwards')
   await ria.holds('both', () => ria.pushes.length === 2)
   expect(ria.pushes.map(textOf)).toEqual(['meanwhile', 'afterwards'])
+})
+
+test('a chat that was deleted begins anew for a client that stays connected', async () => {
+  const [abe, bea] = [await enter('abe', 0), await enter('bea', 1)]
+  await abe.talk('user', 'bea', 'before')
+  await bea.holds('the first', () => bea.pushes.length === 1)
+  const chat = p2pName(await uidOf('abe'), await uidOf('bea'))
+  await live.world.node(1).hub.order(chat, { kind: 'close-topic', admin: 'test' })
+  await eventually(() => live.world.nodes.every(({ hub }) => hub.attachedTo(chat).length === 0))
+  await abe.talk('user', 'bea', 'anew')
+  await bea.holds('the next', () => bea.pushes.length === 2)
+  expect(bea.pushes.map(textOf)).toEqual(['before', 'anew'])
 })

@@ -1,0 +1,103 @@
+import type { TopicName } from '../ids/topic-name.ts'
+import { isPassing, liveCursor, tryAgainLater } from '../session/translated-client.ts'
+import type { TranslatedClient } from '../session/translated-client.ts'
+import { groupType, nameOfRoom, topicOfRoom } from './rooms.ts'
+
+/**
+ * The room that a goim client has asked for. No frame tells the client that it is out, so it never asks again. This does,
+ * because the room may be restored, or its user let in.
+ */
+export class OwnRoom {
+  readonly #client: TranslatedClient
+  #name = ''
+  #topic: TopicName | null = null
+  #isIn = false
+  /** Where the stream begins when the session comes back. */
+  #cursor = liveCursor
+  /** Counts the attempts to enter. Only the answer to the latest one counts. */
+  #attempts = 0
+  #hearsNews = false
+
+  constructor(client: TranslatedClient) {
+    this.#client = client
+  }
+
+  /** As the client has written it. Empty: it wants none. */
+  get name(): string {
+    return this.#name
+  }
+
+  /** Null: the name is that of no topic. */
+  get topic(): TopicName | null {
+    return this.#topic
+  }
+
+  /** The session is attached, or about to be. */
+  get isIn(): boolean {
+    return this.#isIn
+  }
+
+  /** Leaves the room and enters the next, if that can be entered. A client is not told whether it could. */
+  enter(name: string, done: () => void): void {
+    if (name === this.#name && this.#isIn) return done()
+    if (this.#isIn) this.#client.request('leave', { topic: nameOfRoom(this.#name) })
+    this.#name = name
+    this.#topic = topicOfRoom(name)
+    this.#isIn = false
+    this.#cursor = liveCursor
+    if (this.#topic === null) return done()
+    this.#attach(false, (code) => {
+      // The client would wait for messages in vain, so it is closed, and comes again.
+      if (isPassing(code)) this.#client.refuse('not now', tryAgainLater)
+      else done()
+    })
+  }
+
+  /** Enters again if the session is out and may come in. That undoes no removal and no block. */
+  comeBack(): void {
+    if (!this.#isIn && this.#topic !== null) this.#attach(true, () => {})
+  }
+
+  /** There is a message in a topic to which the session is not attached. */
+  heard(topic: string, seq: number): void {
+    if (this.#isIn || !this.#is(topic)) return
+    this.#cursor = Math.min(this.#cursor, seq - 1)
+    this.comeBack()
+  }
+
+  /** The session is no longer attached to a topic. */
+  left(topic: string): void {
+    if (this.#is(topic)) this.#stayOut()
+  }
+
+  /** Readers of a channel know it as `chn…`. */
+  #is(topic: string): boolean {
+    return topic.replace(/^chn/, 'grp') === this.#topic
+  }
+
+  #attach(attachOnly: boolean, done: (code: number) => void): void {
+    const [name, attempt] = [this.#name, ++this.#attempts]
+    this.#isIn = true
+    this.#client.request(
+      'sub',
+      { topic: nameOfRoom(name) },
+      ({ code, params }) => {
+        if (attempt === this.#attempts && name === this.#name) {
+          if (!isPassing(code)) this.#cursor = liveCursor
+          // Somebody without the right J may get 200, but no stream.
+          if (params?.['seq'] === undefined) this.#stayOut()
+        }
+        done(code)
+      },
+      { cursor: this.#cursor, attachOnly },
+    )
+  }
+
+  /** Members of a group hear of its next message on `me`. Visitors of an open group would hear nothing there. */
+  #stayOut(): void {
+    this.#isIn = false
+    if (this.#hearsNews || !this.#name.startsWith(groupType)) return
+    this.#hearsNews = true
+    this.#client.request('sub', { topic: 'me' }, ({ code }) => (this.#hearsNews = !isPassing(code)))
+  }
+}
