@@ -7,8 +7,8 @@ import type {
 import type { UserId } from '../ids/user-id.ts'
 import { cookieOf } from '../session/api-key.ts'
 import { isRefusal } from '../session/refusal.ts'
-import { isPassing, tryAgainLater } from '../session/translated-client.ts'
-import type { ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
+import { attachmentsIn, isPassing, tryAgainLater } from '../session/translated-client.ts'
+import type { Answered, ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
 import { isInt32, readAuth } from './auth.ts'
 import type { AuthBody } from './auth.ts'
 import { empty, GoimFrameReader, goimOperations, writeFrame } from './frames.ts'
@@ -154,9 +154,9 @@ export class GoimClient implements Translator {
 
   #publish(body: Buffer, answer: (text: Buffer) => void): void {
     const message = { topic: nameOfRoom(this.#room.name), noecho: true, ...publishOf(body) }
-    this.#client.request('pub', message, ({ code }) =>
-      answer(code < 300 ? empty : Buffer.from(JSON.stringify({ code }))),
-    )
+    const answered: Answered = ({ code }) =>
+      answer(code < 300 ? empty : Buffer.from(JSON.stringify({ code })))
+    this.#client.request('pub', message, answered, attachmentsIn(message.content))
   }
 
   /** Whoever wants operations hears of messages in the chats of the user. */

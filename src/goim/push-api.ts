@@ -7,10 +7,12 @@ import { Problem } from '../api/problem.ts'
 import type { AppKey, AppScope } from '../chat/app-keys.ts'
 import type { TopicFacts } from '../chat/admin-views.ts'
 import type { PubCommand } from '../chat/command.ts'
+import { filesInText } from '../ids/file-id.ts'
 import { p2pName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { PushContent } from '../session/live-sessions.ts'
+import { maxAttachments } from '../session/set-parts.ts'
 import { bodyHash } from '../session/verbs/pub.ts'
 import { isInt32, midOf, userOfMid } from './auth.ts'
 import { livePushOf, publishOf, pushEvent } from './messages.ts'
@@ -158,7 +160,9 @@ async function senderOf(
   const { head, content } = publishOf(body, operation)
   const [headText, contentText] = [JSON.stringify(head), JSON.stringify(content)]
   const hash = bodyHash(headText, contentText)
-  const message = { head: headText, content: contentText, hash, noecho: false }
+  const files = filesInText(content, maxAttachments)
+  const named = files.length === 0 ? {} : { files }
+  const message = { head: headText, content: contentText, hash, noecho: false, ...named }
   return async (topic) => {
     const id = api.mint.session()
     const once = idempotencyKey === undefined ? {} : { idempotencyKey: keyForTopic(write, id) }

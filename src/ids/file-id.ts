@@ -50,3 +50,16 @@ export function parseFileUrl(url: string): FileId | null {
 export function fileUrl(file: FileId, extension: string): string {
   return filePath + file.slice(prefix.length) + (extension === '' ? '' : `.${extension}`)
 }
+
+/** The first `most` files whose paths stand anywhere in a text, each once. */
+export function filesInText(text: string, most: number): FileId[] {
+  const files = new Set<FileId>()
+  let at = text.indexOf(filePath)
+  while (at >= 0 && files.size < most) {
+    const end = at + filePath.length
+    const file = parseFileUrl(text.slice(end, end + idLength + 1))
+    if (file !== null) files.add(file)
+    at = text.indexOf(filePath, end)
+  }
+  return [...files]
+}

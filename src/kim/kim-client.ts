@@ -3,7 +3,8 @@ import { resolveTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { DataObject, ParsedMessage, Translator } from '../session/client-protocol.ts'
 import { isRefusal } from '../session/refusal.ts'
-import type { ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
+import { attachmentsIn } from '../session/translated-client.ts'
+import type { Answered, ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
 import { Backlog } from './backlog.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
 import type { BodyOf, Schema } from './bodies.ts'
@@ -226,7 +227,7 @@ export class KimClient implements Translator {
     }
     // Some clients repeat a request with the same sequence. For a minute that is the same message.
     const id = `${this.#client.sid}-kim-${header.sequence}`
-    this.#client.request('pub', { id, topic, ...kimPublishOf(read) }, ({ code, params, ts }) => {
+    const answered: Answered = ({ code, params, ts }) => {
       const seq = params?.['seq']
       if (code >= 300 || typeof seq !== 'number') {
         return this.#answer(header, answer, kimResultOf(code, true))
@@ -237,7 +238,9 @@ export class KimClient implements Translator {
         const talked = encodeBody(bodies.talked, { messageId, sendTime: sendTimeOf(time) })
         this.#answer(header, answer, { status: statuses.ok, body: talked })
       })
-    })
+    }
+    const files = attachmentsIn(`${read.body} ${read.extra}`)
+    this.#client.request('pub', { id, topic, ...kimPublishOf(read) }, answered, files)
   }
 
   /** The topic by the client's name. Null: there is none for this user; undefined: no answer came. */

@@ -1,3 +1,4 @@
+import { filesInText, fileUrl } from '../ids/file-id.ts'
 import type { Timers } from '../ports.ts'
 import { frameWhole } from '../wire/client-frames.ts'
 import type { Encoding } from '../edge/server-message.ts'
@@ -7,6 +8,7 @@ import type { CtrlObject, ParsedMessage, SessionMessage, Translator } from './cl
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import { SendQueue } from './send-queue.ts'
 import type { Outlet, TurnFlusher } from './send-queue.ts'
+import { maxAttachments } from './set-parts.ts'
 
 /**
  * Requests of one client that are not answered yet, or whose answers wait for an earlier one, and their bytes. Above: the client
@@ -30,6 +32,9 @@ export interface Carrier {
 
 /** Answers the request with this message. Null: it gets no answer. `sent` runs when it has left. */
 export type ClientAnswer = (payload: Buffer | null, sent?: () => void) => void
+
+/** Takes the answer of the session to a request of the translator. */
+export type Answered = (ctrl: CtrlObject) => void
 
 interface Owed {
   /** Of the request. */
@@ -55,7 +60,7 @@ export class TranslatedClient implements ClientConnection {
   readonly #queue: SendQueue
   readonly #debts: Pick<WorkDebts, 'charge' | 'paid'>
   readonly #translator: Translator
-  readonly #waiting = new Map<string, (ctrl: CtrlObject) => void>()
+  readonly #waiting = new Map<string, Answered>()
   /** Answers in the order of the requests. */
   #owed: Owed[] = []
   #owedBytes = 0
@@ -122,7 +127,7 @@ export class TranslatedClient implements ClientConnection {
   request(
     verb: string,
     body: { readonly id?: string; readonly [field: string]: unknown },
-    answered?: (ctrl: CtrlObject) => void,
+    answered?: Answered,
     extra?: object,
   ): void {
     // With the session's id, because a user's equal messages under one id count as one, also from two connections.
@@ -298,6 +303,12 @@ export function askAgain(
 /** True for the code of a request that would be carried out a little later: the owner of the topic is changing, say. */
 export function isPassing(code: number): boolean {
   return code === 429 || code === 503 || code === 504
+}
+
+/** The `extra` of a `{pub}` with this text. Other protocols cannot list files, so a link keeps its file. Undefined: it has none. */
+export function attachmentsIn(text: string): { readonly attachments: string[] } | undefined {
+  const files = filesInText(text, maxAttachments)
+  return files.length === 0 ? undefined : { attachments: files.map((file) => fileUrl(file, '')) }
 }
 
 /** What was read of a server message, by the bytes that stand for it. */

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ServerMessage } from '../../src/edge/server-message.ts'
 import { goimProtocol } from '../../src/goim/goim-protocol.ts'
+import { topicOfRoom } from '../../src/goim/rooms.ts'
 import { userIdToBigInt } from '../../src/ids/user-id.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
@@ -313,4 +314,13 @@ test('who is out of their room does not join again by themselves, and is back wh
   await client.publish(topic, 'with her')
   await goim.holds('the message', () => goim.pushed.length > 0)
   expect(goim.pushed).toEqual(['5 with her'])
+})
+
+test('a message keeps the files of its links for as long as it is there', async () => {
+  const { url, isReleased } = await live.file()
+  const { goim } = await entered('tcp', 'abe', 'live://files')
+  await goim.ask(4, JSON.stringify({ picture: url }))
+  const topic = topicOfRoom('live://files')!
+  await live.world.node(1).hub.order(topic, { kind: 'close-topic', admin: 'test' })
+  await expect.poll(isReleased).toBe(true)
 })

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import {
   fileBytes,
   fileIdFromBytes,
+  filesInText,
   fileUrl,
   isFileId,
   parseFileUrl,
@@ -51,4 +52,12 @@ describe('what clients name', () => {
   ] as const)('%s: %s', ([url, isOurs]) => {
     expect(parseFileUrl(url)).toBe(isOurs ? `fil:${id}` : null)
   })
+})
+
+test('the files in a text are found once each, up to a bound', () => {
+  const [a, b, c] = [1, 2, 3].map((n) => fileIdFromBytes(new Uint8Array(16).fill(n)))
+  const [x, y, z] = [a, b, c].map((file) => fileUrl(file!, ''))
+  const text = `/v0/file/s/short ${z}more {"url":"${x}.png"} ${x} https://example.org${y}?a ${z}`
+  expect(filesInText(text, 32)).toEqual([a, b, c])
+  expect(filesInText(text, 2)).toEqual([a, b])
 })

@@ -364,3 +364,14 @@ test('a chat that was deleted begins anew for a client that stays connected', as
   await bea.holds('the next', () => bea.pushes.length === 2)
   expect(bea.pushes.map(textOf)).toEqual(['before', 'anew'])
 })
+
+test('a message keeps the files of its links for as long as it is there', async () => {
+  const [picture, preview] = [await live.file(), await live.file()]
+  const extra = JSON.stringify({ preview: preview.url })
+  const abe = await enter('abe')
+  await enter('bea')
+  await abe.ask('chat.user.talk', 'bea', bodies.talk, { type: 2, body: picture.url, extra })
+  const chat = p2pName(await uidOf('abe'), await uidOf('bea'))
+  await live.world.node(1).hub.order(chat, { kind: 'close-topic', admin: 'test' })
+  for (const { isReleased } of [picture, preview]) await expect.poll(isReleased).toBe(true)
+})

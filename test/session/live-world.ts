@@ -1,3 +1,5 @@
+import type { FileFacts, FoundFile } from '../../src/chat/ask.ts'
+import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { realSystem } from '../../src/node/system.ts'
@@ -62,6 +64,17 @@ export class LiveWorld {
     const { kind, text } = await client.login(login, 'secret12')
     if (kind !== 'ok') throw new Error(`${login}: ${made.text}, ${text}`)
     return client
+  }
+
+  /** A file without bytes. `isReleased`: messages have kept it, and all of them are gone. */
+  async file(): Promise<{ url: string; isReleased: () => Promise<boolean> }> {
+    const { hub } = this.world.node(1)
+    const id = fileIdFromBytes(new Uint8Array(16).fill(Number(this.#minted++)))
+    await hub.order(id, { kind: 'file-begin', uid: '' })
+    await hub.order(id, { kind: 'file-commit', file: { size: 0 } as FileFacts })
+    const isReleased = async (): Promise<boolean> =>
+      ((await hub.ask(id, { kind: 'file-find' })) as FoundFile).isDeleted === true
+    return { url: fileUrl(id, 'jpeg'), isReleased }
   }
 
   async close(): Promise<void> {
