@@ -29,6 +29,8 @@ export interface FanOutTopic {
 export interface FanOutDeps {
   /** The sessions of a user on this node that are attached to `me`. */
   meSessions(uid: UserId): Iterable<Attachment>
+  /** Users of whose sessions on `me` here one speaks another protocol. */
+  readonly translated: ReadonlySet<UserId>
   isAttached(sid: SessionId, topic: TopicName): boolean
   /** False for users who are hidden themselves. */
   seesOthers(uid: UserId): boolean
@@ -135,8 +137,11 @@ export class FanOut {
   presToWatchers(event: PresEvent): void {
     const only = event.onlyUser
     if (only !== undefined && !this.#watchers.has(only)) return
+    const alsoMuted = this.#deps.translated.size > 0 && event.what === 'msg'
     for (const uid of only === undefined ? this.#watchers.keys() : [only]) {
-      if (uid === event.exceptUser || !this.#rights.allows(uid, event.needs, event.anyOf)) continue
+      if (uid === event.exceptUser) continue
+      const isAllowed = this.#rights.allows(uid, event.needs, event.anyOf)
+      if (!isAllowed && !(alsoMuted && this.#hearsMuted(uid))) continue
       const asChan = this.#rights.reads(uid)
       if (isPresence(event) && (asChan || (event.needs !== 0 && !this.#deps.seesOthers(uid))))
         continue
@@ -144,6 +149,7 @@ export class FanOut {
       if ((what === 'on' || what === 'off') && !this.#topic.hears(uid, what)) continue
       for (const me of this.#deps.meSessions(uid)) {
         if (me.subscriber.sid === event.skipSid) continue
+        if (!isAllowed && me.subscriber.isTranslated !== true) continue
         const here = this.#sessions.get(me.subscriber.sid)
         if (here?.live === true && event.evenAttached !== true) continue
         const tell = (): void => this.#tellPres(me, event, { uid, level: me.level, asChan }, true)
@@ -151,6 +157,11 @@ export class FanOut {
         else me.holdNotice(tell)
       }
     }
+  }
+
+  /** A translator attaches when it hears of a message, so it must hear of those in a muted topic, too. */
+  #hearsMuted(uid: UserId): boolean {
+    return this.#deps.translated.has(uid) && this.#rights.has(uid, R)
   }
 
   /** `only`: the event concerns nobody but this user. */

@@ -107,6 +107,7 @@ export class Proxies {
     this.#deps = {
       now: () => clock.now(),
       meSessions: (uid) => this.#meSessions(uid),
+      translated: this.#watches.translated,
       isAttached: (sid, topic) => this.isAttached(sid, topic),
       catchUp: (topic, low, high) => this.#catchUp(topic, low, high),
       behind: (topic, attachment, missed) => this.#behind(topic, attachment, missed),

@@ -11,6 +11,8 @@ export interface ProxyDeps {
   now(): number
   /** The sessions of a user on this node that are attached to `me`. */
   meSessions(uid: UserId): Iterable<Attachment>
+  /** Users of whose sessions on `me` here one speaks another protocol. */
+  readonly translated: ReadonlySet<UserId>
   /** Asks the owner for the messages of [low, high). They come back through `caughtUp`. */
   catchUp(topic: ProxyTopic, low: number, high: number): void
   /** Tells the owner whether the numbers of messages are enough here. */

@@ -62,6 +62,8 @@ export interface WatchesDeps {
 export class Watches {
   readonly #watchers = new Map<UserId, Watching>()
   readonly #deps: WatchesDeps
+  /** Those of the users who have a session of another protocol on `me` here. */
+  readonly translated = new Set<UserId>()
 
   constructor(deps: WatchesDeps) {
     this.#deps = deps
@@ -102,6 +104,7 @@ export class Watches {
     }
     const wasBackground = isAllBackground(watching)
     watching.sessions.set(sid, session)
+    if (session.isTranslated === true) this.translated.add(uid)
     if (wasBackground && !session.isBackground) this.#renew(uid, watching)
     this.#whenKnown(watching, withinMs, ready)
   }
@@ -110,6 +113,7 @@ export class Watches {
     const watching = this.#watchers.get(uid)
     if (watching === undefined) return
     watching.sessions.delete(sid)
+    if (this.translated.has(uid) && !hasTranslated(watching)) this.translated.delete(uid)
     if (watching.sessions.size > 0) return
     this.#watchers.delete(uid)
     for (const topic of watching.topics) this.#deps.unwatch(topic, uid)
@@ -278,4 +282,9 @@ function faceOf(uid: UserId, watching: Watching): Watcher {
 
 function isAllBackground({ sessions }: Watching): boolean {
   return sessions.size > 0 && [...sessions.values()].every(({ isBackground }) => isBackground)
+}
+
+function hasTranslated({ sessions }: Watching): boolean {
+  for (const { isTranslated } of sessions.values()) if (isTranslated === true) return true
+  return false
 }

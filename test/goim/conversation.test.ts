@@ -324,3 +324,13 @@ test('a message keeps the files of its links for as long as it is there', async 
   await live.world.node(1).hub.order(topic, { kind: 'close-topic', admin: 'test' })
   await expect.poll(isReleased).toBe(true)
 })
+
+test('a chat that is muted in another app comes all the same', async () => {
+  const { goim, client: app } = await entered('tcp', 'moe', '', '[5]')
+  const { client } = await person('bea')
+  await client.subscribe(app.user!)
+  await app.subscribe(client.user!)
+  await app.set(client.user!, { sub: { mode: 'JRWA' } })
+  await client.publish(app.user!, 'muted')
+  await goim.holds('the message', () => goim.pushed.includes('5 muted'))
+})

@@ -375,3 +375,22 @@ test('a message keeps the files of its links for as long as it is there', async 
   await live.world.node(1).hub.order(chat, { kind: 'close-topic', admin: 'test' })
   for (const { isReleased } of [picture, preview]) await expect.poll(isReleased).toBe(true)
 })
+
+test("what is muted comes all the same, while the user's other apps hear nothing of it", async () => {
+  const addresses = live.addresses.slice(0, 1)
+  const [app, ned] = [await live.client('moe', { addresses }), await live.client('ned')]
+  const [muted, loud] = [await ned.createGroup({}), await ned.createGroup({})].map(
+    ({ subscription }) => subscription!.topic,
+  ) as [string, string]
+  for (const topic of [muted, loud]) await app.subscribe(topic)
+  await app.set(muted, { sub: { mode: 'JRW' } })
+  for (const topic of [muted, loud]) await app.leave(topic)
+  const news: unknown[] = []
+  await app.subscribe('me', { pres: ({ what, src }) => what === 'msg' && news.push(src) })
+  const phone = await enter('moe', 0)
+  await ned.publish(muted, 'muted')
+  await phone.holds('the message', () => phone.pushes.length === 1)
+  await ned.publish(loud, 'loud')
+  await phone.holds('the next', () => phone.pushes.length === 2 && news.length > 0)
+  expect([phone.pushes.map(textOf), news]).toEqual([['muted', 'loud'], [loud]])
+})

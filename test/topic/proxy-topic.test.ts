@@ -46,6 +46,7 @@ function world() {
   const asked: { low: number; high: number }[] = []
   const needs: boolean[] = []
   const proxy = new ProxyTopic(grpTopic(1, 2), 1, {
+    translated: new Set(),
     now: () => 0,
     meSessions: () => [],
     isAttached: () => false,

@@ -25,6 +25,7 @@ export function proxyWorld(mode = 0x0f) {
   const asked: [number, number][] = []
   const got: any[] = []
   const proxy = new ProxyTopic(grpTopic(1, 2), 1, {
+    translated: new Set(),
     now: () => 0,
     meSessions: () => [],
     isAttached: () => false,
