@@ -4,6 +4,7 @@ import type {
   ProtocolServices,
   Translator,
 } from '../session/client-protocol.ts'
+import { errors } from '../errors.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { cookieOf } from '../session/api-key.ts'
 import { isRefusal } from '../session/refusal.ts'
@@ -134,8 +135,7 @@ export class GoimClient implements Translator {
         for (const one of numbersIn(body)) this.#accepts.delete(one)
         return answer(goimOperations.unsubscribeAnswer, body)
       case goimOperations.send:
-        if (this.#room.isIn) return this.#publish(body, (text) => answer(operation, text))
-        return answer(operation, empty)
+        return this.#publish(body, (text) => answer(operation, text))
       default:
         return answer(operation, empty)
     }
@@ -153,9 +153,14 @@ export class GoimClient implements Translator {
   }
 
   #publish(body: Buffer, answer: (text: Buffer) => void): void {
+    const refuse = (code: number): void => answer(Buffer.from(JSON.stringify({ code })))
+    if (this.#room.topic === null) return refuse(errors.denied.ctrl)
+    this.#room.comeBack()
     const message = { topic: nameOfRoom(this.#room.name), noecho: true, ...publishOf(body) }
-    const answered: Answered = ({ code }) =>
-      answer(code < 300 ? empty : Buffer.from(JSON.stringify({ code })))
+    const answered: Answered = ({ code }) => {
+      if (code < 300) answer(empty)
+      else refuse(code === errors['attach-first'].ctrl ? errors.denied.ctrl : code)
+    }
     this.#client.request('pub', message, answered, attachmentsIn(message.content))
   }
 

@@ -334,3 +334,21 @@ test('a chat that is muted in another app comes all the same', async () => {
   await client.publish(app.user!, 'muted')
   await goim.holds('the message', () => goim.pushed.includes('5 muted'))
 })
+
+test('a message is refused while its sender is in no room, and stored once they are let in', async () => {
+  const { client } = await person('cyd')
+  const topic = (await client.subscribe('new')).subscription!.topic
+  await client.set(topic, { desc: { defacs: { auth: 'N' } } })
+  const { goim, client: own } = await entered('tcp', 'dot', `grp://${topic.slice(3)}`)
+  const send = async (): Promise<string> => (await goim.ask(4, 'x')).body.toString()
+  const refused = '{"code":403}'
+  expect(await send()).toBe(refused)
+  await client.set(topic, { sub: { user: own.user!, mode: 'JRWP' } })
+  expect(await send()).toBe('')
+  await client.request('del', { topic, what: 'sub', user: own.user! })
+  expect([await send(), await send()]).toEqual([refused, refused])
+  for (const room of ['no room', '']) {
+    await goim.ask(12, room)
+    expect(await send()).toBe(refused)
+  }
+})
