@@ -22,6 +22,8 @@ export class OwnChats {
   readonly #uid: UserId
   /** Chats that are read, with the first message of which this connection heard. */
   readonly #firsts = new Map<string, number>()
+  /** For each chat: up to which message the user has had all. Whoever leaves a chat loses their received mark there. */
+  readonly #had = new Map<string, number>()
   readonly #marks = new Map<string, number>()
 
   constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId) {
@@ -52,6 +54,7 @@ export class OwnChats {
 
   /** The client has got a message. */
   received({ topic, seq }: DataObject): void {
+    this.#hasHad(topic, seq)
     if (this.#marks.size === 0) this.#services.timers.after(markMs, () => this.#mark())
     this.#marks.set(topic, Math.max(seq, this.#marks.get(topic) ?? 0))
   }
@@ -75,9 +78,8 @@ export class OwnChats {
     const row = answer as MeRow | null
     const first = this.#firsts.get(chat) ?? heard // another one may have come meanwhile
     const isOld = row === null || row.touched < this.#services.clock.now() - missedForMs
-    const missedAfter = isOld
-      ? Infinity
-      : (row.missedAfter ?? Math.max(row.recv, row.seq - maxMissed))
+    if (row !== null) this.#hasHad(chat, row.missedAfter ?? Math.max(row.recv, row.seq - maxMissed))
+    const missedAfter = isOld ? Infinity : (this.#had.get(chat) ?? 0)
     const cursor = Math.min(missedAfter, first - 1)
     const isNothingNew = first === Infinity && cursor >= (row?.seq ?? 0)
     if (isNothingNew) return this.left(chat)
@@ -86,6 +88,10 @@ export class OwnChats {
       else if (code >= 300) this.left(chat)
     }
     this.#client.request('sub', { topic: chat }, answered, { cursor, attachOnly: true })
+  }
+
+  #hasHad(chat: string, seq: number): void {
+    if (seq > (this.#had.get(chat) ?? 0)) this.#had.set(chat, seq)
   }
 
   /** The owner of the chat does not answer now. */

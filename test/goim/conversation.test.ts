@@ -352,3 +352,20 @@ test('a message is refused while its sender is in no room, and stored once they 
     expect(await send()).toBe(refused)
   }
 })
+
+test('nothing comes twice when the user has deleted a chat, and the partner writes again', async () => {
+  const { goim, client: app, token } = await entered('tcp', 'eli', '', '[5]')
+  const { client } = await person('bea')
+  const marks: unknown[] = []
+  await client.subscribe(app.user!, { info: ({ seq }) => marks.push(seq) })
+  for (const text of ['1', '2']) await client.publish(app.user!, text)
+  await eventually(() => marks.includes(2))
+  const later = await connect('tcp')
+  await later.auth({ accepts: [5], token })
+  await app.subscribe(client.user!)
+  await app.request('del', { topic: client.user!, what: 'topic', hard: true })
+  await client.request('sub', { topic: app.user! })
+  await client.publish(app.user!, '3')
+  for (const one of [goim, later]) await one.holds('the next', () => one.pushed.includes('5 3'))
+  expect([goim.pushed, later.pushed]).toEqual([['5 1', '5 2', '5 3'], ['5 3']])
+})
