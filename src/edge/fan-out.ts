@@ -1,4 +1,4 @@
-import { P, R } from '../chat/access-mode.ts'
+import { J, P, R } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { DataEvent, InfoEvent, InviteEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
@@ -161,7 +161,7 @@ export class FanOut {
 
   /** A translator attaches when it hears of a message, so it must hear of those in a muted topic, too. */
   #hearsMuted(uid: UserId): boolean {
-    return this.#deps.translated.has(uid) && this.#rights.has(uid, R)
+    return this.#deps.translated.has(uid) && this.#rights.has(uid, J | R)
   }
 
   /** `only`: the event concerns nobody but this user. */
