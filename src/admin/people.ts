@@ -266,14 +266,15 @@ export class People {
   ): Promise<AdminAnswer<MessagesPage>> {
     const topic = topicOf(name)
     if (topic === null) return refusalOf('no-such-topic', name)
-    if (topic !== sysTopic) {
-      const noted = await this.#note(by, 'read messages', topic, `from ${since}`)
-      if (noted !== null) return noted
-    }
     const page = await this.#deps.inspection.messages(topic, since, Number.MAX_SAFE_INTEGER)
     if (page instanceof Unanswered) return refusalOfUnanswered(page.why, topic)
     const last = page.at(-1)
     const messages = page.filter(([, uid]) => from === '' || uid === from)
+    // An erasure may look through all groups, and gets nothing out of most.
+    if (topic !== sysTopic && (from === '' || messages.length > 0)) {
+      const noted = await this.#note(by, 'read messages', topic, `from ${since}`)
+      if (noted !== null) return noted
+    }
     const next = last === undefined ? null : last[0] + 1
     return { ok: true, value: { messages: messages.map((it) => seenMessage(topic, it)), next } }
   }

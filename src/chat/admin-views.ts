@@ -20,6 +20,8 @@ export interface AccountFacts {
   readonly topics: readonly TopicName[]
   /** Topics that they have left, as far as their devices may still have to hear of it. */
   readonly leftTopics: readonly TopicName[]
+  /** These two have every topic that the user was ever a member of. An owner of 0.3.6 does not say it. */
+  readonly isListWhole?: true
 }
 
 /** A user in the answer to a search by an administrator. */

@@ -10,6 +10,7 @@ import type { TopicEvent } from './event.ts'
 import type { Fact } from './fact.ts'
 import type { OutboxItem } from './outcome.ts'
 import { draft, respond } from './replies.ts'
+import { maxGoneTopics } from './user-record.ts'
 import type { Account, UserRecord } from './user-record.ts'
 import { deleteUser, revoke } from './user-set.ts'
 import { unproved } from './user-credentials.ts'
@@ -136,5 +137,14 @@ export function accountFacts(uid: UserId, record: UserRecord): AccountFacts | nu
     private: account.private,
     topics: [...list].filter(([, { left }]) => left === 0).map(([topic]) => topic),
     leftTopics: [...list].filter(([, { left }]) => left > 0).map(([topic]) => topic),
+    ...(isListWhole(account, list.size) && { isListWhole: true }),
   }
+}
+
+/**
+ * A deletion empties the list, and a restore brings no topics back that were left. Each restore raises the epoch, though
+ * not only that. A list that has forgotten a topic never gets shorter than the bound again.
+ */
+function isListWhole({ state, epoch = 0 }: Account, listed: number): boolean {
+  return state !== 'del' && epoch === 0 && listed < maxGoneTopics
 }

@@ -1,3 +1,4 @@
+import { nobodyOf } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, P, R, W, fullMode } from './access-mode.ts'
 import type { AuthLevel } from './command.ts'
@@ -16,9 +17,7 @@ export function makeOpenGroup(s: TopicState, name: string, now: number): void {
   description.open = true
   description.defaults = categoryDefaults(false)
   description.public = { fn: name }
-  // Each group has an owner (CHAT-3). This one belongs to nobody: its name is a hash, and ids of users are
-  // never made like that.
-  description.owner = `usr${s.name.slice(3)}` as UserId
+  description.owner = nobodyOf(s.name)
   const owner = s.enter(description.owner, now, false)
   owner.want = fullMode
   owner.given = fullMode

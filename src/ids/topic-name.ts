@@ -227,3 +227,11 @@ function isP2p(text: string): boolean {
   const largeLow = swapBytes(wordAt(text, 3, 64))
   return smallHigh < largeHigh || (smallHigh === largeHigh && smallLow < largeLow)
 }
+
+/**
+ * Each group has an owner (CHAT-3). An open one belongs to nobody: its name is a hash, and ids of users are never made
+ * like that.
+ */
+export function nobodyOf(group: TopicName): UserId {
+  return `usr${group.slice(3)}` as UserId
+}

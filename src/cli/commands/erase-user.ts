@@ -8,12 +8,16 @@ import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
+import { mayHaveWrittenIn } from './written-in.ts'
 
 type EraseArguments = Whereabouts & {
   readonly who: string
   readonly yes?: boolean
   readonly json: boolean
 }
+
+/** Progress tells of so many topics at a time, because each change is a line in a log. */
+const shownTopics = 100
 
 /** Everything of a user that the cluster can reach, and what it cannot. */
 export const eraseCommand: CommandModule<object, EraseArguments> = {
@@ -34,12 +38,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const { uid, state } = account
     // So nobody writes more meanwhile. A deleted user cannot.
     if (state === 'ok') await askPeople(where, (it) => it.people('POST', ['users', uid, 'suspend']))
-    const topics = new Set([...account.topics, ...account.leftTopics])
-    let messages = 0
-    for (const topic of topics) {
-      messages += await removeWritten(uid, topic, where)
-      line.progress(`${messages} messages`)
-    }
+    const { messages, topics } = await removeAllWritten(account, where, line)
     const query = { forget: 'yes' }
     const { changed } = await askPeople(where, (it) =>
       it.people<Changed>('DELETE', ['users', uid], { query }),
@@ -49,9 +48,9 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const dueAt = backups === null ? null : (backups.newestAt ?? Date.now()) + backups.everyMs
     if (json) {
       const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
-      return printJson({ user: uid, changed, messages, topics: topics.size, ownBackupsBy })
+      return printJson({ user: uid, changed, messages, topics, ownBackupsBy })
     }
-    say(`${uid} is erased: the account, and ${messages} messages in ${topics.size} topics`)
+    say(`${uid} is erased: the account, and ${messages} messages in ${topics} topics`)
     if (dueAt !== null) {
       say(
         `The cluster's own backups forget them with the next one, by ${new Date(dueAt).toISOString()}`,
@@ -62,4 +61,24 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     )
     say('Not reached: copies of backups elsewhere, and what other people have saved or quoted')
   },
+}
+
+/** `topics`: those of the user's list, and others in which they have written. */
+async function removeAllWritten(
+  account: AccountFacts,
+  where: Whereabouts,
+  line: ProgressLine,
+): Promise<{ readonly messages: number; readonly topics: number }> {
+  const topics = new Set([...account.topics, ...account.leftTopics])
+  let messages = 0
+  let looked = 0
+  for await (const topic of mayHaveWrittenIn(account, where)) {
+    const removed = await removeWritten(account.uid, topic, where)
+    if (removed > 0) topics.add(topic)
+    messages += removed
+    if (++looked % shownTopics === 0 || removed > 0) {
+      line.progress(`${messages} messages, ${looked} topics looked through`)
+    }
+  }
+  return { messages, topics: topics.size }
 }

@@ -13,6 +13,7 @@ import { CommandFailed } from '../exit-codes.ts'
 import { eraseCommand } from './erase-user.ts'
 import { askPeople, jsonOption, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
+import { mayHaveWrittenIn } from './written-in.ts'
 import { print, printJson, printList, ProgressLine, say } from '../output.ts'
 
 const whoOption = {
@@ -229,7 +230,7 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
         admin.people<readonly SeenScheduled[]>('GET', ['users', account.uid, 'scheduled']),
       )
       for (const message of waiting) await write(message)
-      for (const topic of new Set([...account.topics, ...account.leftTopics])) {
+      for await (const topic of mayHaveWrittenIn(account, where)) {
         for (let since: number | null = 1; since !== null;) {
           const query: Record<string, string> = { since: String(since), from: account.uid }
           const page: MessagesPage = await askPeople(where, (admin) =>

@@ -1,0 +1,118 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { People } from '../../src/admin/people.ts'
+import type { TopicFacts } from '../../src/chat/admin-views.ts'
+import type { AuditEntry } from '../../src/chat/audit.ts'
+import { decodeMessage } from '../../src/chat/message-row.ts'
+import { numberFromKey } from '../../src/chat/row-bytes.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { maxGoneTopics } from '../../src/chat/user-record.ts'
+import { eraseCommand } from '../../src/cli/commands/erase-user.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import { anna, ben, people, pub, team } from '../chat/world.ts'
+import type { World } from '../chat/world.ts'
+
+// From the command to the rules. The list of groups comes in pages of one.
+
+const admin = 'operator root'
+const other = 'grpAAAAAAAAAAE' as TopicName
+let w: World
+let groups: TopicName[]
+/** The topics whose messages the command has read. */
+let read: Set<string>
+
+const messagesIn = (topic: string) =>
+  [...w.rows.get(topic)!.values()]
+    .filter(({ table }) => table === tables.messages)
+    .map(
+      ({ key, value }) => [numberFromKey(key), decodeMessage(value).from, 0, null, null] as const,
+    )
+const authorsIn = (topic: string): string[] => messagesIn(topic).map(([, from]) => from)
+
+async function answer(method: string, path: string[], { query = {} }: { query?: any } = {}) {
+  const [what, name, , seqs = ''] = path
+  const node = new People({
+    topics: { order: async (to: string, request: never) => w.ask(to, request) },
+    inspection: {
+      messages: async (topic: string, low: number) => messagesIn(topic).filter(([n]) => n >= low),
+    },
+    clock: { now: () => w.now },
+  } as never)
+  if (name === undefined) {
+    const at = Number(query.after)
+    const found = [w.ask(groups[at]!, { kind: 'topic' }) as TopicFacts]
+    return { found, next: at + 1 < groups.length ? String(at + 1) : null }
+  }
+  if (what === 'topics') read.add(name)
+  const page = { since: Number(query.since), from: query.from }
+  const calls: Record<string, () => Promise<unknown>> = {
+    'GET users': () => node.account(name),
+    'POST users': () => node.setState(name, 'susp', { admin }),
+    'DELETE users': () => node.deleteUser(name, true, { admin }),
+    'GET topics': () => node.messages(name, page, admin),
+    'DELETE topics': () => node.deleteMessages(name, seqs.split(',').map(Number), admin),
+  }
+  return ((await calls[`${method} ${what}`]!()) as { value: unknown }).value
+}
+
+vi.mock('../../src/cli/commands/people-call.ts', () => ({
+  jsonOption: {},
+  askPeople: async (_: unknown, ask: (admin: object) => unknown) =>
+    ask({ people: answer, status: () => ({}) }),
+}))
+
+const erase = () => eraseCommand.handler({ who: ben, yes: true, json: false } as never)
+
+/** Ben has written in the team, and has left it. He has never been in the other group. */
+beforeEach(() => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  w = people()
+  w.shadowed = false
+  groups = [other, team]
+  read = new Set()
+  for (const group of groups) {
+    w.run(anna, group, { kind: 'sub', create: 'grp' })
+    w.run(anna, group, pub('x'))
+  }
+  w.run(ben, team, { kind: 'sub' })
+  w.run(ben, team, pub('a word of Ben'))
+  w.run(ben, team, { kind: 'leave', unsub: true })
+})
+
+afterEach(() => vi.restoreAllMocks())
+
+const gaps = {
+  'was deleted': () => w.ask(ben, { kind: 'close', admin }),
+  'was restored'() {
+    const rows = [...w.rows.get(ben)!.values()]
+    w.ask(ben, { kind: 'close', admin })
+    w.ask(ben, { kind: 'restore-account', rows, claimed: [], admin })
+  },
+  'has left more topics than it remembers'() {
+    const list = (n: number, gone: boolean): void => {
+      const topic = `grp${String(n).padStart(10, 'B')}A` as TopicName
+      w.rows.set(topic, new Map())
+      w.fact(ben, { kind: 'list', topic, gone, at: ++w.now })
+    }
+    for (let n = 0; n < maxGoneTopics; n++) for (const gone of [false, true]) list(n, gone)
+    list(0, false)
+  },
+}
+
+test.for(Object.entries(gaps))('an account that %s is erased from all groups', async ([, gap]) => {
+  gap()
+  await erase()
+  expect(authorsIn(team)).toEqual([anna])
+  const entries = w.ask('aud:2027-01', { kind: 'audit-list', skip: 0, limit: 100 }) as AuditEntry[]
+  expect(entries.filter(({ whom }) => whom === other)).toEqual([])
+})
+
+test('with a whole list only its topics are read, and open groups', async () => {
+  const open = 'grpAAAAAAAAAAI' as TopicName
+  groups.push(open)
+  w.run(ben, open, { kind: 'sub', open: 'live://1' } as never)
+  w.run(ben, open, pub('a word of a visitor'))
+  expect(authorsIn(open)).toEqual([ben])
+  await erase()
+  expect(read).toEqual(new Set([team, open]))
+  expect([authorsIn(team), authorsIn(open)]).toEqual([[anna], []])
+})
