@@ -1,0 +1,113 @@
+import { ifReadable } from '../chat/row-bytes.ts'
+import { shownFiles } from '../chat/shown-files.ts'
+import { tables } from '../chat/tables.ts'
+import { TopicState } from '../chat/topic-state.ts'
+import type { FileId } from '../ids/file-id.ts'
+import type { TopicName } from '../ids/topic-name.ts'
+import { effectBytes, encodeEffects } from '../partition/effect.ts'
+import type { Effect } from '../partition/effect.ts'
+import { topicRowOf } from './row-facts.ts'
+import type { TopicRow } from './row-facts.ts'
+import { BackupUnusable } from './seal.ts'
+
+/** Takes the rows of a topic, as they are in a Raft entry. */
+export interface TopicTaker {
+  /** `life`: 0 at first, and then what the last call returned. */
+  messages(topic: TopicName, rows: Uint8Array, life: number): Promise<number>
+  /** Rejects if the topic is there, or has been since its first messages came. */
+  topic(topic: TopicName, rows: Uint8Array, life: number): Promise<void>
+}
+
+/** Rows that travel together, bytes. */
+const partBytes = 512 * 1024
+
+export function parsed<T>(name: string, parse: () => T): T {
+  const found = ifReadable(parse)
+  if (found !== undefined) return found
+  throw new BackupUnusable(
+    `in this backup a row of ${name} cannot be parsed. Name one from before that fault: flotilla backup list`,
+  )
+}
+
+export interface Choice {
+  isWanted(state: TopicState): boolean
+  /** Rejects, unless the others shall go on without this topic. */
+  failed(topic: TopicName, error: unknown): Promise<void>
+}
+
+interface OpenTopicDeps extends Choice {
+  readonly to: TopicTaker
+  files(files: Iterable<FileId>): Promise<void>
+  sent(messages: number): void
+}
+
+/** A topic on its way: its messages go first, and it appears as a whole. */
+export class OpenTopic {
+  readonly name: TopicName
+  readonly #deps: OpenTopicDeps
+  readonly #small: Effect[] = []
+  #state: TopicState | null = null
+  #isWanted = false
+  #messages: Effect[] = []
+  #bytes = 0
+  #life = 0
+
+  constructor(name: TopicName, deps: OpenTopicDeps) {
+    this.name = name
+    this.#deps = deps
+  }
+
+  async take({ table }: TopicRow, row: Effect): Promise<void> {
+    if (table < tables.messages) return void this.#small.push(row)
+    if (this.#state === null) this.#open()
+    if (!this.#isWanted) return
+    this.#messages.push(row)
+    this.#bytes += effectBytes(row)
+    if (this.#bytes >= partBytes) await this.#attempt(() => this.#send())
+  }
+
+  /** False: it stays away. */
+  async end(): Promise<boolean> {
+    const state = this.#state ?? this.#open()
+    if (this.#isWanted) await this.#attempt(() => this.#finish(state))
+    return this.#isWanted
+  }
+
+  async #attempt(step: () => Promise<void>): Promise<void> {
+    try {
+      await step()
+    } catch (error) {
+      this.#isWanted = false
+      await this.#deps.failed(this.name, error)
+    }
+  }
+
+  async #finish(state: TopicState): Promise<void> {
+    await this.#send()
+    const { files = [], public: card } = state.description
+    const { attachments, scheduled } = state.rare
+    await this.#deps.files([
+      ...files,
+      ...shownFiles(card),
+      ...attachments.all(),
+      ...scheduled.files(),
+    ])
+    await this.#deps.to.topic(this.name, encodeEffects(this.#small), this.#life)
+  }
+
+  #open(): TopicState {
+    const rows = this.#small.flatMap((row) => topicRowOf(row) ?? [])
+    const state = parsed(this.name, () => new TopicState(this.name, rows))
+    this.#state = state
+    this.#isWanted = state.live && this.#deps.isWanted(state)
+    return state
+  }
+
+  /** Also an empty part: it says whether the topic may come back. */
+  async #send(): Promise<void> {
+    this.#life = await this.#deps.to.messages(this.name, encodeEffects(this.#messages), this.#life)
+    this.#deps.sent(this.#messages.length)
+    this.#messages = []
+    this.#bytes = 0
+  }
+}
