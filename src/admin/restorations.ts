@@ -1,5 +1,6 @@
 import type { AccountFacts } from '../chat/admin-views.ts'
 import type { EntityResponse, FileFacts, LoginRecord } from '../chat/ask.ts'
+import type { MemberBack } from '../chat/bring-back.ts'
 import type { UserCard } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
@@ -91,14 +92,16 @@ export class Restorations {
     return made.ok && made.value !== 'ok' ? refusalOf(whyNot(made.value), topic) : made
   }
 
-  /** Into a topic that others have kept. */
+  /** Into a topic that others have kept. `changed` is for commands of 0.3.6. */
   async member(
     topic: TopicName,
     uid: UserId,
     rows: readonly Row[],
-  ): Promise<AdminAnswer<{ readonly changed: boolean }>> {
+  ): Promise<AdminAnswer<{ readonly changed: boolean; readonly back: MemberBack }>> {
     const answer = await orderFrom(this.#topics, topic, { kind: 'restore-member', uid, rows })
-    return answer.ok ? { ok: true, value: { changed: answer.value === true } } : answer
+    if (!answer.ok) return answer
+    const back = answer.value as MemberBack
+    return { ok: true, value: { changed: back === true || back === 'restricted', back } }
   }
 
   /** `login`: the row of the login name. Undefined: the account had none. */

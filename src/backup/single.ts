@@ -1,4 +1,5 @@
 import type { AccountFacts } from '../chat/admin-views.ts'
+import type { MemberBack } from '../chat/bring-back.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
 import { shownFiles } from '../chat/shown-files.ts'
 import { tables } from '../chat/tables.ts'
@@ -25,14 +26,16 @@ import { BackupUnusable } from './seal.ts'
 /** An account comes back with an empty list. So these are the topics that the user has been in since. */
 export type TopicsSince = Pick<AccountFacts, 'topics' | 'leftTopics'>
 
+/** 'erased': the user has asked to be forgotten. 'unknown': there is no such account, or it cannot be read. */
+export type AccountState = AccountFacts['state'] | 'erased' | 'unknown'
+
 /** A running cluster that takes single topics and users back. `rows`: as in a Raft entry. */
 export interface RunningCluster extends TopicTaker {
   /** Null: it is not there. */
   madeAt(topic: TopicName): Promise<number | null>
-  /** The user has asked to be forgotten, perhaps since the backup. */
-  isErased(user: UserId): Promise<boolean>
-  /** Into a topic that is there. False: the user is a member already, or never was. */
-  member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<boolean>
+  stateOf(user: UserId): Promise<AccountState>
+  /** Into a topic that is there. */
+  member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<MemberBack>
   /** Rejects if the account is there, or its login name belongs to somebody else. */
   account(user: UserId, rows: Uint8Array): Promise<void>
   /** Gives an account the names that it still lacks. Rejects if it is not there. */
@@ -46,12 +49,18 @@ export interface SingleRestored {
   readonly topics: readonly TopicName[]
   /** Topics that others have kept, and that the user is in again. */
   readonly joined: readonly TopicName[]
+  /** Those of `joined` in which the user has lost rights since the backup. That stays so. */
+  readonly restricted: readonly TopicName[]
+  /** Groups that the user had left when the account was deleted, or was removed or banned from. That stays so. */
+  readonly keptOut: readonly TopicName[]
   /** Groups that were deleted by others since. */
   readonly missing: readonly TopicName[]
   /** Chats that somebody has begun again since the backup. Their old messages are not back. */
   readonly anew: readonly TopicName[]
   /** Topics that the user has left or lost since the account came back. That stays so. */
   readonly left: readonly TopicName[]
+  /** The account that is back. */
+  readonly isSuspended?: boolean
   readonly messages: number
   readonly files: number
 }
@@ -143,11 +152,12 @@ export class SingleRestore {
         anew.push(topic)
       },
     })
-    const joined = await this.#join(user, kept)
+    const groups = await this.#join(user, kept)
     const there = new Set([...topics, ...anew])
     const missing = gone.filter((it) => !there.has(it))
     const left = listed.filter((it) => hasLeft.has(it))
-    return this.#result({ topics, joined, missing, anew, left })
+    const isSuspended = (await this.#to.stateOf(user)) === 'susp'
+    return this.#result({ topics, ...groups, missing, anew, left, isSuspended })
   }
 
   /** Returns those that the backup has, and that are wanted. */
@@ -195,21 +205,29 @@ export class SingleRestore {
     const known = this.#erased.get(who)
     if (known !== undefined) return known
     const user = parseUserId(who)
-    const isErased = user !== null && (await this.#to.isErased(user))
+    const isErased = user !== null && (await this.#to.stateOf(user)) === 'erased'
     this.#erased.set(who, isErased)
     return isErased
   }
 
-  async #join(user: UserId, topics: readonly TopicName[]): Promise<TopicName[]> {
+  async #join(
+    user: UserId,
+    topics: readonly TopicName[],
+  ): Promise<Pick<SingleRestored, 'joined' | 'restricted' | 'keptOut'>> {
     const joined: TopicName[] = []
+    const restricted: TopicName[] = []
+    const keptOut: TopicName[] = []
     const members = new Map<TopicName, Effect[]>(topics.map((topic) => [topic, []]))
     for await (const [found, row] of this.#rowsOf(topics)) {
       if (found.table === tables.member) members.get(nameOf(found))?.push(row)
     }
     for (const [topic, rows] of members) {
-      if (await this.#to.member(topic, user, encodeEffects(rows))) joined.push(topic)
+      const back = await this.#to.member(topic, user, encodeEffects(rows))
+      if (back === 'kept-out') keptOut.push(topic)
+      else if (back !== false) joined.push(topic)
+      if (back === 'restricted') restricted.push(topic)
     }
-    return joined
+    return { joined, restricted, keptOut }
   }
 
   async #fetchFiles(files: Iterable<FileId>): Promise<void> {
@@ -256,7 +274,15 @@ export class SingleRestore {
 
   #result(of: Partial<SingleRestored>): SingleRestored {
     const { messages } = this.#counts
-    const none = { topics: [], joined: [], missing: [], anew: [], left: [] }
+    const none = {
+      topics: [],
+      joined: [],
+      restricted: [],
+      keptOut: [],
+      missing: [],
+      anew: [],
+      left: [],
+    }
     return { ...none, messages, files: this.#files, ...of }
   }
 }

@@ -1,9 +1,10 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { O } from './access-mode.ts'
+import { O, fullMode } from './access-mode.ts'
 import { audited } from './audit.ts'
 import type { EntityResult, Env, Row } from './entity.ts'
 import { leapRows } from './leap.ts'
+import type { Member } from './member.ts'
 import { Members } from './members.ts'
 import { nobody } from './moderate.ts'
 import type { OutboxItem, Write } from './outcome.ts'
@@ -39,7 +40,7 @@ export type RestoreRequest =
       readonly claimed: readonly string[]
       readonly admin: string
     } & InLife)
-  /** Conversation: takes a member back, as the rows of a backup say. → boolean: has done so */
+  /** Conversation: takes a member back, as the rows of a backup say. → {@link MemberBack} */
   | { readonly kind: 'restore-member'; readonly uid: UserId; readonly rows: readonly Row[] }
   /** User who was deleted: the account comes back, without login name and topics. → 'ok' | 'live' | 'erased' */
   | {
@@ -48,6 +49,12 @@ export type RestoreRequest =
       readonly claimed: readonly string[]
       readonly admin: string
     }
+
+/**
+ * True: they are a member again. 'restricted': without rights that they have lost since. 'kept-out': they have left, or were
+ * removed or banned. False: they are there, or the backup has no such member.
+ */
+export type MemberBack = boolean | 'restricted' | 'kept-out'
 
 type Order<K extends RestoreRequest['kind']> = Extract<RestoreRequest, { kind: K }>
 
@@ -116,10 +123,13 @@ export function bringBackTopic(
   return { state, writes, result: respond('ok', outbox) }
 }
 
-/**
- * A member as a backup has them is in a topic again that others have kept. Ownership does not come back. False: they are
- * there, or the backup has no such member.
- */
+/** True if the row must outlast the member's account, because a backup could give back what they have lost. */
+export function mattersToRestore({ description }: TopicState, member: Member): boolean {
+  const hasLess = !member.reader && (description.defaults.auth & ~member.given) !== 0
+  return !member.subscribed || member.isRestricted || hasLess
+}
+
+/** A member as a backup has them is in a topic again that others have kept. Neither ownership comes back, nor what they have lost since. */
 export function bringBackMember(
   s: TopicState,
   { rows, uid }: Order<'restore-member'>,
@@ -127,10 +137,13 @@ export function bringBackMember(
 ): EntityResult {
   const saved = Members.open(rows).subscribed(uid)
   if (saved === undefined || s.members.subscribed(uid) !== undefined) return respond(false)
+  const last = s.members.get(uid)
+  if (last !== undefined && (last.banned || !last.wentWithAccount)) return respond('kept-out')
+  const ceiling = last?.ceiling ?? fullMode
   const member = s.enter(uid, env.now, saved.reader)
   member.want = saved.want & ~O
-  member.given = saved.given & ~O
-  member.taken = saved.taken
+  member.given = saved.given & ceiling & ~O
+  member.taken |= saved.taken
   member.read = Math.max(member.read, Math.min(saved.read, s.head.seq))
   member.recv = Math.max(member.recv, member.read)
   member.own = saved.own
@@ -138,12 +151,13 @@ export function bringBackMember(
   const t: Turn = { s, actor: nobody, env, d: draft() }
   tellModes(t, member, undefined)
   listed(t, member)
-  return { response: true, events: t.d.events, outbox: t.d.outbox }
+  const response: MemberBack = member.given === (saved.given & ~O) ? true : 'restricted'
+  return { response, events: t.d.events, outbox: t.d.outbox }
 }
 
 /**
  * A deleted account is as a backup has it again, without login name and topics: those come back by themselves. All
- * tokens stay revoked.
+ * tokens stay revoked, and one that was suspended then is so again.
  */
 export function bringBackAccount(
   uid: UserId,
@@ -156,7 +170,7 @@ export function bringBackAccount(
   if (account === null) return null
   before.forgetHabits()
   const writes = before.takeWrites()
-  account.state = 'ok'
+  if (account.state === 'del') account.state = 'ok'
   account.serial = Math.max(account.serial, before.account?.serial ?? 0) + 1
   account.updated = env.now
   account.privateUpdated = env.now

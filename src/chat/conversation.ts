@@ -6,7 +6,13 @@ import { J, P, channelReaderMode } from './access-mode.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, FoundRow, MeRow, RowTimes } from './ask.ts'
 import { ownColumns, pickColumns, shownColumns } from './columns.ts'
-import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
+import {
+  bringBackMember,
+  bringBackTopic,
+  lastWrites,
+  lifeOf,
+  mattersToRestore,
+} from './bring-back.ts'
 import { isOffered } from './verbs.ts'
 import type { Actor, Command } from './command.ts'
 import { withAudit } from './audit.ts'
@@ -348,9 +354,10 @@ export class Conversation implements Entity {
     if (heir !== undefined) appoint({ ...t, actor: { ...actor, uid: heir.uid } }, heir)
     if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
     else {
-      s.members.remove(member)
-      s.deletions.forget(uid)
       if (member.subscribed) t.d.events.push({ ...modesOf(member), member: false })
+      if (mattersToRestore(s, member)) s.members.keepRights(member, env.now)
+      else s.members.remove(member)
+      s.deletions.forget(uid)
     }
     return { response: null, events: t.d.events, outbox: t.d.outbox }
   }

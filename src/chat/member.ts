@@ -68,6 +68,11 @@ export class Member {
     return this.banned || this.taken !== 0
   }
 
+  /** Was a member until their account was deleted: they have neither left nor been removed. */
+  get wentWithAccount(): boolean {
+    return this.left > 0 && this.created === 0
+  }
+
   /** The most that somebody who has left can get without an admin, in whatever way they come back. */
   get ceiling(): AccessMode {
     return this.reader && !this.banned ? fullMode & ~this.taken : this.given

@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { O } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { Row } from './entity.ts'
 import { FirstToLeave } from './first-to-leave.ts'
@@ -172,6 +173,21 @@ export class Members {
     }
     this.touch(member)
     if (this.#gone > maxGone) this.#forgetOne(now)
+  }
+
+  /** The member's account is deleted. The rights stay on record, and nothing of what they have read. */
+  keepRights(member: Member, now: number): void {
+    if (member.subscribed) {
+      member.given &= ~O
+      member.created = 0 // see `wentWithAccount`
+      this.#newest = null
+      this.leave(member, now)
+    }
+    member.read = 0
+    member.recv = 0
+    member.wrote = 0
+    member.marked = 0
+    this.touch(member)
   }
 
   /** Changes what is on record for somebody who has left. */

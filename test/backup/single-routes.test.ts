@@ -3,7 +3,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
 import { Restorations } from '../../src/admin/restorations.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
+import { modeText } from '../../src/chat/access-mode.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
 import { decodeManifest } from '../../src/chat/file-manifest.ts'
+import { Members } from '../../src/chat/members.ts'
 import { loginNameOf } from '../../src/chat/name.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
@@ -14,7 +17,7 @@ import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
-import { anna, ben, carl, chat, people, pub, team } from '../chat/world.ts'
+import { anna, ben, carl, chat, codes, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 
 // From the client of the command line through the routes of a node to the rules.
@@ -213,3 +216,41 @@ test.for([true, false])(
     expect(state.hiddenFrom('', 1, 4)).toEqual(forget ? [[2, 3]] : [])
   },
 )
+
+const give = (w: World, mode: string): unknown =>
+  w.run(anna, team, { kind: 'set', sub: { user: ben, mode } })
+const removeBen = (w: World): unknown =>
+  w.run(anna, team, { kind: 'del', what: 'sub', user: ben, hard: false })
+
+test.for<[string, (w: World) => unknown, rights: string | null]>([
+  ['removed', removeBen, null],
+  ['banned', (w) => give(w, 'N'), null],
+  ['silenced and removed', (w) => [give(w, 'JRPS'), removeBen(w)], null],
+  ['silenced', (w) => give(w, 'JRPS'), 'JRPS'],
+  ['banned and let in to read', (w) => [give(w, 'N'), give(w, 'JR')], 'JR'],
+])('who was %s since the backup stays so when the account is back', async ([, since, rights]) => {
+  const { w, restore } = scene()
+  w.run(ben, team, { kind: 'note', what: 'read', seq: 1 } as never)
+  w.run(ben, team, { kind: 'set', desc: { private: { note: 'mine' } } })
+  since(w)
+  w.ask(ben, { kind: 'close', admin })
+  const rows = [...w.rows.get(team)!.values()].filter(({ table }) => table === tables.member)
+  expect(Members.open(rows).get(ben)).toMatchObject({ read: 0, marked: 0, ownBytes: 0 })
+  w.open(team)
+  expect(await restore().user('ben')).toMatchObject(
+    rights === null ? { joined: [], keptOut: [team] } : { joined: [team], restricted: [team] },
+  )
+  const row = w.ask(team, { kind: 'row', uid: ben }) as MeRow | null
+  expect(row && modeText(row.acs.given)).toBe(rights)
+})
+
+test('an account that is suspended in the backup comes back so', async () => {
+  const { w } = scene()
+  w.ask(ben, { kind: 'set-state', state: 'susp', admin })
+  const restore = backUp(w)
+  w.ask(ben, { kind: 'close', admin })
+  const restored = await restore().user('ben')
+  expect(w.ask(ben, { kind: 'account' })).toMatchObject({ state: 'susp', login: 'ben' })
+  expect(restored).toMatchObject({ isSuspended: true })
+  expect(codes(w.run(anna, chat, pub('x'), { attached: true }))).toEqual([403])
+})

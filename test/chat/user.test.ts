@@ -203,7 +203,7 @@ describe('the account', () => {
     expect(codes(w.run(anna, anna, { kind: 'sub' }))).toEqual([404])
   })
 
-  test('deleted: neither groups, also those that were left, nor searches know of the user', () => {
+  test('deleted: nothing knows of the user, but a group that they had left keeps their rights', () => {
     const w = me()
     const left = grpTopic(9, 9)
     for (const topic of [team, left]) {
@@ -218,11 +218,13 @@ describe('the account', () => {
     const id = Buffer.from(userIdBytes(anna))
     const has = (bytes: Uint8Array): boolean => Buffer.from(bytes).includes(id)
     const kept = [...w.rows].flatMap(([name, rows]) =>
-      [...rows.values()].filter(({ key, value }) => {
-        return name !== anna && (has(key) || has(value) || Buffer.from(value).includes(anna))
-      }),
+      [...rows.values()]
+        .filter(({ key, value }) => {
+          return name !== anna && (has(key) || has(value) || Buffer.from(value).includes(anna))
+        })
+        .map(({ key }) => [name, key]),
     )
-    expect(kept).toEqual([])
+    expect(kept).toEqual([[left, userIdBytes(anna)]])
     expect(w.rows.get(fndTopic(anna))?.size).toBe(0)
   })
 

@@ -1,7 +1,8 @@
 import { noRows } from '../../backup/single.ts'
-import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
+import type { AccountState, RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
 import type { AccountFacts, TopicFacts } from '../../chat/admin-views.ts'
+import type { MemberBack } from '../../chat/bring-back.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { AdminRefused } from './admin-client.ts'
@@ -28,14 +29,15 @@ export class ClusterInUse implements RunningCluster {
     }
   }
 
-  async isErased(user: UserId): Promise<boolean> {
+  async stateOf(user: UserId): Promise<AccountState> {
     try {
       const { body } = await this.#parts.call('GET', `/v1/users/${user}`)
-      return (body as AccountFacts).erased === true
+      const { state, erased } = body as AccountFacts
+      return erased === true ? 'erased' : state
     } catch (error) {
       // An account whose row cannot be parsed will never tell, and must not hold up the topics that it wrote in.
       if (error instanceof AdminRefused && ['no-such-user', 'internal'].includes(error.code))
-        return false
+        return 'unknown'
       throw error
     }
   }
@@ -49,9 +51,10 @@ export class ClusterInUse implements RunningCluster {
     await this.#send(`topics/${topic}?life=${life}`, rows)
   }
 
-  async member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<boolean> {
+  async member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<MemberBack> {
     const answer = await this.#send(`topics/${topic}/members/${user}`, rows)
-    return (answer as { changed: boolean }).changed
+    const { changed, back } = answer as { changed: boolean; back?: MemberBack }
+    return back ?? changed // a node of 0.3.6 says no more
   }
 
   async account(user: UserId, rows: Uint8Array): Promise<void> {

@@ -26,6 +26,7 @@ import {
   shownOn,
   tellMissingFiles,
   tellUnreadable,
+  tellRestored,
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
@@ -189,20 +190,11 @@ async function restoreOne(
     )
   }
   if (json) return printJson({ id: found.id, ...restored })
-  const { topics, joined, missing, anew, left, messages } = restored
+  const { topics, messages } = restored
   say(
     `${what} is back as of ${found.id}: ${counted(topics.length, 'topic')}, ${counted(messages, 'message')}`,
   )
-  if (joined.length > 0) say(`a member again of ${joined.join(', ')}`)
-  if (missing.length > 0) {
-    say(`deleted by others since, and still away (--topic brings one back): ${missing.join(', ')}`)
-  }
-  if (anew.length > 0) {
-    say(
-      `begun again since, so without the old messages (delete one, and --topic brings it back): ${anew.join(', ')}`,
-    )
-  }
-  if (left.length > 0) say(`left since the account is back, which stays so: ${left.join(', ')}`)
+  tellRestored(restored, what)
 }
 
 function topicNamed(text: string): TopicName {

@@ -1,5 +1,6 @@
 import type { BackupProgress } from '../../backup/create.ts'
 import type { BackupManifest, Counts } from '../../backup/manifest.ts'
+import type { SingleRestored } from '../../backup/single.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { say } from '../output.ts'
 import type { ProgressLine } from '../output.ts'
@@ -93,4 +94,24 @@ export function firstFaults(faults: readonly string[]): string {
   const shown = faults.slice(0, 10).map((fault) => `  ${fault}`)
   const more = faults.length - shown.length
   return [...shown, ...(more > 0 ? [`  and ${more} more`] : [])].join('\n')
+}
+
+/** What the restore of one topic or user says before each of its lists. */
+const listTexts = [
+  ['joined', 'a member again of'],
+  ['restricted', 'without the rights that they have lost since:'],
+  ['keptOut', 'left, removed or banned since, which stays so (an admin there can invite them):'],
+  ['missing', 'deleted by others since, and still away (--topic brings one back):'],
+  [
+    'anew',
+    'begun again since, so without the old messages (delete one, and --topic brings it back):',
+  ],
+  ['left', 'left since the account is back, which stays so:'],
+] as const
+
+export function tellRestored(restored: SingleRestored, what: string): void {
+  for (const [list, text] of listTexts) {
+    if (restored[list].length > 0) say(`${text} ${restored[list].join(', ')}`)
+  }
+  if (restored.isSuspended === true) say(`${what} is suspended; flotilla users resume ends that`)
 }
