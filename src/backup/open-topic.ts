@@ -1,3 +1,4 @@
+import { lastWrites } from '../chat/bring-back.ts'
 import { ifReadable } from '../chat/row-bytes.ts'
 import { shownFiles } from '../chat/shown-files.ts'
 import { tables } from '../chat/tables.ts'
@@ -6,7 +7,7 @@ import type { FileId } from '../ids/file-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { effectBytes, encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
-import { topicRowOf } from './row-facts.ts'
+import { entityKey, rowKey } from '../partition/rows.ts'
 import type { TopicRow } from './row-facts.ts'
 import { BackupUnusable } from './seal.ts'
 
@@ -30,7 +31,8 @@ export function parsed<T>(name: string, parse: () => T): T {
 }
 
 export interface Choice {
-  isWanted(state: TopicState): boolean
+  /** Is asked before anything is sent. What it changes in `state` comes back so. */
+  isWanted(state: TopicState): Promise<boolean>
   /** Rejects, unless the others shall go on without this topic. */
   failed(topic: TopicName, error: unknown): Promise<void>
 }
@@ -45,7 +47,7 @@ interface OpenTopicDeps extends Choice {
 export class OpenTopic {
   readonly name: TopicName
   readonly #deps: OpenTopicDeps
-  readonly #small: Effect[] = []
+  readonly #small: TopicRow[] = []
   #state: TopicState | null = null
   #isWanted = false
   #messages: Effect[] = []
@@ -57,9 +59,9 @@ export class OpenTopic {
     this.#deps = deps
   }
 
-  async take({ table }: TopicRow, row: Effect): Promise<void> {
-    if (table < tables.messages) return void this.#small.push(row)
-    if (this.#state === null) this.#open()
+  async take(found: TopicRow, row: Effect): Promise<void> {
+    if (found.table < tables.messages) return void this.#small.push(found)
+    if (this.#state === null) await this.#open()
     if (!this.#isWanted) return
     this.#messages.push(row)
     this.#bytes += effectBytes(row)
@@ -68,7 +70,7 @@ export class OpenTopic {
 
   /** False: it stays away. */
   async end(): Promise<boolean> {
-    const state = this.#state ?? this.#open()
+    const state = this.#state ?? (await this.#open())
     if (this.#isWanted) await this.#attempt(() => this.#finish(state))
     return this.#isWanted
   }
@@ -92,14 +94,17 @@ export class OpenTopic {
       ...attachments.all(),
       ...scheduled.files(),
     ])
-    await this.#deps.to.topic(this.name, encodeEffects(this.#small), this.#life)
+    const entity = entityKey(this.name)
+    const rows = lastWrites([...this.#small, ...state.takeWrites(false)]).map(
+      ({ table, key, value }) => ({ key: rowKey(entity, table, key), value }),
+    )
+    await this.#deps.to.topic(this.name, encodeEffects(rows), this.#life)
   }
 
-  #open(): TopicState {
-    const rows = this.#small.flatMap((row) => topicRowOf(row) ?? [])
-    const state = parsed(this.name, () => new TopicState(this.name, rows))
+  async #open(): Promise<TopicState> {
+    const state = parsed(this.name, () => new TopicState(this.name, this.#small))
     this.#state = state
-    this.#isWanted = state.live && this.#deps.isWanted(state)
+    this.#isWanted = state.live && (await this.#deps.isWanted(state))
     return state
   }
 

@@ -16,6 +16,8 @@ import { entityKey, entityOf, isEntityRow } from '../partition/rows.ts'
 import type { BackupProgress } from './create.ts'
 import { authorsIn, withoutUsers } from './erase.ts'
 import type { BackupManifest, Counts, StoredFile } from './manifest.ts'
+import { deletedUserOf, makeFit } from './needed-accounts.ts'
+import type { AccountStates } from './needed-accounts.ts'
 import { OpenTopic, parsed } from './open-topic.ts'
 import type { Choice, TopicTaker } from './open-topic.ts'
 import type { Repository } from './repository.ts'
@@ -26,14 +28,10 @@ import { BackupUnusable } from './seal.ts'
 /** An account comes back with an empty list. So these are the topics that the user has been in since. */
 export type TopicsSince = Pick<AccountFacts, 'topics' | 'leftTopics'>
 
-/** 'erased': the user has asked to be forgotten. 'unknown': there is no such account, or it cannot be read. */
-export type AccountState = AccountFacts['state'] | 'erased' | 'unknown'
-
 /** A running cluster that takes single topics and users back. `rows`: as in a Raft entry. */
-export interface RunningCluster extends TopicTaker {
+export interface RunningCluster extends TopicTaker, AccountStates {
   /** Null: it is not there. */
   madeAt(topic: TopicName): Promise<number | null>
-  stateOf(user: UserId): Promise<AccountState>
   /** Into a topic that is there. */
   member(topic: TopicName, user: UserId, rows: Uint8Array): Promise<MemberBack>
   /** Rejects if the account is there, or its login name belongs to somebody else. */
@@ -59,6 +57,10 @@ export interface SingleRestored {
   readonly anew: readonly TopicName[]
   /** Topics that the user has left or lost since the account came back. That stays so. */
   readonly left: readonly TopicName[]
+  /** Chats whose other user is deleted. They come back with that account. */
+  readonly withDeleted: readonly TopicName[]
+  /** The new owner of the group, because the one of the backup is deleted. */
+  readonly heir?: UserId
   /** The account that is back. */
   readonly isSuspended?: boolean
   readonly messages: number
@@ -95,11 +97,16 @@ export class SingleRestore {
 
   /** Null: the backup has no such topic, or it was deleted already. */
   async topic(topic: TopicName): Promise<SingleRestored | null> {
+    let heir: UserId | undefined
     const found = await this.#topics([topic], {
-      isWanted: () => true,
+      isWanted: async (state) => {
+        // One that is there is refused for that.
+        if ((await this.#to.madeAt(topic)) === null) heir = await makeFit(state, this.#to)
+        return true
+      },
       failed: (_, error) => Promise.reject(error),
     })
-    return found.length === 0 ? null : this.#result({ topics: found })
+    return found.length === 0 ? null : this.#result({ topics: found, ...(heir && { heir }) })
   }
 
   /**
@@ -144,8 +151,14 @@ export class SingleRestore {
       if (madeAt !== null && madeAt > this.#manifest.at) anew.push(topic)
       else if (!isIn.has(topic)) (madeAt === null ? gone : kept).push(topic)
     }
+    const withDeleted: TopicName[] = []
     const topics = await this.#topics(gone, {
-      isWanted: (state) => kindOf(state.name) !== 'grp' || state.description.owner === user,
+      isWanted: async ({ name, description }) => {
+        if (kindOf(name) === 'grp') return description.owner === user
+        if ((await deletedUserOf(name, this.#to)) === undefined) return true
+        withDeleted.push(name)
+        return false
+      },
       failed: async (topic, error) => {
         // Whoever opens a chat makes it. That must not keep the other topics away.
         if (((await this.#to.madeAt(topic)) ?? 0) <= this.#manifest.at) throw error
@@ -153,11 +166,11 @@ export class SingleRestore {
       },
     })
     const groups = await this.#join(user, kept)
-    const there = new Set([...topics, ...anew])
+    const there = new Set([...topics, ...anew, ...withDeleted])
     const missing = gone.filter((it) => !there.has(it))
     const left = listed.filter((it) => hasLeft.has(it))
     const isSuspended = (await this.#to.stateOf(user)) === 'susp'
-    return this.#result({ topics, ...groups, missing, anew, left, isSuspended })
+    return this.#result({ topics, ...groups, missing, anew, left, withDeleted, isSuspended })
   }
 
   /** Returns those that the backup has, and that are wanted. */
@@ -281,6 +294,7 @@ export class SingleRestore {
       keptOut: [],
       missing: [],
       anew: [],
+      withDeleted: [],
       left: [],
     }
     return { ...none, messages, files: this.#files, ...of }

@@ -46,3 +46,27 @@ export function heirOf({ members, description }: TopicState): Member | undefined
   }
   return heir
 }
+
+/** Who may get a group of a backup whose owner is gone: admins first, and then who has been a member for longest. */
+export function heirsInBackup({ members, description }: TopicState): Member[] {
+  const rank = ({ given }: Member): number => (isAdmin(given) ? 0 : 1)
+  return [...members.all()]
+    .filter(({ uid, mode, reader }) => uid !== description.owner && !reader && (mode & J) !== 0)
+    .sort((a, b) => rank(a) - rank(b) || a.created - b.created || (a.uid < b.uid ? -1 : 1))
+}
+
+/** As {@link appoint}, in the rows of a backup, where nobody has to be told. */
+export function handOver(s: TopicState, heir: Member): void {
+  for (const member of s.members.all()) {
+    if ((member.given & O) === 0) continue
+    member.want &= ~O
+    member.given &= ~O
+    s.members.touch(member)
+  }
+  heir.want |= fullMode & ~P
+  heir.given = fullMode
+  heir.taken = 0
+  s.members.touch(heir)
+  s.description.owner = heir.uid
+  s.touchDescription()
+}

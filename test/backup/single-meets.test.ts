@@ -64,7 +64,8 @@ function backUp(w: World, saved = team): (meanwhile?: Meanwhile) => Promise<unkn
   const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
   const decoded = (rows: Uint8Array): Row[] => rowsIn(rows).map((row) => topicRowOf(row)!)
   return (meanwhile = {}) => {
-    const to: Pick<RunningCluster, 'messages' | 'topic' | 'hasFile' | 'file' | 'stateOf'> = {
+    const to: Omit<RunningCluster, 'member' | 'account' | 'resumeAccount'> = {
+      madeAt: async () => null,
       stateOf: async () => 'ok',
       messages: async (topic, rows, life) =>
         valueOf(await node.messages(topic, decoded(rows), life)),

@@ -254,3 +254,53 @@ test('an account that is suspended in the backup comes back so', async () => {
   expect(restored).toMatchObject({ isSuspended: true })
   expect(codes(w.run(anna, chat, pub('x'), { attached: true }))).toEqual([403])
 })
+
+const factsOfTeam = (w: World): unknown => w.ask(team, { kind: 'topic' })
+
+test.for([false, true])(
+  'a group whose owner is gone comes back with another (erased: %s)',
+  async (forget) => {
+    const { w } = scene()
+    w.now += 1_000
+    w.run(carl, team, { kind: 'sub' })
+    w.run(carl, team, pub('x'))
+    const restore = backUp(w)
+    for (const user of [ben, anna]) w.ask(user, { kind: 'close', admin, ...(forget && { forget }) })
+    const restored = await restore().topic(team)
+    expect(factsOfTeam(w)).toMatchObject({ owner: carl, members: [carl] })
+    expect(restored).toMatchObject({ heir: carl })
+    expect(messagesIn(w, team)).toBe(forget ? 1 : 2)
+  },
+)
+
+test.for([
+  ['JRWPS', ben],
+  ['JRWPAS', carl],
+] as const)(
+  'an admin gets it first, then who came first (the last has %s)',
+  async ([mode, heir]) => {
+    const { w } = scene()
+    w.run(carl, team, { kind: 'sub' })
+    w.run(anna, team, { kind: 'set', sub: { user: carl, mode } })
+    const restore = backUp(w)
+    w.ask(team, { kind: 'close-topic', admin })
+    w.ask(anna, { kind: 'close', admin })
+    expect(await restore().topic(team)).toMatchObject({ heir })
+    expect(factsOfTeam(w)).toMatchObject({ owner: heir })
+    await expect(restore().topic(team)).rejects.toThrow('is-there')
+  },
+)
+
+test.for([team, chat])('nothing is sent of %s if it would go again at once', async (topic) => {
+  const { w, restore } = scene()
+  for (const user of [ben, anna]) w.ask(user, { kind: 'close', admin })
+  const single = restore((path) => expect(path).not.toContain('/v1/restor'))
+  await expect(single.topic(topic)).rejects.toThrow(/--user/)
+})
+
+test('a chat with somebody who is still deleted does not count as restored', async () => {
+  const { w, restore } = withoutBen()
+  w.ask(anna, { kind: 'close', admin })
+  const result = { topics: [otherChat], withDeleted: [chat], missing: [team], messages: 1 }
+  expect(await restore().user('ben')).toMatchObject(result)
+})

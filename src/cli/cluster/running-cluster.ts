@@ -1,6 +1,7 @@
 import { noRows } from '../../backup/single.ts'
-import type { AccountState, RunningCluster, TopicsSince } from '../../backup/single.ts'
+import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
+import type { AccountState } from '../../backup/needed-accounts.ts'
 import type { AccountFacts, TopicFacts } from '../../chat/admin-views.ts'
 import type { MemberBack } from '../../chat/bring-back.ts'
 import type { TopicName } from '../../ids/topic-name.ts'

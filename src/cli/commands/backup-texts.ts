@@ -107,11 +107,20 @@ const listTexts = [
     'begun again since, so without the old messages (delete one, and --topic brings it back):',
   ],
   ['left', 'left since the account is back, which stays so:'],
+  [
+    'withDeleted',
+    'not restored, because the other user is deleted (--user brings them back with the chat, unless they were erased):',
+  ],
 ] as const
 
 export function tellRestored(restored: SingleRestored, what: string): void {
   for (const [list, text] of listTexts) {
     if (restored[list].length > 0) say(`${text} ${restored[list].join(', ')}`)
+  }
+  if (restored.heir !== undefined) {
+    say(
+      `its owner is deleted, so it belongs to ${restored.heir} now; flotilla topic give changes that`,
+    )
   }
   if (restored.isSuspended === true) say(`${what} is suspended; flotilla users resume ends that`)
 }
