@@ -138,6 +138,12 @@ const read = operation({
     public: anyJson,
     tags: { type: 'array', items: { type: 'string' } },
     members: { type: 'array', items: { type: 'string' } },
+    restricted: {
+      type: 'array',
+      items: { type: 'string' },
+      description:
+        'members and former ones whom an admin has banned, or forbidden to write. To add a former one undoes that. Missing: none',
+    },
   },
   async run(api, call) {
     const topic = await managedGroup(api, call)
@@ -148,6 +154,7 @@ const read = operation({
       seq,
       tags,
       members,
+      restricted,
       public: shown,
     } = await topicFactsOf(api, topic, true)
     return {
@@ -159,6 +166,7 @@ const read = operation({
       ...(shown === undefined ? {} : { public: shown }),
       tags,
       members,
+      ...(restricted && { restricted }),
     }
   },
 })

@@ -58,4 +58,6 @@ export interface TopicFacts {
   readonly tags: readonly string[]
   readonly public: Json | undefined
   readonly members: readonly UserId[]
+  /** Members and former ones whom an admin has banned, or forbidden to write. Missing: none, or the owner is of 0.3.6. */
+  readonly restricted?: readonly UserId[]
 }

@@ -2,7 +2,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { TopicFacts } from './admin-views.ts'
 import type { EntityRequest } from './ask.ts'
 import { audited } from './audit.ts'
-import { J, P, R } from './access-mode.ts'
+import { J, P, R, W } from './access-mode.ts'
 import type { Actor } from './command.ts'
 import { lessUnread, shownTo, withEdits } from './delete-messages.ts'
 import type { EntityResult, Env } from './entity.ts'
@@ -96,6 +96,7 @@ export function topicFacts(
 ): TopicFacts | null {
   if (!s.live) return null
   const members = withoutMembers ? [] : [...s.members.all()]
+  const restricted = members.filter((it) => it.banned || (it.taken & W) !== 0).map(({ uid }) => uid)
   const { owner, created, channel, tags } = s.description
   return {
     topic: s.name,
@@ -109,5 +110,6 @@ export function topicFacts(
     members: members
       .filter((it) => it.subscribed && !(withoutReaders && it.reader))
       .map(({ uid }) => uid),
+    ...(restricted.length > 0 && { restricted }),
   }
 }

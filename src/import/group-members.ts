@@ -1,18 +1,27 @@
-import { isLocalRefusal } from './api-calls.ts'
-import type { ApiCalls, ApiRefused } from './api-calls.ts'
+import { ApiRefused, isLocalRefusal } from './api-calls.ts'
+import type { ApiCalls } from './api-calls.ts'
 
 /** Adds and removes the members of one group. */
 export class GroupMembers {
   readonly #calls: Pick<ApiCalls, 'call'>
   readonly #path: string
+  readonly #restricted: ReadonlySet<string>
 
-  constructor(calls: Pick<ApiCalls, 'call'>, topic: string) {
+  /** `restricted`: who is banned, or must not write. To add them would undo that. */
+  constructor(calls: Pick<ApiCalls, 'call'>, topic: string, restricted: readonly string[] = []) {
+    this.#restricted = new Set(restricted)
     this.#calls = calls
     this.#path = `/v1/groups/${topic}/members`
   }
 
-  /** Returns the refusal, if they cannot be one: suspended, deleted, in too many topics, or the group is full. */
+  /** Returns the refusal, if they cannot be one: restricted, suspended, deleted, in too many topics, or the group is full. */
   async add(uid: string, rights?: string): Promise<ApiRefused | undefined> {
+    if (!this.#restricted.has(uid)) return this.#put(uid, rights)
+    const detail = 'an admin has banned them from the group here, or forbidden them to write'
+    return new ApiRefused({ status: 403, error: 'denied', detail })
+  }
+
+  async #put(uid: string, rights: string | undefined): Promise<ApiRefused | undefined> {
     try {
       await this.#calls.call('PUT', `${this.#path}/${uid}`, { json: { rights } })
       return undefined
@@ -27,7 +36,7 @@ export class GroupMembers {
     try {
       await this.#calls.call('DELETE', `${this.#path}/${uid}`)
     } catch (error) {
-      if (!isLocalRefusal(error) || (await this.add(uid, 'N')) !== undefined) throw error
+      if (!isLocalRefusal(error) || (await this.#put(uid, 'N')) !== undefined) throw error
     }
   }
 }

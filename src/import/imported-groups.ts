@@ -20,6 +20,7 @@ interface Group {
   readonly owner: string
   readonly tags: readonly string[]
   readonly members: readonly string[]
+  readonly restricted?: readonly string[]
 }
 
 const membersAtOnce = 16
@@ -48,7 +49,7 @@ export class ImportedGroups {
     const topic = (await progress.chat(chat.id)).topic ?? (await this.#make(chat))
     const read = (): Promise<Group> => calls.call<Group>('GET', `/v1/groups/${topic}`)
     let group = await read()
-    const members = new GroupMembers(calls, topic)
+    const members = new GroupMembers(calls, topic, group.restricted)
     const noted = await progress.isPrivate(chat.id)
     const isOpen = chat.isOpen && noted !== true
     const isClosing = !isOpen && noted !== true
@@ -107,10 +108,14 @@ export class ImportedGroups {
   }
 
   /** An owner cannot be removed, and nobody writes in the group of a suspended one. Returns who owns it now. */
-  async #keepOwned(chat: Chat, { topic, owner }: Group, left: readonly string[]): Promise<string> {
+  async #keepOwned(
+    chat: Chat,
+    { topic, owner, restricted }: Group,
+    left: readonly string[],
+  ): Promise<string> {
     if (!left.includes(owner) && !this.#isDeactivated(owner)) return owner
     const { calls } = this.#deps
-    const heir = await this.#ownerOf(chat)
+    const heir = await this.#ownerOf(chat, restricted)
     if (heir !== owner) {
       await new GroupMembers(calls, topic).add(heir)
       await calls.call('PUT', `/v1/groups/${topic}/owner/${heir}`)
@@ -138,13 +143,17 @@ export class ImportedGroups {
   }
 
   /** Who made it there, if they can still look after it. An owner reads everything, so no outsider gets a private one. */
-  async #ownerOf({ owner = '', members, isOpen }: Chat): Promise<string> {
+  async #ownerOf(
+    { owner = '', members, isOpen }: Chat,
+    restricted: readonly string[] = [],
+  ): Promise<string> {
     const { people } = this.#deps
     const inside = members.includes(owner) ? [owner, ...members] : members
     const [anybody = ''] = this.#active
     const best = isOpen ? [...inside, owner, anybody] : inside
     for (const id of [...best.filter((it) => this.#active.has(it)), ...inside]) {
       const person = await people.bringUnlisted(id)
+      if (restricted.includes(person.uid)) continue
       if (!this.#isDeactivated(person.uid) && (await people.canAct(person))) return person.uid
     }
     return (await people.bringUnlisted(nobody)).uid

@@ -168,3 +168,24 @@ test('who had left a private channel cannot read it as a guest, but does when th
   await bring('guests', withMembers('M1', 'M2'))
   expect(await reads(user, topic)).toBe(true)
 })
+
+test.for(['N', 'JRPS'])('no import gives back what an admin took by giving %s', async (rights) => {
+  const [owner = '', guest = '', member = ''] = [1, 2, 3].map((n) => `N${n}${rights}`)
+  const exported = (members: string[], ...day: object[]): ExportFiles => ({
+    'users.json': people(owner, guest, member),
+    'channels.json': [{ id: `C${rights}`, name: 'bans', creator: owner, members }],
+    'bans/2021-01-01.json': day,
+  })
+  const here = await bring(`bans-${rights}`, exported([owner, guest, member]))
+  const path = `/v1/groups/${here[`C${rights}`]}`
+  for (const id of [guest, member]) {
+    await api.call('PUT', `${path}/members/${here[id]}`, { rights })
+  }
+  await bring(`bans-${rights}`, exported([owner]))
+  await bring(`bans-${rights}`, exported([owner, member], say(1, guest), say(2, owner)))
+  expect(report.messages).toBe(1)
+  expect([...report.leftOut.values()]).toEqual([1, 1])
+  const { members, restricted } = (await api.get(path)).body
+  expect(members).toEqual([here[owner]])
+  expect(new Set(restricted)).toEqual(new Set([here[guest], here[member]]))
+})
