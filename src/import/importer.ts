@@ -18,6 +18,7 @@ import { ImportedPeople } from './imported-people.ts'
 import { ImportedReactions } from './imported-reactions.ts'
 import type { MessagePlace } from './imported-reactions.ts'
 import type { PeopleOptions } from './imported-people.ts'
+import { mayQuote } from './quotes.ts'
 import { RichTextWriter } from './rich-text.ts'
 import { someAtOnce } from './some-at-once.ts'
 
@@ -162,6 +163,7 @@ export class Importer {
     const chat = { ...old, id: await this.#idOf(old) }
     const { topic: group, guests } = chat.kind === 'group' ? await this.#groups.bring(chat) : {}
     let { upTo: end, topic = group } = await progress.chat(chat.id)
+    let firstNew = Infinity
     for await (const message of this.#archive.messages(old)) {
       ended.throwIfAborted()
       const { id, at } = message
@@ -182,9 +184,10 @@ export class Importer {
         continue
       }
       if (group !== undefined) await this.#groups.reopen(chat, group)
-      const place = await this.#bringMessage(chat, group, message, author)
+      const place = await this.#bringMessage(chat, group, message, author, firstNew)
       if (place === undefined) continue // the next run tries again, unless a newer one is taken
       topic ??= place.topic
+      firstNew = Math.min(firstNew, place.seq)
       const reacted = await this.#reactions.bring({ ...place, guests }, message)
       end = { at }
       const stored = { seq: place.seq, ...(reacted && { reacted }) }
@@ -219,11 +222,13 @@ export class Importer {
 
   // --- messages ---
 
+  /** `firstNew`: the number of the first message that this run has brought into the chat. */
   async #bringMessage(
     chat: Chat,
     group: string | undefined,
     message: OldMessage,
     author: KnownPerson,
+    firstNew: number,
   ): Promise<{ readonly topic: string; readonly seq: number } | undefined> {
     const { by, topic, isStranger } = this.#placeOf(chat, group, author)
     const text = message.text(this.#mentions)
@@ -232,7 +237,8 @@ export class Importer {
         ? undefined
         : await this.#deps.progress.root(chat.id, message.replyTo)
     const to = new RichTextWriter()
-    if (root !== undefined) {
+    const reader = group === undefined ? by.uid : undefined
+    if (root && (root.seq >= firstNew || (await mayQuote(this.#api, root, topic, reader)))) {
       to.styled('QQ', () => to.mention(root.uid, root.name).text(`\n${root.text}`))
     }
     if (isStranger) to.styled('ST', () => to.text(author.name)).text('\n')

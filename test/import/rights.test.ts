@@ -189,3 +189,25 @@ test.for(['N', 'JRPS'])('no import gives back what an admin took by giving %s', 
   expect(members).toEqual([here[owner]])
   expect(new Set(restricted)).toEqual(new Set([here[guest], here[member]]))
 })
+
+test('an answer quotes no message that is gone here, nor one of a deleted account', async () => {
+  const authors = ['O1', 'O2', 'O1']
+  const roots = authors.map((id, n) => say(n, id, { thread_ts: `160950000${n}.0`, reply_count: 1 }))
+  const answers = authors.map((_, n) => say(10 + n, 'O1', { thread_ts: `160950000${n}.0` }))
+  const exported = (...day: object[]): ExportFiles => ({
+    'users.json': people('O1', 'O2'),
+    'channels.json': [{ id: 'C10', name: 'quotes', members: ['O1', 'O2'] }],
+    'quotes/2021-01-01.json': day,
+  })
+  const here = await bring('quotes', exported(...roots))
+  const path = `/v1/topics/${here['C10']}/messages`
+  await api.call('DELETE', `${path}/1`)
+  await api.call('DELETE', `/v1/users/${here['O2']}`)
+  await bring('quotes', exported(...roots, ...answers))
+  const { messages } = (await api.get(`${path}?after=3`)).body
+  expect(messages).toMatchObject([
+    { content: 'at 10' },
+    { content: 'at 11' },
+    { content: { txt: expect.stringContaining('at 2') } },
+  ])
+})

@@ -27,7 +27,7 @@ type ImportArguments = Whereabouts & {
 
 /** How often progress is shown, ms: to people, and in a file. */
 const showEveryMs = process.stderr.isTTY ? 1_000 : 10_000
-const scopes: AppRequest['scopes'] = ['send', 'users', 'groups']
+const scopes: AppRequest['scopes'] = ['send', 'read', 'users', 'groups']
 
 /** Brings the people, groups and messages of another chat system. */
 export const importCommand: CommandModule<object, ImportArguments> = {
