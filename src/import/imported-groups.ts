@@ -1,4 +1,5 @@
 import { onlyAdmins } from '../chat/writers.ts'
+import { isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { Archive, Chat } from './archive.ts'
 import { GroupMembers, Guests } from './group-members.ts'
@@ -110,17 +111,23 @@ export class ImportedGroups {
   /** An owner cannot be removed, and nobody writes in the group of a suspended one. Returns who owns it now. */
   async #keepOwned(
     chat: Chat,
-    { topic, owner, restricted }: Group,
+    { topic, owner, restricted = [] }: Group,
     left: readonly string[],
   ): Promise<string> {
     if (!left.includes(owner) && !this.#isDeactivated(owner)) return owner
     const { calls } = this.#deps
-    const heir = await this.#ownerOf(chat, restricted)
-    if (heir !== owner) {
+    for (const unfit = [...restricted]; ;) {
+      const heir = await this.#ownerOf(chat, unfit)
+      if (heir === owner) return heir
       await new GroupMembers(calls, topic).add(heir)
-      await calls.call('PUT', `/v1/groups/${topic}/owner/${heir}`)
+      try {
+        await calls.call('PUT', `/v1/groups/${topic}/owner/${heir}`)
+        return heir
+      } catch (error) {
+        if (!isLocalRefusal(error) || unfit.includes(heir)) throw error
+        unfit.push(heir) // they have blocked the group here
+      }
     }
-    return heir
   }
 
   async #make(chat: Chat): Promise<string> {

@@ -64,16 +64,24 @@ export async function bring(
 
 export const people = (...ids: string[]): object[] => ids.map((id) => ({ id, name: id }))
 
-/** Whether the user gets into the group. */
-export async function enters(user: string | undefined, topic = ''): Promise<boolean> {
+/** Lets the user do something in an app. */
+export async function inApp<T>(
+  user: string | undefined,
+  act: (client: FlotillaClient) => Promise<T>,
+): Promise<T> {
   const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
   try {
     await client.connect()
     await client.loginToken((await api.post(`/v1/users/${user}/tokens`, {})).body.token)
-    return (await client.subscribe(topic)).subscription !== null
+    return await act(client)
   } finally {
     client.close()
   }
+}
+
+/** Whether the user gets into the group. */
+export function enters(user: string | undefined, topic = ''): Promise<boolean> {
+  return inApp(user, async (client) => (await client.subscribe(topic)).subscription !== null)
 }
 
 export const say = (ts: number, user: string, more = {}): object => {

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
-import { api, bring, enters, folder, people, reads, report, say } from './import-node.ts'
+import { api, bring, enters, folder, inApp, people, reads, report, say } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
 test('only members get into a private channel, and not who had left it', async () => {
@@ -43,6 +43,17 @@ test('who has left a channel between two exports is no member any more, also its
   const here = await bring('leavers', withMembers('D3'))
   const group = (await api.get(`/v1/groups/${here['G4']}`)).body
   expect(group).toMatchObject({ owner: here['D3'], members: [here['D3']] })
+})
+
+test('a channel whose owner has left goes to nobody who has blocked it here', async () => {
+  const withMembers = (...members: string[]): ExportFiles => ({
+    'users.json': people('P1', 'P2', 'P3'),
+    'groups.json': [{ id: 'G8', name: 'heirs', creator: 'P1', members }],
+  })
+  const here = await bring('heirs', withMembers('P1', 'P2', 'P3'))
+  await inApp(here['P2'], (client) => client.set(here['G8']!, { sub: { mode: 'N' } }))
+  await bring('heirs', withMembers('P2', 'P3'))
+  expect((await api.get(`/v1/groups/${here['G8']}`)).body.owner).toBe(here['P3'])
 })
 
 test('people whose login names become the same here do not share an account', async () => {
