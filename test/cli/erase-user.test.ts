@@ -7,6 +7,7 @@ import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxGoneTopics } from '../../src/chat/user-record.ts'
 import { eraseCommand } from '../../src/cli/commands/erase-user.ts'
+import { sysTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { anna, ben, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
@@ -21,7 +22,7 @@ let groups: TopicName[]
 let read: Set<string>
 
 const messagesIn = (topic: string) =>
-  [...w.rows.get(topic)!.values()]
+  [...(w.rows.get(topic)?.values() ?? [])]
     .filter(({ table }) => table === tables.messages)
     .map(
       ({ key, value }) => [numberFromKey(key), decodeMessage(value).from, 0, null, null] as const,
@@ -106,13 +107,14 @@ test.for(Object.entries(gaps))('an account that %s is erased from all groups', a
   expect(entries.filter(({ whom }) => whom === other)).toEqual([])
 })
 
-test('with a whole list only its topics are read, and open groups', async () => {
+test('with a whole list only its topics are read, open groups, and reports', async () => {
   const open = 'grpAAAAAAAAAAI' as TopicName
   groups.push(open)
   w.run(ben, open, { kind: 'sub', open: 'live://1' } as never)
   w.run(ben, open, pub('a word of a visitor'))
-  expect(authorsIn(open)).toEqual([ben])
+  w.run(ben, sysTopic, pub('a report of Ben'))
+  expect([authorsIn(open), authorsIn(sysTopic)]).toEqual([[ben], [ben]])
   await erase()
-  expect(read).toEqual(new Set([team, open]))
-  expect([authorsIn(team), authorsIn(open)]).toEqual([[anna], []])
+  expect(read).toEqual(new Set([team, open, sysTopic]))
+  expect([team, open, sysTopic].map(authorsIn)).toEqual([[anna], [], []])
 })
