@@ -21,12 +21,17 @@ export const plain: Kind = {
     if (typeof value === 'string') return withoutMark(value) || undefined
     return value === 0 || value === false ? undefined : value
   },
-  toProto: (value) => value,
+  toProto: (value) => (typeof value === 'string' ? wellFormed(value) : value),
 }
 
 export const texts: Kind = {
   toJson: (value) => (value as readonly string[]).map(withoutMark),
-  toProto: (value) => value,
+  toProto: (value) => (value as readonly string[]).map(wellFormed),
+}
+
+/** JSON may hold half a character, UTF-8 may not. The library would write it all the same, and clients would end their call. */
+function wellFormed(text: string): string {
+  return text.replace(/\p{Surrogate}/gu, '\ufffd')
 }
 
 /** Any JSON, as its text in UTF-8. Numbers keep all their digits. */
@@ -52,7 +57,7 @@ export const jsonMap: Kind = {
 
 function mapped(map: Fields, convert: (value: unknown) => unknown): Fields | undefined {
   const entries = Object.entries(map).map(
-    ([key, value]) => [withoutMark(key), convert(value)] as const,
+    ([key, value]) => [wellFormed(withoutMark(key)), convert(value)] as const,
   )
   const known = entries.filter(([, value]) => value !== undefined)
   return known.length === 0 ? undefined : Object.fromEntries(known)

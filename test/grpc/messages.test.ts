@@ -268,3 +268,13 @@ test('of all that nodes say in the transcripts, only what docs/grpc.md names is 
     'pres.val', // the same as `ua`
   ])
 })
+
+test.for([
+  '{"pres":{"topic":"me","what":"on","ua":"half \\ud800"}}',
+  '{"data":{"topic":"grpOne","head":{"half \\udc00":1}}}',
+  '{"meta":{"topic":"grpOne","aux":{"half \\ud800":1}}}',
+  '{"meta":{"topic":"grpOne","tags":["half \\ud800"]}}',
+])('half a character is not written, because clients refuse all of %s then', (said) => {
+  const bytes = responseSerialize(answerMessage(said))
+  expect(bytes.includes('half \ufffd')).toBe(true)
+})
