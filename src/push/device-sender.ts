@@ -76,7 +76,7 @@ export class DeviceSender {
   readonly #turns = new Map<string, UserPlaces>()
   /** Devices whose last attempt has failed. New notices for them count as retries. */
   readonly #failing = lruCache<string, true>(maxFailing)
-  /** The latest notice on its way, by device and topic. */
+  /** The latest notice on its way, by user, device and topic. */
   readonly #latest = new Map<string, OpenNotice>()
   /** Attempts under way, likewise. There is one at a time, or a notice could overtake a later one. */
   readonly #attempts = new Map<string, Promise<Sent>>()
@@ -116,7 +116,8 @@ export class DeviceSender {
     const way = this.#deps.ways.find((it) => it.takes(device))
     if (way === undefined) return Promise.resolve(true)
     return new Promise((settle, reject) => {
-      const line = `${device.id} ${notice.topic}`
+      // An earlier user of the device may still list it. Their notice must not replace that of its user.
+      const line = `${uid} ${device.id} ${notice.topic}`
       const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
       const open = { uid, device, notice, way, errand, since, stop, settle, isParked: false }
       const replaced = this.#latest.get(line)

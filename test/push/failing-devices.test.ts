@@ -51,3 +51,17 @@ test('a retry does not wait for the end of a flood of new notices', async () => 
   await time.advance(1_500)
   expect(seen.taken).toContain('a/0')
 })
+
+test('a notice for whoever had a device before does not replace that for its user', async () => {
+  const { time, seen, send } = virtualWay(
+    () => ({ isTaken: true, ms: 10 }),
+    (user) => user === 'ben',
+  )
+  send('push/phone', 'ben')
+  send('push/phone', 'ann')
+  for (let turn = 0; turn < 3; turn++) {
+    await new Promise((resolve) => setImmediate(resolve))
+    await time.advance(10)
+  }
+  expect(seen.taken).toEqual(['push/phone'])
+})

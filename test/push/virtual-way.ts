@@ -7,7 +7,10 @@ import type { PushWay, Sent } from '../../src/push/push-way.ts'
 import { seeded, VirtualTime } from '../group/virtual-time.ts'
 
 /** Push services in virtual time. A device is `server/name`; `answer` says whether it takes a notice, and after how long. */
-export function virtualWay(answer: (id: string) => { isTaken: boolean; ms: number }) {
+export function virtualWay(
+  answer: (id: string) => { isTaken: boolean; ms: number },
+  hasDevices = (_user: string) => true,
+) {
   const time = new VirtualTime()
   const seen = { tried: [] as string[], taken: [] as string[], open: 0, mostOpen: 0 }
   const way: PushWay = {
@@ -28,7 +31,7 @@ export function virtualWay(answer: (id: string) => { isTaken: boolean; ms: numbe
     close: () => {},
   }
   const system = { clock: time, timers: time, random: seeded(1), logger: silentLogger }
-  const owners = { isOf: async () => true, gone: async () => {} }
+  const owners = { isOf: async (user: string) => hasDevices(user), gone: async () => {} }
   const sender = new DeviceSender({ ...system, ...owners, metrics: noMetrics, ways: [way] })
   const errand = { isWanted: true, failed: () => {} }
   const send = (id: string, user = id, topic = 'grpOne'): void =>
