@@ -49,9 +49,12 @@ async function withDeadServer(isAnyServer: boolean) {
     }
   }
   let sent = 0
+  const written = new Map<string, number>()
   const write = async (topic: typeof calm): Promise<void> => {
     it.ask(`make ${++sent}`, { kind: 'sub', create: 'grp' }, topic)
-    it.ask(`${sent}`, publish(sent), topic)
+    const n = (written.get(topic) ?? 0) + 1
+    written.set(topic, n)
+    it.ask(`${sent}`, publish(n), topic)
     await pass()
   }
   return { server, pass, write }
