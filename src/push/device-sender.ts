@@ -29,14 +29,21 @@ const maxParkedPerUser = 256
 /** So long they are tried, ms. */
 const parkedMs = 24 * 3_600_000
 
+/** A notice that has waited so long is brought up to date before it is sent, ms. So is each that has failed. */
+const freshMs = 2_000
+
 /** Without a reason `abort` makes an error with a stack. */
 const ended = 'ended'
+
+/** What is left to say when a notice has waited. Null: nothing. */
+export type Update = () => Promise<Notice | null>
 
 /** A notice that no push service has taken yet. */
 interface OpenNotice {
   readonly uid: UserId
   readonly device: Device
   readonly notice: Notice
+  readonly update: Update
   readonly way: PushWay
   readonly errand: Errand
   /** Monotonic ms. */
@@ -112,14 +119,21 @@ export class DeviceSender {
   }
 
   /** Resolves when its delivery may end. False: it was given up. */
-  send(uid: UserId, device: Device, notice: Notice, errand: Errand): Promise<boolean> {
+  send(
+    uid: UserId,
+    device: Device,
+    notice: Notice,
+    errand: Errand,
+    update: Update = async () => notice,
+  ): Promise<boolean> {
     const way = this.#deps.ways.find((it) => it.takes(device))
     if (way === undefined) return Promise.resolve(true)
     return new Promise((settle, reject) => {
       // An earlier user of the device may still list it. Their notice must not replace that of its user.
       const line = `${uid} ${device.id} ${notice.topic}`
       const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
-      const open = { uid, device, notice, way, errand, since, stop, settle, isParked: false }
+      const what = { uid, device, notice, update }
+      const open = { ...what, way, errand, since, stop, settle, isParked: false }
       const replaced = this.#latest.get(line)
       if (replaced !== undefined) this.#end(replaced, true)
       this.#latest.set(line, open)
@@ -155,12 +169,17 @@ export class DeviceSender {
       const entered =
         places === null ? pacer.enter(kind, signal) : this.#enterBoth(open, pacer, kind)
       if (!(await entered)) break
-      if (!this.#isWanted(open)) {
+      const leave = (): void => {
         pacer.leave(kind, 'unused')
         places?.leave(uid)
-        break
       }
-      const attempt = this.#attempt(open, pacer, kind).finally(() => places?.leave(uid))
+      const isOld = hasFailed || this.#deps.clock.monotonic() - open.since >= freshMs
+      const notice = isOld && this.#isWanted(open) ? await updated(open, leave) : open.notice
+      if (notice === null || !this.#isWanted(open)) {
+        leave()
+        return notice === null
+      }
+      const attempt = this.#attempt(open, notice, pacer, kind).finally(() => places?.leave(uid))
       this.#attempts.set(line, attempt)
       const sent = await attempt
       this.#attempts.delete(line)
@@ -250,7 +269,12 @@ export class DeviceSender {
     }
   }
 
-  async #attempt({ way, uid, device, notice }: OpenNotice, pacer: Pacer, kind: Try): Promise<Sent> {
+  async #attempt(
+    { way, uid, device }: OpenNotice,
+    notice: Notice,
+    pacer: Pacer,
+    kind: Try,
+  ): Promise<Sent> {
     let sent: Sent
     // Somebody else may have logged in there while the notice waited.
     const isTheirs = await this.#deps.isOf(uid, device)
@@ -283,4 +307,12 @@ export class DeviceSender {
     this.#pacers.set(server, made)
     return made
   }
+}
+
+/** `leave` gives back the places of the notice, if it cannot be brought up to date. */
+function updated({ update }: OpenNotice, leave: () => void): Promise<Notice | null> {
+  return update().catch((error: unknown) => {
+    leave()
+    throw error
+  })
 }

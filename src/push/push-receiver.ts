@@ -1,3 +1,4 @@
+import { J, P, R } from '../chat/access-mode.ts'
 import type { EntityRequest, EntityResponse, MeRow } from '../chat/ask.ts'
 import type { UserCard } from '../chat/command.ts'
 import type { DeliveryEvent } from '../chat/delivery-event.ts'
@@ -8,7 +9,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
 import type { Logger, Timers } from '../ports.ts'
-import type { DeviceSender } from './device-sender.ts'
+import type { DeviceSender, Update } from './device-sender.ts'
 import { headFacts, plainTitle, shownName, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
 import { fewOf, SecondLooks } from './second-looks.ts'
@@ -95,6 +96,12 @@ async function handOver(look: Look, looks: readonly Look[]): Promise<boolean> {
     return true
   }
   return false
+}
+
+/** True if the member wants to hear of the topic, and something there is unread. */
+function hasNews({ acs, seq, read, visits }: MeRow): boolean {
+  const needed = J | R | P
+  return visits !== true && (acs.want & acs.given & needed) === needed && read < seq
 }
 
 /** Tells the devices of members about messages that they are not reading right now. */
@@ -240,9 +247,30 @@ export class PushReceiver implements Receiver {
     const targets = found as NoticeTargets | null
     if (targets === null || targets.devices.length === 0) return []
     const badge = reader.unread + (await this.#unreadElsewhere(uid, topic, targets.noticed))
-    return targets.devices.map((device) =>
-      this.#deps.sender.send(uid, device, this.#noticeFor(news, reader, device, badge), errand),
-    )
+    const { delivery } = news
+    return targets.devices.map((device) => {
+      const notice = this.#noticeFor(news, reader, device, badge)
+      const update = this.#updateOf(delivery, uid, device, notice)
+      return this.#deps.sender.send(uid, device, notice, errand, update)
+    })
+  }
+
+  /** A notice may wait for a day. It keeps only what is named here, and not the whole message. */
+  #updateOf(delivery: EventDelivery, uid: UserId, { lang }: Device, notice: Notice): Update {
+    return async () => {
+      const row = await this.#rowOf(delivery.entity, uid)
+      if (row === null || (row !== undefined && !hasNews(row))) return null
+      if ((await delivery.message()) !== null) return notice
+      // It may have replaced the notice about an earlier message, which is still unread.
+      const { id, topic, seq, at, unread, badge } = notice
+      return { id, topic, seq, from: '', at, title: plainTitle(lang), text: '', unread, badge }
+    }
+  }
+
+  /** Null: the user is no member. Undefined: no answer. */
+  async #rowOf(topic: TopicName, uid: UserId): Promise<MeRow | null | undefined> {
+    const row = await this.#deps.ask(topic, { kind: 'row', uid, mayBeStale: true })
+    return row as MeRow | null | undefined
   }
 
   /** What waits in the other topics about which the user had notices. */
@@ -253,10 +281,7 @@ export class PushReceiver implements Receiver {
   ): Promise<number> {
     const counts = await Promise.all(
       noticed.map(async (name) => {
-        const row = (await this.#deps.ask(name, { kind: 'row', uid, mayBeStale: true })) as
-          | MeRow
-          | null
-          | undefined
+        const row = await this.#rowOf(name, uid)
         // Whoever has left a topic has nothing to read there. No answer: it counts next time.
         return { name, unread: row === undefined ? null : row === null ? 0 : row.seq - row.read }
       }),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { J, P, R } from '../../src/chat/access-mode.ts'
 import type { EntityRequest, EntityResponse } from '../../src/chat/ask.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { realSystem } from '../../src/node/system.ts'
@@ -33,6 +34,8 @@ async function withDeadServer(isAnyServer: boolean) {
   const owners = { isOf: async () => true, gone: async () => {} }
   const sender = new DeviceSender({ ...system, ...owners, ways: [way] })
   const ask = async (entity: string, { kind }: EntityRequest): Promise<EntityResponse> => {
+    if (kind === 'row')
+      return { acs: { want: J | R | P, given: J | R | P }, seq: 1, read: 0 } as never
     const readers = [{ uid: entity === calm ? 'well' : 'dead', unread: 1, asChan: false }]
     const devices = [{ id: entity, lang: '' }]
     return (kind === 'notice-readers' ? { readers } : { devices, noticed: [] }) as never

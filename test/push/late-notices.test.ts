@@ -1,0 +1,65 @@
+import { expect, test } from 'vitest'
+import { J, P, R } from '../../src/chat/access-mode.ts'
+import type { EntityRequest, EntityResponse } from '../../src/chat/ask.ts'
+import type { StoredMessage } from '../../src/chat/message-row.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { DeviceSender } from '../../src/push/device-sender.ts'
+import { PushReceiver } from '../../src/push/push-receiver.ts'
+import type { PushWay } from '../../src/push/push-way.ts'
+import { seeded, VirtualTime } from '../group/virtual-time.ts'
+
+const ann = 'usrFYHpffQQIhE' as UserId
+const all = J | R | P
+const unread = { acs: { want: all, given: all }, seq: 7, read: 5 }
+
+test.for<[string, object | null | undefined, boolean, string[]]>([
+  ['nothing has changed', unread, false, ['secret']],
+  ['the topic does not answer', undefined, false, ['secret']],
+  ['the message is deleted, and another is unread', unread, true, ['']],
+  ['the message is deleted', { ...unread, read: 7 }, true, []],
+  ['the user has read it', { ...unread, read: 7 }, false, []],
+  ['the user is no member any more', null, false, []],
+  ['the user is banned', { ...unread, acs: { want: all, given: R | P } }, false, []],
+  ['the user has muted the topic', { ...unread, acs: { want: J | R, given: all } }, false, []],
+])('when the push service is back and %s', async ([, row, isDeleted, expected]) => {
+  const time = new VirtualTime()
+  const taken: string[] = []
+  let wasTried = false
+  const way: PushWay = {
+    name: 'fails once',
+    takes: () => true,
+    serverOf: () => '',
+    send: async (_user, _device, { text }) => {
+      if (wasTried) taken.push(text)
+      wasTried = true
+      return taken.length > 0
+        ? { kind: 'sent' }
+        : { kind: 'failed', why: '503', retryAfterMs: null }
+    },
+    close: () => {},
+  }
+  const answers: Readonly<Record<string, unknown>> = {
+    'notice-readers': { readers: [{ uid: 'ben', unread: 2, asChan: false }] },
+    notice: { devices: [{ id: 'phone', lang: 'en' }], noticed: [] },
+    row,
+  }
+  const ask = async (_entity: string, { kind }: EntityRequest) => answers[kind] as EntityResponse
+  const system = { clock: time, timers: time, random: seeded(1), logger: silentLogger }
+  const owners = { isOf: async () => true, gone: async () => {} }
+  const sender = new DeviceSender({ ...system, ...owners, metrics: noMetrics, ways: [way] })
+  const rest = { settleMs: 0, idleMs: 60_000, reads: () => false, owns: () => true }
+  const receiver = new PushReceiver({ ...system, ...rest, sender, hasContent: true, ask })
+  const stored = { from: ann, ts: 9, head: null, content: '"secret"' } as StoredMessage
+  const message = async () => (isDeleted && wasTried ? null : stored)
+  const event = { kind: 'message', seq: 7, from: ann } as const
+  const delivery = { id: 'd7', entity: 'grpOne' as TopicName, at: 9, event, message }
+  const done = receiver.take(delivery, { isWanted: true, failed: () => {} })
+  for (let turn = 0; turn < 5; turn++) {
+    await new Promise((resolve) => setImmediate(resolve))
+    await time.advance(1_000)
+  }
+  expect([await done, taken]).toEqual([true, expected])
+  receiver.close()
+})
