@@ -20,7 +20,7 @@ import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
 import { endLogins, loginKey } from '../session/accounts.ts'
-import { isExternalId } from '../session/external-ids.ts'
+import { hasExternalSource } from '../session/external-ids.ts'
 import { faultOfLogin } from '../session/secret.ts'
 import type { PageMessage } from '../wire/topic-messages.ts'
 import type { AdminAnswer } from './administration.ts'
@@ -347,7 +347,7 @@ export class People {
 
   async #holder(who: string): Promise<UserId | Unanswered | null> {
     const { topics } = this.#deps
-    if (isExternalId(who)) {
+    if (hasExternalSource(who)) {
       const known = await topics.order(uniqueNameKey(who), { kind: 'name-find' })
       if (known instanceof Unanswered) return known
       if (typeof known === 'string') return parseUserId(known)

@@ -8,7 +8,7 @@ import { Unanswered } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { isExternalId } from '../session/external-ids.ts'
+import { hasExternalSource, isExternalId } from '../session/external-ids.ts'
 import type { ActingUser } from './acting.ts'
 import { Problem } from './problem.ts'
 
@@ -45,7 +45,7 @@ export class Accounts {
   async find(who: string): Promise<UserId> {
     const uid = parseUserId(who)
     if (uid !== null) return uid
-    const name = uniqueNameKey(isExternalId(who) ? who : `basic:${who.toLowerCase()}`)
+    const name = uniqueNameKey(hasExternalSource(who) ? who : `basic:${who.toLowerCase()}`)
     const found = await this.order(name, { kind: 'name-find' })
     const holder = typeof found === 'string' ? parseUserId(found) : null
     if (holder === null) throw noUser(who)

@@ -80,9 +80,9 @@ function issuerIn(jose: Jose, token: string): string {
   }
 }
 
-/** Anything else gives different people one account: JSON rounds large numbers, for example. */
+/** Anything else gives different people one account: JSON rounds large numbers, and all half characters are stored alike. */
 function isSubject(sub: unknown): boolean {
-  return typeof sub === 'string' ? sub !== '' : Number.isSafeInteger(sub)
+  return typeof sub === 'string' ? /^\P{Surrogate}+$/u.test(sub) : Number.isSafeInteger(sub)
 }
 
 function refusalOf({ errors }: Jose, error: unknown): Refusal {

@@ -25,8 +25,14 @@ export function isExternalSource(name: string): boolean {
   return /^[a-z][a-z0-9_]{1,15}$/.test(name) && !reserved.has(name)
 }
 
+/** True if a user may be known by it. The subject of a token may be any text, so this is wider than {@link isExternalId}. */
+export function hasExternalSource(text: string): boolean {
+  return text.includes(':') && isExternalSource(text.slice(0, text.indexOf(':')))
+}
+
+/** True for what the API takes for a new user. */
 export function isExternalId(text: string): boolean {
-  return pattern.test(text) && isExternalSource(text.slice(0, text.indexOf(':')))
+  return pattern.test(text) && hasExternalSource(text)
 }
 
 /** What another system says of its user. */

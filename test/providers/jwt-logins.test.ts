@@ -5,10 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import type { CryptoKey, JWK, JWTPayload } from 'jose'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { FlotillaClient } from '../../src/client/client.ts'
+import { startNode } from '../../src/node/start-node.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { JwtLogins } from '../../src/providers/jwt-logins.ts'
 import { readProviderSettings } from '../../src/providers/settings.ts'
+import { ApiClient } from '../e2e/api-client.ts'
 
 const now = Date.parse('2026-12-23T12:00:00Z')
 const seconds = now / 1_000
@@ -61,12 +64,27 @@ test.for([
   ['sub', { sub: undefined }],
   ['sub', { sub: '' }],
   ['sub', { sub: null }],
+  ['sub', { sub: 'half \ud800' }],
   ['sub', { sub: { id: 42 } }],
   ['sub', { sub: 2 ** 60 }],
   ['exp', { exp: undefined }],
 ] as const)('a token is refused for its %s', async ([what, claims]) => {
   const refused = { error: 'auth-failed', params: { what } }
   expect(await logins.check(await tokenOf(claims as JWTPayload))).toEqual(refused)
+})
+
+test('the API finds and suspends a user whose subject has a space', async () => {
+  const providers = join(folder, 'with-space.json')
+  writeFileSync(providers, JSON.stringify({ jwt: [shop] }), { mode: 0o600 })
+  const node = await startNode({ options: { 'login-providers': providers } })
+  onTestFinished(() => node.close())
+  const client = new FlotillaClient({ addresses: [node.client], apiKey: node.apiKey })
+  onTestFinished(() => client.close())
+  await client.connect()
+  const token = await tokenOf({ sub: 'Ann Smith', exp: Date.now() / 1_000 + 60 })
+  await client.loginWith('jwt', token.toString())
+  const api = new ApiClient(node.api, await node.newAppKey())
+  expect((await api.post('/v1/users/shop:Ann%20Smith/suspend', {})).status).toBe(200)
 })
 
 test('nobody gets in without a signature of the issuer', async () => {
