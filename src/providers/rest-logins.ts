@@ -14,15 +14,15 @@ const answerMs = 3_000
 /** Largest answer that is read, bytes. */
 const maxAnswerBytes = 256 * 1024
 
-/** What Tinode's `rest` services answer (protocol.md 8.1). */
+/** What Tinode's `rest` services answer (protocol.md 8.1). Null counts as left out, as it does there. */
 interface RestAnswer {
-  readonly err?: string
+  readonly err?: string | null
   readonly rec?: {
     readonly uid?: string
     readonly tags?: unknown
     readonly state?: string
-  }
-  readonly newacc?: { readonly public?: Json }
+  } | null
+  readonly newacc?: { readonly public?: Json } | null
 }
 
 /** The words of `err`. Others count as a fault of the service. */
@@ -53,13 +53,14 @@ export class RestLogins {
     const said = { secret: secret.toString('base64'), addr: address }
     const answer = await this.#ask('auth', said)
     if ('error' in answer) return answer
-    const { rec = {}, newacc } = answer
+    const rec = answer.rec ?? {}
+    const { newacc } = answer
     const isDisabled = ['suspended', 'susp', 'deleted', 'del'].includes(rec.state ?? '')
     if (rec.uid) {
       const uid = parseUserId(`usr${rec.uid}`)
       return uid === null ? this.#nonsense('it names no user') : { uid, isDisabled }
     }
-    if (newacc === undefined) return this.#nonsense('it names neither a user nor a new account')
+    if (!newacc) return this.#nonsense('it names neither a user nor a new account')
     const tags = rec.tags ?? []
     if (!Array.isArray(tags) || !tags.every((tag) => typeof tag === 'string'))
       return this.#nonsense('its tags are no list of texts')
@@ -91,7 +92,7 @@ export class RestLogins {
       const text = await boundedText(answer)
       if (!answer.ok) return this.#nonsense(`it answered ${answer.status}`)
       const { err, ...found } = JSON.parse(text) as RestAnswer
-      if (err === undefined || err === '') return found
+      if (err === undefined || err === null || err === '') return found
       const error = Object.hasOwn(refusals, err) ? refusals[err] : undefined
       if (error === undefined) return this.#nonsense(`it answered "${err}"`)
       if (error !== 'policy') return refusal(error, whyOf(error))

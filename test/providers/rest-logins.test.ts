@@ -1,0 +1,18 @@
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { expect, test } from 'vitest'
+import { silentLogger } from '../../src/ports.ts'
+import { RestLogins } from '../../src/providers/rest-logins.ts'
+
+test.for([
+  [{ err: null, rec: { uid: 'FYHpffQQIhE' }, newacc: null }, { uid: 'usrFYHpffQQIhE' }],
+  [{ rec: null, newacc: {} }, { profile: { tags: [] } }],
+  [{ rec: null }, { error: 'provider-away' }],
+  [{ rec: {}, newacc: null }, { error: 'provider-away' }],
+] as const)('null in %j counts as left out', async ([answer, expected]) => {
+  await using server = createServer((_, response) => response.end(JSON.stringify(answer)))
+  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const logins = new RestLogins({ url }, silentLogger)
+  expect(await logins.check(Buffer.from('secret'), '192.0.2.7')).toMatchObject(expected)
+})
