@@ -29,7 +29,8 @@ export default defineConfig({
   test: {
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    maxWorkers: 2,
+    // For two cores: tests with processes wait for a quarter of their time.
+    maxWorkers: 3,
     reporters: ['default'],
     setupFiles: 'PROPERTY_SEED' in process.env ? ['test/property-seed.ts'] : [],
     projects: [
