@@ -62,7 +62,8 @@ export async function publishAs(
     // A `{sub}` would lift the sender's own block.
     const hasBlocked = await topics.ask(topic, { kind: 'blocks', uid: user.uid })
     if (hasBlocked === undefined) throw new Problem('no-owner')
-    if (hasBlocked === true) throw new Problem('denied', `${user.uid} has blocked this chat`)
+    if (hasBlocked === true)
+      throw new Problem('denied', `${user.uid} has blocked this chat, or banned the other user`)
     // The chat has not begun yet, or the sender has left it.
     await actAs(topics, user, id, topic, { kind: 'sub' })
     return actAs(topics, user, id, topic, command)

@@ -31,8 +31,8 @@ export class Publisher {
 
   /**
    * The outcome is unknown only if the deadline passed without an answer. The topic then goes on
-   * with a new producer, so that the message in doubt cannot hold up the next ones. So it does
-   * when the topic has retired the producer, or lost its last messages.
+   * with a new producer, so that the message in doubt cannot hold up the next ones. If the topic
+   * has retired the producer, or lost its last messages, this one is sent again under a new one.
    */
   async publish(
     topic: string,
@@ -68,20 +68,26 @@ export class Publisher {
     options: PublishOptions,
     deadlineMs: number,
   ): Promise<CallOutcome> {
-    const outcome = await untilKnown(
-      (timeoutMs) => {
-        const key = { producer: lane.producer, n: lane.n }
-        return this.#client.publish(topic, content, { ...options, key, timeoutMs })
-      },
-      lane,
-      () => this.#newProducer(),
-      this.#deps,
-      deadlineMs,
-    )
-    if (outcome.kind === 'ok') lane.n++
-    if (outcome.kind === 'unknown' || lasting.includes(outcome.text))
-      Object.assign(lane, this.#newProducer())
-    return outcome
+    const dueAt = this.#deps.clock.monotonic() + deadlineMs
+    const send = async (): Promise<CallOutcome> => {
+      const outcome = await untilKnown(
+        (timeoutMs) => {
+          const key = { producer: lane.producer, n: lane.n }
+          return this.#client.publish(topic, content, { ...options, key, timeoutMs })
+        },
+        lane,
+        () => this.#newProducer(),
+        this.#deps,
+        dueAt - this.#deps.clock.monotonic(),
+      )
+      if (outcome.kind === 'ok') lane.n++
+      if (outcome.kind === 'unknown' || lasting.includes(outcome.text))
+        Object.assign(lane, this.#newProducer())
+      return outcome
+    }
+    const first = await send()
+    // It fails only if no attempt is in doubt, so nothing can be stored twice.
+    return first.kind === 'fail' && lasting.includes(first.text) ? send() : first
   }
 
   #newProducer(): Omit<Lane, 'tail'> {

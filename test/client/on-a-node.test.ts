@@ -49,7 +49,10 @@ describe('a subscription that attaches again', () => {
     await ann.client.set(bob.user, { sub: { mode: 'N' } })
     expect(await next).toMatchObject({ kind: 'fail', code: 403 })
     const sent = await api.post(`/v1/topics/${bob.user}/messages`, { from: ann.user, content: 'x' })
-    expect([sent.status, sent.body.detail]).toEqual([403, `${ann.user} has blocked this chat`])
+    expect([sent.status, sent.body.detail]).toEqual([
+      403,
+      expect.stringContaining('has blocked this chat'),
+    ])
     const { metas } = await ann.client.get(bob.user, { what: 'desc' })
     expect(metas[0]?.desc).toMatchObject({ acs: { want: expect.not.stringContaining('J') } })
   })

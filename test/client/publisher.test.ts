@@ -5,21 +5,21 @@ import { maxRestingTopics } from '../../src/client/publisher.ts'
 import { errors } from '../../src/errors.ts'
 
 test.each([
-  ['permission denied', true],
-  [errors['key-retired'].text, false],
-  [errors['out-of-order'].text, false],
-])('after "%s" the next message has the same producer: %s', async (text, isSame) => {
-  const producers: unknown[] = []
+  ['permission denied', ['ok', 'fail', 'ok'], [1, 2, 2]],
+  [errors['key-retired'].text, ['ok', 'ok', 'ok'], [1, 2, 1, 2]],
+  [errors['out-of-order'].text, ['ok', 'ok', 'ok'], [1, 2, 1, 2]],
+])('if the second message gets "%s", three end as %j, under %j', async (text, kinds, numbers) => {
+  const keys: PublishOptions['key'][] = []
   const client = {
     clusterTime: Date.now(),
-    publish: async (_topic: string, _content: unknown, { key }: PublishOptions) => {
-      producers.push(key?.producer)
-      return { kind: 'fail', code: isSame ? 403 : 409, text, params: {} }
-    },
+    publish: async (_topic: string, _content: unknown, { key }: PublishOptions) =>
+      keys.push(key) === 2 ? { kind: 'fail', code: 409, text, params: {} } : { kind: 'ok' },
   }
   const publisher = new Publisher(client as unknown as FlotillaClient)
-  for (const content of ['one', 'two']) await publisher.publish('slf', content)
-  expect([producers.length, producers[0] === producers[1]]).toEqual([2, isSame])
+  const outcomes = await Promise.all(['a', 'b', 'c'].map((it) => publisher.publish('slf', it)))
+  expect(outcomes.map(({ kind }) => kind)).toEqual(kinds)
+  expect(keys.map((key) => key?.n)).toEqual(numbers)
+  expect(keys[2]?.producer !== keys[1]?.producer).toBe(numbers[2] === 1)
 })
 
 test('a message that is no JSON does not take the next ones with it', async () => {
