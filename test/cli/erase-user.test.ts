@@ -20,6 +20,7 @@ let w: World
 let groups: TopicName[]
 /** The topics whose messages the command has read. */
 let read: Set<string>
+let unreadable: TopicName | null
 
 const messagesIn = (topic: string) =>
   [...(w.rows.get(topic)?.values() ?? [])]
@@ -57,6 +58,8 @@ async function answer(method: string, path: string[], { query = {} }: { query?: 
 
 vi.mock('../../src/cli/commands/people-call.ts', () => ({
   jsonOption: {},
+  lookAt: async (_: unknown, path: string[], query: object) =>
+    path[1] === unreadable ? null : answer('GET', path, { query }),
   askPeople: async (_: unknown, ask: (admin: object) => unknown) =>
     ask({ people: answer, status: () => ({}) }),
 }))
@@ -70,6 +73,7 @@ beforeEach(() => {
   w.shadowed = false
   groups = [other, team]
   read = new Set()
+  unreadable = null
   for (const group of groups) {
     w.run(anna, group, { kind: 'sub', create: 'grp' })
     w.run(anna, group, pub('x'))
@@ -105,6 +109,14 @@ test.for(Object.entries(gaps))('an account that %s is erased from all groups', a
   expect(authorsIn(team)).toEqual([anna])
   const entries = w.ask('aud:2027-01', { kind: 'audit-list', skip: 0, limit: 100 }) as AuditEntry[]
   expect(entries.filter(({ whom }) => whom === other)).toEqual([])
+})
+
+test('a group that cannot be read is named, and holds up nothing', async () => {
+  gaps['was restored']()
+  unreadable = other
+  await expect(erase()).rejects.toThrow(`${ben} is erased, but ${other} cannot be read`)
+  expect(authorsIn(team)).toEqual([anna])
+  expect(w.ask(ben, { kind: 'account' })).toMatchObject({ state: 'del', erased: true })
 })
 
 test('with a whole list only its topics are read, open groups, and reports', async () => {

@@ -8,7 +8,7 @@ import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
-import { mayHaveWrittenIn } from './written-in.ts'
+import { TopicsUnreadable, visitWrittenIn } from './written-in.ts'
 
 type EraseArguments = Whereabouts & {
   readonly who: string
@@ -38,13 +38,14 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const { uid, state } = account
     // So nobody writes more meanwhile. A deleted user cannot.
     if (state === 'ok') await askPeople(where, (it) => it.people('POST', ['users', uid, 'suspend']))
-    const { messages, topics } = await removeAllWritten(account, where, line)
+    const { messages, topics, unreadable } = await removeAllWritten(account, where, line)
     const query = { forget: 'yes' }
     const { changed } = await askPeople(where, (it) =>
       it.people<Changed>('DELETE', ['users', uid], { query }),
     )
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     line.end()
+    if (unreadable.length > 0) throw new TopicsUnreadable(unreadable, `${uid} is erased, but `)
     const dueAt = backups === null ? null : (backups.newestAt ?? Date.now()) + backups.everyMs
     if (json) {
       const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
@@ -68,17 +69,17 @@ async function removeAllWritten(
   account: AccountFacts,
   where: Whereabouts,
   line: ProgressLine,
-): Promise<{ readonly messages: number; readonly topics: number }> {
+): Promise<{ readonly messages: number; readonly topics: number; readonly unreadable: string[] }> {
   const topics = new Set([...account.topics, ...account.leftTopics])
   let messages = 0
   let looked = 0
-  for await (const topic of mayHaveWrittenIn(account, where)) {
+  const unreadable = await visitWrittenIn(account, where, async (topic) => {
     const removed = await removeWritten(account.uid, topic, where)
     if (removed > 0) topics.add(topic)
     messages += removed
     if (++looked % shownTopics === 0 || removed > 0) {
       line.progress(`${messages} messages, ${looked} topics looked through`)
     }
-  }
-  return { messages, topics: topics.size }
+  })
+  return { messages, topics: topics.size, unreadable }
 }

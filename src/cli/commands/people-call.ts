@@ -18,9 +18,13 @@ export function askPeople<T>(
 }
 
 /** What administrators see of a topic or user. Null: it cannot be read, which need not keep them from deleting it. */
-export function lookAt<T>(where: Whereabouts, path: readonly string[]): Promise<T | null> {
+export function lookAt<T>(
+  where: Whereabouts,
+  path: readonly string[],
+  query: Record<string, string> = {},
+): Promise<T | null> {
   return askPeople(where, (admin) =>
-    admin.people<T>('GET', path).catch((error: unknown) => {
+    admin.people<T>('GET', path, { query }).catch((error: unknown) => {
       if (error instanceof AdminRefused && error.code === 'internal') return null
       throw error
     }),

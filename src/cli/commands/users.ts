@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { finished } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { CommandModule, Options } from 'yargs'
-import type { Changed, FoundPage, MessagesPage, NewPassword } from '../../admin/people.ts'
+import type { Changed, FoundPage, NewPassword } from '../../admin/people.ts'
 import type { AccountFacts, FoundAccount } from '../../chat/admin-views.ts'
 import type { SeenScheduled } from '../../chat/scheduled.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -13,7 +13,7 @@ import { CommandFailed } from '../exit-codes.ts'
 import { eraseCommand } from './erase-user.ts'
 import { askPeople, jsonOption, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
-import { mayHaveWrittenIn } from './written-in.ts'
+import { TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
 import { print, printJson, printList, ProgressLine, say } from '../output.ts'
 
 const whoOption = {
@@ -224,26 +224,23 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     const account = await askPeople(where, (a) => a.people<AccountFacts>('GET', ['users', who]))
     const file = out ?? `${account.uid}.jsonl.gz`
     let messages = 0
+    let unreadable: readonly string[] = []
     await writeZipped(file, async (write) => {
       await write({ kind: 'account', ...account })
       const waiting = await askPeople(where, (admin) =>
         admin.people<readonly SeenScheduled[]>('GET', ['users', account.uid, 'scheduled']),
       )
       for (const message of waiting) await write(message)
-      for await (const topic of mayHaveWrittenIn(account, where)) {
-        for (let since: number | null = 1; since !== null;) {
-          const query: Record<string, string> = { since: String(since), from: account.uid }
-          const page: MessagesPage = await askPeople(where, (admin) =>
-            admin.people('GET', ['topics', topic, 'messages'], { query }),
-          )
-          for (const message of page.messages) await write({ kind: 'message', ...message })
-          messages += page.messages.length
+      unreadable = await visitWrittenIn(account, where, async (topic) => {
+        for await (const page of writtenBy(account.uid, topic, where)) {
+          for (const message of page) await write({ kind: 'message', ...message })
+          messages += page.length
           line.progress(`${messages} messages`)
-          since = page.next
         }
-      }
+      })
     })
     line.end()
+    if (unreadable.length > 0) throw new TopicsUnreadable(unreadable, `${file} is written, but `)
     if (json) printJson({ file, user: account.uid, messages })
     else say(`${file} has the account of ${account.login || account.uid} and ${messages} messages`)
   },

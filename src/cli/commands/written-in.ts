@@ -1,15 +1,55 @@
-import type { FoundPage } from '../../admin/people.ts'
+import type { FoundPage, MessagesPage } from '../../admin/people.ts'
 import type { AccountFacts, FoundGroup } from '../../chat/admin-views.ts'
 import { nobodyOf, sysTopic } from '../../ids/topic-name.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
-import { askPeople } from './people-call.ts'
+import { CommandFailed } from '../exit-codes.ts'
+import { askPeople, lookAt } from './people-call.ts'
+
+/** `done`: what the command has done all the same. */
+export class TopicsUnreadable extends CommandFailed {
+  constructor(topics: readonly string[], done = '') {
+    const cure = 'The log of its owner says why. Delete or restore it, and repeat this command'
+    super('failed', `${done}${topics.join(', ')} cannot be read. ${cure}`)
+  }
+}
+
+/** What a user has written in a topic, page by page. Throws TopicsUnreadable. */
+export async function* writtenBy(
+  uid: string,
+  topic: string,
+  where: Whereabouts,
+): AsyncGenerator<MessagesPage['messages']> {
+  for (let since: number | null = 1; since !== null;) {
+    const query: Record<string, string> = { since: String(since), from: uid }
+    const page: MessagesPage | null = await lookAt(where, ['topics', topic, 'messages'], query)
+    if (page === null) throw new TopicsUnreadable([topic])
+    yield page.messages
+    since = page.next
+  }
+}
+
+/** Calls `visit` for each topic in which the user may have written. Returns those that cannot be read: they hold up no others. */
+export async function visitWrittenIn(
+  account: AccountFacts,
+  where: Whereabouts,
+  visit: (topic: TopicName) => Promise<void>,
+): Promise<TopicName[]> {
+  const unreadable: TopicName[] = []
+  for await (const topic of mayHaveWrittenIn(account, where)) {
+    await visit(topic).catch((error: unknown) => {
+      if (!(error instanceof TopicsUnreadable)) throw error
+      unreadable.push(topic)
+    })
+  }
+  return unreadable
+}
 
 /**
  * The topics in which a user may have written, each once: those of their list; reports and open groups, which no list knows. If the
  * list may have gaps, all groups.
  */
-export async function* mayHaveWrittenIn(
+async function* mayHaveWrittenIn(
   { topics, leftTopics, isListWhole }: AccountFacts,
   where: Whereabouts,
 ): AsyncGenerator<TopicName> {
