@@ -355,7 +355,7 @@ export class Conversation implements Entity {
     if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
     else {
       if (member.subscribed) t.d.events.push({ ...modesOf(member), member: false })
-      if (mattersToRestore(s, member)) s.members.keepRights(member, env.now)
+      if (fact.erased !== true && mattersToRestore(s, member)) s.members.keepRights(member, env.now)
       else s.members.remove(member)
       s.deletions.forget(uid)
     }

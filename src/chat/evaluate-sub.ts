@@ -89,7 +89,7 @@ function visited({ s, actor, env }: Turn, name: string): Found | CtrlPart {
   if (s.head.state === 'none') makeOpenGroup(s, name, env.now)
   if (!s.live) return replies.topicNotFound
   const member = memberOrVisitor(s, actor.uid, actor.level)
-  return member === undefined ? replies.denied : { member, isNew: true }
+  return member === undefined || (member.mode & J) === 0 ? replies.denied : { member, isNew: true }
 }
 
 function inP2p(t: Turn, command: SubCommand): Found | CtrlPart | 'asks' {

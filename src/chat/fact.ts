@@ -54,6 +54,8 @@ export type Fact =
       readonly kind: 'user-state'
       readonly uid: UserId
       readonly state: 'ok' | 'susp' | 'del'
+      /** With 'del': no restore will bring the account back. */
+      readonly erased?: true
       /** From the topic itself: messages under this may still have reactions of the deleted account. */
       readonly below?: number
     }

@@ -30,7 +30,7 @@ export function getRows(t: Turn, asker: Member, query: GetQuery): void {
     !asker.reader &&
     !member.reader &&
     isNews(member) &&
-    (member.subscribed || (ims !== undefined && member.left > ims))
+    (member.subscribed || (ims !== undefined && member.left > ims && !member.hasNoAccount))
   const isFirst = behind === undefined && (user === undefined || user === asker.uid)
   const rows = isFirst ? [row(t, asker, asker)] : []
   let last: Member | undefined

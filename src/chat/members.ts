@@ -187,6 +187,7 @@ export class Members {
     member.recv = 0
     member.wrote = 0
     member.marked = 0
+    member.updated = 0 // see `hasNoAccount`
     this.touch(member)
   }
 

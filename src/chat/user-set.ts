@@ -94,13 +94,16 @@ export function deleteUser(t: MeTurn): void {
   const { uid, account, record, actor, d } = t
   tellShown(d.outbox, account.public, undefined)
   listFiles(d.outbox, account, [])
-  const { tags, login, externalId } = account
+  const { tags, login, externalId, erased } = account
   emptyAccount(account)
   d.revoked = revoke(uid, record, account, actor.uid === uid ? actor.sid : '')
   d.parts.push(replies.ok)
   // Topics that they have left still know that they were there, and the search text is an entity of its own.
   for (const to of [...record.list.keys(), fndTopic(uid)]) {
-    d.outbox.push({ to, fact: { kind: 'user-state', uid, state: 'del' } })
+    d.outbox.push({
+      to,
+      fact: { kind: 'user-state', uid, state: 'del', ...(erased && { erased }) },
+    })
   }
   tellTags(d, uid, { tags: [], added: [], removed: tags }, account.epoch)
   if (login !== undefined) d.outbox.push(nameFree(uid, account, `basic:${login}`))

@@ -25,6 +25,14 @@ test('whoever comes by its name visits an open group: reads, writes, and is no m
   expect(members.parts).toMatchObject([{ part: 'sub', value: [{ user: ben }] }])
 })
 
+test('a member who has blocked it is refused by its public name, and not left waiting', () => {
+  const world = people()
+  world.run(anna, topic, visit)
+  world.run(ben, topic, { kind: 'sub' })
+  world.run(ben, topic, { kind: 'set', sub: { mode: 'N' } })
+  expect(codes(world.run(ben, topic, visit))).toEqual([403])
+})
+
 test('its real name makes a member, and members come as such by either name', () => {
   const world = people()
   expect(codes(world.run(carl, topic, { kind: 'sub' }))).toEqual([404])

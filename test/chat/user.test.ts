@@ -203,7 +203,10 @@ describe('the account', () => {
     expect(codes(w.run(anna, anna, { kind: 'sub' }))).toEqual([404])
   })
 
-  test('deleted: nothing knows of the user, but a group that they had left keeps their rights', () => {
+  test.each([
+    ['deleted: only a group that they had left keeps their rights, and shows nothing', false],
+    ['erased: neither groups, also those that were left, nor searches know of the user', true],
+  ])('%s', (_, forget) => {
     const w = me()
     const left = grpTopic(9, 9)
     for (const topic of [team, left]) {
@@ -214,17 +217,21 @@ describe('the account', () => {
     w.run(ben, team, pub('Lunch?'))
     w.run(anna, team, { kind: 'set', react: { seq: 1, val: '👍' } })
     w.run(anna, fndTopic(anna), { kind: 'set', desc: { private: 'an old friend' } })
-    w.run(anna, anna, { kind: 'del', what: 'user', hard: true })
+    if (forget) w.ask(anna, { kind: 'close', admin: 'operator', forget })
+    else w.run(anna, anna, { kind: 'del', what: 'user', hard: true })
+    const shown = w.run(ben, left, { kind: 'get', query: { what: ['sub'], sub: { ims: 1 } } })
+    expect(JSON.stringify(shown.parts)).not.toContain(anna)
     const id = Buffer.from(userIdBytes(anna))
     const has = (bytes: Uint8Array): boolean => Buffer.from(bytes).includes(id)
     const kept = [...w.rows].flatMap(([name, rows]) =>
       [...rows.values()]
         .filter(({ key, value }) => {
-          return name !== anna && (has(key) || has(value) || Buffer.from(value).includes(anna))
+          const isOwn = name === anna || name.startsWith('aud:')
+          return !isOwn && (has(key) || has(value) || Buffer.from(value).includes(anna))
         })
         .map(({ key }) => [name, key]),
     )
-    expect(kept).toEqual([[left, userIdBytes(anna)]])
+    expect(kept).toEqual(forget ? [] : [[left, userIdBytes(anna)]])
     expect(w.rows.get(fndTopic(anna))?.size).toBe(0)
   })
 

@@ -12,7 +12,18 @@ import { RawClient, history } from './raw-client.ts'
  * NAME=0.4.0.
  */
 const fixtures = join(root, 'test/fixtures/data')
-const versions = ['0.1.0', '0.2.0', '0.3.0', '0.3.1', '0.3.2', '0.3.3', '0.3.4', '0.3.5', '0.3.6', '0.3.7']
+const versions = [
+  '0.1.0',
+  '0.2.0',
+  '0.3.0',
+  '0.3.1',
+  '0.3.2',
+  '0.3.3',
+  '0.3.4',
+  '0.3.5',
+  '0.3.6',
+  '0.3.7',
+]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
 const secret = 'everybody may know this secret, because it is in a test'
