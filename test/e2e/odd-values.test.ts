@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { unpack } from 'msgpackr'
@@ -56,7 +57,8 @@ class Client {
   static async of(token: string, node: number, codec: ClientCodec, topics: readonly string[]) {
     const client = await Client.open(node, codec)
     await client.ask('hi', { ver: '0.26' })
-    expect((await client.ask('login', { scheme: 'token', secret: token })).code).toBe(200)
+    const login = await client.ask('login', { scheme: 'token', secret: token })
+    expect(login.code, JSON.stringify(login)).toBe(200)
     for (const topic of topics) await client.ask('sub', { topic })
     return client
   }
@@ -78,22 +80,33 @@ class Client {
         resolve(heard)
       }
     })
+    // On a busy machine the many sign-ups of one address wait for too long.
+    if (answer?.params?.error === 'queue-full') return this.send(frame, isAnswer)
     if (answer?.code === 400) this.refusals++
     if (answer !== null && (answer.code < 500 || answer.code === 501)) return answer
     throw new Error(`${String(frame).slice(0, 300)} was answered ${JSON.stringify(answer)}`)
   }
 }
 
+async function made(path: string, body?: object): Promise<any> {
+  const key = randomUUID()
+  const answer = await until(`an answer to ${path}`, async () => {
+    const attempt = await api.post(path, body, key)
+    return attempt.status < 503 ? attempt : null
+  })
+  expect(answer.status, JSON.stringify(answer.body)).toBe(201)
+  return answer.body
+}
+
 async function newUser(): Promise<{ uid: string; token: string }> {
-  const { user: uid } = (await api.post('/v1/users', { externalId: `odd:${++lastId}` })).body
-  return { uid, token: (await api.post(`/v1/users/${uid}/tokens`)).body.token }
+  const { user: uid } = await made('/v1/users', { externalId: `odd:${++lastId}` })
+  return { uid, token: (await made(`/v1/users/${uid}/tokens`)).token }
 }
 
 /** Ann writes through one node, another owns her group, and Bob reads it in each encoding. */
 async function newScene() {
   const [ann, bob] = await Promise.all([newUser(), newUser()])
-  const made = await api.post('/v1/groups', { owner: ann.uid, members: [bob.uid] })
-  const group: string = made.body.topic
+  const group: string = (await made('/v1/groups', { owner: ann.uid, members: [bob.uid] })).topic
   const owner = await until('an owner', () => cluster.ownerOf(group))
   const [annAt, bobAt] = [(owner + 1) % 3, (owner + 2) % 3]
   const topics = ['me', group, ann.uid]
