@@ -17,32 +17,35 @@ import { forgetGroup, groupsWithRows } from './removal.ts'
 /** A node that has stopped its groups waits so long for its log to note a loss, ms. */
 const noteLossMs = 2_000
 
+export interface StopDeps {
+  readonly log: Log
+  readonly logger: Logger
+  readonly timers: Timers
+  readonly onFatal: (error: Error) => void
+}
+
 /**
  * Ends the node after a group has failed. RAFT-6 means that a leader counts on entries which the log lacks. If the log of that
  * group `isAsOpened`, the disk has lost them and left no trace. That is noted first, so that the next start is refilled and does
  * not fail in the same way. A log that has grown since had all that the leader counted on: then the leader is wrong, and
  * followers that believed it would mute a majority for good.
  */
-export function stopNode(
-  error: Error,
-  isAsOpened: boolean,
-  deps: {
-    readonly log: Log
-    readonly logger: Logger
-    readonly timers: Timers
-    readonly onFatal: (error: Error) => void
-  },
-): void {
-  const { log, logger, timers, onFatal } = deps
-  logger.error({ error: String(error) }, 'a group failed: this node stops')
+export function stopNode(error: Error, isAsOpened: boolean, deps: StopDeps): void {
+  deps.logger.error({ error: String(error) }, 'a group failed: this node stops')
   const isLoss = isAsOpened && error instanceof BrokenInvariant && error.id === 'RAFT-6'
-  if (!isLoss) return onFatal(error)
+  if (isLoss) stopAfterLoss(error, 0, deps)
+  else deps.onFatal(error)
+}
+
+/** Notes a loss that others have shown, and ends the node. What was lost may be of terms up to `term`, whatever the log says. */
+export function stopAfterLoss(error: Error, term: Term, deps: StopDeps): void {
+  const { log, logger, timers, onFatal } = deps
   logger.error(
     { cure: 'check the disk, and start the node again: the others refill it' },
     'the disk has lost entries that this node had acknowledged',
   )
   const late = new Promise<void>((resolve) => timers.after(noteLossMs, resolve))
-  Promise.race([log.noteLoss(), late]).then(() => onFatal(error), onFatal)
+  Promise.race([log.noteLoss(term), late]).then(() => onFatal(error), onFatal)
 }
 
 /**

@@ -39,6 +39,7 @@ import { peopleOf } from './people-side.ts'
 import { NodeAdministration } from '../admin/node-administration.ts'
 import { backupSideOf, type BackupSide } from './backup-side.ts'
 import { openNode, type Opened } from './opened.ts'
+import { OwnLog } from './own-log.ts'
 import { RaftLinks } from './raft-links.ts'
 import { Replicas } from '../placement/replicas.ts'
 import type { NodeDeps, RunningNode } from './running-node.ts'
@@ -189,6 +190,7 @@ export class FlotillaNode implements RunningNode {
 
   #makePeers({ isNewcomer }: Opened): Peers {
     const { clock, timers, random, logger, metrics, secrets } = this.#deps
+    const onFatal = (error: Error): void => this.#deps.fatal(error)
     return new Peers({
       self: this.identity,
       secrets: () => secrets.peerKeys(),
@@ -202,6 +204,7 @@ export class FlotillaNode implements RunningNode {
       logger: logger.child({ room: 'peer' }),
       metrics,
       times: this.#time,
+      log: new OwnLog(this.identity.bootId, { log: this.#log, logger, timers, onFatal }),
       settings: { maxUnproven: this.#deps.shares.unprovenPeers },
       handlers: {
         message: this.#router.receive,

@@ -6,6 +6,7 @@ import { peerKinds } from '../wire/peer-kinds.ts'
 import { isCount, isName } from '../wire/peer-frames.ts'
 import { commonPeerVersion, isPeerVersion, minPeerVersion, peerVersion } from '../wire/versions.ts'
 import type { BootId, PeerMembers, PeerAddress, PeerIdentity, PeerSelf } from './identity.ts'
+import { isLogReach, witnessVersion, type LogReach, type WitnessedLog } from './witness.ts'
 
 /**
  * Both sides prove who they are, and that they know the cluster secret, without showing it:
@@ -13,7 +14,7 @@ import type { BootId, PeerMembers, PeerAddress, PeerIdentity, PeerSelf } from '.
  *     dialer                                                    acceptor
  *       hello      versions, cluster, who I am, whom I want, nonce, my disk  ──▶
  *       ◀──  challenge   version, who I am, nonce, my disk, HMAC over all of it
- *       proof      HMAC over all of it  ──▶
+ *       proof      HMAC over all of it, how far your log had come  ──▶
  *       ◀──  welcome     (or refuse, with the reason, instead of any step)
  *
  * The HMACs (SHA-256) cover every field of hello and challenge and name the side that made them, so
@@ -36,6 +37,7 @@ export const handshakeRefusals = {
   removed: 'it was removed from the cluster',
   'wiped-disk': 'its data folder is not the one that this member had: it was emptied or replaced',
   'old-copy': 'its data folder is an older copy: the cluster has seen a later start of it',
+  'lost-writes': 'its log had come further than it is now',
   busy: 'too many bulk streams from this node are open',
 } as const
 
@@ -63,6 +65,8 @@ export interface HandshakeDeps {
   readonly mayHaveJoined: (index: NodeIndex) => boolean
   /** The largest boot id that a node has proved to have. 0: none. */
   readonly newestBoot: (index: NodeIndex) => BootId
+  /** Missing: nobody hears how far the log of this node has come. */
+  readonly log?: WitnessedLog | undefined
 }
 
 /** What to do after a message: send something, believe who the peer is, or give up. */
@@ -86,6 +90,8 @@ const maxProofs = 8
 export class DialerHandshake {
   /** Of the peer protocol: the one that both have agreed on, once the peer is believed. */
   version = minPeerVersion
+  /** What this node has last heard of the log of the target. Set it before the challenge comes. */
+  witnessed: LogReach | null = null
   readonly #context: HandshakeDeps
   readonly #target: NodeIndex
   readonly #hello: PeerMessage
@@ -150,7 +156,9 @@ export class DialerHandshake {
     }
     this.version = version
     this.#acceptor = { index: index as NodeIndex, name: name as string, bootId: bootId as BootId }
-    const answer: PeerMessage = [peerKinds.proof, prove(secrets, 'dialer', this.#hello, challenge)]
+    const heard = version >= witnessVersion && this.witnessed !== null ? [this.witnessed] : []
+    const mac = prove(secrets, 'dialer', this.#hello, [...challenge, ...heard])
+    const answer: PeerMessage = [peerKinds.proof, mac, ...heard]
     return { send: answer, peer: null, refusal: null, byPeer: false, proven: false }
   }
 
@@ -232,11 +240,13 @@ export class AcceptorHandshake {
   }
 
   #check(message: PeerMessage): HandshakeStep {
-    const [kind, proof] = message
+    const [kind, proof, ...heard] = message
     const hello = this.#hello as PeerMessage
-    const { secrets, members, isRemoved, mayHaveJoined, newestBoot } = this.#context
-    if (kind !== peerKinds.proof || message.length !== 2) return refuse('malformed')
-    const expected = prove(secrets(), 'dialer', hello, this.#challenge as PeerMessage)
+    const { secrets, members, isRemoved, mayHaveJoined, newestBoot, log } = this.#context
+    if (kind !== peerKinds.proof || heard.length > 1) return refuse('malformed')
+    if (!heard.every(isLogReach)) return refuse('malformed')
+    const challenge = this.#challenge as PeerMessage
+    const expected = prove(secrets(), 'dialer', hello, [...challenge, ...heard])
     if (!isProof(proof, expected)) return refuse('bad-proof')
     const index = hello[4] as NodeIndex
     const bootId = hello[6] as BootId
@@ -250,6 +260,11 @@ export class AcceptorHandshake {
     if (fault !== null) return this.#expel(fault)
     if (isStale(member, bootId, newestBoot(index))) return refuse('stale-boot')
     const peer: PeerIdentity = { index, name: hello[5] as string, bootId }
+    const [had] = heard
+    if (had !== undefined && log?.lacks(had) === true) {
+      log.lost(had, peer.name)
+      return refuse('lost-writes')
+    }
     return believed(peer, [peerKinds.welcome])
   }
 }

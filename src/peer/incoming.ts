@@ -108,9 +108,11 @@ export class Incoming {
 
   #beat(asked: number, now: number): void {
     this.#lastBeat = now
-    const time = asked === 0 ? undefined : this.#deps.times?.read()
-    const times = time === undefined ? [] : [time.agreed, time.machine]
-    this.socket.send([peerKinds.pong, asked, ...times])
+    const { times, context } = this.#deps
+    const time = asked === 0 ? undefined : times?.read()
+    const reach = asked === 0 ? undefined : context.log?.reach()
+    const said = [time?.agreed ?? null, time?.machine ?? null, reach ?? null]
+    this.socket.send([peerKinds.pong, asked, ...said])
   }
 
   #refuse(reason: HandshakeRefusal, byPeer = false, message = refusalMessage(reason)): void {

@@ -18,6 +18,7 @@ import type { TimeExchange } from './cluster-clock.ts'
 import type { LinkReport } from './link-report.ts'
 import type { PeerSettings } from './peer-settings.ts'
 import type { Transport } from './transport.ts'
+import { isLogReach, type LogReach } from './witness.ts'
 
 /** What links need from outside. All links of a node share one. */
 export interface LinkDeps {
@@ -65,6 +66,8 @@ export class PeerLink {
   #lastTick = 0
   #lastPing = 0
   #rttMs: number | undefined
+  /** How far the log of the peer had come at its last pong. It outlives connections. */
+  #witnessed: LogReach | null = null
 
   constructor(target: NodeIndex, address: PeerAddress, deps: LinkDeps, events: PeerLinkEvents) {
     this.target = target
@@ -100,6 +103,7 @@ export class PeerLink {
     this.#cancelTimer()
     const { settings, timers, context } = this.#deps
     const handshake = new DialerHandshake(context, this.target, 'link', randomBytes(nonceBytes))
+    handshake.witnessed = this.#witnessed
     const socket: FrameSocket = new FrameSocket(this.#deps.transport.dial(this.#address), {
       message: (message) => this.#receive(socket, handshake, message),
       closed: (why) => this.#lost(why),
@@ -227,7 +231,8 @@ export class PeerLink {
     const took = now - asked
     this.#rttMs = this.#rttMs === undefined ? took : this.#rttMs + (took - this.#rttMs) / 8
     this.#events.alive()
-    const [, , agreed, machine] = message
+    const [, , agreed, machine, reach] = message
+    if (isLogReach(reach)) this.#witnessed = reach
     if (typeof agreed !== 'number' || typeof machine !== 'number') return // from a node of version 0.1.0
     this.#deps.times?.heard(this.target, { agreed, machine }, took)
   }

@@ -16,6 +16,7 @@ import type { TimeExchange } from './cluster-clock.ts'
 import { Peer } from './peer.ts'
 import { plainTransport, tlsTransport, type PeerTls } from './transport.ts'
 import { defaultPeerSettings, type PeerSettings } from './peer-settings.ts'
+import type { WitnessedLog } from './witness.ts'
 
 /**
  * Called by the event loop, and never from inside a call to Peers, except from `close`,
@@ -61,6 +62,8 @@ export interface PeersOptions {
   readonly settings?: Partial<PeerSettings>
   /** Missing: wall clocks are not compared. */
   readonly times?: TimeExchange
+  /** Missing: nobody hears how far the log of this node has come. */
+  readonly log?: WitnessedLog
   /** If missing, connections are plain TCP. */
   readonly tls?: PeerTls | undefined
 }
@@ -114,6 +117,7 @@ export class Peers {
         isRemoved: options.isRemoved ?? (() => false),
         mayHaveJoined: options.mayHaveJoined ?? (() => false),
         newestBoot: (node) => this.#newestBoots.get(node) ?? 0,
+        log: options.log,
       },
       settings: this.#settings,
       transport:

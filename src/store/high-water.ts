@@ -106,10 +106,10 @@ export class HighWater {
     return this.#writing
   }
 
-  /** The lost records can only have held promises of terms up to the ceiling. */
-  saveLoss(): Promise<void> {
-    const { ceiling, fence } = this.mark
-    return this.save({ lost: true, fence: Math.max(fence, ceiling) })
+  /** The lost records can only have held promises of terms up to the ceiling; or up to `term`, if the mark is old, too. */
+  saveLoss(term: Term = 0): Promise<void> {
+    const ceiling = Math.max(this.mark.ceiling, ceilingFor(term))
+    return this.save({ lost: true, ceiling, fence: Math.max(this.mark.fence, ceiling) })
   }
 
   async close(): Promise<void> {

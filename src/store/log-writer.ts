@@ -60,6 +60,7 @@ export class LogWriter {
   readonly #admit: (term: Term) => Promise<void> | null
   readonly #meters: Meters
   #sequence: number
+  #syncedFrames: number
   #queue: Queued[] = []
   #queuedBytes = 0
   /** Number of the last record that was queued, and of the last one that is on disk. */
@@ -90,6 +91,7 @@ export class LogWriter {
     this.#incarnation = deps.incarnation
     this.#states = deps.states
     this.#sequence = deps.sequence
+    this.#syncedFrames = deps.sequence
     this.#onFatal = deps.onFatal
     this.#rolled = deps.rolled
     this.#admit = deps.admit
@@ -103,6 +105,11 @@ export class LogWriter {
   /** Sequence of the next frame. */
   get sequence(): number {
     return this.#sequence
+  }
+
+  /** So many frames are on disk, at least. */
+  get syncedFrames(): number {
+    return this.#syncedFrames
   }
 
   /** Begins the first segment of this run. */
@@ -207,6 +214,7 @@ export class LogWriter {
 
   #complete(jobs: Queued[], segment: number): void {
     assert(!this.#broken, 'STORE-6', { segment })
+    this.#syncedFrames = this.#sequence
     const dones: (() => void)[] = []
     for (const { number, sync, settled, done, offset, bytes } of jobs) {
       assert(number === this.#durable + 1, 'STORE-1', { number, durable: this.#durable })

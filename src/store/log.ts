@@ -27,6 +27,10 @@ export interface LogStats {
   /** Bytes of the entries in memory. */
   readonly memoryBytes: number
   readonly lastSequence: number
+  /** So many frames are on disk, of all starts together. It falls only if the log loses its end. */
+  readonly syncedFrames: number
+  /** No group has stored a term above this one. */
+  readonly ceiling: Term
 }
 
 /**
@@ -49,8 +53,11 @@ export interface Log {
    * been opened yet.
    */
   refilled(): Promise<void>
-  /** Others have shown that acknowledged records are missing. The log opens with `lostTail` from now on. On disk when it resolves. */
-  noteLoss(): Promise<void>
+  /**
+   * Others have shown that acknowledged records are missing. The log opens with `lostTail` from now on, and with a fence
+   * of `term` at least. On disk when it resolves.
+   */
+  noteLoss(term: Term): Promise<void>
   /** The log of a group. An empty one is made if the group is new. */
   group(id: GroupId): GroupLog
   /** The groups that have a log to start from. */

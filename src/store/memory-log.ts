@@ -51,7 +51,8 @@ export class MemoryLog implements Log {
     this.#losable = options.losable ?? 0
   }
 
-  noteLoss(): Promise<void> {
+  noteLoss(term: Term): Promise<void> {
+    this.#ceiling = Math.max(this.#ceiling, ceilingFor(term))
     this.lostTail = true
     this.fence = this.#ceiling
     return Promise.resolve()
@@ -104,7 +105,8 @@ export class MemoryLog implements Log {
   stats(): LogStats {
     let memoryBytes = 0
     for (const log of this.#live.values()) memoryBytes += log.bytes
-    return { segments: 1, segmentBytes: 0, memoryBytes, lastSequence: this.#sequence }
+    const frames = { lastSequence: this.#sequence, syncedFrames: this.#sequence }
+    return { segments: 1, segmentBytes: 0, memoryBytes, ...frames, ceiling: this.#ceiling }
   }
 
   /** While stalled, no write ends. This is a disk that hangs. */

@@ -186,8 +186,8 @@ export class SegmentedLog implements Log {
     return this.#highWater.mark.fence
   }
 
-  noteLoss(): Promise<void> {
-    return this.#highWater.saveLoss()
+  noteLoss(term: Term): Promise<void> {
+    return this.#highWater.saveLoss(term)
   }
 
   refilled(): Promise<void> {
@@ -309,6 +309,8 @@ export class SegmentedLog implements Log {
       segmentBytes: this.#segmentBytes,
       memoryBytes: this.#memoryBytes,
       lastSequence: this.#writer.sequence - 1,
+      syncedFrames: this.#writer.syncedFrames,
+      ceiling: this.#highWater.mark.ceiling,
     }
   }
 

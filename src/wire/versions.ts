@@ -3,8 +3,8 @@
  * writer sends. Additions that an old reader skips do not count.
  */
 
-/** Version of frames and messages between nodes: the first byte of every frame. 2: compact-messages.ts. 3: publish-runs.ts. */
-export const peerVersion = 3
+/** Version of frames and messages between nodes: the first byte of every frame. 2: compact-messages.ts. 3: publish-runs.ts. 4: peer/witness.ts. */
+export const peerVersion = 4
 
 /** The oldest version that this code can talk to. */
 export const minPeerVersion = 1

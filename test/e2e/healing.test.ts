@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process'
-import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { TestCluster, until } from './cluster.ts'
 import type { TestNode } from './cluster.ts'
 import { Ledger, publishAll } from './ledger.ts'
@@ -60,6 +60,10 @@ class Talk {
       80_000,
     )
     await publishing
+    await this.check(node)
+  }
+
+  async check(node: TestNode): Promise<void> {
     for (const topic of this.#topics) {
       this.#ledger.check(topic, await history(node.client, this.#token, topic))
     }
@@ -119,3 +123,33 @@ test('a node that founded the cluster alone is refilled by those that joined', a
     files(node, 'log', /\.seg$/).forEach((it) => rmSync(it)),
   )
 }, 180_000)
+
+test('a snapshot of a running node is put back: it makes no majority with a node that lags', async () => {
+  await using cluster = await TestCluster.start(3, {}, 4)
+  const [, lagging, putBack] = cluster.nodes as [TestNode, TestNode, TestNode]
+  const talk = await new Talk(cluster, 0).begin()
+  const snapshot = join(cluster.dir, 'snapshot')
+  cluster.signal(2, 'SIGSTOP')
+  cpSync(putBack.data, snapshot, { recursive: true })
+  cluster.signal(2, 'SIGCONT')
+  // Longer than some pings, whose answers say how far a log has come.
+  for (const end = Date.now() + 2_000; Date.now() < end;) await talk.publish(`${Date.now()}`, 50)
+
+  cluster.signal(1, 'SIGSTOP')
+  const metrics = async () => (await fetch(`http://${cluster.nodes[0]!.admin}/metrics`)).text()
+  await until('n2 counts as down', async () => /^flotilla_peer_up\S* 1$/m.test(await metrics()))
+  await talk.publish('without-n2', 100)
+  await Promise.all([cluster.stop(0, 'SIGKILL'), cluster.stop(2, 'SIGKILL')])
+  rmSync(putBack.data, { recursive: true })
+  cpSync(snapshot, putBack.data, { recursive: true })
+  cluster.signal(1, 'SIGCONT')
+
+  cluster.launch(2)
+  await until('n3 has ended', async () => hasEnded(putBack.process!))
+  expect(await cluster.exit(2)).toBe(70)
+  expect(readFileSync(putBack.logFile, 'utf8')).toContain('put back from a snapshot')
+  cluster.launch(2)
+  await cluster.restart(0)
+  await talk.check(lagging)
+  await talk.check(putBack)
+}, 120_000)

@@ -84,10 +84,11 @@ export const patientSettings: Partial<PeerSettings> = {
   handshakeMs: 30_000,
 }
 
-/** One node's Peers on a free port of loopback, with an empty member list. */
+/** One node's Peers on loopback, at a free port unless one is given, with an empty member list. */
 export async function startNode(
   self: Partial<PeerSelf> & { index: number },
   more: Partial<PeersOptions> = {},
+  port = 0,
 ): Promise<TestNode> {
   const seen = new Seen()
   const got: TestNode['got'] = []
@@ -118,7 +119,7 @@ export async function startNode(
       ...more.handlers,
     },
   })
-  await peers.listen('127.0.0.1', 0)
+  await peers.listen('127.0.0.1', port)
   return { peers, seen, got, events, members, close: () => peers.close() }
 }
 

@@ -109,10 +109,24 @@ describe('damage', () => {
     const disk = await written()
     const log = await open(disk)
     await store(log, 1, { hardState: { term: 3, vote: 2, commit: 0 } })
-    await log.noteLoss()
+    await log.noteLoss(0)
     await log.close()
     const again = await open(disk)
     expect([again.lostTail, again.fence >= 3]).toEqual([true, true])
+    await again.close()
+  })
+
+  test('a log that was put back is fenced up to the term that others have heard of', async () => {
+    const disk = await written()
+    const log = await open(disk)
+    const before = log.stats().syncedFrames
+    await store(log, 1, { hardState: { term: 3, vote: 2, commit: 0 } })
+    const { syncedFrames } = log.stats()
+    expect(syncedFrames).toBeGreaterThan(before)
+    await log.noteLoss(500)
+    await log.close()
+    const again = await open(disk)
+    expect([again.fence, again.stats().syncedFrames]).toEqual([512, syncedFrames])
     await again.close()
   })
 
