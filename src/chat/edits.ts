@@ -1,4 +1,5 @@
 import type { Row } from './entity.ts'
+import { mayHaveKey } from './head-keys.ts'
 import { pageMessages } from './message-pages.ts'
 import type { Write } from './outcome.ts'
 import { fromJsonRow, jsonRow, numberFromKey, numberKey } from './row-bytes.ts'
@@ -17,7 +18,7 @@ export const maxEditsFollowed = 65_536
 
 /** False if a message with this head, as JSON text, certainly edits none. */
 export function isEditing(head: string): boolean {
-  return head.includes('"replace"')
+  return mayHaveKey(head, '"replace"')
 }
 
 /** The message that one with this head replaces. 0: none. */

@@ -6,6 +6,7 @@ import type { Actor, Json, PubCommand, SessionId } from './command.ts'
 import type { NoteCommand } from './note-command.ts'
 import type { Env } from './entity.ts'
 import type { InfoEvent, TopicEvent } from './event.ts'
+import { mayHaveKey } from './head-keys.ts'
 import { acceptable } from './json-merge.ts'
 import { draft, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
@@ -41,7 +42,7 @@ type Ending = 'finished' | 'missed' | 'declined' | 'disconnected'
 
 /** True if a message with this head, as JSON text, begins a call. */
 export function invitesToCall(head: string | null): head is string {
-  if (head === null || !head.includes('"webrtc"')) return false
+  if (head === null || !mayHaveKey(head, '"webrtc"')) return false
   const { webrtc } = JSON.parse(head) as { webrtc?: Json }
   return webrtc !== undefined && webrtc !== null
 }
