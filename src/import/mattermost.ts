@@ -1,12 +1,9 @@
-import { createHash } from 'node:crypto'
 import { createInterface } from 'node:readline'
-import mime from 'mime'
 import type { ArchiveFiles } from './archive-files.ts'
-import { ArchiveUnusable, FileMissing } from './archive.ts'
-import { textOfAttachment } from './program-attachment.ts'
-import type { ProgramAttachment } from './program-attachment.ts'
-import type { Archive, Chat, OldMessage, OldPerson } from './archive.ts'
-import { fromMarkdown } from './markdown.ts'
+import { ArchiveUnusable } from './archive.ts'
+import type { Archive, Chat, OldPerson } from './archive.ts'
+import { DistinctIds, idOf, messageOf } from './mattermost-posts.ts'
+import type { IdOfUser, MattermostPost, SortedPost } from './mattermost-posts.ts'
 import type { MessageSorter } from './message-sorter.ts'
 import { recognize } from './recognize.ts'
 import type { EarlierPeople } from './recognize.ts'
@@ -22,23 +19,6 @@ interface MattermostUser {
     readonly name: string
     readonly channels?: readonly { readonly name: string }[] | null
   }[]
-}
-
-interface MattermostPost {
-  readonly user: string
-  readonly type?: string
-  readonly message?: string
-  readonly props?: {
-    /** What a webhook calls itself. Its `user` is who made it. */
-    readonly override_username?: string
-    readonly attachments?: readonly ProgramAttachment[] | null
-  } | null
-  readonly create_at: number
-  readonly attachments?: readonly { readonly path: string }[] | null
-  readonly reactions?:
-    | readonly { readonly user: string; readonly emoji_name: string; readonly create_at?: number }[]
-    | null
-  readonly replies?: readonly MattermostPost[] | null
 }
 
 /** One line of the export. The member with the name of the type has what it says. */
@@ -62,15 +42,6 @@ interface Line {
   readonly post?: MattermostPost & { readonly team: string; readonly channel: string }
   readonly direct_post?: MattermostPost & { readonly channel_members: readonly string[] }
 }
-
-export interface SortedPost {
-  readonly post: Omit<MattermostPost, 'replies'>
-  readonly replyTo?: Pick<MattermostPost, 'user' | 'create_at'>
-  readonly hasReplies?: boolean
-}
-
-/** The export knows people by their login names, which may change. Their ids stay. */
-type IdOfUser = (login: string) => string
 
 /** The files with everything but attachments. Empty: this is no bulk export of Mattermost. */
 export function mattermostFiles({ names }: ArchiveFiles): string[] {
@@ -265,66 +236,4 @@ class MattermostReader {
     this.#counts.set(chat, (this.#counts.get(chat) ?? 0) + 1)
     await this.#sorter.put(chat, sorted.post.create_at, sorted)
   }
-}
-
-/** The export has no ids. The text may be another one in a later export. */
-function idOf(post: NonNullable<SortedPost['replyTo']>, idOfUser: IdOfUser): string {
-  return `${post.create_at}-${idOfUser(post.user)}`
-}
-
-/** Programs, and servers that were filled by an import, have posts of one user with the same time. */
-class DistinctIds {
-  #at = 0
-  #seen = new Set<string>()
-
-  of(id: string, { post }: SortedPost): string {
-    if (post.create_at !== this.#at) this.#seen = new Set()
-    this.#at = post.create_at
-    const hash = createHash('sha256').update(post.message ?? '')
-    const byText = `${id}-${hash.digest('base64url').slice(0, 12)}`
-    const distinct =
-      [id, byText].find((it) => !this.#seen.has(it)) ?? `${byText}-${this.#seen.size}`
-    this.#seen.add(distinct)
-    return distinct
-  }
-}
-
-function messageOf(
-  { id, post, replyTo, hasReplies = false }: SortedPost & { readonly id: string },
-  idOfUser: IdOfUser,
-  root: string,
-  known: ReadonlySet<string>,
-  files: ArchiveFiles,
-): OldMessage {
-  const { override_username: program, attachments } = post.props ?? {}
-  const written = [post.message ?? '', ...(attachments ?? []).map(textOfAttachment)]
-  return {
-    id,
-    from: program ? webhookId(program) : idOfUser(post.user),
-    ...(program ? { fromName: program } : {}),
-    at: post.create_at,
-    hasReplies,
-    text: (people) =>
-      fromMarkdown(written.filter((it) => it !== '').join('\n\n'), (it) => people(idOfUser(it))),
-    ...(replyTo === undefined ? {} : { replyTo: idOf(replyTo, idOfUser) }),
-    reactions: (post.reactions ?? [])
-      .toSorted((a, b) => (a.create_at ?? 0) - (b.create_at ?? 0))
-      .map(({ user, emoji_name: name }) => ({ from: idOfUser(user), name })),
-    files: (post.attachments ?? []).map(({ path }) => {
-      const place = [`${root}data/${path}`, root + path].find((name) => known.has(name))
-      return {
-        name: path.slice(path.lastIndexOf('/') + 1),
-        type: mime.getType(path) ?? 'application/octet-stream',
-        open: async () => {
-          if (place === undefined) throw new FileMissing('not in the archive')
-          return files.open(place)
-        },
-      }
-    }),
-  }
-}
-
-/** It becomes a part of an external id, which has no spaces, and 200 characters at most. */
-function webhookId(name: string): string {
-  return `webhook-${name.slice(0, 128).replaceAll(/[\s\p{Cc}]/gu, '_')}`
 }
