@@ -26,6 +26,8 @@ export interface OldPerson {
   readonly email?: string
   /** False: they have left, or are a program. They get an account for what they wrote, and nobody can log in to it. */
   readonly isActive: boolean
+  /** What they were for the whole system. Missing: a member. */
+  readonly role?: 'admin' | 'guest'
   /** Only an earlier export has listed them. */
   readonly isMissing?: boolean
 }
@@ -43,7 +45,10 @@ export interface Chat {
   readonly owner?: string
   /** Only if another chat may have had its id before: when its oldest message was written, ms. Infinity: it has none. */
   readonly since?: number
+  /** Of otherwise equal ones, an earlier one is more fit to own it. */
   readonly members: readonly string[]
+  /** The members who have looked after it. */
+  readonly admins?: readonly string[]
 }
 
 export interface OldMessage {
@@ -52,6 +57,8 @@ export interface OldMessage {
   readonly from: string
   /** For people who are not in the list: what the message calls them. */
   readonly fromName?: string
+  /** Of a program: the person who had set it up. */
+  readonly onBehalfOf?: string
   /** ms since 1970. */
   readonly at: number
   /** `people`: their names and ids here, by those of the archive. */

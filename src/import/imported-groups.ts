@@ -1,7 +1,7 @@
 import { onlyAdmins } from '../chat/writers.ts'
 import { isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
-import type { Archive, Chat } from './archive.ts'
+import type { Archive, Chat, OldPerson } from './archive.ts'
 import { GroupMembers, Guests } from './group-members.ts'
 import type { ImportProgress } from './import-progress.ts'
 import type { ImportedPeople } from './imported-people.ts'
@@ -30,17 +30,19 @@ const maxTags = 16
 const nobody = '(nobody)'
 /** The rights of guests in a private group. */
 const writeOnly = 'JW'
+const adminRights = 'JRWPASD'
 
 /** Makes the groups of an archive, and members of them. */
 export class ImportedGroups {
   readonly #deps: GroupsDeps
-  readonly #active: ReadonlySet<string>
+  /** By their ids. */
+  readonly #active: ReadonlyMap<string, OldPerson>
   #deactivated: ReadonlySet<string> | undefined
 
   constructor(deps: GroupsDeps) {
     this.#deps = deps
     const active = deps.archive.people.filter(({ isActive }) => isActive)
-    this.#active = new Set(active.map(({ id }) => id))
+    this.#active = new Map(active.map((person) => [person.id, person]))
   }
 
   /** Makes the group, unless an earlier run has, and brings what has changed since. Then its messages may come. */
@@ -70,13 +72,13 @@ export class ImportedGroups {
       await calls.call('PATCH', `/v1/groups/${topic}`, { json: { byInvitation: true, tags: [] } })
       group = await read() // until now people could join
     }
-    const unadmitted = await this.#admit(renewed, members, present)
+    const unadmitted = await this.#admit(chat, renewed, members, present)
     const stale = await progress.guests(chat.id)
     const gone = without([...new Set([...leftOf(group.members), ...stale])], [owner])
     await someAtOnce(membersAtOnce, gone, (uid) => members.remove(uid))
     if (isClosing) await progress.knowPrivate(chat.id, true)
     const own = new Set([...without([...present], gone), owner])
-    const refused = await this.#admit(without(chat.members, staying), members, own)
+    const refused = await this.#admit(chat, without(chat.members, staying), members, own)
     await progress.knowMembers(chat.id, without(chat.members, [...refused, ...unadmitted]))
     const know = (uids: readonly string[]): Promise<void> => progress.knowGuests(chat.id, uids)
     await know([])
@@ -96,11 +98,17 @@ export class ImportedGroups {
   }
 
   /** Adds them to the group, and to `own`. Returns who was refused: the next run tries again. */
-  async #admit(ids: readonly string[], members: GroupMembers, own: Set<string>): Promise<string[]> {
+  async #admit(
+    { admins = [] }: Chat,
+    ids: readonly string[],
+    members: GroupMembers,
+    own: Set<string>,
+  ): Promise<string[]> {
     const refused: string[] = []
     await someAtOnce(membersAtOnce, ids, async (id) => {
       const { uid } = await this.#deps.people.bringUnlisted(id)
-      const refusal = own.has(uid) ? undefined : await members.add(uid)
+      const rights = admins.includes(id) ? adminRights : undefined
+      const refusal = own.has(uid) ? undefined : await members.add(uid, rights)
       if (refusal === undefined) return void own.add(uid)
       refused.push(id)
       this.#deps.leaveOut(`members: ${refusal.message}`)
@@ -149,21 +157,34 @@ export class ImportedGroups {
     return topic
   }
 
-  /** Who made it there, if they can still look after it. An owner reads everything, so no outsider gets a private one. */
-  async #ownerOf(
-    { owner = '', members, isOpen }: Chat,
-    restricted: readonly string[] = [],
-  ): Promise<string> {
+  /** The first candidate who can look after it. */
+  async #ownerOf(chat: Chat, restricted: readonly string[] = []): Promise<string> {
     const { people } = this.#deps
-    const inside = members.includes(owner) ? [owner, ...members] : members
-    const [anybody = ''] = this.#active
-    const best = isOpen ? [...inside, owner, anybody] : inside
-    for (const id of [...best.filter((it) => this.#active.has(it)), ...inside]) {
+    for (const id of this.#candidates(chat)) {
       const person = await people.bringUnlisted(id)
       if (restricted.includes(person.uid)) continue
       if (!this.#isDeactivated(person.uid) && (await people.canAct(person))) return person.uid
     }
     return (await people.bringUnlisted(nobody)).uid
+  }
+
+  /** Who may own it, the fittest first. An owner reads everything, so no outsider gets a private one, and no guest any that they were not in. */
+  *#candidates({ owner = '', admins = [], members, isOpen }: Chat): Iterable<string> {
+    const having = (role: OldPerson['role'], ids: readonly string[]): string[] =>
+      ids.filter((id) => this.#active.has(id) && this.#active.get(id)?.role === role)
+    const adminsFirst = (ids: readonly string[]): string[] => [
+      ...having('admin', ids),
+      ...having(undefined, ids),
+    ]
+    yield* adminsFirst(among([owner], members))
+    yield* adminsFirst(admins)
+    yield* adminsFirst(members)
+    if (isOpen) {
+      yield* adminsFirst([owner])
+      yield* adminsFirst([...this.#active.keys()])
+    }
+    yield* having('guest', members)
+    yield* members // also those who cannot log in
   }
 
   #isDeactivated(uid: string): boolean {

@@ -230,7 +230,7 @@ export class Importer {
     author: KnownPerson,
     firstNew: number,
   ): Promise<{ readonly topic: string; readonly seq: number } | undefined> {
-    const { by, topic, isStranger } = this.#placeOf(chat, group, author)
+    const { by, topic, isStranger } = this.#placeOf(chat, group, author, message)
     const text = message.text(this.#mentions)
     const root =
       message.replyTo === undefined
@@ -279,11 +279,13 @@ export class Importer {
     { members }: Chat,
     group: string | undefined,
     author: KnownPerson,
+    { onBehalfOf }: OldMessage,
   ): { readonly by: KnownPerson; readonly topic: string; readonly isStranger: boolean } {
     if (group !== undefined) return { by: author, topic: group, isStranger: false }
     const both = members.flatMap((id) => this.#people.find(id) ?? [])
     const isStranger = both.length > 0 && !both.some(({ uid }) => uid === author.uid)
-    const by = isStranger ? (both[0] as KnownPerson) : author
+    const standIn = members.find((id) => id === onBehalfOf) ?? members[0] ?? ''
+    const by = isStranger ? (this.#people.find(standIn) as KnownPerson) : author
     return { by, topic: both.find(({ uid }) => uid !== by.uid)?.uid ?? 'slf', isStranger }
   }
 

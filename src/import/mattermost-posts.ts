@@ -67,7 +67,7 @@ export function messageOf(
   return {
     id,
     from: program ? webhookId(program) : idOfUser(post.user),
-    ...(program ? { fromName: program } : {}),
+    ...(program ? { fromName: program, onBehalfOf: idOfUser(post.user) } : {}),
     at: post.create_at,
     hasReplies,
     text: (people) =>

@@ -8,17 +8,30 @@ import type { MessageSorter } from './message-sorter.ts'
 import { recognize } from './recognize.ts'
 import type { EarlierPeople } from './recognize.ts'
 
-interface MattermostUser {
+interface WithRoles {
+  /** With spaces between them, as `channel_user channel_admin`. */
+  readonly roles?: string | null
+}
+
+interface MattermostUser extends WithRoles {
   readonly username: string
   readonly email?: string
   readonly nickname?: string
   readonly first_name?: string
   readonly last_name?: string
   readonly delete_at?: number
-  readonly teams?: readonly {
-    readonly name: string
-    readonly channels?: readonly { readonly name: string }[] | null
-  }[]
+  readonly teams?: readonly (Membership & { readonly channels?: readonly Membership[] | null })[]
+}
+
+/** In a team or channel. */
+interface Membership extends WithRoles {
+  readonly name: string
+}
+
+interface ChannelMember {
+  readonly id: string
+  readonly isAdmin: boolean
+  readonly isTeamAdmin: boolean
 }
 
 /** One line of the export. The member with the name of the type has what it says. */
@@ -113,12 +126,17 @@ function missing(earlier: EarlierPeople, listed: ReadonlySet<string>): OldPerson
 function withIds(chat: Chat, idOfUser: IdOfUser): Chat {
   const members = chat.members.map(idOfUser)
   const isDirect = chat.id === directId(chat.members)
-  return { ...chat, id: isDirect ? directId(members) : chat.id, members }
+  const admins = (chat.admins ?? []).map(idOfUser)
+  return { ...chat, id: isDirect ? directId(members) : chat.id, members, admins }
 }
 
 /** Chats of people have no name: they are who is in them. */
 function directId(members: readonly string[]): string {
   return `direct:${members.toSorted().join(',')}`
+}
+
+function hasRole({ roles }: WithRoles, role: string): boolean {
+  return (roles ?? '').split(' ').includes(role)
 }
 
 function parsed(line: string, where: string): Line {
@@ -133,7 +151,7 @@ class MattermostReader {
   /** By login name. A bot may have lines of both kinds. */
   readonly people = new Map<string, OldPerson>()
   readonly #channels = new Map<string, NonNullable<Line['channel']>>()
-  readonly #members = new Map<string, string[]>()
+  readonly #members = new Map<string, ChannelMember[]>()
   readonly #direct = new Map<string, readonly string[]>()
   readonly #sorter: MessageSorter<SortedPost>
   readonly #counts = new Map<string, number>()
@@ -166,6 +184,8 @@ class MattermostReader {
     const open = [...this.#channels].map(([id, it]): Chat => {
       const name = it.display_name || it.name
       const about = it.purpose || it.header || ''
+      const members = this.#members.get(id) ?? []
+      members.sort((a, b) => Number(b.isTeamAdmin) - Number(a.isTeamAdmin))
       return {
         id,
         kind: 'group',
@@ -173,7 +193,8 @@ class MattermostReader {
         ...(about === '' ? {} : { about }),
         isOpen: it.type === 'O',
         isClosed: (it.deleted_at ?? 0) > 0,
-        members: this.#members.get(id) ?? [],
+        members: members.map(({ id }) => id),
+        admins: members.filter(({ isAdmin }) => isAdmin).map(({ id }) => id),
         since: this.#oldest.get(id) ?? Infinity,
       }
     })
@@ -195,13 +216,17 @@ class MattermostReader {
     const { username: id, email, nickname, first_name: first, last_name: last } = user
     const name = nickname || [first, last].filter((it) => it).join(' ') || id
     const isActive = (user.delete_at ?? 0) === 0 && this.people.get(id)?.isActive !== false
-    this.people.set(id, { id, login: id, name, ...(email ? { email } : {}), isActive })
+    const role = (['guest', 'admin'] as const).find((it) => hasRole(user, `system_${it}`))
+    const more = { ...(email ? { email } : {}), ...(role && { role }) }
+    this.people.set(id, { id, login: id, name, ...more, isActive })
     for (const team of user.teams ?? []) {
+      const isTeamAdmin = hasRole(team, 'team_admin')
       for (const channel of team.channels ?? []) {
         const at = `${team.name}:${channel.name}`
+        const member = { id, isAdmin: hasRole(channel, 'channel_admin'), isTeamAdmin }
         const known = this.#members.get(at)
-        if (known === undefined) this.#members.set(at, [id])
-        else known.push(id)
+        if (known === undefined) this.#members.set(at, [member])
+        else known.push(member)
       }
     }
   }

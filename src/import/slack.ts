@@ -10,6 +10,9 @@ interface SlackUser {
   readonly name?: string
   readonly deleted?: boolean
   readonly is_bot?: boolean
+  readonly is_admin?: boolean
+  /** Of both kinds of guests. */
+  readonly is_restricted?: boolean
   readonly real_name?: string
   readonly profile?: {
     readonly display_name?: string
@@ -204,11 +207,21 @@ function personOf({
   name = id,
   deleted,
   is_bot: isBot,
+  is_admin: isAdmin,
+  is_restricted: isGuest,
   real_name: real,
   profile,
 }: SlackUser): OldPerson {
   const shown = profile?.display_name || real || profile?.real_name || name
   const email = profile?.email
   const isActive = deleted !== true && isBot !== true && id !== 'USLACKBOT'
-  return { id, login: name, name: shown, ...(email ? { email } : {}), isActive }
+  const role = isGuest ? 'guest' : isAdmin ? 'admin' : undefined
+  return {
+    id,
+    login: name,
+    name: shown,
+    ...(email ? { email } : {}),
+    ...(role && { role }),
+    isActive,
+  }
 }

@@ -126,6 +126,11 @@ export function mattermostExport(): ExportFiles {
   }
 }
 
+/** An export of Mattermost with these lines. */
+export function mattermostLines(...lines: object[]): ExportFiles {
+  return { 'import.jsonl': lines.map((line) => JSON.stringify(line)).join('\n') }
+}
+
 export function writeFolder(to: string, files: ExportFiles): string {
   for (const [name, content] of Object.entries(files)) {
     const path = join(to, name)

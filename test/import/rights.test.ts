@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
 import { api, bring, enters, folder, inApp, people, reads, report, say } from './import-node.ts'
+import { mattermostLines } from './old-exports.ts'
 import type { ExportFiles } from './old-exports.ts'
 
 test('only members get into a private channel, and not who had left it', async () => {
@@ -221,4 +222,65 @@ test('an answer quotes no message that is gone here, nor one of a deleted accoun
     { content: 'at 11' },
     { content: { txt: expect.stringContaining('at 2') } },
   ])
+})
+
+test('a channel of Mattermost belongs to who had most to say there, and keeps its admins', async () => {
+  const user = (username: string, roles: string, inTeam: string, channels: object): object => {
+    const joined = Object.entries(channels).map(([name, roles]) => ({ name, roles }))
+    return { user: { username, roles, teams: [{ name: 't', roles: inTeam, channels: joined }] } }
+  }
+  const admin = 'channel_user channel_admin'
+  const here = await bring(
+    'roles',
+    mattermostLines(
+      ...['a', 'b', 'c', 'd', 'e'].map((name) => ({ channel: { team: 't', name, type: 'P' } })),
+      { channel: { team: 't', name: 'empty', type: 'O' } },
+      user('guest', 'system_guest', 'team_guest', { a: '', b: '', c: '', d: '', e: '' }),
+      user('member', 'system_user', 'team_user', { a: '', b: '', c: '', d: '' }),
+      user('lead', 'system_user', 'team_user team_admin', { a: '', b: '' }),
+      user('chief', 'system_user system_admin', 'team_user', { a: '', c: '' }),
+      user('first', 'system_user', 'team_user', { a: admin }),
+      user('second', 'system_user', 'team_user', { a: admin }),
+    ),
+  )
+  const ownerOf = async (name: string) => {
+    const { owner } = (await api.get(`/v1/groups/${here[`t:${name}`]}`)).body
+    return Object.keys(here).find((id) => here[id] === owner)
+  }
+  const owners = await Promise.all(['a', 'b', 'c', 'd', 'e', 'empty'].map(ownerOf))
+  expect(owners).toEqual(['first', 'lead', 'chief', 'member', 'guest', 'chief'])
+  await api.call('PUT', `/v1/groups/${here['t:a']}/writers`, { who: 'admins' })
+  const writes = async (id: string) => {
+    const message = { from: here[id], content: 'now' }
+    return (await api.post(`/v1/topics/${here['t:a']}/messages`, message)).status < 300
+  }
+  expect([await writes('second'), await writes('member')]).toEqual([true, false])
+})
+
+test('a guest of Slack owns no channel that somebody else can', async () => {
+  const here = await bring('slack-roles', {
+    'users.json': [
+      { id: 'Q1', name: 'Q1', is_restricted: true },
+      { id: 'Q2', name: 'Q2' },
+      { id: 'Q3', name: 'Q3', is_admin: true },
+    ],
+    'channels.json': [{ id: 'C11', name: 'left', creator: 'Q1', members: [] }],
+    'groups.json': [{ id: 'G11', name: 'agency', members: ['Q1', 'Q2'] }],
+  })
+  expect((await api.get(`/v1/groups/${here['C11']}`)).body.owner).toBe(here['Q3'])
+  expect((await api.get(`/v1/groups/${here['G11']}`)).body.owner).toBe(here['Q2'])
+})
+
+test('what a webhook wrote into a chat of two is from the one whose webhook it is', async () => {
+  const post = { channel_members: ['abe', 'zoe'], user: 'zoe', message: 'built', create_at: 1_000 }
+  const here = await bring(
+    'webhook',
+    mattermostLines(
+      { user: { username: 'abe' } },
+      { user: { username: 'zoe' } },
+      { direct_post: { ...post, props: { override_username: 'CI' } } },
+    ),
+  )
+  const { body } = await api.get(`/v1/topics/${here['zoe']}/messages?as=${here['abe']}`)
+  expect(body.messages).toMatchObject([{ from: here['zoe'], content: { txt: 'CI built' } }])
 })
