@@ -1,14 +1,32 @@
-import { lexer } from 'marked'
+import { Marked } from 'marked'
 import type { Token, Tokens } from 'marked'
 import type { Mentions } from './archive.ts'
 import { withEmojis } from './emoji.ts'
 import { RichTextWriter } from './rich-text.ts'
 
+/** Where Mattermost differs from GitHub. False: as there. Undefined: nothing of this kind begins here. */
+const markdown = new Marked({
+  gfm: true,
+  breaks: true,
+  tokenizer: {
+    del: (rest) => (rest.startsWith('~~') ? false : undefined),
+    /** Programs write links as for Slack: `<https://…|shown>`. */
+    autolink(rest) {
+      const [raw, href = '', text = ''] =
+        /^<((?:https?|mailto):[^\s<>|]+)\|([^<>\n]+)>/.exec(rest) ?? []
+      if (raw === undefined) return false
+      return { type: 'link', raw, href, text, tokens: [{ type: 'text', raw: text, text }] }
+    },
+  },
+})
+
+const nobody: Mentions = () => undefined
+
 /** Reads the Markdown of a message. Line breaks count, as in Mattermost. */
 export function fromMarkdown(written: string, mentions: Mentions): RichTextWriter {
   const to = new RichTextWriter()
   try {
-    blocks(lexer(written, { gfm: true, breaks: true }), mentions, to)
+    blocks(markdown.lexer(written), mentions, to)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     return new RichTextWriter().text(written) // nested deeper than the stack allows
@@ -20,6 +38,7 @@ export function fromMarkdown(written: string, mentions: Mentions): RichTextWrite
 function blocks(tokens: readonly Token[], mentions: Mentions, to: RichTextWriter): void {
   let gap = ''
   for (const token of tokens) {
+    if (token.type === 'checkbox') continue // its list shows it
     if (token.type === 'space') {
       if (gap !== '') gap = '\n\n'
       continue
@@ -38,15 +57,16 @@ function block(token: Token, mentions: Mentions, to: RichTextWriter): void {
     case 'code':
       return void to.styled('CO', () => to.text((token as Tokens.Code).text))
     case 'blockquote':
-      to.text('> ')
-      return blocks((token as Tokens.Blockquote).tokens, mentions, to)
+      return void to
+        .text('> ')
+        .indented('> ', () => blocks((token as Tokens.Blockquote).tokens, mentions, to))
     case 'list': {
       const { items, ordered, start } = token as Tokens.List
       for (const [i, item] of items.entries()) {
         if (i > 0) to.text('\n')
-        to.text(ordered ? `${Number(start || 1) + i}. ` : '• ')
+        to.text(ordered ? `${Number(start) + i}. ` : '• ')
         if (item.task) to.text(item.checked === true ? '☑ ' : '☐ ')
-        blocks(item.tokens, mentions, to)
+        to.indented('  ', () => blocks(item.tokens, mentions, to))
       }
       return
     }
@@ -67,13 +87,19 @@ function inline(token: Token, mentions: Mentions, to: RichTextWriter): void {
     else if (part.type === 'del') to.styled('DL', inside)
     else if (part.type === 'codespan')
       to.styled('CO', () => to.text((part as Tokens.Codespan).text))
-    else if (part.type === 'link') to.link((part as Tokens.Link).href, inside)
+    else if (part.type === 'link') link(part as Tokens.Link, to)
     else if (part.type === 'image') {
       const { href, text } = part as Tokens.Image
       to.link(href, () => to.text(text === '' ? href : text))
     } else if (part.type === 'br') to.text('\n')
-    else inside()
+    else if (part.type !== 'checkbox') inside()
   }
+}
+
+/** An address is shown as it is, and no link mentions anybody. */
+function link(token: Tokens.Link, to: RichTextWriter): void {
+  const { href, text } = token
+  to.link(href, () => (href.endsWith(text) ? to.text(text) : inline(token, nobody, to)))
 }
 
 function plainOf(token: Token): string {

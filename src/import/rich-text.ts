@@ -22,6 +22,8 @@ const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 /** Puts a message together from its parts, in the order of reading. */
 export class RichTextWriter {
   #text = ''
+  /** What each new line begins with. */
+  #margin = ''
   readonly #spans: Span[] = []
   readonly #things: { tp: string; data: { [key: string]: Json } }[] = []
   readonly #behind: number[] = []
@@ -29,13 +31,22 @@ export class RichTextWriter {
   text(text: string): this {
     for (const [i, line] of text.split(/\r?\n/).entries()) {
       if (i > 0) this.#mark({ tp: 'BR' }, () => (this.#text += ' '))
-      this.#text += line
+      this.#text += i > 0 ? this.#margin + line : line
     }
     return this
   }
 
   styled(tp: Style | 'QQ', write: () => void): this {
     return this.#mark({ tp }, write)
+  }
+
+  /** Each further line that `write` begins has `margin` in front. */
+  indented(margin: string, write: () => void): this {
+    const outer = this.#margin
+    this.#margin += margin
+    write()
+    this.#margin = outer
+    return this
   }
 
   link(url: string, write: () => void): this {

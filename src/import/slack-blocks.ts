@@ -6,6 +6,9 @@ export interface SlackBlock {
   readonly fields?: readonly SlackBlock[]
   readonly rows?: readonly (readonly SlackBlock[])[]
   readonly style?: string | Readonly<Record<string, boolean>>
+  /** Of a list: how deep it is nested, and how many items came before it. */
+  readonly indent?: number
+  readonly offset?: number
   readonly url?: string
   readonly image_url?: string
   readonly title_url?: string
@@ -43,10 +46,10 @@ function blockText(block: SlackBlock): string {
 }
 
 function richText(element: SlackBlock): string {
-  const { type, elements = [] } = element
+  const { type, elements = [], indent = 0, offset = 0 } = element
   if (type === 'rich_text_list') {
-    const sign = (i: number): string => (element.style === 'ordered' ? `${i + 1}.` : '•')
-    return lines(elements.map((item, i) => `${sign(i)} ${richText(item)}`))
+    const sign = (i: number): string => (element.style === 'ordered' ? `${offset + i + 1}.` : '•')
+    return lines(elements.map((item, i) => `${'  '.repeat(indent)}${sign(i)} ${richText(item)}`))
   }
   const inside = elements.map(partText).join('')
   if (type === 'rich_text_preformatted') return `\`\`\`${inside}\`\`\``

@@ -77,6 +77,32 @@ test('Markdown becomes what our apps show', () => {
   })
 })
 
+test.for([
+  'takes 5~10 min or 20~30 min',
+  'cp ~/a ~/b; PATH=~/bin:~/x',
+  '> one\n> two\n> > three\n\nanswer',
+  '0. zero\n1. one',
+])('the Markdown %j stays as it is', (written) => {
+  expect(fromMarkdown(written, people).done().content).toBe(written)
+})
+
+test.for([
+  ['- [ ] todo\n- [x] done', '• ☐ todo\n• ☑ done'],
+  ['- [ ] todo\n\n- [x] done', '• ☐ todo\n• ☑ done'],
+  ['- a\n  - a1\n    - a2\n- b', '• a\n  • a1\n    • a2\n• b'],
+] as const)('the list %j keeps its shape', ([written, shown]) => {
+  expect(fromMarkdown(written, people).done().content).toBe(shown)
+})
+
+test.for([
+  ['https://e.x/@ann/:tada:/b', 'https://e.x/@ann/:tada:/b', 'https://e.x/@ann/:tada:/b'],
+  ['[@ann :tada:](https://e.x)', '@ann 🎉', 'https://e.x'],
+  ['<https://ci.x/1|build #1>', 'build #1', 'https://ci.x/1'],
+] as const)('%s is one link, and mentions nobody', ([written, txt, url]) => {
+  const ent = [{ tp: 'LN', data: { url } }]
+  expect(fromMarkdown(written, people).done().content).toMatchObject({ txt, ent })
+})
+
 test('what programs have said in Slack with blocks alone is there', async () => {
   const section = (text: string) => ({ type: 'section', text: { type: 'mrkdwn', text } })
   const blocks = [
@@ -94,10 +120,13 @@ test('what programs have said in Slack with blocks alone is there', async () => 
       ],
     },
   ]
+  const item = { elements: [{ type: 'text', text: 'third' }] }
+  const list = { type: 'rich_text_list', style: 'ordered', indent: 1, offset: 2, elements: [item] }
   const said = [
     { text: "This content can't be displayed.", blocks },
     { text: '', attachments: [{ fallback: '[no preview available]', blocks: [section('Done')] }] },
     { text: 'Hello', blocks: [section('Hello')] },
+    { blocks: [{ type: 'rich_text', elements: [list] }] },
   ].map((message, i) => ({ type: 'message', bot_id: 'B1', ts: `${i + 1}.0`, ...message }))
   const files = {
     'users.json': [],
@@ -112,7 +141,7 @@ test('what programs have said in Slack with blocks alone is there', async () => 
   }
   await archive.close()
   rmSync(folder, { recursive: true })
-  expect(texts).toEqual(['Build 7\nIt <failed>\nmain', 'Done', 'Hello'])
+  expect(texts).toEqual(['Build 7\nIt <failed>\nmain', 'Done', 'Hello', '  3. third'])
 })
 
 test.each([
