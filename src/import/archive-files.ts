@@ -10,7 +10,7 @@ import { ZipReader } from './zip-reader.ts'
 
 /** The files of an export, which is a zip or a folder with its content. */
 export interface ArchiveFiles {
-  /** Paths with `/`. */
+  /** Paths with `/`. In a zip it also stands for each backslash. */
   readonly names: readonly string[]
   open(name: string): Promise<Readable>
   /** Bytes, as they are read. */
@@ -70,7 +70,8 @@ async function zip(path: string): Promise<ArchiveFiles> {
   const { size } = await file.stat()
   const reader = new ZipReader(file)
   const opened = await new Promise<ZipFile>((resolve, reject) => {
-    const options = { lazyEntries: true, autoClose: false }
+    // yauzl would refuse the whole zip for a file named `..\a`. Nothing is unpacked, so no name does harm.
+    const options = { lazyEntries: true, autoClose: false, decodeStrings: false }
     yauzl.fromRandomAccessReader(reader, size, options, (error, found) => {
       if (error === null) return resolve(found)
       file.close().then(() => reject(error), reject)

@@ -283,7 +283,7 @@ export class Importer {
   ): { readonly by: KnownPerson; readonly topic: string; readonly isStranger: boolean } {
     if (group !== undefined) return { by: author, topic: group, isStranger: false }
     const both = members.flatMap((id) => this.#people.find(id) ?? [])
-    const isStranger = both.length > 0 && !both.some(({ uid }) => uid === author.uid)
+    const isStranger = !both.some(({ uid }) => uid === author.uid)
     const standIn = members.find((id) => id === onBehalfOf) ?? members[0] ?? ''
     const by = isStranger ? (this.#people.find(standIn) as KnownPerson) : author
     return { by, topic: both.find(({ uid }) => uid !== by.uid)?.uid ?? 'slf', isStranger }

@@ -4,17 +4,17 @@ import type { ArchiveFiles } from './archive-files.ts'
 import { FileMissing } from './archive.ts'
 import type { OldMessage } from './archive.ts'
 import { fromMarkdown } from './markdown.ts'
-import { textOfAttachment } from './program-attachment.ts'
-import type { ProgramAttachment } from './program-attachment.ts'
+import { objectsIn, textOfAttachment } from './program-attachment.ts'
 
 export interface MattermostPost {
   readonly user: string
   readonly type?: string
   readonly message?: string
+  /** As a program has sent them: nobody has checked their types. */
   readonly props?: {
     /** What a webhook calls itself. Its `user` is who made it. */
-    readonly override_username?: string
-    readonly attachments?: readonly ProgramAttachment[] | null
+    readonly override_username?: unknown
+    readonly attachments?: unknown
   } | null
   readonly create_at: number
   readonly attachments?: readonly { readonly path: string }[] | null
@@ -27,23 +27,42 @@ export interface MattermostPost {
 export interface SortedPost {
   readonly post: Omit<MattermostPost, 'replies'>
   readonly replyTo?: Pick<MattermostPost, 'user' | 'create_at'>
-  readonly hasReplies?: boolean
+  /** The same for a post and its answers, and for no other. Missing: nobody has answered. */
+  readonly thread?: number
 }
 
 /** The export knows people by their login names, which may change. Their ids stay. */
 export type IdOfUser = (login: string) => string
 
-/** The export has no ids. The text may be another one in a later export. */
-export function idOf(post: NonNullable<SortedPost['replyTo']>, idOfUser: IdOfUser): string {
-  return `${post.create_at}-${idOfUser(post.user)}`
-}
-
-/** Programs, and servers that were filled by an import, have posts of one user with the same time. */
-export class DistinctIds {
+/** Gives ids to the posts of one chat, the oldest first. The export has none, and a text may be another one in a later export. */
+export class PostIds {
+  readonly #idOfUser: IdOfUser
+  /** The ids of first posts for which time and author were not enough, by their threads. */
+  readonly #roots = new Map<number | undefined, string>()
   #at = 0
   #seen = new Set<string>()
 
-  of(id: string, { post }: SortedPost): string {
+  constructor(idOfUser: IdOfUser) {
+    this.#idOfUser = idOfUser
+  }
+
+  of({ post, replyTo, thread }: SortedPost): Pick<OldMessage, 'id' | 'replyTo' | 'hasReplies'> {
+    const id = this.#distinct(post)
+    if (replyTo !== undefined) {
+      return { id, replyTo: this.#roots.get(thread) ?? this.#plain(replyTo), hasReplies: false }
+    }
+    const hasReplies = thread !== undefined
+    if (hasReplies && id !== this.#plain(post)) this.#roots.set(thread, id)
+    return { id, hasReplies }
+  }
+
+  #plain(post: NonNullable<SortedPost['replyTo']>): string {
+    return `${post.create_at}-${this.#idOfUser(post.user)}`
+  }
+
+  /** Programs, and servers that were filled by an import, have posts of one user with the same time. */
+  #distinct(post: MattermostPost): string {
+    const id = this.#plain(post)
     if (post.create_at !== this.#at) this.#seen = new Set()
     this.#at = post.create_at
     const hash = createHash('sha256').update(post.message ?? '')
@@ -56,28 +75,31 @@ export class DistinctIds {
 }
 
 export function messageOf(
-  { id, post, replyTo, hasReplies = false }: SortedPost & { readonly id: string },
+  sorted: SortedPost,
+  ids: PostIds,
   idOfUser: IdOfUser,
   root: string,
   known: ReadonlySet<string>,
   files: ArchiveFiles,
 ): OldMessage {
-  const { override_username: program, attachments } = post.props ?? {}
-  const written = [post.message ?? '', ...(attachments ?? []).map(textOfAttachment)]
+  const { post } = sorted
+  const { override_username: name, attachments } = post.props ?? {}
+  const program = typeof name === 'string' ? name : ''
+  const written = [post.message ?? '', ...objectsIn(attachments).map(textOfAttachment)]
   return {
-    id,
+    ...ids.of(sorted),
     from: program ? webhookId(program) : idOfUser(post.user),
     ...(program ? { fromName: program, onBehalfOf: idOfUser(post.user) } : {}),
     at: post.create_at,
-    hasReplies,
     text: (people) =>
       fromMarkdown(written.filter((it) => it !== '').join('\n\n'), (it) => people(idOfUser(it))),
-    ...(replyTo === undefined ? {} : { replyTo: idOf(replyTo, idOfUser) }),
     reactions: (post.reactions ?? [])
       .toSorted((a, b) => (a.create_at ?? 0) - (b.create_at ?? 0))
       .map(({ user, emoji_name: name }) => ({ from: idOfUser(user), name })),
     files: (post.attachments ?? []).map(({ path }) => {
-      const place = [`${root}data/${path}`, root + path].find((name) => known.has(name))
+      const place = [`${root}data/${path}`, root + path]
+        .flatMap((it) => [it, it.replaceAll('\\', '/')])
+        .find((it) => known.has(it))
       return {
         name: path.slice(path.lastIndexOf('/') + 1),
         type: mime.getType(path) ?? 'application/octet-stream',

@@ -1,10 +1,11 @@
 import { createInterface } from 'node:readline'
 import type { ArchiveFiles } from './archive-files.ts'
 import { ArchiveUnusable } from './archive.ts'
-import type { Archive, Chat, OldPerson } from './archive.ts'
-import { DistinctIds, idOf, messageOf } from './mattermost-posts.ts'
+import type { Archive, Chat, OldMessage, OldPerson } from './archive.ts'
+import { messageOf, PostIds } from './mattermost-posts.ts'
 import type { IdOfUser, MattermostPost, SortedPost } from './mattermost-posts.ts'
 import type { MessageSorter } from './message-sorter.ts'
+import { readMessage } from './read-message.ts'
 import { recognize } from './recognize.ts'
 import type { EarlierPeople } from './recognize.ts'
 
@@ -53,7 +54,7 @@ interface Line {
     readonly participants?: readonly { readonly username: string }[] | null
   }
   readonly post?: MattermostPost & { readonly team: string; readonly channel: string }
-  readonly direct_post?: MattermostPost & { readonly channel_members: readonly string[] }
+  readonly direct_post?: MattermostPost & { readonly channel_members?: readonly string[] | null }
 }
 
 /** The files with everything but attachments. Empty: this is no bulk export of Mattermost. */
@@ -90,7 +91,10 @@ export async function readMattermost(
   const chats = new Map(found.chats().map((chat) => [chat.id, withIds(chat, idOfUser)]))
   const sortedAs = new Map([...chats].map(([name, { id }]) => [id, name]))
   const gone = missing(earlier, new Set(userIds.values()))
-  const lacking = 'people of an earlier export whom this one lacks: they count as deactivated'
+  const unread = [
+    ['people of an earlier export whom this one lacks: they count as deactivated', gone.length],
+    ['direct messages of which the export does not say whose chat it was', found.strays],
+  ] as const
   let read = 0
   return {
     system: 'mattermost',
@@ -99,12 +103,12 @@ export async function readMattermost(
       ...gone,
     ],
     chats: [...chats.values()],
-    unread: new Map(gone.length === 0 ? [] : [[lacking, gone.length]]),
-    async *messages({ id }) {
-      const ids = new DistinctIds()
-      for await (const sorted of sorter.of(sortedAs.get(id) ?? id)) {
-        const distinct = ids.of(idOf(sorted.post, idOfUser), sorted)
-        yield messageOf({ ...sorted, id: distinct }, idOfUser, root, known, files)
+    unread: new Map(unread.filter(([, count]) => count > 0)),
+    async *messages(chat) {
+      const ids = new PostIds(idOfUser)
+      for await (const sorted of sorter.of(sortedAs.get(chat.id) ?? chat.id)) {
+        const message = (): OldMessage => messageOf(sorted, ids, idOfUser, root, known, files)
+        yield readMessage(chat, sorted.post.create_at, message)
         read++
       }
     },
@@ -150,12 +154,15 @@ function parsed(line: string, where: string): Line {
 class MattermostReader {
   /** By login name. A bot may have lines of both kinds. */
   readonly people = new Map<string, OldPerson>()
+  /** How many direct messages have no members. */
+  strays = 0
   readonly #channels = new Map<string, NonNullable<Line['channel']>>()
   readonly #members = new Map<string, ChannelMember[]>()
   readonly #direct = new Map<string, readonly string[]>()
   readonly #sorter: MessageSorter<SortedPost>
   readonly #counts = new Map<string, number>()
   readonly #oldest = new Map<string, number>()
+  #threads = 0
 
   constructor(sorter: MessageSorter<SortedPost>) {
     this.#sorter = sorter
@@ -174,7 +181,7 @@ class MattermostReader {
     if (post !== undefined) await this.#takePost(this.#channelOf(post), post)
     if (rest.direct_post !== undefined) {
       const { channel_members: members } = rest.direct_post
-      await this.#takePost(this.#directChat(members), rest.direct_post)
+      await this.#takePost(this.#directChat(members ?? []), rest.direct_post)
     }
   }
 
@@ -231,7 +238,9 @@ class MattermostReader {
     }
   }
 
-  #directChat(members: readonly string[]): string {
+  /** Undefined: nobody knows whose it is. */
+  #directChat(members: readonly string[]): string | undefined {
+    if (members.length === 0) return undefined
     const sorted = [...new Set(members)].toSorted()
     const id = directId(sorted)
     this.#direct.set(id, sorted)
@@ -246,11 +255,15 @@ class MattermostReader {
   }
 
   /** Answers stand within what they answer. */
-  async #takePost(chat: string, { replies, ...post }: MattermostPost): Promise<void> {
+  async #takePost(chat: string | undefined, { replies, ...post }: MattermostPost): Promise<void> {
+    const answers = replies ?? []
+    if (chat === undefined) return void (this.strays += 1 + answers.length)
+    if (answers.length === 0) return this.#put(chat, { post })
     const replyTo = { user: post.user, create_at: post.create_at }
-    await this.#put(chat, { post, hasReplies: (replies ?? []).length > 0 })
-    for (const { replies: _, ...reply } of replies ?? []) {
-      await this.#put(chat, { post: reply, replyTo })
+    const thread = this.#threads++
+    await this.#put(chat, { post, thread })
+    for (const { replies: _, ...reply } of answers) {
+      await this.#put(chat, { post: reply, replyTo, thread })
     }
   }
 

@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises'
 import { Level } from 'level'
 import { openLevel } from './open-level.ts'
 
@@ -34,8 +35,11 @@ export class MessageSorter<Message> {
     for await (const message of this.#level.values({ gte, lt: `${gte}:` })) yield message
   }
 
-  close(): Promise<void> {
-    return this.#level.close()
+  /** Removes its folder, unless another import is using that: no erasure would reach these copies. */
+  async close(): Promise<void> {
+    const isOwn = this.#level.status === 'open'
+    await this.#level.close()
+    if (isOwn) await rm(this.#level.location, { recursive: true, force: true })
   }
 
   /** Also waits for what another caller has begun to write: several chats are read at the same time. */

@@ -46,7 +46,8 @@ function refer(reference: string, mentions: Mentions, to: RichTextWriter): void 
   else if (what.startsWith('!')) to.text(shown ?? `@${name.replace(/\^.*/, '')}`)
   else {
     const url = unescaped(what)
-    to.link(url, () => to.text(shown ?? url.replace(/^(mailto|tel):/, '')))
+    const text = shown ?? url.replace(/^(mailto|tel):/, '')
+    to.link(url, () => to.text(url.endsWith(text) ? text : withEmojis(text)))
   }
 }
 

@@ -1,5 +1,5 @@
 import type { ArchiveFiles } from './archive-files.ts'
-import { textOfAttachment } from './program-attachment.ts'
+import { objectsIn, textOfAttachment } from './program-attachment.ts'
 import type { ProgramAttachment } from './program-attachment.ts'
 import { FileMissing } from './archive.ts'
 import type { Mentions, OldFile, OldMessage, OldReaction } from './archive.ts'
@@ -40,7 +40,7 @@ export interface SlackMessage {
   readonly file?: SlackFile
   readonly comment?: { readonly user?: string; readonly comment?: string }
   readonly blocks?: readonly SlackBlock[]
-  readonly attachments?: readonly SlackAttachment[]
+  readonly attachments?: unknown
   /** `users` may be some of them only. */
   readonly reactions?: readonly {
     readonly name: string
@@ -53,6 +53,7 @@ interface SlackAttachment extends ProgramAttachment {
   /** Of the preview of a link, or of a message that was passed on. */
   readonly from_url?: string
   readonly is_share?: boolean
+  readonly author_name?: string
   readonly blocks?: readonly SlackBlock[]
 }
 
@@ -82,10 +83,7 @@ export class SlackMessages {
   constructor(names: SlackNames, files: ArchiveFiles) {
     this.#names = names
     this.#files = files
-    const found = files.names.map((name) => [
-      /(?:^|\/)__uploads\/([^/]+)\/[^/]+$/.exec(name)?.[1],
-      name,
-    ])
+    const found = files.names.map((name) => [/(?:^|\/)__uploads\/([^/]+)\/./.exec(name)?.[1], name])
     this.#uploads = new Map(found.filter((it): it is [string, string] => it[0] !== undefined))
   }
 
@@ -117,12 +115,12 @@ export class SlackMessages {
   }
 
   #text(message: SlackMessage, files: readonly SlackFile[], people: Mentions): RichTextWriter {
-    const { text = '', blocks = [], attachments = [], comment, subtype, bot_id: bot } = message
+    const { text = '', blocks = [], attachments, comment, subtype, bot_id: bot } = message
     // The `text` of a program is often only what its notice says.
     const built = bot === undefined && text !== '' ? '' : textOfBlocks(blocks)
     const isHuddle = subtype === 'huddle_thread' && text === ''
     const parts = [isHuddle ? '📞 Huddle' : (comment?.comment ?? (built || text))]
-    for (const attachment of attachments) parts.push(attachmentText(attachment))
+    for (const attachment of objectsIn(attachments)) parts.push(attachmentText(attachment))
     for (const file of files.filter(isElsewhere)) {
       parts.push(`<${file.url_private}|${file.title ?? file.name ?? file.url_private}>`)
     }
@@ -168,6 +166,6 @@ function isElsewhere({ mode, url_private: url }: SlackFile): boolean {
 function attachmentText(attachment: SlackAttachment): string {
   const { from_url: url, is_share: isShared, author_name: author, text, blocks = [] } = attachment
   if (url !== undefined && isShared !== true) return '' // the preview of a link in the text
-  const said = textOfAttachment({ ...attachment, text: text || textOfBlocks(blocks) })
-  return isShared === true && author ? `*${author}*\n${said}` : said
+  const name = isShared === true && author ? `*${author}*` : author
+  return textOfAttachment({ ...attachment, author_name: name, text: text || textOfBlocks(blocks) })
 }

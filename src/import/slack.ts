@@ -2,6 +2,7 @@ import { readJson } from './archive-files.ts'
 import type { ArchiveFiles } from './archive-files.ts'
 import type { Archive, Chat, OldPerson } from './archive.ts'
 import type { MessageSorter } from './message-sorter.ts'
+import { readMessage } from './read-message.ts'
 import { isWritten, SlackMessages } from './slack-messages.ts'
 import type { SlackMessage } from './slack-messages.ts'
 
@@ -81,6 +82,7 @@ export async function readSlack(
   for (const { root, file, kind, isOpen, channel } of listed) {
     const { name = '', creator } = channel
     const pair = (channel.members ?? []).toSorted().join(' ')
+    if (kind === 'two' && pair === '') continue // nobody knows whose it is, so it counts as unlisted
     // Two people may have a chat in several workspaces. Here they have one.
     const id = kind === 'two' ? (pairs.get(pair) ?? channel.id) : channel.id
     if (kind === 'two') pairs.set(pair, id)
@@ -112,9 +114,9 @@ export async function readSlack(
     people,
     chats: [...chats.values()].sort((a, b) => (sizes.get(b.id) ?? 0) - (sizes.get(a.id) ?? 0)),
     unread: new Map(folders.size === 0 ? [] : [[unlisted, folders.size]]),
-    async *messages({ id }) {
-      for await (const message of sorter.of(id)) {
-        yield messages.read(message)
+    async *messages(chat) {
+      for await (const message of sorter.of(chat.id)) {
+        yield readMessage(chat, Number(message.ts) * 1_000, () => messages.read(message))
         read++
       }
     },

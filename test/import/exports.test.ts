@@ -1,10 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, expect, test } from 'vitest'
 import type { Archive, OldMessage } from '../../src/import/archive.ts'
 import { readArchive } from '../../src/import/read-archive.ts'
-import { writeFolder, writeZip } from './old-exports.ts'
+import { mattermostLines, writeFolder, writeZip } from './old-exports.ts'
 import type { ExportFiles } from './old-exports.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'exports-'))
@@ -252,4 +253,116 @@ test('a late answer in the file of its thread changes the time of no other messa
   for await (const { id, at } of archive.messages(archive.chats[0]!)) found.push(`${id} ${at}`)
   await archive.close()
   expect(found).toEqual(['1.000000 1000', '2.000000 2000', '9.000001 9000', '9.000002 9000'])
+})
+
+/** Exports of both systems with one message in the chat `t:c`. */
+const withMessage = {
+  mattermost: (more: object, props?: object): ExportFiles =>
+    mattermostLines({ post: { ...post, ...more, props } }),
+  slack: (more: object, props?: object): ExportFiles => ({
+    'users.json': [],
+    'channels.json': [{ id: 't:c', name: 'c' }],
+    'c/2024-01-01.json': [{ user: 'ann', ts: '5.0', ...more, ...props }],
+  }),
+}
+const post = { team: 't', channel: 'c', user: 'ann', create_at: 5_000 }
+const systems = ['mattermost', 'slack'] as const
+
+/** The messages of the only chat. Closes the archive. */
+async function messagesOf(archive: Archive): Promise<OldMessage[]> {
+  const found: OldMessage[] = []
+  try {
+    for await (const message of archive.messages(archive.chats[0]!)) found.push(message)
+  } finally {
+    await archive.close()
+  }
+  return found
+}
+
+test.for(systems)('what does not fit in the attachments of %s is ignored', async (system) => {
+  const odd = ['x', { text: 'a' }, null, [null, 7], [{ fields: [null], text: {} }, { fields: 'x' }]]
+  for (const attachments of odd) {
+    const props = { attachments, override_username: 42 }
+    const archive = await read(withMessage[system]({ message: 'hi', text: 'hi' }, props))
+    expect(await said(archive, 't:c')).toEqual(['ann: hi'])
+    await archive.close()
+  }
+})
+
+test.for(systems)('a message of %s that cannot be read is named', async (system) => {
+  for (const broken of [{ reactions: [null] }, { message: 7, blocks: 7 }]) {
+    const archive = await read(withMessage[system](broken))
+    await expect(said(archive, 't:c')).rejects.toThrow('1970-01-01T00:00:05.000Z in "c"')
+    await archive.close()
+  }
+})
+
+test.for(systems)('attachments of %s keep their links, pictures and zeros', async (system) => {
+  const attachments = [
+    {
+      author_name: 'Carl',
+      title: ':tada: MR 42',
+      title_link: 'https://git.x/42',
+      text: 'Build <https://ci.x/1|#1>',
+      fields: [{ title: 'failed', value: 0 }],
+      footer: 'repo',
+    },
+    { image_url: 'https://g.x/p.png' },
+  ]
+  const [message] = await messagesOf(await read(withMessage[system]({}, { attachments })))
+  const written = message!.text(() => undefined)
+  const lines = ['Carl', '🎉 MR 42', 'Build #1', 'failed: 0', 'repo', 'https://g.x/p.png']
+  expect(written.plain.split(/\n+/)).toEqual(lines)
+  const urls = ['https://git.x/42', 'https://ci.x/1', 'https://g.x/p.png']
+  expect(written.done().content).toMatchObject({ ent: urls.map((url) => ({ data: { url } })) })
+})
+
+test.for(systems)('a file of %s may have backslashes in its name', async (system) => {
+  const name = 'a\\..\\b.txt'
+  const sent = { attachments: [{ path: `1/${name}` }], files: [{ id: 'F1', name }] }
+  const place = system === 'slack' ? '__uploads/F1' : 'data/1'
+  const files = { ...withMessage[system](sent), [`${place}/${name}`]: 'content' }
+  const path = writeZip(join(folder, `${system}.zip`), files)
+  const archive = await readArchive(path, `${path}.import`)
+  const found: string[] = []
+  for await (const { files } of archive.messages(archive.chats[0]!)) {
+    for (const file of files) found.push(file.name, await text(await file.open()))
+  }
+  await archive.close()
+  expect(found).toEqual([name, 'content'])
+})
+
+test('chats of two of which the export does not say whose they are are left out', async () => {
+  const lost = { user: 'ann', create_at: 5, channel_members: [] }
+  const replies = [{ user: 'ben', create_at: 6 }]
+  const mattermost = await read(
+    mattermostLines({ direct_channel: { members: [] } }, { direct_post: { ...lost, replies } }),
+  )
+  const slack = await read({
+    'users.json': [],
+    'dms.json': [{ id: 'D1', members: [] }],
+    'D1/2024-01-01.json': [{ user: 'U1', text: 'hi', ts: '1.0' }],
+  })
+  await Promise.all([mattermost.close(), slack.close()])
+  expect([...mattermost.chats, ...slack.chats]).toEqual([])
+  expect([...mattermost.unread.values(), ...slack.unread.values()]).toEqual([2, 1])
+})
+
+test('answers to posts of one user in one millisecond stay with their own', async () => {
+  const thread = (message: string, create_at: number): object => {
+    return { post: { ...post, message, replies: [{ user: 'ben', create_at }] } }
+  }
+  const found = await messagesOf(await read(mattermostLines(thread('A', 7e3), thread('B', 6e3))))
+  const [a, b] = ['5000-ann', '5000-ann-335w5QIVRPSD'] // as earlier imports know them
+  expect(found.map(({ id, replyTo }) => replyTo ?? id)).toEqual([a, b, b, a])
+})
+
+test('no copy of the messages stays on the disk, also if the export is broken', async () => {
+  const sorted = join(folder, 'sorted')
+  const whole = writeFolder(join(folder, 'whole'), withMessage.mattermost({}))
+  await messagesOf(await readArchive(whole, sorted))
+  expect(existsSync(join(sorted, 'messages'))).toBe(false)
+  const broken = writeFolder(join(folder, 'broken'), { 'import.jsonl': '{' })
+  await expect(readArchive(broken, sorted)).rejects.toThrow('not JSON')
+  expect(existsSync(join(sorted, 'messages'))).toBe(false)
 })
