@@ -252,7 +252,7 @@ export class ImportedPeople {
   }
 }
 
-function isDeleted(error: unknown): boolean {
+export function isDeleted(error: unknown): boolean {
   return error instanceof ApiRefused && error.status === 404
 }
 

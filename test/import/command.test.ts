@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, expect, test, vi } from 'vitest'
@@ -91,4 +91,17 @@ test('a run that is refused keeps a key that its cluster does not know', async (
   const after = progressOf()
   expect(await after.app()).toEqual(interrupted)
   await after.close()
+})
+
+test('a run lists no login of a deleted account, and tells what to remove', async () => {
+  const file = join(folder, 'deleted', 'logins.csv')
+  const account = { user: 'usrAnn', state: 'ok' }
+  vi.spyOn(ApiCalls.prototype, 'call').mockResolvedValue(account)
+  const { said, done } = run('deleted')
+  await done
+  expect(readFileSync(file, 'utf8')).toContain('\nann,')
+  expect(said.at(-1)).toContain(`remove ${join(folder, 'deleted')}`)
+  account.state = 'del'
+  await run('deleted').done
+  expect(existsSync(file)).toBe(false)
 })

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import type { CommandModule } from 'yargs'
 import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
-import type { ApiPlace } from '../../import/api-calls.ts'
+import type { ApiCalls, ApiPlace } from '../../import/api-calls.ts'
 import type { ImportReport } from '../../import/importer.ts'
 import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
 import { clientTargetOf } from '../cluster/client-target.ts'
@@ -182,11 +182,11 @@ async function bring(said: Bringing): Promise<void> {
       },
     })
     const report = await runAndTell(importer, line)
+    const logins = await writeLogins(folder, calls, progress)
     await endKey(said, progress, app)
     line.end()
-    const logins = await writeLogins(folder, progress)
     if (json) return printJson({ ...report, leftOut: Object.fromEntries(report.leftOut), logins })
-    explain(report, logins)
+    explain(report, logins, folder)
   } catch (error) {
     line.end()
     const isOther = error instanceof OtherCluster || error instanceof OtherSource
@@ -276,15 +276,16 @@ async function endKey(
 }
 
 /** Returns the file with the passwords that people get. Null: nobody does. */
-async function writeLogins(folder: string, progress: ImportProgress): Promise<string | null> {
-  const rows = [...(await progress.people()).values()].flatMap(
-    ({ name, login, password, isSuspended }) =>
-      login === undefined || password === undefined || isSuspended === true
-        ? []
-        : [[login, password, name]],
-  )
-  if (rows.length === 0) return null
+async function writeLogins(
+  folder: string,
+  calls: ApiCalls,
+  progress: ImportProgress,
+): Promise<string | null> {
+  const { firstLogins } = await import('../../import/first-logins.ts')
+  const rows = await firstLogins(calls, progress)
   const file = join(folder, 'logins.csv')
+  rmSync(file, { force: true })
+  if (rows.length === 0) return null
   const cells = [['login', 'password', 'name'], ...rows].map((row) => row.map(quoted).join(','))
   writeFileSync(file, `${cells.join('\n')}\n`, { mode: 0o600 })
   return file
@@ -294,11 +295,14 @@ function quoted(cell: string): string {
   return /[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell
 }
 
-function explain(report: ImportReport, logins: string | null) {
+function explain(report: ImportReport, logins: string | null, folder: string) {
   const { people, chats, messages, reactions, files, leftOut } = report
   say(
     `${people} new people, ${messages} messages, ${reactions} reactions and ${files} files in ${chats} chats`,
   )
   sayLeftOut(leftOut)
   if (logins !== null) say(`Login names and first passwords are in ${logins}`)
+  say(
+    `After the last import remove ${folder}: it has first passwords, addresses and quoted texts, also of users who are erased later`,
+  )
 }
