@@ -6,7 +6,7 @@
   /**
    * `keep`: s. Messages from `keeping.from` on go; what was written before `keeping.since`, ms, counts as written then.
    * @typedef {{ keep?: number, keeping?: { from: number, since: number } }} Aux
-   * @typedef {{ seq: number, ts?: string | Date }} Message
+   * @typedef {{ seq: number, ts?: string | Date, head?: { replace?: unknown } }} Message
    */
 
   const { say, locale } = /** @type {any} */ (window).flotilla
@@ -34,16 +34,22 @@
       ? `⏱ ${say('I have switched off disappearing messages. New ones stay.')}`
       : `⏱ ${say('I have switched on disappearing messages. New ones go after {time}.', { time: said(seconds) })}`
 
+  /** The number of the message that this one edits, or else its own. @param {Message} message */
+  const original = ({ seq, head }) => {
+    const replace = typeof head?.replace === 'string' ? head.replace : ''
+    return Number(/^:(\d+)$/.exec(replace)?.[1] ?? seq)
+  }
+
   /**
-   * The numbers of the messages whose time is over.
+   * The numbers of the messages whose time is over. An edit of a message that stays is not among them.
    * @param {Aux} aux @param {Message[]} messages @param {number} now ms
    */
   const over = ({ keep, keeping }, messages, now) => {
     if (!keep || keeping === undefined) return []
-    const isOver = (/** @type {Message} */ { seq, ts }) =>
-      ts !== undefined &&
-      seq >= keeping.from &&
-      Math.max(new Date(ts).getTime(), keeping.since) + keep * 1_000 <= now
+    const isOver = (/** @type {Message} */ it) =>
+      it.ts !== undefined &&
+      original(it) >= keeping.from &&
+      Math.max(new Date(it.ts).getTime(), keeping.since) + keep * 1_000 <= now
     return messages.filter(isOver).map(({ seq }) => seq)
   }
 

@@ -15,10 +15,10 @@
   /** When the SDK shows an edit, it gives it number and time of the message that it replaces. These are its own. @param {any} it */
   const asStored = (it) =>
     it.head?.replace && sdk.Tinode.isServerAssignedSeq(it._origSeq)
-      ? { seq: it._origSeq, ts: it._origTs }
+      ? { seq: it._origSeq, ts: it._origTs, head: it.head }
       : it
 
-  /** An edit goes with its message, or when its own time is over. False: nothing has gone. @param {any} chat @param {object} aux */
+  /** An edit goes with its message. False: nothing has gone. @param {any} chat @param {object} aux */
   const removeOver = (chat, aux) => {
     const isSent = (/** @type {any} */ it) => sdk.Tinode.isServerAssignedSeq(it.seq) && !it._deleted
     const gone = new Set(over(aux, chat._messages.buffer.map(asStored).filter(isSent), serverNow()))

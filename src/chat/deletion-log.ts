@@ -31,6 +31,9 @@ export const maxSpansOfMembers = 300_000
 /** Above: only administrators delete, and moderators all from the first message on. Anybody can be the moderator of a group. */
 export const maxSpansOfModerators = 400_000
 
+/** Spans of a transaction that is written again and again with more. Above: it stays as it is, and another one begins. */
+export const maxGrowingSpans = 1_024
+
 /** Transactions that one fold saves, and spans of a transaction that it makes. */
 const maxFolded = 1_024
 
@@ -131,11 +134,14 @@ export class DeletionLog {
     if (uid === '') this.#through = null
   }
 
-  /** Adds a transaction that says all that an earlier one did, and more. */
-  replace(id: number, deletion: Deletion): void {
+  /** Adds a transaction that also says what the earlier one `id` did, and takes its place. */
+  grow(id: number, deletion: Deletion): void {
     const at = this.#entries.findLastIndex((entry) => entry.id === id)
-    for (const entry of at < 0 ? [] : this.#entries.splice(at, 1)) this.#drop(entry)
-    this.add(deletion)
+    const earlier = this.#entries[at]
+    if (earlier === undefined || earlier.spans.length >= maxGrowingSpans) return this.add(deletion)
+    this.#entries.splice(at, 1)
+    this.#drop(earlier)
+    this.add({ ...deletion, spans: joinSpans([...earlier.spans, ...deletion.spans]) })
   }
 
   /**

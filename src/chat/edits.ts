@@ -81,6 +81,27 @@ export class Edits {
     return edits.length === 0 ? [...spans] : joinSpans([...spans, ...newestSpans(edits)])
   }
 
+  /**
+   * What goes when the time of the messages in `span` is over. An edit goes with its message, and not before: the text that it
+   * has replaced would come back. The lists `hidden` have what is gone already.
+   */
+  expiring([low, high]: Span, hidden: readonly (readonly Span[])[]): Span[] {
+    const staying: Span[] = []
+    for (const pairs of this.#pages?.values() ?? []) {
+      if (pairs[pairs.length - 2]! < low) continue
+      for (let at = 0; at < pairs.length && pairs[at]! < high; at += 2) {
+        const seq = pairs[at]!
+        const edited = pairs[at + 1]!
+        if (seq < low) continue
+        const stays =
+          edited < low ? !hidden.some((list) => isIn(list, edited)) : isIn(staying, edited)
+        if (stays) staying.push([seq, seq + 1])
+      }
+      if (pairs[0]! >= high) break
+    }
+    return this.withEdits(withoutSpans([[low, high]], staying), hidden)
+  }
+
   /** `spans` without those messages that edit others of them. It looks at every page of `spans`, so they must be short. */
   withoutEdits(spans: readonly Span[]): Span[] {
     const edits: Span[] = []

@@ -40,7 +40,7 @@ interface Choice {
   readonly since: number
   /** The first message that it concerns. */
   readonly from: number
-  /** Messages from `from` up to here are gone, by the delete transaction `by`. */
+  /** Messages from `from` up to here are gone, but for edits of earlier ones. `by`: the last delete transaction for that. */
   readonly gone: number
   readonly by: number
   readonly marks: readonly Mark[]
@@ -96,7 +96,7 @@ export class TimeMarks {
     this.dirty = true
   }
 
-  /** Messages that members want to be gone by now, and that are still there. */
+  /** Messages whose time, as members have chosen it, is over by now, and that are still there. */
   expired({ seq, touched }: Head, now: number): Span | null {
     if (this.#choice === null) return null
     const { keepS, since, gone, marks } = this.#choice
@@ -106,21 +106,11 @@ export class TimeMarks {
     return end > gone ? [gone, end] : null
   }
 
-  /**
-   * The same, and takes note that the delete transaction `by` removes them. `all`: what went since the members have chosen;
-   * the transaction `before` said so of less.
-   */
-  expire(
-    head: Head,
-    now: number,
-    by: number,
-  ): { readonly fresh: Span; readonly all: Span; readonly before: number } | null {
-    const fresh = this.expired(head, now)
-    if (fresh === null || this.#choice === null) return null
-    const { from, by: before } = this.#choice
-    this.#choice = { ...this.#choice, gone: fresh[1], by }
+  /** The messages below `end` that had to go are gone, the latest of them by the delete transaction `by`. */
+  went(end: number, by: number): void {
+    if (this.#choice === null) return
+    this.#choice = { ...this.#choice, gone: end, by }
     this.dirty = true
-    return { fresh, all: [from, fresh[1]], before }
   }
 
   get gaps(): readonly Span[] {

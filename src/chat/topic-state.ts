@@ -7,6 +7,7 @@ import { DeletionLog, maxDeletions } from './deletion-log.ts'
 import { isEditing } from './edits.ts'
 import type { ChatLimits, Row } from './entity.ts'
 import { Erasing, removeMessages } from './erasing.ts'
+import { expiredIn } from './expiry.ts'
 import { Members } from './members.ts'
 import type { Member } from './member.ts'
 import type { MediaCall } from './media-call.ts'
@@ -205,8 +206,8 @@ export class TopicState {
   /** As `hiddenFrom`, and what members wanted to be gone by `now` (ms), even if nothing has removed it yet. */
   goneFor(uid: UserId | '', low: number, high: number, now: number): Span[] {
     const hidden = this.hiddenFrom(uid, low, high)
-    const expired = this.times.expired(this.head, now)
-    return expired === null ? hidden : joinSpans([...hidden, ...clipSpans([expired], low, high)])
+    const expired = expiredIn(this, now)
+    return expired.length === 0 ? hidden : joinSpans([...hidden, ...clipSpans(expired, low, high)])
   }
 
   /** How many messages `uid` must not see in [low, high). */
@@ -247,15 +248,16 @@ export class TopicState {
    * the one before.
    */
   #expire(now: number): void {
-    const { head } = this
-    const id = head.deletions + 1
-    const gone = this.times.expire(head, now, id)
-    if (gone === null) return
-    head.deletions = id
-    head.clear = id
+    const { head, times } = this
+    const over = times.expired(head, now)
+    if (over === null) return
+    const spans = expiredIn(this, now)
+    if (spans.length === 0) return times.went(over[1], times.expiredBy)
+    head.clear = ++head.deletions
     this.#headDirty = true
-    this.deletions.replace(gone.before, { id, uid: '', spans: [gone.all] })
-    this.#erase([gone.fresh], true)
+    this.deletions.grow(times.expiredBy, { id: head.clear, uid: '', spans })
+    times.went(over[1], head.clear)
+    this.#erase(spans, true)
   }
 
   /** A deleted group whose members have not all been removed yet. They count for nothing. */

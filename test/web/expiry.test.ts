@@ -6,7 +6,7 @@ interface Functions {
   readonly notice: (seconds: number) => string
   readonly over: (
     aux: { keep?: number; keeping?: { from: number; since: number } },
-    messages: readonly { seq: number; ts?: string }[],
+    messages: readonly { seq: number; ts?: string; head?: { replace: string } }[],
     now: number,
   ) => number[]
 }
@@ -24,6 +24,12 @@ test('messages go when their time is over, but none from before it was chosen', 
   expect(over(aux, messages, at(69))).toEqual([])
   expect(over(aux, messages, at(70))).toEqual([2])
   expect(over(aux, messages, at(10_000))).toEqual([2, 3])
+})
+
+test('an edit of a message that stays, stays', () => {
+  const aux = { keep: 60, keeping: { from: 2, since: at(5) } }
+  const edits = [1, 2].map((of) => ({ ...messages[2]!, seq: 3 + of, head: { replace: `:${of}` } }))
+  expect(over(aux, edits, at(10_000))).toEqual([5])
 })
 
 test('with another time they begin anew', () => {
