@@ -14,6 +14,7 @@ import { Shares } from '../limits.ts'
 import type { Clock, Counter, Gauge, Histogram, Metrics, Timers } from '../ports.ts'
 import type { Person } from '../session/check-secret.ts'
 import type { HttpCall } from '../session/http-route.ts'
+import type { FormFields } from '../session/http-who.ts'
 import type { KeptFile, SentFile } from '../session/sent-file.ts'
 import { isRefusal } from '../session/refusal.ts'
 import { contentTypeOf, extensionOf, sniffedBytes } from './content-type.ts'
@@ -26,6 +27,7 @@ import { answerCtrl, answerError } from './file-answer.ts'
 import { aboutFile } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
 import { Intake } from './intake.ts'
+import { StrangerBudget } from './stranger-budget.ts'
 import { BrokenOff, sentBody, readForm } from './upload-form.ts'
 
 /** Uploads that a node takes at the same time, half of them from one address. Above: 503. */
@@ -46,6 +48,8 @@ export interface FileLimits {
   readonly userQuotaBytes: number
   readonly clusterQuotaBytes: number
   readonly graceMs: number
+  /** People can sign up, and so may upload an avatar before they have an account. */
+  readonly takesStrangers: boolean
 }
 
 export interface UploadDeps {
@@ -79,12 +83,14 @@ export class Uploads {
   readonly #bytes: Counter
   readonly #seconds: Histogram
   readonly #shares = new Shares()
+  readonly #strangers: StrangerBudget
   readonly #intake: Intake
   #count = 0
 
   constructor(deps: UploadDeps) {
     const { metrics } = deps
     this.#deps = deps
+    this.#strangers = new StrangerBudget(deps.limits.clusterQuotaBytes, deps.limits.graceMs)
     this.#intake = new Intake({ ...deps, disk: deps.copies.disk, uploads: () => this.#count })
     this.#open = metrics.gauge('files_uploads', 'Uploads under way')
     this.#taken = metrics.counter('files_uploaded_total', 'Files taken from clients')
@@ -166,13 +172,19 @@ export class Uploads {
     if (!call.hasKey(fields)) return this.#refuse(call, 'denied', id)
     const who = known ?? (await call.who(fields))
     if (who !== null && isRefusal(who)) return this.#refuse(call, who.error, id)
-    if (who === null && fields.get('topic') !== 'newacc') {
-      return this.#refuse(call, 'auth-required', id)
-    }
+    const refused = who === null ? this.#refuseStranger(call, fields, arrival) : null
+    if (refused !== null) return this.#refuse(call, refused, id)
     const kept = await this.#kept(who, arrival, type)
     if (typeof kept === 'string') return this.#refuse(call, kept, id)
     const params = { url: kept.url, expires: timeText(kept.expires) }
     answerCtrl(call.response, this.#deps.clock.now(), 200, 'ok', id, params)
+  }
+
+  /** Null if the file is taken as the avatar of a new account. */
+  #refuseStranger(call: HttpCall, fields: FormFields, { writer }: Arrival): ErrorCode | null {
+    const { limits, clock } = this.#deps
+    if (!limits.takesStrangers || fields.get('topic') !== 'newacc') return 'auth-required'
+    return this.#strangers.take(call.address, writer.size, clock.now()) ? null : 'quota'
   }
 
   /** All of it is here: stores and counts it. */

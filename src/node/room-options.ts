@@ -97,6 +97,7 @@ export function fileLimits({ options }: NodeConfig): FileLimits {
     userQuotaBytes: options['file-quota-per-user'],
     clusterQuotaBytes: options['file-quota'],
     graceMs: options['file-grace-s'] * 1_000,
+    takesStrangers: options['sign-up'] !== 'closed',
   }
 }
 

@@ -41,6 +41,7 @@ export const fileLimits: FileLimits = {
   userQuotaBytes: 0,
   clusterQuotaBytes: 0,
   graceMs: 3_600_000,
+  takesStrangers: true,
 }
 
 interface TestNode {

@@ -87,6 +87,31 @@ describe('uploads', () => {
     expect(await upload()).toBe(401)
   })
 
+  async function statusAt(at: FileWorld, headers: Record<string, string>): Promise<number> {
+    const body = new FormData()
+    body.append('topic', 'newacc')
+    body.append('file', new Blob([Buffer.alloc(100_000)]), 'a')
+    return (await fetch(at.url(1, '/v0/file/u/'), { method: 'POST', headers, body })).status
+  }
+
+  test('where nobody can sign up, strangers store nothing', async () => {
+    await using own = await FileWorld.of(1, { takesStrangers: false })
+    expect([await statusAt(own, keyed), await statusAt(own, signedIn)]).toEqual([401, 200])
+  })
+
+  test('strangers get a small part of the quota in each grace time, and one address not all of it', async () => {
+    await using own = await FileWorld.of(1, { clusterQuotaBytes: 16 * 400_000 })
+    const from = async (addresses: string): Promise<number[]> => {
+      const statuses: number[] = []
+      for (const it of addresses) statuses.push(await statusAt(own, { ...keyed, 'x-address': it }))
+      return statuses
+    }
+    expect(await from('aaaabc')).toEqual([200, 200, 200, 422, 200, 422])
+    expect(await statusAt(own, signedIn)).toBe(200)
+    own.later += 3_600_000
+    expect(await from('ac')).toEqual([200, 200])
+  })
+
   test('PUT does the same', async () => {
     const body = new FormData()
     body.append('file', new Blob(['x']), 'a')
