@@ -18,6 +18,7 @@ import type { ReactionsRequest } from './imported-reactions.ts'
 import type { Invitation, InvitationRequest } from './invitations.ts'
 import type { Shown, ShownRequest } from './oldest-shown.ts'
 import type { TopicPart } from './moderate.ts'
+import type { TimeMark } from './retention.ts'
 import type { ScheduleRequest, ScheduleResponse } from './scheduled.ts'
 
 /**
@@ -117,8 +118,8 @@ export type EntityRequest =
     }
   /** Unique name: → its holder | null */
   | { readonly kind: 'name-find' }
-  /** Topic: removes rows of deleted messages, as many as one batch may. → true while some are left */
-  | { readonly kind: 'sweep' }
+  /** Topic: removes rows of deleted messages, as many as one batch may. `marks`: those that it lacks. → true while some are left */
+  | { readonly kind: 'sweep'; readonly marks?: readonly TimeMark[] }
   /** Conversation: was this publish stored? → CtrlPart: the answer for a repetition | null (no; or an owner up to 0.3.6) */
   | { readonly kind: 'published-before'; readonly uid: UserId; readonly keys: PublishKeys }
   /** Conversation: nothing more can come from this producer, so it is forgotten. → true */

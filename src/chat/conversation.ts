@@ -35,6 +35,7 @@ import { memberOrVisitor } from './open-group.ts'
 import type { Outcome, Write } from './outcome.ts'
 import { draft, malformedReply, refuse, replies, respond } from './replies.ts'
 import { sweepTime } from './retention.ts'
+import type { TimeMark } from './retention.ts'
 import { noticeReaders } from './notice-readers.ts'
 import { oldestShown } from './oldest-shown.ts'
 import { newcomerMode } from './rights.ts'
@@ -165,16 +166,17 @@ export class Conversation implements Entity {
         this.#state.producers.end(ask.uid, ask.producer)
         return respond(true)
       case 'sweep':
-        return this.#tellingFiles(this.#sweep(env))
+        return this.#tellingFiles(this.#sweep(env, ask.marks))
       default:
         return unreachable(ask)
     }
   }
 
-  #sweep(env: Env): EntityResult {
+  #sweep(env: Env, marks?: readonly TimeMark[]): EntityResult {
     const s = this.#state
     const t: Turn = { s, actor: nobody, env, d: draft() }
     const { hasHiddenMembers } = s
+    if (s.live && marks !== undefined) s.times.learn(marks, env.now, env.limits)
     // A topic that is not there may be getting its messages back.
     if (s.live) s.trim(env.now, env.limits)
     if (hasHiddenMembers) sweepMembers(t)

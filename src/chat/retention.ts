@@ -13,7 +13,7 @@ export type Retention = Pick<ChatLimits, 'keepMessages' | 'keepMessagesS'>
 const steps = 32
 const leastStepMs = 1_000
 /** Marks of one topic. Above: the one closest to its neighbours is dropped, and its messages go with the next. */
-const maxMarks = 64
+export const maxMarks = 64
 /**
  * The most messages by which a topic is trimmed at once; also no more than an eighth of what is
  * kept.
@@ -30,7 +30,13 @@ export function chosenLimit(aux: Json | undefined): number {
 }
 
 /** [ms since 1970, seq], both rising: all messages below the seq were written by that time. */
-type Mark = readonly [ms: number, seq: number]
+export type TimeMark = readonly [ms: number, seq: number]
+
+/** Messages of which the marks only say that they were written by a time, ms, and that may be much older. */
+export interface Vague {
+  readonly span: Span
+  readonly by: number
+}
 
 /** For how long members want their topic to keep what they write. */
 interface Choice {
@@ -43,11 +49,11 @@ interface Choice {
   /** Messages from `from` up to here are gone, but for edits of earlier ones. `by`: the last delete transaction for that. */
   readonly gone: number
   readonly by: number
-  readonly marks: readonly Mark[]
+  readonly marks: readonly TimeMark[]
 }
 
 interface StoredTimes {
-  readonly marks: readonly Mark[]
+  readonly marks: readonly TimeMark[]
   readonly gaps?: readonly Span[]
   readonly choice?: Choice
 }
@@ -56,7 +62,7 @@ interface StoredTimes {
  * Remembers roughly when messages were written. So what it calls old is old, even if the limit has changed since.
  */
 export class TimeMarks {
-  #marks: readonly Mark[] = []
+  #marks: readonly TimeMark[] = []
   /** Numbers that no message has or will have, ascending: a restore has leapt over them. */
   #gaps: readonly Span[] = []
   /** It stands here so that a look at an idle topic needs no other row. */
@@ -142,6 +148,24 @@ export class TimeMarks {
     this.dirty = true
   }
 
+  /** Where marks are missing for the limit of the cluster, because it was longer or off when the messages came. */
+  vague(head: Head, { keepMessagesS }: Retention): Vague[] {
+    if (keepMessagesS === 0 || head.state !== 'live') return []
+    const marks: TimeMark[] = [...this.#marks, [head.touched, head.seq + 1]]
+    return marks.flatMap(([by, high], i) => {
+      const [since, low] = marks[i - 1] ?? [-Infinity, 1]
+      const isVague = by - since > stepMs(keepMessagesS) && high - low > 1 && high > head.kept
+      return isVague ? [{ span: [Math.max(low, head.kept), high], by }] : []
+    })
+  }
+
+  /** Adds marks that were made from the times of stored messages. */
+  learn(found: readonly TimeMark[], now: number, { keepMessagesS }: Retention): void {
+    const all = [...this.#marks, ...found].sort((a, b) => a[0] - b[0] || a[1] - b[1])
+    this.#marks = thinned(all, now - keepMessagesS * 1000)
+    this.dirty = true
+  }
+
   /** All messages below the result were written before `cutoff`. 1 if that is known of none. */
   oldBelow(cutoff: number): number {
     return oldBelow(this.#marks, cutoff)
@@ -165,37 +189,46 @@ export class TimeMarks {
   }
 }
 
-function oldBelow(marks: readonly Mark[], cutoff: number): number {
+function oldBelow(marks: readonly TimeMark[], cutoff: number): number {
   let seq = 1
   for (const [time, first] of marks) if (time <= cutoff) seq = first
   return seq
 }
 
 /** The first time by which message `seq` is known to be written, ms. Infinity: there is no such message yet. */
-function writtenBy(head: Head, marks: readonly Mark[], seq: number): number {
+function writtenBy(head: Head, marks: readonly TimeMark[], seq: number): number {
   if (seq > head.seq) return Infinity
   return Math.min(head.touched, marks.find(([, first]) => first > seq)?.[0] ?? Infinity)
 }
 
 /** The same list if it needs no further mark for a limit of `keepS`; 0: there is none. */
 function marked(
-  marks: readonly Mark[],
-  [time, seq]: Mark,
+  marks: readonly TimeMark[],
+  [time, seq]: TimeMark,
   now: number,
   keepS: number,
-): readonly Mark[] {
+): readonly TimeMark[] {
   if (keepS === 0) return marks
   const last = marks.at(-1)
-  if (last !== undefined && now < last[0] + Math.max((keepS * 1000) / steps, leastStepMs)) {
-    return marks
-  }
-  const cutoff = now - keepS * 1000
-  const useless = marks.findLastIndex(([at]) => at <= cutoff)
+  if (last !== undefined && now < last[0] + stepMs(keepS)) return marks
   const mark = [Math.max(time, last?.[0] ?? 0), seq] as const // the clock may have been set back
-  const kept = [...marks.slice(Math.max(0, useless)), mark]
-  if (kept.length <= maxMarks) return kept
-  const gaps = kept.slice(2).map(([at], i) => at - kept[i]![0])
-  return kept.toSpliced(gaps.indexOf(Math.min(...gaps)) + 1, 1)
+  return thinned([...marks, mark], now - keepS * 1000)
+}
+
+/** At most {@link maxMarks} of them, and of those up to `cutoff` only the last. */
+function thinned(marks: readonly TimeMark[], cutoff: number): TimeMark[] {
+  const useless = marks.findLastIndex(([at]) => at <= cutoff)
+  const kept = marks.slice(Math.max(0, useless))
+  while (kept.length > maxMarks) {
+    const gaps = kept.slice(2).map(([at], i) => at - kept[i]![0])
+    kept.splice(gaps.indexOf(Math.min(...gaps)) + 1, 1)
+  }
+  return kept
+}
+
+/** By how much a message may become too old for a limit of `keepS`. */
+export function stepMs(keepS: number): number {
+  return Math.max((keepS * 1000) / steps, leastStepMs)
 }
 
 /**
@@ -227,13 +260,15 @@ export function sweepTime(head: Head, marks: TimeMarks, limits: Retention): numb
   return areTooMany ? 0 : marks.nextExpiry(head, limits)
 }
 
-/** The `sweepTime` of an idle topic, and whether it was deleted. Its head and time rows tell that. */
+/** The `sweepTime` of an idle topic, whether it was deleted, and where it lacks marks. Its head and time rows tell that. */
 export function sweepOf(
   head: Uint8Array,
   times: Uint8Array | undefined,
   limits: Retention,
-): { readonly at: number; readonly isGone: boolean } {
+): { readonly at: number; readonly isGone: boolean; readonly vague: readonly Vague[] } {
   const decoded = decodeHead(head)
   const row = times === undefined ? undefined : { table: 0, key: head, value: times }
-  return { at: sweepTime(decoded, TimeMarks.open(row), limits), isGone: decoded.state === 'gone' }
+  const marks = TimeMarks.open(row)
+  const isGone = decoded.state === 'gone'
+  return { at: sweepTime(decoded, marks, limits), isGone, vague: marks.vague(decoded, limits) }
 }

@@ -1,4 +1,6 @@
 import type { FoundInMessages, MessageLookUp } from '../chat/message-look-up.ts'
+import { maxMarks, stepMs } from '../chat/retention.ts'
+import type { TimeMark, Vague } from '../chat/retention.ts'
 import { joinSpans } from '../chat/seq-ranges.ts'
 import type { Span } from '../chat/seq-ranges.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -18,6 +20,27 @@ export async function lookUpMessages(
     own: await writtenBy(rows, entity, uid, authorOf),
     youngFrom: ageOf === null ? 1 : await youngFrom(rows, entity, ageOf.span, ageOf.since),
   }
+}
+
+/** Makes the marks that a topic lacks for a limit of `keepS`, from the times of its messages. `now`: ms. */
+export async function lookUpMarks(
+  rows: Messages,
+  entity: Uint8Array,
+  vague: readonly Vague[],
+  { keepS, now }: { readonly keepS: number; readonly now: number },
+): Promise<TimeMark[]> {
+  const marks: TimeMark[] = []
+  for (const { span, by } of vague) {
+    for (let [low, high] = span; low < high && marks.length < maxMarks;) {
+      const [first] = (await rows.ascending(entity, low, high, { limit: 1 })).messages
+      if (first === undefined) break
+      const time = Math.max(first.message.ts + stepMs(keepS), now - keepS * 1000)
+      if (time >= by) break
+      low = await youngFrom(rows, entity, [first.seq, high], time)
+      marks.push([time, low])
+    }
+  }
+  return marks
 }
 
 /** Which messages of `spans` the user has written. Stops at the first that somebody else has. */

@@ -1,13 +1,16 @@
 import type { EntityRequest } from '../chat/ask.ts'
 import type { ChatLimits, Entity, EntityResult } from '../chat/entity.ts'
 import { sweepOf } from '../chat/retention.ts'
+import type { TimeMark, Vague } from '../chat/retention.ts'
 import { tables } from '../chat/tables.ts'
 import { emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
-import type { Cancel, Clock, Timers } from '../ports.ts'
+import type { Cancel, Clock, Logger, Timers } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import { DueTopics, leftAloneMs } from './due-topics.ts'
 import type { DueTopicsDeps } from './due-topics.ts'
 import type { Sink } from './evaluation.ts'
+import { lookUpMarks } from './look-up.ts'
+import type { PartitionDeps } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
 import { entityKey } from './rows.ts'
 import { SweepPlan } from './sweep-plan.ts'
@@ -27,8 +30,6 @@ interface Round {
   after: Uint8Array | null
 }
 
-const sweep: EntityRequest = { kind: 'sweep' }
-
 /**
  * Removes hidden messages that do not go with the topic's own batches: the rest of a large deletion,
  * rows that a lower limit has left over, and messages of idle topics. A new owner goes round all topics with messages, at a
@@ -43,7 +44,10 @@ export class Sweeper {
   readonly #limits: ChatLimits
   readonly #ask: (name: string, ask: EntityRequest, sink: Sink<EntityResult>) => void
   readonly #broken: (error: unknown) => void
+  readonly #logger: Logger
   readonly #known = new Set<string>()
+  /** Marks for the next sweep of topics that a look has just found due, so for `topicsPerLook` at most. */
+  readonly #marks = new Map<string, readonly TimeMark[]>()
   /** Topics whose sweep has failed, and until when each is left alone, monotonic ms. It outlasts the term. */
   readonly #failed = new Map<string, number>()
   #plan = new SweepPlan()
@@ -53,7 +57,7 @@ export class Sweeper {
   #ticking: Cancel | null = null
   #isBusy = false
 
-  constructor(deps: DueTopicsDeps & { readonly timers: Timers; readonly limits: ChatLimits }) {
+  constructor(deps: DueTopicsDeps & Pick<PartitionDeps, 'timers' | 'limits' | 'logger'>) {
     this.#due = new DueTopics(deps)
     this.#rows = deps.rows
     this.#clock = deps.clock
@@ -61,6 +65,7 @@ export class Sweeper {
     this.#limits = deps.limits
     this.#ask = deps.ask
     this.#broken = deps.broken
+    this.#logger = deps.logger
   }
 
   /** This node owns the partition now. Nothing happens before this call or after `stop`. */
@@ -74,6 +79,7 @@ export class Sweeper {
     this.#ticking?.()
     this.#ticking = null
     this.#known.clear()
+    this.#marks.clear()
     this.#plan = new SweepPlan()
     this.#round = null
     this.#lastIndex = 0
@@ -126,6 +132,8 @@ export class Sweeper {
   }
 
   #sweep(name: string): void {
+    const marks = this.#marks.get(name)
+    this.#marks.delete(name)
     if (this.#clock.monotonic() < (this.#failed.get(name) ?? -Infinity)) return
     this.#failed.delete(name)
     const ticking = this.#ticking
@@ -134,8 +142,9 @@ export class Sweeper {
       if (this.#ticking !== ticking) return // the term has ended; the next owner makes its own round
       this.#isBusy = false
       if (isLeft) this.#known.add(name)
+      if (isLeft && marks !== undefined) this.#marks.set(name, marks)
     }
-    this.#ask(name, sweep, {
+    this.#ask(name, marks === undefined ? { kind: 'sweep' } : { kind: 'sweep', marks }, {
       released: () => done(false),
       refused: (why) => {
         if (why === 'internal') this.#failed.set(name, this.#clock.monotonic() + leftAloneMs)
@@ -176,11 +185,27 @@ export class Sweeper {
   async #timeOf(name: string): Promise<number> {
     const entity = entityKey(name)
     const head = (await this.#rows.ownRow(entity, selfKeys.head)) ?? encodeHead(emptyHead())
-    const { at, isGone } = this.#judge(head, await this.#rows.ownRow(entity, selfKeys.times))
+    const { at, isGone, vague } = this.#judge(head, await this.#rows.ownRow(entity, selfKeys.times))
+    if (vague.length > 0 && (await this.#findsMarks(name, vague))) return 0
     if ((await this.#rows.ownRow(entity, selfKeys.erasing)) !== undefined) return 0
     if (!isGone || !name.startsWith('grp')) return at
     const members = await this.#rows.read(entity, tables.member, tables.member + 1, { limit: 1 })
     return members.length > 0 ? 0 : at
+  }
+
+  /** True if the next sweep has marks to bring to the topic. A message that cannot be read must not end the round. */
+  async #findsMarks(name: string, vague: readonly Vague[]): Promise<boolean> {
+    const limit = { keepS: this.#limits.keepMessagesS, now: this.#clock.now() }
+    const marks = await lookUpMarks(this.#rows, entityKey(name), vague, limit).catch(
+      (error: unknown) => {
+        const says =
+          'the times of old messages cannot be read: they may stay for another keep-messages-s, unless you delete them'
+        this.#logger.warn({ topic: name, error: String(error) }, says)
+        return []
+      },
+    )
+    if (marks.length > 0) this.#marks.set(name, marks)
+    return marks.length > 0
   }
 
   /** Rows that cannot be parsed count as due: the partition deals with them when it opens the topic, and the round goes on. */
@@ -188,7 +213,7 @@ export class Sweeper {
     try {
       return sweepOf(head, times, this.#limits)
     } catch {
-      return { at: 0, isGone: false }
+      return { at: 0, isGone: false, vague: [] }
     }
   }
 }

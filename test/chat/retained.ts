@@ -46,3 +46,13 @@ export function isLimited(w: World): boolean {
   const times = rows.find((r) => r.table === tables.self && r.key[0] === selfKeys.times[0])
   return TimeMarks.open(times).concerned !== null
 }
+
+export const keep = (seconds: unknown): Parameters<World['run']>[2] =>
+  ({ kind: 'set', aux: { keep: seconds } }) as Parameters<World['run']>[2]
+/** The numbers that a reader gets. */
+export const read = (w: World): readonly number[] => {
+  const { parts } = w.run(ben, team, { kind: 'get', query: { what: ['data'] } })
+  const [part] = parts
+  if (part?.kind !== 'history') return []
+  return part.ranges.flatMap(([low, high]) => Array.from({ length: high - low }, (_, i) => low + i))
+}

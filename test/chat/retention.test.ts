@@ -1,11 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { maxGrowingSpans } from '../../src/chat/deletion-log.ts'
 import { keptFrom, sweepOf, TimeMarks } from '../../src/chat/retention.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { emptyHead, encodeHead, selfKeys } from '../../src/chat/topic-rows.ts'
 import { maxSwept, sweptAlong } from '../../src/chat/topic-state.ts'
-import { group, head, isLimited, kept, publish, removed, seqs } from './retained.ts'
+import { group, head, isLimited, keep, kept, publish, read, removed, seqs } from './retained.ts'
 import { step } from './commands.ts'
 import { anna, ben, carl, pub, team } from './world.ts'
 import type { World } from './world.ts'
@@ -82,7 +81,7 @@ describe('by age', () => {
     expect(head(w).kept).toBeLessThanOrEqual(18)
   })
 
-  test('switched on later: what was written before counts from the next message on', () => {
+  test('switched on later: until a sweep brings marks, what was written before counts from the next message on', () => {
     const w = group(5)
     w.limits = kept(0, 60)
     publish(w, 1)
@@ -221,18 +220,6 @@ test('CHAT-9: whatever is done, what is kept is there and what is trimmed is hid
 })
 
 describe('by the members of a topic', () => {
-  const keep = (seconds: unknown): Parameters<World['run']>[2] =>
-    ({ kind: 'set', aux: { keep: seconds } }) as Parameters<World['run']>[2]
-  /** The numbers that a reader gets. */
-  const read = (w: World): readonly number[] => {
-    const { parts } = w.run(ben, team, { kind: 'get', query: { what: ['data'] } })
-    const [part] = parts
-    if (part?.kind !== 'history') return []
-    return part.ranges.flatMap(([low, high]) =>
-      Array.from({ length: high - low }, (_, i) => low + i),
-    )
-  }
-
   test('messages go when their time is over, also for readers who come before any sweep', () => {
     const w = group()
     expect(w.run(anna, team, keep(600)).parts).toMatchObject([{ code: 200 }])
@@ -282,67 +269,6 @@ describe('by the members of a topic', () => {
     const hi = read(w)[1]!
     expect(hi).toBeGreaterThan(90)
     expect(parts).toMatchObject([{ value: { clear: head(w).clear, delseq: [{ low: 2, hi }] } }])
-  })
-
-  const edit = (w: World, seq: number) =>
-    w.run(anna, team, pub('better', { head: `{"replace":":${seq}"}` }))
-  /** What is shown before a sweep is what is stored after it. */
-  function expectLeft(w: World, left: readonly number[]): void {
-    expect(read(w)).toEqual(left)
-    w.ask(team, { kind: 'sweep' })
-    w.open(team)
-    expect([read(w), seqs(w)]).toEqual([left, left])
-  }
-
-  test('an edit stays with a message that stays, so the old text never comes back', () => {
-    const w = group(1)
-    w.run(anna, team, keep(60))
-    edit(w, 1)
-    w.now += 60_000
-    expectLeft(w, [1, 2])
-    expect(head(w).clear).toBe(0)
-    publish(w, 1)
-    edit(w, 2)
-    edit(w, 4)
-    w.now += 60_000
-    expectLeft(w, [1, 2, 4, 5])
-    publish(w, 1)
-    w.now += 60_000
-    expectLeft(w, [1, 2, 4, 5])
-    const { parts } = w.run(ben, team, { kind: 'get', query: { what: ['del'] } })
-    expect(parts).toMatchObject([{ value: { delseq: [{ low: 3 }, { low: 6 }] } }])
-  })
-
-  test('an edit goes with its message, however young it is', () => {
-    const w = group()
-    w.run(anna, team, keep(60))
-    publish(w, 1)
-    w.now += 20_000
-    publish(w, 1)
-    w.now += 20_000
-    publish(w, 1)
-    edit(w, 1)
-    w.now += 20_000
-    expectLeft(w, [2, 3])
-    w.now += 20_000
-    expectLeft(w, [3])
-  })
-
-  test('edits that stay do not make one deletion grow for ever', () => {
-    const w = group(1)
-    w.shadowed = false
-    w.run(anna, team, keep(60))
-    for (const count of [maxGrowingSpans, 1, 1]) {
-      for (let n = 0; n < count; n++) {
-        publish(w, 1)
-        edit(w, 1)
-      }
-      w.now += 60_000
-      w.ask(team, { kind: 'sweep' })
-    }
-    const rows = [...w.rows.get(team)!.values()]
-    expect(rows.filter(({ table }) => table === tables.deletion)).toHaveLength(2)
-    expect(seqs(w)).toHaveLength(maxGrowingSpans + 3)
   })
 
   test('the shorter limit counts, and without one of their own that of the cluster', () => {

@@ -162,6 +162,29 @@ test('idle topics are emptied when their messages are too old, and not before', 
   expect(await Promise.all(topics.map((topic) => old.count(topic)))).toEqual([0, 0, 0, 0, 0])
 })
 
+test.for([0, 1_000_000])(
+  'an age limit counts from when messages were written, also if it was %i s then',
+  async (keepMessagesS) => {
+    const topic = topics[0]!
+    let it = await filled(10)
+    for (const from of [11, 21, 31]) {
+      it = it.restart({ keepMessagesS }, 400_000)
+      await it.lead()
+      it.publish(topic, from, from + 9)
+      await it.pass(0)
+    }
+    it = it.restart({ keepMessagesS: 600 })
+    await it.lead()
+    it.publish(topic, 41, 41)
+    await it.pass(10_000)
+    expect(await it.count(topic)).toBe(21) // twenty were 800 s old and more
+    await it.pass(185_000)
+    expect(await it.count(topic)).toBe(21)
+    await it.pass(30_000)
+    expect(await it.count(topic)).toBe(11)
+  },
+)
+
 test('members who want their messages gone need no limit of the cluster, nor anybody who looks', async () => {
   const first = await filled(20)
   const topic = topics[1]!
