@@ -208,6 +208,8 @@ export const entityRequests = {
   'code-pending': { of: ['user'], repeat: 'again' },
   'code-check': { of: ['user'], repeat: 'again' },
   'proof-add': { of: ['user'], repeat: 'again' },
+  'proof-find': { of: ['user'], repeat: 'again' },
+  'proof-or-free': { of: ['user'], repeat: 'again' },
   seen: { of: ['user'], repeat: 'again' },
   serial: { of: ['user'], repeat: 'again' },
   revoke: { of: ['user'], repeat: 'again' },

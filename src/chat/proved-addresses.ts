@@ -33,7 +33,10 @@ export type CodeRequest =
       readonly meth: string
       readonly hash: string
     }
-  /** User: has proved an address whose name was claimed in `epoch`. → 'ok' | 'stale' | 'too-many' | 'denied' | null */
+  /**
+   * User: has proved an address whose name was claimed in `epoch`. → 'ok' | 'stale' | 'too-many' | 'denied' | null.
+   * Unless it is 'ok', the claim is given up.
+   */
   | {
       readonly kind: 'proof-add'
       readonly meth: string
@@ -42,6 +45,10 @@ export type CodeRequest =
       /** That of the login. If it was revoked since: 'denied'. Nodes up to 0.3.1 send none. */
       readonly serial?: number
     }
+  /** User, also a deleted one: is this address theirs? → boolean | null (no such user; an owner up to 0.3.7) */
+  | ({ readonly kind: 'proof-find' } & Proved)
+  /** The same, and if it is not, the user gives up the claim of its name. */
+  | ({ readonly kind: 'proof-or-free' } & Proved)
 
 /** The right code, and whose it is. */
 export interface RightCode {

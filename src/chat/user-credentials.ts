@@ -2,7 +2,8 @@ import type { UserId } from '../ids/user-id.ts'
 import { tellTags } from './aliases.ts'
 import type { Credential } from './command.ts'
 import type { EntityResult, Env } from './entity.ts'
-import type { CodeRequest } from './proved-addresses.ts'
+import type { OutboxItem } from './outcome.ts'
+import type { CodeRequest, Proved } from './proved-addresses.ts'
 import { draft, malformedReply, policy, replies, respond } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { pres } from './turn.ts'
@@ -17,7 +18,12 @@ export function answerCode(
   { now }: Env,
 ): EntityResult {
   const { account, credentials } = record
-  if (account === null || account.state !== 'ok') return respond(null)
+  if (account === null) return respond(null)
+  if (ask.kind === 'proof-add') return prove(uid, record, account, ask)
+  if (ask.kind === 'proof-find') return respond(carries(account, ask))
+  if (ask.kind === 'proof-or-free')
+    return respond(carries(account, ask), freeUnused(uid, record, account, ask))
+  if (account.state !== 'ok') return respond(null)
   switch (ask.kind) {
     case 'code-create': {
       const { purpose, meth, val, hash } = ask
@@ -34,8 +40,6 @@ export function answerCode(
       const { login = '', level, epoch = 0 } = account
       return respond({ ...checked, login, level, epoch })
     }
-    case 'proof-add':
-      return prove(uid, record, account, ask)
   }
 }
 
@@ -47,10 +51,13 @@ function prove(
   { meth, val, epoch, serial = account.serial }: Extract<CodeRequest, { kind: 'proof-add' }>,
 ): EntityResult {
   const { credentials } = record
+  const refused = (why: string | null): EntityResult =>
+    respond(why, freeUnused(uid, record, account, { meth, val }, epoch))
+  if (account.state !== 'ok') return refused(null)
   if (credentials.has(meth, val)) return respond('ok')
-  if (serial < account.serial) return respond('denied')
-  if ((account.epoch ?? 0) !== epoch) return respond('stale')
-  if (!credentials.add({ meth, val })) return respond('too-many')
+  if (serial < account.serial) return refused('denied')
+  if ((account.epoch ?? 0) !== epoch) return refused('stale')
+  if (!credentials.add({ meth, val })) return refused('too-many')
   const tag = `${meth}:${val}`
   const d = draft()
   account.tags = [...account.tags, tag].sort()
@@ -58,6 +65,30 @@ function prove(
   record.touchAccount()
   const events = [pres('attached', 'tags', {})]
   return { response: 'ok', events, outbox: d.outbox }
+}
+
+/** The user has proved the address, or has it from a login service. */
+function carries({ tags }: Account, { meth, val }: Proved): boolean {
+  return tags.includes(`${meth}:${val}`)
+}
+
+/**
+ * Frees the name of an address that was claimed up to `epoch`, and has not become the user's. That epoch ends, so a proof
+ * that is still on its way has to claim again. A deleted account takes no proof, and its restore claims in the next epoch.
+ */
+function freeUnused(
+  uid: UserId,
+  record: UserRecord,
+  account: Account,
+  { meth, val }: Proved,
+  epoch = account.epoch ?? 0,
+): OutboxItem[] {
+  if (carries(account, { meth, val })) return []
+  if (account.state !== 'del' && epoch === (account.epoch ?? 0)) {
+    account.epoch = epoch + 1
+    record.touchAccount()
+  }
+  return [{ to: `nam:${meth}:${val}`, fact: { kind: 'name-free', holder: uid, epoch } }]
 }
 
 /** `{del cred}`: forgets an address. One that the account must have stays, unless there is another. */

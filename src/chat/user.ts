@@ -119,6 +119,8 @@ export class User implements Entity {
       case 'code-pending':
       case 'code-check':
       case 'proof-add':
+      case 'proof-find':
+      case 'proof-or-free':
         return answerCode(this.name, this.#record, ask, env)
       case 'seen':
         // Whoever is hidden was last seen when that began. The sessions of a deleted account end after its deletion.

@@ -58,7 +58,7 @@ const resetsPerMinute = 10
  * addresses they would have an account within a month. Tinode's page takes up to ten.
  */
 const digits: Readonly<Record<CodePurpose, number>> = { proof: 6, reset: 9 }
-/** Claims of a name that are tried when the user gives up another at the same moment. */
+/** Claims of a name that are tried while it, or another of the user's, is being given up. Above: 503. */
 const maxClaims = 3
 
 /** Sends codes to the addresses of users, and takes their answers (protocol.md 8.5, 8.6). */
@@ -100,12 +100,26 @@ export class Codes {
 
   /** Refuses addresses that somebody else has proved. */
   async refuseTaken(addresses: readonly Proved[], uid: UserId): Promise<Refusal | null> {
-    for (const { meth, val } of addresses) {
-      const holder = await this.#deps.topics.ask(nameOf(meth, val), { kind: 'name-find' })
-      if (holder === undefined) return refusal('no-owner')
-      if (holder !== null && holder !== uid) return refusal('taken', { what: meth })
+    for (const address of addresses) {
+      const why = await this.#askHolder('proof-find', address, uid)
+      if (why !== null) return why
     }
     return null
+  }
+
+  /** The holder of the name says whether the address is theirs: a node may have died between the claim and the proof. */
+  async #askHolder(
+    kind: 'proof-find' | 'proof-or-free',
+    { meth, val }: Proved,
+    uid: UserId,
+  ): Promise<Refusal | null> {
+    const { topics } = this.#deps
+    const holder = await topics.ask(nameOf(meth, val), { kind: 'name-find' })
+    if (holder === undefined) return refusal('no-owner')
+    if (holder === null || holder === uid) return null
+    const isTheirs = await topics.ask(holder as UserId, { kind, meth, val })
+    if (isTheirs === undefined) return refusal('no-owner')
+    return isTheirs === false ? null : refusal('taken', { what: meth })
   }
 
   /** `{set cred}`: sends a code to the address, or takes the answer to one. */
@@ -160,12 +174,17 @@ export class Codes {
       const claim = { kind: 'name-claim', holder: uid, epoch } as const
       const claimed = await this.#deps.topics.order(nameOf(meth, val), claim)
       if (claimed instanceof Unanswered) return refusal(claimed.why)
-      if (claimed !== 'ok') return refusal('taken')
+      if (claimed !== 'ok') {
+        // Only who has the right code ends the claim of another, or anybody could disturb a proof.
+        const why = await this.#askHolder('proof-or-free', { meth, val }, uid)
+        if (why !== null) return why
+        continue
+      }
       const proof = { kind: 'proof-add', meth, val, epoch, serial } as const
       const added = await this.#deps.topics.order(uid, proof)
       if (added instanceof Unanswered) return refusal(added.why)
       if (added === 'ok') return null
-      if (added === 'denied') return refusal('denied')
+      if (added === 'denied' || added === null) return refusal('denied')
       if (added !== 'stale')
         return policyRefusal(`an account has at most ${maxProved} proved addresses`)
     }

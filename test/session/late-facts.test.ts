@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { tellDevice } from '../../src/session/devices.ts'
 import type { Session } from '../../src/session/session.ts'
 import { anna, ben } from '../chat/world.ts'
+import type { World } from '../chat/world.ts'
 import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
 
 const ways = ['code', 'administrator'] as const
@@ -155,4 +156,45 @@ test('a login at a node without push ends the notices that others got on that de
   expect(w.ask(anna, { kind: 'notice', topic: 'grpAAAAAAAAAAE' as never, seen: [] })).toMatchObject(
     { devices: [{ id: 'tablet' }] },
   )
+})
+
+const shared = { meth: 'email', val: 'shared@b.com' }
+const holderIn = (w: World) => w.ask('nam:email:shared@b.com', { kind: 'name-find' })
+
+/** Asks for a code, and answers it. `beforeProof`: happens when the name has been claimed. */
+async function prove(w: World, uid: typeof anna, beforeProof = (): unknown => null) {
+  const { codes } = nodeOf(w, ({ kind }) => kind === 'proof-add' && beforeProof())
+  const who = { uid, level: 'auth', serial: 1 } as const
+  return (await codes.set(who, shared, '')) ?? codes.confirm(who, 'email', '123456')
+}
+
+test.each([
+  { kind: 'close', admin: 'operator' },
+  { kind: 'set-state', state: 'susp' },
+  { kind: 'revoke', by: '' },
+] as const)('an address is free again if $kind comes between claim and proof', async (order) => {
+  const w = await annasWorld()
+  expect(await prove(w, anna, () => w.ask(anna, order))).toMatchObject({ error: 'denied' })
+  expect(holderIn(w)).toBeNull()
+})
+
+test.each([false, true])('a claim without its proof is taken over; erased: %s', async (isGone) => {
+  const w = await annasWorld()
+  w.account(ben)
+  await prove(w, anna, () => 'lost')
+  if (isGone) w.ask(anna, { kind: 'close', admin: 'operator', forget: true })
+  expect(await prove(w, ben)).toBeNull()
+  expect(w.ask(anna, { kind: 'proof-add', ...shared, epoch: 0 })).not.toBe('ok')
+  expect(holderIn(w)).toBe(ben)
+})
+
+test('a proved address is not taken over, not even while its user is suspended', async () => {
+  const w = await annasWorld()
+  w.account(ben)
+  const { codes } = nodeOf(w)
+  await codes.begin(ben, shared, '')
+  await prove(w, anna)
+  w.ask(anna, { kind: 'set-state', state: 'susp' })
+  const answer = await codes.confirm({ uid: ben, serial: 1 }, 'email', '123456')
+  expect([answer?.error, holderIn(w)]).toEqual(['taken', anna])
 })
