@@ -5,6 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { DescColumns } from './columns.ts'
 import type { AuthLevel, SessionId } from './command.ts'
 import type { Span } from './seq-ranges.ts'
+import type { Proved } from './proved-addresses.ts'
 
 /**
  * What one entity tells another through the outbox: in order, exactly once, after the sender's
@@ -103,6 +104,8 @@ export interface NewAccount extends Readonly<DescColumns> {
   readonly admin?: string
   /** Methods by which the user must prove an address before the first login. */
   readonly needs?: readonly string[]
+  /** What the user is going to prove, one for each method. Owners up to 0.3.7 ignore it. */
+  readonly addresses?: readonly Proved[]
   /** Files that the request lists beside the description. */
   readonly files?: readonly FileId[]
 }

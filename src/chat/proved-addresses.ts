@@ -123,6 +123,14 @@ export class ProvedAddresses {
     return 'ok'
   }
 
+  /** A new account remembers where its first code is to go, in case none is sent. No answer is right until one is. */
+  expect({ meth, val }: Proved, now: number): void {
+    const expiresAt = now + lifetimeMs.proof
+    const spent = { val, hash: 'unsent', expiresAt, tries: maxTries, sent: 0, since: now }
+    this.#codes.set(keyOf('proof', meth), spent)
+    this.dirty = true
+  }
+
   /** The address that waits to be proved, if its last code was sent long enough ago to send another. */
   pending(meth: string, now: number): string | null {
     const code = this.#codes.get(keyOf('proof', meth))

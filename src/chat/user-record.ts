@@ -127,6 +127,7 @@ export class UserRecord {
       ...(needs === undefined ? {} : { needs }),
       ...pickColumns(account, descColumns),
     }
+    for (const address of account.addresses ?? []) this.credentials.expect(address, at)
     this.#accountDirty = true
   }
 

@@ -34,6 +34,11 @@ export class AddressGate {
     return this.#bucketOf(address, at).takeShared(this.#shared, address, this.#most, at)
   }
 
+  /** What was admitted has not happened, and does not count. */
+  giveBack(address: string): void {
+    this.#buckets.get(address)?.giveBackShared(this.#shared, address)
+  }
+
   #bucketOf(address: string, at: number): TokenBucket {
     let bucket = this.#buckets.get(address)
     if (bucket === undefined) {

@@ -79,8 +79,8 @@ export class Codes {
   }
 
   /**
-   * The addresses that a new user brings. Methods that are unknown here are ignored. `isForced`: those that
-   * are required may be missing.
+   * The addresses that a new user brings: the first of each method, because a second code would replace the first. Methods
+   * that are unknown here are ignored. `isForced`: those that are required may be missing.
    */
   given(credentials: readonly Maybe<CredBody>[], isForced: boolean): readonly Proved[] | Refusal {
     const found: Proved[] = []
@@ -90,7 +90,7 @@ export class Codes {
       if (isInvitation({ meth, val })) continue
       const address = normalAddress(meth, val ?? '')
       if (address === null) return malformed(`cred.val is no address for ${meth}`, { what: meth })
-      found.push(address)
+      if (!found.some((it) => it.meth === meth)) found.push(address)
     }
     const missing = this.required.filter((meth) => !found.some((it) => it.meth === meth))
     if (missing.length === 0 || isForced) return found
@@ -142,17 +142,8 @@ export class Codes {
   }
 
   /** Sends a code that proves the address. */
-  async begin(uid: UserId, address: Proved, lang: string): Promise<Refusal | null> {
-    if (!this.#mayWriteTo(address)) return refusal('rate-limited')
-    const code = this.#newCode('proof')
-    const hash = hashOf(uid, 'proof', address.meth, code)
-    const order = { kind: 'code-create', purpose: 'proof', ...address, hash } as const
-    const created = await this.#deps.topics.order(uid, order)
-    if (created instanceof Unanswered) return refusal(created.why)
-    if (created === 'too-many') return refusal('rate-limited')
-    if (created !== 'ok') return refusal('denied')
-    const isSent = this.#deps.sender.send({ ...address, purpose: 'proof', code, lang })
-    return isSent ? null : refusal('queue-full')
+  begin(uid: UserId, address: Proved, lang: string): Promise<Refusal | null> {
+    return this.#sendRationed(uid, { ...address, purpose: 'proof', lang })
   }
 
   /** The user cannot log in before they answer, and perhaps the last code was lost. */
@@ -211,15 +202,11 @@ export class Codes {
   }
 
   async #sendReset(address: Proved, lang: string): Promise<void> {
-    const { topics, sender } = this.#deps
-    const { meth, val } = address
-    const uid = await topics.ask(nameOf(meth, val), { kind: 'name-find' })
-    if (typeof uid !== 'string' || !this.#mayWriteTo(address)) return
-    const code = this.#newCode('reset')
-    const hash = hashOf(uid as UserId, 'reset', meth, code)
-    const order = { kind: 'code-create', purpose: 'reset', ...address, hash } as const
-    if ((await topics.order(uid, order)) !== 'ok') return
-    sender.send({ ...address, purpose: 'reset', code, lang })
+    const uid = await this.#deps.topics.ask(nameOf(address.meth, address.val), {
+      kind: 'name-find',
+    })
+    if (typeof uid !== 'string') return
+    await this.#sendRationed(uid as UserId, { ...address, purpose: 'reset', lang })
   }
 
   /** The user of an address who answers with the code for a new password: `code:method:address`. */
@@ -257,9 +244,27 @@ export class Codes {
     return policyRefusal('this code has expired, or was wrong too often; ask for another')
   }
 
-  /** Nobody can have an address flooded with codes, not even by many accounts. */
-  #mayWriteTo({ meth, val }: Proved): boolean {
-    return this.#targets.admits(`${meth}:${val}`, this.#deps.clock.monotonic())
+  /**
+   * Nobody can have an address flooded with codes, not even by many accounts. Its ration comes first, because a code that
+   * is stored can be guessed at. A code that the account refuses does not count, or one account could use it up.
+   */
+  async #sendRationed(uid: UserId, message: Omit<CodeMessage, 'code'>): Promise<Refusal | null> {
+    const target = `${message.meth}:${message.val}`
+    if (!this.#targets.admits(target, this.#deps.clock.monotonic())) return refusal('rate-limited')
+    const why = await this.#send(uid, { ...message, code: this.#newCode(message.purpose) })
+    if (why?.error === 'rate-limited' || why?.error === 'denied') this.#targets.giveBack(target)
+    return why
+  }
+
+  async #send(uid: UserId, message: CodeMessage): Promise<Refusal | null> {
+    const { purpose, meth, val, code } = message
+    const hash = hashOf(uid, purpose, meth, code)
+    const order = { kind: 'code-create', purpose, meth, val, hash } as const
+    const created = await this.#deps.topics.order(uid, order)
+    if (created instanceof Unanswered) return refusal(created.why)
+    if (created === 'too-many') return refusal('rate-limited')
+    if (created !== 'ok') return refusal('denied')
+    return this.#deps.sender.send(message) ? null : refusal('queue-full')
   }
 
   #newCode(purpose: CodePurpose): string {

@@ -4,6 +4,7 @@ import type { DescColumns } from '../chat/columns.ts'
 import type { AuthLevel, Json, SetDesc } from '../chat/command.ts'
 import type { NewAccount } from '../chat/fact.ts'
 import { mergeJson } from '../chat/json-merge.ts'
+import type { Proved } from '../chat/proved-addresses.ts'
 import { changedUserDefaults, newUserDefaults } from '../chat/rights.ts'
 import { aliasesOf, isImmutable, normalTags } from '../chat/tag-list.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -24,6 +25,7 @@ export function newAccountOf(
     readonly login: string
     readonly at: number
     readonly needs: readonly string[]
+    readonly addresses: readonly Proved[]
   },
   options: SessionOptions,
   extra: Extra,
@@ -49,6 +51,7 @@ export function newAccountOf(
     tags,
     ...files,
     ...(who.needs.length === 0 ? {} : { needs: who.needs }),
+    ...(who.addresses.length === 0 ? {} : { addresses: who.addresses }),
   }
 }
 

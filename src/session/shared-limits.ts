@@ -3,7 +3,7 @@
  * others what was used up.
  */
 export interface SharedLimit {
-  /** So much more was used up here, by an address or a user. */
+  /** So much more was used up here, by an address or a user. Below 0: so much was given back. */
   used(by: string, count: number): void
   /** Calls `listener` with what the others used up, and when, by the monotonic clock of this process. Call it once. */
   onUsed(listener: (by: string, count: number, atMs: number) => void): void

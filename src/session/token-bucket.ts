@@ -33,6 +33,12 @@ export class TokenBucket {
     return isTaken
   }
 
+  /** A token of `takeShared` was not needed after all. */
+  giveBackShared(shared: SharedLimit, by: string): void {
+    this.#tokens += 1
+    shared.used(by, -1)
+  }
+
   /**
    * Tokens that other processes took from the same limit. They may have taken more than there were, at the same
    * moment: then nobody gets any until that is made up for. `atMs`: when they took them.

@@ -10,8 +10,9 @@ import { Codes } from '../../src/session/codes.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import type { Session } from '../../src/session/session.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
+import { SignUpPolicy } from '../../src/session/sign-up.ts'
 import { acc } from '../../src/session/verbs/acc.ts'
-import { anna, World } from '../chat/world.ts'
+import { anna, dora, World } from '../chat/world.ts'
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -40,7 +41,7 @@ export const passwordIn = (w: World, login: string) =>
 function depsOf(w: World, onTheWay: (request: EntityRequest) => unknown, sent: () => void) {
   const order = async (name: string, request: EntityRequest) =>
     (await onTheWay(request)) === 'lost' ? new Unanswered('no-owner') : w.ask(name, request)
-  const topics = { ask: order, order } as never
+  const topics = { ask: order, order, debts: { isInDebt: () => false, charge() {} } } as never
   // Time passes only for who looks at the clock, so whoever waits for a late fact soon gives up.
   let passed = 0
   const clock = { now: () => w.now, monotonic: () => (passed += 500) }
@@ -48,16 +49,22 @@ function depsOf(w: World, onTheWay: (request: EntityRequest) => unknown, sent: (
     if (ms < 100) queueMicrotask(then)
     return () => {}
   }
+  /** The addresses to which codes went. */
+  const mailed: string[] = []
   const sender = {
     methods: ['email'],
-    send({ purpose }: { purpose: string }) {
+    send({ purpose, val }: { purpose: string; val: string }) {
+      mailed.push(val)
       if (purpose === 'reset') sent()
       return true
     },
   }
   const fixed = { logger: silentLogger, required: [], fixedCode: '123456' }
   const codes = new Codes({ topics, clock, sender, ...fixed })
-  return { topics, clock, timers: { after }, codes, options: defaultSessionOptions }
+  const options = defaultSessionOptions
+  const signUp = new SignUpPolicy(options, topics)
+  const forNew = { signUp, mint: { user: () => dora }, metrics: { accounts: { add() {} } } }
+  return { topics, clock, timers: { after }, codes, mailed, options, ...forNew }
 }
 
 /** A node with a session of Anna's and an operator. Passwords are stored as they are. */
@@ -83,7 +90,14 @@ export function nodeOf(
     session,
     tokens,
     codes,
+    mailed: deps.mailed,
     operator,
+    /** Dora signs up, and her codes are sent. */
+    signUp: async (...addresses: string[]) => {
+      const cred = addresses.map((val) => ({ meth: 'email', val }))
+      await say(session, { user: 'new', scheme: 'basic', secret: base64('dora:secret12'), cred })
+      await new Promise(setImmediate)
+    },
     change: (secret: string) => say(session, { scheme: 'basic', secret: base64(secret) }),
     prove: (resp: string) => say(session, { cred: [{ meth: 'email', resp }] }),
     logIn: (secret: string) =>

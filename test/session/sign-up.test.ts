@@ -1,13 +1,16 @@
 import { describe, expect, test } from 'vitest'
 import { SignUpInvitations } from '../../src/admin/sign-up-invitations.ts'
 import { WorkDebts } from '../../src/edge/work-debts.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
 import { SignUpPolicy } from '../../src/session/sign-up.ts'
 import { realClock } from '../../src/node/system.ts'
+import { anna, ben, carl, dora, World } from '../chat/world.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, TestClient, TestEdge } from './edge-fixture.ts'
+import { nodeOf } from './login-scene.ts'
 import { MemoryTopics, SetPressure } from './memory-topics.ts'
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
@@ -113,6 +116,42 @@ describe('an invitation', () => {
     const client = await greeted(edge)
     expect((await client.ask(basic('ben', [{ meth: 'invite', val: code }]))).code).toBe(422)
     await edge.edge.close()
+  })
+})
+
+describe('the first code', () => {
+  const hers = { meth: 'email', val: 'dora@b.com' }
+
+  test('is sent, however often another account has asked for that address', async () => {
+    const w = new World()
+    const { codes, signUp, mailed } = nodeOf(w)
+    w.account(anna)
+    await Promise.all(Array.from({ length: 30 }, () => codes.begin(anna, hers, '')))
+    expect(mailed).toHaveLength(5)
+    await signUp(hers.val)
+    expect(mailed).toHaveLength(6)
+  })
+
+  test('comes with a later login if it was refused, and no answer is right before', async () => {
+    const w = new World()
+    const { codes, signUp, mailed } = nodeOf(w)
+    for (const uid of [anna, ben, carl, userIdFromHalves(0, 55)]) {
+      w.account(uid)
+      for (let n = 0; n < 5; n++) await codes.begin(uid, hers, '')
+    }
+    await signUp(hers.val)
+    expect(mailed).toHaveLength(20)
+    const answer = () => codes.confirm({ uid: dora, serial: 1 }, 'email', '123456')
+    expect(await answer()).not.toBeNull()
+    w.now += 60_000
+    await nodeOf(w).codes.again(dora, 'email', '')
+    expect(await answer()).toBeNull()
+  })
+
+  test('goes to the first of two addresses', async () => {
+    const { signUp, mailed } = nodeOf(new World())
+    await signUp(hers.val, 'second@b.com')
+    expect(mailed).toEqual([hers.val])
   })
 })
 

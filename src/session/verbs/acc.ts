@@ -168,7 +168,7 @@ async function create(
   const addresses = isBasic ? await addressesOf(session, body, uid) : []
   if (isRefusal(addresses)) return addresses
   const needs = isBasic && !request.isByRoot ? (deps.codes?.required ?? []) : []
-  const who = { uid, level, login, at: deps.clock.now(), needs }
+  const who = { uid, level, login, at: deps.clock.now(), needs, addresses }
   const account = newAccountOf(body, who, deps.options, extra)
   if (isRefusal(account)) return account
   const made = await make(session, request, account, password, until)
@@ -250,7 +250,7 @@ async function addressesOf(
   return isRefusal(given) ? given : ((await codes.refuseTaken(given, uid)) ?? given)
 }
 
-/** The account appears a moment after the answer. */
+/** The account appears a moment after the answer. It knows its addresses, so a later login sends a code that is refused now. */
 function sendCodes({ deps, lang }: Session, uid: UserId, addresses: readonly Proved[]): void {
   const work = async (): Promise<void> => {
     if (!(await cardSoon(deps, uid))) return
