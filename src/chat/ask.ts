@@ -227,6 +227,7 @@ export const entityRequests = {
   'invitation-create': { of: ['invitations'], repeat: 'again', grows: true },
   'invitation-list': { of: ['invitations'], repeat: 'again' },
   'invitation-revoke': { of: ['invitations'], repeat: 'again' },
+  'invitation-check': { of: ['invitations'], repeat: 'again' },
   'invitation-use': { of: ['invitations'], repeat: 'again' },
   'invitation-return': { of: ['invitations'], repeat: 'again' },
   'app-key-create': { of: ['apps'], repeat: 'again', grows: true },

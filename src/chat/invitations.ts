@@ -37,6 +37,8 @@ export type InvitationRequest =
   | { readonly kind: 'invitation-list' }
   /** Invitations: ends one. → boolean: there was one */
   | { readonly kind: 'invitation-revoke'; readonly hash: string }
+  /** Invitations: what `invitation-use` would answer. Owners up to 0.3.7 answer null. */
+  | { readonly kind: 'invitation-check'; readonly hash: string; readonly uid: UserId }
   /** Invitations: `uid` signs up with one. → boolean: it is good for that */
   | { readonly kind: 'invitation-use'; readonly hash: string; readonly uid: UserId }
   /** Invitations: the account of `uid` was not made after all. → boolean */
@@ -71,6 +73,8 @@ export class Invitations implements Entity {
         return respond([...this.#open.values()].filter(({ expiresAt }) => expiresAt > now))
       case 'invitation-revoke':
         return respond(this.#remove(ask.hash))
+      case 'invitation-check':
+        return respond(isGoodFor(this.#open.get(ask.hash), ask.uid, now))
       case 'invitation-use':
         return respond(this.#use(ask.hash, ask.uid, now))
       case 'invitation-return':
@@ -104,14 +108,11 @@ export class Invitations implements Entity {
     return true
   }
 
-  /** The same user again is a repeated request. */
   #use(hash: string, uid: UserId, now: number): EntityResponse {
     const invitation = this.#open.get(hash)
-    if (invitation === undefined || invitation.expiresAt <= now) return false
-    const { usedBy, uses } = invitation
-    if (usedBy.includes(uid)) return true
-    if (usedBy.length >= uses) return false
-    this.#set({ ...invitation, usedBy: [...usedBy, uid] })
+    if (invitation === undefined || !isGoodFor(invitation, uid, now)) return false
+    const { usedBy } = invitation
+    if (!usedBy.includes(uid)) this.#set({ ...invitation, usedBy: [...usedBy, uid] })
     return true
   }
 
@@ -132,4 +133,10 @@ export class Invitations implements Entity {
     this.#dirty.add(hash)
     return this.#open.delete(hash)
   }
+}
+
+/** The same user again is a repeated request. */
+function isGoodFor(invitation: Invitation | undefined, uid: UserId, now: number): boolean {
+  if (invitation === undefined || invitation.expiresAt <= now) return false
+  return invitation.usedBy.includes(uid) || invitation.usedBy.length < invitation.uses
 }

@@ -4,6 +4,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Topics } from '../edge/topics.ts'
 import { work } from '../edge/work-debts.ts'
 import { limits } from '../limits.ts'
+import { isLoginRecord, loginKey } from './accounts.ts'
 import { AddressGate } from './address-gate.ts'
 import { policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -21,6 +22,9 @@ const invitationDomain = '@invite'
 const maxWaiting = 512
 /** So long one waits, ms. It needs the rest of its time to make the account. */
 const maxWaitMs = limits.requestDeadlineMs / 2
+const badInvitation = policyRefusal('this invitation is unknown, used up or expired', {
+  what: invitationMethod,
+})
 
 /** What is asked for, before anything was done for it. */
 export interface SignUpRequest {
@@ -86,19 +90,45 @@ export class SignUpPolicy {
   }
 
   /**
+   * Strangers must not learn which names and addresses are taken, so this comes before those are refused. An invitation that is
+   * used up is still good for the login name that was made with it: a sign-up may be repeated.
+   */
+  async refuseUninvited(
+    request: SignUpRequest,
+    { uid, login }: { readonly uid: UserId; readonly login: string },
+    until: number,
+  ): Promise<Refusal | null> {
+    const hash = this.#neededInvitation(request)
+    if (hash === null) return null
+    const known = await this.#topics.ask(loginKey(login), { kind: 'login-find' }, until)
+    if (known === undefined) return refusal('no-owner')
+    const check = {
+      kind: 'invitation-check',
+      hash,
+      uid: isLoginRecord(known) ? known.uid : uid,
+    } as const
+    const isGood = await this.#topics.ask(invitationsName, check, until)
+    if (isGood === undefined) return refusal('no-owner')
+    return isGood === false ? badInvitation : null
+  }
+
+  /**
    * Takes the invitation for `uid`, if one is needed. Call the result if no account comes of it. `until`: the deadline, monotonic ms.
    */
   async take(request: SignUpRequest, uid: UserId, until: number): Promise<Refusal | (() => void)> {
-    if (request.isByRoot || this.#options.signUp !== 'invitation') return () => {}
-    const hash = invitationHash(invitationIn(request.credentials) ?? '')
+    const hash = this.#neededInvitation(request)
+    if (hash === null) return () => {}
     const use = { kind: 'invitation-use', hash, uid } as const
     const isGood = await this.#topics.ask(invitationsName, use, until)
     if (isGood === undefined) return refusal('no-owner')
-    if (isGood !== true)
-      return policyRefusal('this invitation is unknown, used up or expired', {
-        what: invitationMethod,
-      })
+    if (isGood !== true) return badInvitation
     return () => void this.#topics.ask(invitationsName, { kind: 'invitation-return', hash, uid })
+  }
+
+  /** The hash of the one that was brought. Null: none is needed. */
+  #neededInvitation({ isByRoot, credentials }: SignUpRequest): string | null {
+    if (isByRoot || this.#options.signUp !== 'invitation') return null
+    return invitationHash(invitationIn(credentials) ?? '')
   }
 }
 

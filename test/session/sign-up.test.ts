@@ -109,6 +109,17 @@ describe('an invitation', () => {
     await edge.edge.close()
   })
 
+  test('that is wrong or used up tells nobody who has an account, but may be repeated', async () => {
+    const { edge, code } = await invited(1)
+    edge.topics.change(await edge.user('ann'), { created: 0 })
+    const client = await greeted(edge)
+    const signUp = async (login: string, val: string) =>
+      (await client.ask(basic(login, [{ meth: 'invite', val }]))).code
+    expect([await signUp('ben', code), await signUp('ben', code)]).toEqual([201, 201])
+    expect([await signUp('ann', 'guessed'), await signUp('ann', code)]).toEqual([422, 422])
+    await edge.edge.close()
+  })
+
   test('can be ended', async () => {
     const { edge, invitations, code, id } = await invited(5)
     expect(await invitations.revoke('0123')).toMatchObject({ error: 'no-such-invitation' })

@@ -165,6 +165,8 @@ async function create(
   const level: AuthLevel = isBasic ? 'auth' : 'anon'
   const uid = minted(() => deps.mint.user(), deps.logger)
   if (uid === null) return refusal('no-id')
+  const uninvited = await deps.signUp.refuseUninvited(request, { uid, login }, until)
+  if (uninvited !== null) return uninvited
   const addresses = isBasic ? await addressesOf(session, body, uid) : []
   if (isRefusal(addresses)) return addresses
   const needs = isBasic && !request.isByRoot ? (deps.codes?.required ?? []) : []
