@@ -99,7 +99,8 @@ export function deleteCredential(t: MeTurn, cred: Credential | undefined): CtrlP
   if (meth === '' || val === '') {
     return malformedReply('cred has meth and val, as {"meth": "email", "val": "ann@example.com"}')
   }
-  if (!actor.attached) return replies.denied
+  const isLower = actor.level !== account.level && actor.level !== 'root' // protocol.md 8.6
+  if (!actor.attached || isLower) return replies.denied
   const isLast = credentials.proved.filter((it) => it.meth === meth).length === 1
   if (account.needs?.includes(meth) === true && isLast && credentials.has(meth, val)) {
     return policy(`an account must have a proved address of the kind "${meth}"`)

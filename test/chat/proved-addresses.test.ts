@@ -96,3 +96,13 @@ test('who asks for another code for a proved address sees it once', () => {
   expect(addresses.create('proof', address, 'h1', 0)).toBe('ok')
   expect(addresses.list()).toEqual([{ ...address, done: true }])
 })
+
+test('a session with a lower level than its account removes no address', () => {
+  const world = newcomer()
+  code(world, 'h1')
+  world.ask(dora, { kind: 'set-level', level: 'root', admin: 'operator' })
+  const cred = { meth: 'email', val: 'd@example.org' }
+  const gone = { kind: 'del', what: 'cred', cred, hard: false } as const
+  expect(codes(world.run(dora, dora, gone, { attached: true, level: 'auth' }))).toEqual([403])
+  expect(codes(world.run(dora, dora, gone, { attached: true, level: 'root' }))).toEqual([200])
+})
