@@ -1,7 +1,8 @@
-import type { DelCommand, SeqRange } from '../../chat/command.ts'
+import type { Credential, DelCommand, SeqRange } from '../../chat/command.ts'
 import { meTopic } from '../../ids/topic-name.ts'
 import { parseUserId } from '../../ids/user-id.ts'
 import type { UserId } from '../../ids/user-id.ts'
+import { normalAddress } from '../addresses.ts'
 import { addressOf } from '../addressing.ts'
 import type { VerbHandler } from '../dispatch.ts'
 import { rangesOf } from '../get-query.ts'
@@ -60,7 +61,7 @@ export const del: VerbHandler = {
       hard: body.hard === true,
       ...optional('delseq', delseq),
       ...optional('user', user),
-      ...(body.cred ? { cred: credentialOf(body.cred) } : {}),
+      ...(body.cred ? { cred: asStored(credentialOf(body.cred)) } : {}),
     }
     return session.request(address, body, command)
   },
@@ -75,6 +76,11 @@ function deleteUser(session: Session, { id, hard }: DelBody, uid: UserId): Refus
   const command: DelCommand = { kind: 'del', what: 'user', user: uid, hard: hard === true }
   const topic = meTopic(uid)
   session.request({ from: session, topic, asChan: false }, { id }, command)
+}
+
+/** People write an address as they did when they added it. */
+function asStored(cred: Credential): Credential {
+  return normalAddress(cred.meth, cred.val ?? '') ?? cred
 }
 
 function wordOf(what: string): DelCommand['what'] | null {

@@ -1,3 +1,4 @@
+import type { Json } from '../../chat/command.ts'
 import { errors } from '../../errors.ts'
 import { limits } from '../../limits.ts'
 import { admission, stillUnproved } from '../accounts.ts'
@@ -54,8 +55,8 @@ async function logIn(
     (await inTime(session.deps, limits.requestDeadlineMs, checked)) ?? refusal('queue-full')
   if (isRefusal(found)) return counted(session, found)
   const missing = await unprovedAfter(session, found, cred ?? [])
-  if (missing.length > 0) {
-    const params = { ...admission(session.deps, found), cred: [...missing] }
+  if (missing.cred.length > 0) {
+    const params = { ...admission(session.deps, found), ...missing }
     session.awaitsCode()
     session.reply(id ?? undefined, undefined, 300, 'validate credentials', params)
     return undefined
@@ -66,21 +67,23 @@ async function logIn(
   return undefined
 }
 
-/** What the user still has to prove, after the codes that came with the login. */
+/** What the user still has to prove, after the codes that came with the login; and which of these was refused, and why. */
 async function unprovedAfter(
   { deps, lang }: Session,
   who: Person,
   answers: readonly Maybe<CredBody>[],
-): Promise<readonly string[]> {
-  const missing: string[] = []
+): Promise<{ cred: string[]; what?: string; reason?: Json }> {
+  const cred: string[] = []
+  let refused = {}
   for (const meth of stillUnproved(deps, who)) {
     const code = answers.find((it) => it?.meth === meth)?.resp
     const why = await (code
       ? deps.codes?.confirm(who, meth, code)
       : deps.codes?.again(who.uid, meth, lang))
-    if (why !== null) missing.push(meth)
+    if (why !== null) cred.push(meth)
+    if (why) refused = { what: meth, reason: why.params?.['reason'] ?? errors[why.error].says }
   }
-  return missing
+  return { cred, ...refused }
 }
 
 /** Anybody may ask for a code for a new password. The answer is the same for every address. */
