@@ -114,11 +114,20 @@ function isSeparator(char: string): boolean {
 
 /** A plain word may also be a login or an alias, and an address or number may belong to a user. */
 function rewrite(term: string, callingCode: string): SearchTerm {
-  if (prefixed.test(term)) return [term]
-  if (email.test(term)) return [term, `email:${term}`]
+  if (prefixed.test(term)) {
+    return term.startsWith('email:') ? [...new Set([term, withAsciiHost(term)])] : [term]
+  }
+  if (email.test(term)) return [term, `email:${withAsciiHost(term)}`]
   const number = phone.test(term) ? e164(term, callingCode) : null
   if (number !== null) return [term, `tel:${number}`]
   return term.includes(' ') ? [term] : [term, `basic:${term}`, `alias:${term}`]
+}
+
+/** Proved addresses are stored so: `müller.de` as `xn--mller-kva.de`. No tag has a longer host, and those take long. */
+function withAsciiHost(address: string): string {
+  return address.replace(/(?<=@)[^@]{1,96}$/, (host) =>
+    /\P{ASCII}/u.test(host) ? (URL.parse(`http://${host}`)?.hostname ?? host) : host,
+  )
 }
 
 function e164(term: string, callingCode: string): string | null {

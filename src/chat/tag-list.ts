@@ -70,7 +70,7 @@ export interface TagChange {
   readonly removed: readonly string[]
 }
 
-/** `{set tags}`. Null if tags that only the server writes were added or left out. */
+/** `{set tags}`. Null if tags that only the server writes were added or left out. Those do not count for the limit. */
 export function changeTags(
   now: readonly string[],
   said: readonly string[],
@@ -79,8 +79,9 @@ export function changeTags(
   // Up to 0.3.4 those of a login service were stored as it wrote them.
   const fixed = now.filter(isImmutable)
   const repeated = new Set(said.map(folded))
+  const chosen = said.filter((tag) => !fixed.some((it) => folded(it) === folded(tag)))
   const asked = [
-    ...normalTags(said, limits).filter((tag) => !fixed.some((it) => folded(it) === tag)),
+    ...normalTags(chosen, limits),
     ...fixed.filter((tag) => repeated.has(folded(tag))), // whatever characters they have
   ].sort()
   const cleared = said.includes(clearMark)

@@ -9,3 +9,9 @@ test('an address that 0.3.4 has stored as a login service wrote it does not free
   expect(changeTags(now, [...now, 'tea'], limits)).toEqual(change)
   expect(changeTags(now, ['tea'], limits)).toBeNull()
 })
+
+test('the tags of the server push out none that a user has chosen', () => {
+  const limits = { maxTagCount: 2, minTagLength: 2, maxTagLength: 96 } as ChatLimits
+  const now = ['basic:ann', 'tea', 'tel:+49301234567', 'wine']
+  expect(changeTags(now, [...now, 'yoga'], limits)).toEqual({ tags: now, added: [], removed: [] })
+})

@@ -41,6 +41,10 @@ describe('the grammar', () => {
     for (let n = 0; n < 5; n++) expect(parseSearch(`a@${'.'.repeat(60_000)}@`)).toBeNull()
   })
 
+  test.each(['x@Müller.de', 'email:x@müller.de'])('%s is looked for as it is stored', (text) => {
+    expect(tagsInQuery(parseSearch(text)!)).toContain('email:x@xn--mller-kva.de')
+  })
+
   test('an address book is one query, and has nothing but addresses', () => {
     const book = Array.from({ length: 500 }, (_, i) => `anna${i}@example.org,+4930${1_000_000 + i}`)
     const query = parseSearch(book.join(','))!
