@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Configuration } from 'openid-client'
+import type { ClientAuth, Configuration, IDToken } from 'openid-client'
 import type { Json } from '../chat/command.ts'
+import { errors } from '../errors.ts'
 import type { Logger } from '../ports.ts'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
@@ -16,6 +17,8 @@ const scriptPath = `${openIdPath}/done.js`
 const cookie = 'flotilla-openid'
 /** How long people may take at the other system, s. */
 const patienceS = 600
+/** How long the other system may take to answer this node, s. Above: that request has failed. */
+const answerS = 10
 
 /** Keeps the login where the chat page looks for it, and opens the page. */
 const script = `const { login } = document.body.dataset
@@ -97,8 +100,13 @@ export class OpenIdLogin {
       expectedNonce: begun.nonce,
       idTokenExpected: true,
     })
-    const login = await this.#deps.admit(provedBy(this.#settings.source, tokens.claims() ?? {}))
-    if (isRefusal(login)) return refuse(response, 403, 'You may not use this chat.')
+    const claims = await this.#named(tokens.claims()!, tokens.access_token)
+    const login = await this.#deps.admit(provedBy(this.#settings.source, claims))
+    if (isRefusal(login)) {
+      return errors[login.error].ctrl < 500
+        ? refuse(response, 403, 'You may not use this chat.')
+        : refuse(response, 503, 'The chat cannot let you in at the moment.')
+    }
     const { token, expires } = login
     const kept = JSON.stringify({ token, expires: new Date(Number(expires)).toISOString() })
     response.writeHead(200, { ...headers, 'set-cookie': this.#cookie('', 0) })
@@ -109,14 +117,42 @@ export class OpenIdLogin {
     )
   }
 
+  /** By the standard, name and picture come from UserInfo, and need not be in the ID token. */
+  async #named(claims: IDToken, accessToken: string): Promise<IDToken> {
+    if (claims['name']) return claims
+    const { name, preferred_username, picture } = {
+      ...claims,
+      ...(await this.#userInfo(claims.sub, accessToken)),
+    } as IDToken
+    return { ...claims, name: name || preferred_username, picture }
+  }
+
+  /** Nobody is kept out for lack of a name. */
+  async #userInfo(sub: string, accessToken: string): Promise<object> {
+    const [openid, configuration] = await Promise.all([this.#library, this.#configuration()])
+    if (configuration.serverMetadata().userinfo_endpoint === undefined) return {}
+    try {
+      return await openid.fetchUserInfo(configuration, accessToken, sub)
+    } catch (error) {
+      this.#deps.logger.warn(
+        faultOf(error),
+        'UserInfo of OpenID Connect failed: a new user may get no name',
+      )
+      return {}
+    }
+  }
+
   /** Whoever comes back with something wrong may begin again; the log says what it was. */
   async #guarded({ response }: HttpCall, work: () => Promise<void>): Promise<void> {
     try {
       await work()
     } catch (error) {
-      const cause =
-        error instanceof Error && error.cause instanceof Error ? error.cause.message : ''
-      this.#deps.logger.warn({ error: String(error), cause }, 'a login by OpenID Connect failed')
+      const { AuthorizationResponseError } = await this.#library
+      if (error instanceof AuthorizationResponseError && error.error === 'access_denied') {
+        this.#deps.logger.info(faultOf(error), 'a login by OpenID Connect was cancelled or refused')
+        return refuse(response, 403, 'The login was cancelled or refused.')
+      }
+      this.#deps.logger.warn(faultOf(error), 'a login by OpenID Connect failed')
       refuse(response, 502, 'The login did not succeed.')
     }
   }
@@ -127,7 +163,10 @@ export class OpenIdLogin {
     this.#found ??= this.#library.then((openid) => {
       const url = new URL(issuer)
       const options = url.protocol === 'http:' ? { execute: [openid.allowInsecureRequests] } : {}
-      return openid.discovery(url, clientId, clientSecret, undefined, options)
+      const auth = clientSecret
+        ? asOffered(openid.ClientSecretPost(clientSecret), openid.ClientSecretBasic(clientSecret))
+        : openid.None()
+      return openid.discovery(url, clientId, clientSecret, auth, { ...options, timeout: answerS })
     })
     this.#found.catch(() => (this.#found = undefined))
     return this.#found
@@ -136,6 +175,33 @@ export class OpenIdLogin {
   #cookie(value: string, maxAgeS: number): string {
     const secure = this.#settings.page.startsWith('https:') ? '; Secure' : ''
     return `${cookie}=${value}; Path=${openIdPath}; Max-Age=${maxAgeS}; HttpOnly; SameSite=Lax${secure}`
+  }
+}
+
+/** The secret goes in the form, unless the other system says that it takes it only in the header. */
+function asOffered(inForm: ClientAuth, inHeader: ClientAuth): ClientAuth {
+  return (server, ...request) => {
+    const offered = server.token_endpoint_auth_methods_supported ?? []
+    const isHeaderOnly =
+      offered.includes('client_secret_basic') && !offered.includes('client_secret_post')
+    return (isHeaderOnly ? inHeader : inForm)(server, ...request)
+  }
+}
+
+/** How another system says what is wrong (RFC 6749). */
+interface OAuthError {
+  readonly error?: string
+  readonly error_description?: string
+}
+
+/** For the log. The other system gives its reason in its answer, or in a challenge of `WWW-Authenticate`. */
+function faultOf(error: unknown): object {
+  const { cause } = error as Error
+  const said = (Array.isArray(cause) ? cause[0]?.parameters : error) as OAuthError | undefined
+  return {
+    error: String(error),
+    cause: cause instanceof Error ? cause.message : '',
+    answer: { error: said?.error, error_description: said?.error_description },
   }
 }
 

@@ -4,10 +4,15 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import Provider from 'oidc-provider'
-import { expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { FlotillaClient } from '../../src/client/client.ts'
 import { hasBrowser, openBrowser } from '../e2e/browser.ts'
 import { startNode } from '../../src/node/start-node.ts'
+import { silentLogger } from '../../src/ports.ts'
+import { OpenIdLogin } from '../../src/providers/openid-login.ts'
+import type { HttpCall } from '../../src/session/http-route.ts'
+import type { ProvedLogin } from '../../src/session/login-providers.ts'
+import type { Refusal } from '../../src/session/refusal.ts'
 
 /** Follows redirects and fills in forms, as a person with a browser would. */
 class Browser {
@@ -104,3 +109,76 @@ test(
     }
   },
 )
+
+interface Scene {
+  /** What the other system knows of Ann. */
+  readonly claims?: object
+  readonly clientAuthMethods?: ['client_secret_basic']
+  readonly clientSecret?: string
+  readonly isUserInfoDown?: true
+  readonly cancels?: true
+  readonly refusal?: Refusal
+}
+
+/** Ann logs in. The routes and the other system share one server, and there is no cluster. */
+async function logIn({ claims, clientAuthMethods, clientSecret = 'right', ...scene }: Scene) {
+  const server = createServer()
+  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+  onTestFinished(() => server.close().closeAllConnections())
+  const page = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const other = new Provider(page, {
+    clients: [
+      { client_id: 'chat', client_secret: 'right', redirect_uris: [`${page}/login/openid/back`] },
+    ],
+    cookies: { keys: ['only for this test'] },
+    claims: { openid: ['sub'], profile: ['name', 'preferred_username', 'picture'] },
+    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, ...claims }) }),
+    ...(clientAuthMethods && { clientAuthMethods }),
+  }).callback()
+  const seen = { admitted: [] as ProvedLogin[], warnings: [] as object[] }
+  const { routes } = new OpenIdLogin(
+    { source: 'corp', issuer: page, page, clientId: 'chat', clientSecret },
+    {
+      logger: { ...silentLogger, warn: (fields) => seen.warnings.push(fields) },
+      admit: async (proved) => (
+        seen.admitted.push(proved),
+        scene.refusal ?? { token: 't', expires: 1 }
+      ),
+    },
+  )
+  server.on('request', (request, response) => {
+    const { pathname } = new URL(request.url!, page)
+    const route = routes.find(({ path }) => path === pathname)
+    if (pathname === '/me' && scene.isUserInfoDown) response.writeHead(500).end()
+    else void (route ? route.handle({ request, response } as HttpCall) : other(request, response))
+  })
+  const browser = new Browser()
+  const { at } = await browser.open(`${page}/login/openid`)
+  if (scene.cancels) return { status: (await browser.open(`${at}/abort`)).status, ...seen }
+  const consent = await browser.open(at, new URLSearchParams({ prompt: 'login', login: 'ann' }))
+  const { status } = await browser.open(consent.at, new URLSearchParams({ prompt: 'consent' }))
+  return { status, ...seen }
+}
+
+describe('with a system that keeps to the standard', () => {
+  const shown = (it: object) => ({ status: 200, admitted: [{ profile: { public: it } }] })
+  const badSecret = { status: 502, warnings: [{ answer: { error: 'invalid_client' } }] }
+  const clientAuthMethods: Scene['clientAuthMethods'] = ['client_secret_basic']
+  test.for<[string, Scene, object]>([
+    [
+      'name and picture come from UserInfo',
+      { claims: { name: 'Ann', picture: 'a.png' } },
+      shown({ fn: 'Ann', photo: { ref: 'a.png' } }),
+    ],
+    ['a user name stands in', { claims: { preferred_username: 'ann' } }, shown({ fn: 'ann' })],
+    ['UserInfo may fail', { isUserInfoDown: true }, { status: 200, warnings: [{}] }],
+    ['the secret may have to be in the header', { clientAuthMethods }, { status: 200 }],
+    ['the log names a wrong secret', { clientSecret: 'wrong' }, badSecret],
+    ['also one in the header', { clientSecret: 'wrong', clientAuthMethods }, badSecret],
+    ['people may cancel', { cancels: true }, { status: 403, warnings: [] }],
+    ['a suspended user is refused', { refusal: { error: 'denied' } }, { status: 403 }],
+    ['an outage is no refusal', { refusal: { error: 'no-owner' } }, { status: 503 }],
+  ])('%s', async ([, scene, outcome]) => {
+    expect(await logIn(scene)).toMatchObject(outcome)
+  })
+})
