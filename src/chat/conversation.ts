@@ -24,10 +24,9 @@ import { evaluateNote } from './evaluate-note.ts'
 import { earlierAnswer, evaluatePub } from './evaluate-pub.ts'
 import { evaluateSet, followLimit } from './evaluate-set.ts'
 import { evaluateSub } from './evaluate-sub.ts'
-import type { TopicEvent } from './event.ts'
 import type { Fact } from './fact.ts'
 import { noteDone, wasDone } from './keyed.ts'
-import { endCall, followCall, ownTurn } from './media-call.ts'
+import { endCall, ownTurn, remindOfCall } from './media-call.ts'
 import { importReactions } from './imported-reactions.ts'
 import type { Member } from './member.ts'
 import { appoint, heirOf } from './ownership.ts'
@@ -90,6 +89,7 @@ export class Conversation implements Entity {
     switch (command.kind) {
       case 'sub':
         evaluateSub(t, command)
+        if (t.d.attach !== undefined) t.d.events.push(...remindOfCall(s, env))
         break
       case 'leave':
         if (command.unsub) evaluateUnsub(t)
@@ -122,8 +122,10 @@ export class Conversation implements Entity {
     followLimit(this.#state, env.now)
     switch (ask.kind) {
       case 'row':
-        // A new owner learns of a call by it, because nodes report to it who listens.
-        return { ...respond(this.#row(ask.uid, env, ask.maxMissed)), events: this.#calls(env) }
+        return {
+          ...respond(this.#row(ask.uid, env, ask.maxMissed)),
+          events: remindOfCall(this.#state, env),
+        }
       case 'row-times':
         return respond(this.#rowTimes(ask.uid, env))
       case 'found-row':
@@ -268,10 +270,6 @@ export class Conversation implements Entity {
     const { kind } = this.#state
     if (kind === 'p2p') return isP2pUser(this.name, uid)
     return kind !== 'slf' || soleUser(this.name) === uid
-  }
-
-  #calls(env: Env): TopicEvent[] {
-    return this.#state.call === null ? [] : [followCall(this.#state, env)]
   }
 
   #leave({ actor, d }: Turn): void {

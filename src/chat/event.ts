@@ -81,6 +81,8 @@ export interface CallEvent {
   readonly seq: number
   readonly parties: readonly { readonly sid: SessionId; readonly node: NodeIndex }[]
   readonly ringsMs: number
+  /** Nothing has happened to the call now: it is told in case the owner before knew of it, and this one does not. */
+  readonly isOld?: true
 }
 
 /**

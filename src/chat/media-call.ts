@@ -2,12 +2,14 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { otherUser } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, P, R } from './access-mode.ts'
+import type { AccessMode } from './access-mode.ts'
 import type { Actor, Json, PubCommand, SessionId } from './command.ts'
 import type { NoteCommand } from './note-command.ts'
 import type { Env } from './entity.ts'
-import type { InfoEvent, TopicEvent } from './event.ts'
+import type { CallEvent, InfoEvent, TopicEvent } from './event.ts'
 import { mayHaveKey } from './head-keys.ts'
 import { acceptable } from './json-merge.ts'
+import type { Member } from './member.ts'
 import { draft, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { wroteLast } from './read-marks.ts'
@@ -72,11 +74,16 @@ export function beginCall(
 /**
  * What the owner must watch: that the sessions of the call are there, and that it does not ring for ever.
  */
-export function followCall({ call }: TopicState, { now, limits }: Env): TopicEvent {
+function followCall({ call }: TopicState, { now, limits }: Env): CallEvent {
   if (call === null) return { kind: 'call', seq: 0, parties: [], ringsMs: 0 }
   const ringsMs =
     call.accepted === undefined ? Math.max(1, call.began + limits.callTimeoutS * 1_000 - now) : 0
   return { kind: 'call', seq: call.seq, parties: call.parties, ringsMs }
+}
+
+/** For a new owner, which learns of a call when somebody attaches, or when a node reports who listens. */
+export function remindOfCall(s: TopicState, env: Env): TopicEvent[] {
+  return s.call === null ? [] : [{ ...followCall(s, env), isOld: true }]
 }
 
 /** `{note call}`. Whatever does not belong to the call, or comes too early or late, is dropped. */
@@ -115,6 +122,20 @@ export function endCall(t: Turn, seq: number, isLate: boolean): void {
   const { call } = t.s
   if (call === null || call.seq !== seq || (isLate && call.accepted !== undefined)) return
   end(t, call, isLate ? 'missed' : 'disconnected', '')
+}
+
+/** Comes before a member leaves or the topic is deleted: afterwards their devices would not hear that the call is over. */
+export function breakCall(t: Turn): void {
+  if (t.s.call !== null) end(t, t.s.call, 'disconnected', '')
+}
+
+/** The same before a member's rights become `next`, if they lose one that the call needs. Devices on `me` ring only with P. */
+export function breakCallIfCutOff(t: Turn, { uid, mode }: Member, next: AccessMode): void {
+  const { call } = t.s
+  if (call === null) return
+  const isRinging = !call.parties.some((party) => party.uid === uid)
+  const needed = isRinging ? J | R | P : J | R
+  if ((mode & ~next & needed) !== 0) breakCall(t)
 }
 
 function accept(t: Turn, call: MediaCall): void {

@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { J, O, R, channelReaderMode, savedMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
+import { breakCallIfCutOff } from './media-call.ts'
 import type { Member } from './member.ts'
 import { passOwnership } from './ownership.ts'
 import { replies } from './replies.ts'
@@ -28,6 +29,7 @@ export function changeOwnMode(
   const before = { want: member.want, given: member.given }
   if (before.want === change.want && before.given === change.given) return false
   if (change.takesOver) passOwnership(t, member)
+  breakCallIfCutOff(t, member, change.want & change.given)
   setRights(t, member, change)
   tellModes(t, member, before)
   const blocks = (before.want & J) !== 0 && (change.want & J) === 0

@@ -3,6 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { D, J, O, R, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SetCommand } from './command.ts'
+import { breakCallIfCutOff } from './media-call.ts'
 import type { Member } from './member.ts'
 import { changeOwnMode } from './own-mode.ts'
 import { acs, groupIsFull, ok, policy, replies, unreadableRights } from './replies.ts'
@@ -91,6 +92,7 @@ function setPeer(t: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart
 
 function give(t: Turn, target: Member, given: AccessMode): CtrlPart {
   const before = { want: target.want, given: target.given }
+  breakCallIfCutOff(t, target, target.want & given)
   target.give(given)
   setRights(t, target, target)
   tellModes(t, target, before)

@@ -300,7 +300,6 @@ export class TopicState {
     this.times.keepFor(0, head.seq + 1, 0)
     const { scheduled, attachments } = this.rare
     for (const { files = [] } of scheduled.takeAll()) attachments.hold(files, -1)
-    this.setCall(null)
   }
 
   /** Rows of deleted or trimmed messages, or of hidden members, are still there. */

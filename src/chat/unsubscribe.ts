@@ -1,4 +1,5 @@
 import { A, J, O } from './access-mode.ts'
+import { breakCall } from './media-call.ts'
 import type { Member } from './member.ts'
 import { malformedReply, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
@@ -76,6 +77,7 @@ function unsubscribeSelf(t: Turn, member: Member): CtrlPart {
 /** Ends the subscription. What was given stays on record, except an offer of ownership. */
 export function takeOut(t: Turn, member: Member): void {
   const { s, env } = t
+  breakCall(t)
   member.given &= ~O
   s.members.leave(member, env.now)
   s.deletions.forget(member.uid)
@@ -95,6 +97,7 @@ function isKept({ want, isRestricted }: Member): boolean {
  */
 export function closeTopic(t: Turn, kept: (member: Member) => boolean = () => false): void {
   const { s, d } = t
+  breakCall(t)
   const going = unlistSome(t)
   const { tags, epoch } = s.description
   tellShown(d.outbox, s.description.public, undefined)

@@ -90,10 +90,7 @@ export class OwnerTopic {
         continue
       }
       if (event.kind === 'account') continue
-      if (event.kind === 'closed') {
-        this.#calls?.close()
-        this.#admissions = null
-      }
+      if (event.kind === 'closed') this.#admissions = null
       if (!this.presence.isEmpty) {
         this.#events ??= []
         this.#events.push(event.kind === 'data' ? flat(event) : event)

@@ -152,3 +152,62 @@ test('a blocked user neither rings nor shows that they type', async () => {
   await world.settle()
   expect(onMe.got).toEqual([])
 })
+
+const hangUps = ({ got }: Client): number =>
+  got.filter(({ info }) => info?.event === 'hang-up').length
+
+/** `a` has called `b`, whose other device rings `onMe`. */
+async function ringing() {
+  const scene = await Scene.make(spread, 2)
+  const { a, b, chat, onMe } = await scene.chatWithNews()
+  await b.sub(chat)
+  await a.ask(chat, calling(1))
+  return { world: scene.world, a, b, chat, onMe }
+}
+
+type Call = Awaited<ReturnType<typeof ringing>>
+
+test.each<[string, (call: Call) => unknown]>([
+  ['blocks the chat', ({ b, chat }) => b.ask(chat, set({ mode: 'N' }))],
+  ['stops reading it', ({ b, chat }) => b.ask(chat, set({ mode: 'JWPA' }))],
+  ['bans the caller', ({ a, b, chat }) => b.ask(chat, set({ user: a.uid, mode: 'N' }))],
+  ['is banned', ({ a, b, chat }) => a.ask(chat, set({ user: b.uid, mode: 'N' }))],
+  ['leaves', ({ b, chat }) => b.ask(chat, { kind: 'leave', unsub: true })],
+  [
+    'is deleted',
+    ({ b }) => b.ask(meTopic(b.uid), { kind: 'del', what: 'user', user: b.uid, hard: true }),
+  ],
+])('a call ends for all devices if the called one %s', async (how, cutOff) => {
+  for (const isAccepted of [false, true]) {
+    const call = await ringing()
+    const { world, a, b, chat, onMe } = call
+    if (isAccepted) b.send(chat, { kind: 'note', what: 'call', event: 'accept', seq: 1 })
+    await world.settle()
+    await cutOff(call)
+    await world.settle()
+    // The sessions of a deleted account are closed.
+    const devices = how === 'is deleted' ? [a] : [a, b, onMe]
+    expect(devices.map(hangUps)).toEqual(devices.map(() => 1))
+  }
+})
+
+test('to mute a chat ends a call that rings, but not one that was accepted', async () => {
+  for (const isAccepted of [false, true]) {
+    const { world, b, chat, onMe } = await ringing()
+    if (isAccepted) b.send(chat, { kind: 'note', what: 'call', event: 'accept', seq: 1 })
+    await world.settle()
+    await b.ask(chat, set({ mode: 'JRWA' }))
+    await world.settle()
+    expect([b, onMe].map(hangUps)).toEqual(isAccepted ? [0, 0] : [1, 1])
+  }
+})
+
+test('who calls without the right to read can hang up', async () => {
+  const scene = await Scene.make(spread, 2)
+  const { a, chat, onMe } = await scene.chatWithNews()
+  await a.ask(chat, set({ mode: 'JWPA' }))
+  await a.ask(chat, calling(1))
+  a.send(chat, { kind: 'note', what: 'call', event: 'hang-up', seq: 1 })
+  await scene.world.settle()
+  expect(hangUps(onMe)).toBe(1)
+})
