@@ -45,12 +45,15 @@ export class CallWatch {
     this.#call = call
     const { seq, parties, ringsMs } = call
     if (parties.length === 0) return
-    const { timers } = this.#deps
+    const { timers, grace } = this.#deps
     if (ringsMs > 0) this.#ringing = timers.after(ringsMs, () => this.#deps.end(seq, true))
-    this.#early = this.#deps.grace.after(() => {
+    const check = (): void => {
       this.#early = null
       this.check()
-    })
+    }
+    if (call.isOld !== true) this.#early = grace.after(check)
+    else if (grace.isFirstOver) check()
+    else this.#early = grace.afterFirst(check)
   }
 
   /** A session has left the topic. */

@@ -26,10 +26,14 @@ export class Grace {
   readonly #reporting = new Set<NodeIndex>()
   /** In the order of their times. */
   readonly #waiting = new Set<Waiting>()
+  /** The grace that began with the ownership, and who waits for it. They come before all others. */
+  readonly #firstEndsAt: number
+  readonly #waitingForFirst = new Set<Waiting>()
   #timer: Cancel | null = null
 
   constructor(deps: GraceDeps) {
     this.#deps = deps
+    this.#firstEndsAt = deps.clock.monotonic() + deps.graceMs
   }
 
   /** The nodes whose reports are still to come. */
@@ -44,21 +48,35 @@ export class Grace {
 
   /** Runs `task` when a grace that begins now is over. */
   after(task: () => void): Cancel {
-    const waiting = { dueAt: this.#deps.clock.monotonic() + this.#deps.graceMs, task }
-    this.#waiting.add(waiting)
-    this.#plan()
-    return () => void this.#waiting.delete(waiting)
+    return this.#wait(this.#waiting, this.#deps.clock.monotonic() + this.#deps.graceMs, task)
+  }
+
+  /** True if all nodes have had their time since this node became the owner. */
+  get isFirstOver(): boolean {
+    return this.#reporting.size === 0 && this.#deps.clock.monotonic() >= this.#firstEndsAt
+  }
+
+  afterFirst(task: () => void): Cancel {
+    return this.#wait(this.#waitingForFirst, this.#firstEndsAt, task)
   }
 
   close(): void {
     this.#timer?.()
     this.#timer = null
     this.#waiting.clear()
+    this.#waitingForFirst.clear()
+  }
+
+  #wait(queue: Set<Waiting>, dueAt: number, task: () => void): Cancel {
+    const waiting = { dueAt, task }
+    queue.add(waiting)
+    this.#plan()
+    return () => void queue.delete(waiting)
   }
 
   #plan(): void {
     if (this.#timer !== null || this.#reporting.size > 0) return
-    const [first] = this.#waiting
+    const [first] = this.#waitingForFirst.size > 0 ? this.#waitingForFirst : this.#waiting
     if (first === undefined) return
     const ms = Math.max(0, first.dueAt - this.#deps.clock.monotonic())
     this.#timer = this.#deps.timers.after(ms, () => this.#run())
@@ -67,10 +85,13 @@ export class Grace {
   #run(): void {
     const now = this.#deps.clock.monotonic()
     let left = this.#reporting.size > 0 ? 0 : maxDueAtOnce
-    for (const waiting of this.#waiting) {
-      if (left-- === 0 || waiting.dueAt > now) break
-      this.#waiting.delete(waiting)
-      waiting.task()
+    for (const queue of [this.#waitingForFirst, this.#waiting]) {
+      for (const waiting of queue) {
+        if (left === 0 || waiting.dueAt > now) break
+        left--
+        queue.delete(waiting)
+        waiting.task()
+      }
     }
     this.#timer = null
     this.#plan()

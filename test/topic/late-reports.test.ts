@@ -5,6 +5,7 @@ import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { Scene } from '../conformance/topic.ts'
 import { account, Client, World } from './world.ts'
 
 /** What people do and see while the reports of a node wait for their turns. */
@@ -198,4 +199,39 @@ test('a crowd that enters a group while its owner changes causes few reports, an
   await world.settle(8_000)
   expect(reports).toBeLessThan(15)
   expect(world.node(4).owner.sessions(group)).toBe(before + 300)
+})
+
+test.each([
+  ['after the grace', 5_000, 0],
+  ['within it', 600, 400],
+])('a call that died with its owner keeps nobody waiting who comes %s', async (_, ms, restMs) => {
+  for (const isOnMe of [true, false]) {
+    const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 1 }, 2)
+    const [a, b] = [clients[0]!, clients[1]!]
+    const chat = p2pName(a.uid, b.uid)
+    const head = '{"webrtc":"started"}'
+    const invite = (client: Client, n: number) =>
+      client.ask(chat, {
+        kind: 'pub',
+        producer: 'p',
+        n,
+        hash: n,
+        head,
+        content: '""',
+        noecho: true,
+      })
+    for (const client of [a, b]) await client.sub(chat)
+    await invite(a, 1)
+    b.send(chat, { kind: 'note', what: 'call', event: 'accept', seq: 1 })
+    await world.settle()
+    world.kill(1)
+    for (const each of world.groups.slice(1)) each.elect(2)
+    await world.settle(ms)
+
+    const back = new Client(world, 3, a.uid, 'back')
+    if (isOnMe) await back.me()
+    await back.sub(chat)
+    await world.settle(restMs)
+    expect(await invite(back, 2), `on me: ${isOnMe}`).toMatchObject({ code: 202 })
+  }
 })
