@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { dataMembers, liveMembers } from '../meta/meta-state.ts'
+import type { ClusterMember } from '../meta/meta-state.ts'
 import type { MessageRouter } from '../peer/message-router.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { Clock, Random, Timers } from '../ports.ts'
@@ -10,6 +11,7 @@ import type { ClientPlace, Wanted } from '../session/best-addresses.ts'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 import { NodeLoads } from '../session/node-loads.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
+import { isEdgeNameOf } from './edge-name.ts'
 
 /** What is known of the nodes is put together at most so often, ms. */
 const lastsMs = 250
@@ -111,13 +113,20 @@ export class ClientPlaces {
     if (state === null) return []
     // Edges beside a node that holds data restart with it, so nobody needs to prefer them.
     const withData = new Set(dataMembers(state).map(({ clientAddress }) => clientAddress))
-    return liveMembers(state).flatMap((member) => {
+    const members = liveMembers(state)
+    const inactive = members.filter((member) => member.state !== 'active')
+    return members.flatMap((member) => {
       const { index, clientAddress: address, zone } = member
       const load = index === self ? this.#loads.own : this.#loads.of(index)
       if (load === undefined || address === '' || member.state !== 'active') return []
+      if (inactive.some((node) => isBeside(member, node))) return []
       return [{ address, zone, isEdge: !withData.has(address), load }]
     })
   }
+}
+
+function isBeside(edge: ClusterMember, node: ClusterMember): boolean {
+  return edge.clientAddress === node.clientAddress && isEdgeNameOf(node.name, edge.name)
 }
 
 /** The part of the time since the last call for which the event loop of this process was busy. */

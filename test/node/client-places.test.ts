@@ -76,3 +76,14 @@ test('edges of their own come first, those beside a node with data do not', () =
   expect(orders.every(([first]) => first === 'h4:1')).toBe(true)
   expect(new Set(orders.map(([, second]) => second))).toEqual(new Set(['h1:1', 'h2:1']))
 })
+
+test('the edges beside a drained node are drained with it', () => {
+  const { known, sorted } = places([
+    member(1),
+    member(2, { state: 'draining' }),
+    member(3, { role: 'edge', name: 'n2-e1', clientAddress: 'h2:1' }),
+    member(4, { role: 'edge', name: 'n1-e1', state: 'draining', clientAddress: 'h1:1' }),
+  ])
+  for (const node of [2, 3, 4]) known.up(node)
+  expect(sorted()).toEqual(['h1:1'])
+})
