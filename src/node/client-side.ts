@@ -96,6 +96,7 @@ export class ClientSide {
       self,
       bootId,
       serve: (request) => this.#clients.poll(request),
+      underWay: (sid, passed) => this.#clients.pollUnderWay(sid, passed),
     })
     this.#clients = clientServerOf(deps, this.#places, this.#polls)
     this.#sessions = sessionsOf(deps, this.#clients)

@@ -10,6 +10,8 @@ import { peerKinds } from '../wire/peer-kinds.ts'
 /** A poll is held for up to 25 s by the node that has the session. Above: its answer counts as lost, ms. */
 const answerMs = 40_000
 const kinds = { request: peerKinds.pollRequest, response: peerKinds.pollResponse }
+/** A poll of no session, which nodes of every version answer at once. */
+const probe: PollRequest = { sid: '', message: null }
 
 export interface PollRelayDeps {
   readonly self: NodeIndex
@@ -19,6 +21,8 @@ export interface PollRelayDeps {
   readonly router: MessageRouter
   /** Serves what other nodes pass on. */
   serve(request: PollRequest): Promise<PollAnswer>
+  /** A message of the session is on its way through another node. `passed` says whether it has left that node. */
+  underWay(sid: string, passed: Promise<boolean>): void
 }
 
 /**
@@ -75,9 +79,17 @@ export class PeerPollRelay implements PollRelay {
   async #serve(from: NodeIndex, request: PollRequest, reply: Respond): Promise<void> {
     const downs = this.#downs.get(from)
     const answer = await this.#deps.serve(request)
-    if (this.#downs.get(from) === downs) reply(answer)
-    else if (Buffer.isBuffer(answer)) {
-      await this.#deps.serve({ sid: request.sid, message: null, missed: answer })
-    }
+    if (!Buffer.isBuffer(answer)) return reply(answer)
+    if (this.#downs.get(from) === downs) {
+      reply(answer)
+      this.#deps.underWay(request.sid, this.#hasCaughtUp(from))
+    } else await this.#deps.serve({ sid: request.sid, message: null, missed: answer })
+  }
+
+  /** A link keeps its order: a node that answers has dealt with all that was sent to it before. */
+  #hasCaughtUp(node: NodeIndex): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#requests.ask(node, probe, answerMs, (_, end) => resolve(end === 'answer'))
+    })
   }
 }

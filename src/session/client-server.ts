@@ -265,6 +265,11 @@ export class ClientServer {
     return this.#polls.serve(request)
   }
 
+  /** As `LongPoll.waitFor`. */
+  pollUnderWay(sid: string, passed: Promise<boolean>): void {
+    this.#polls.underWay(sid, passed)
+  }
+
   #begin(
     connection: SessionConnection,
     address: string,

@@ -36,6 +36,8 @@ export class LongPoll implements ClientConnection {
   #isGone = false
   #isSlow = false
   #isAsked = false
+  /** The last message may still be lost with the node that passes it on. */
+  #isUnderWay = false
   /** Senders that wait while the session takes no more. */
   #paused: (() => void)[] | null = null
 
@@ -86,6 +88,21 @@ export class LongPoll implements ClientConnection {
     this.#hand()
   }
 
+  /** No message follows until the last one has `passed` the node that relays it. If it has not, the session ends: it would go on with a gap (P4). */
+  async waitFor(passed: Promise<boolean>): Promise<void> {
+    this.#isUnderWay = true
+    if (!(await passed)) this.cut()
+    this.#isUnderWay = false
+    this.#hand()
+  }
+
+  /** Ends the session at once. What waits is dropped, also if it has ended before. */
+  cut(): void {
+    this.#clear()
+    this.listener?.closed(tryAgainLater)
+    this.end(tryAgainLater, '', false)
+  }
+
   beat(): void {
     this.#isAsked = true
     this.#end(null)
@@ -119,6 +136,7 @@ export class LongPoll implements ClientConnection {
   }
 
   #forget(): void {
+    this.#end('gone')
     if (this.#isGone) return
     this.#isGone = true
     this.#clear()
@@ -137,17 +155,14 @@ export class LongPoll implements ClientConnection {
 
   /** Gives the poll that is held what there is for it. */
   #hand(): void {
-    if (this.#held === null) return
+    if (this.#held === null || this.#isUnderWay) return
     const message = this.#messages.shift()
     if (message !== undefined) {
       this.#count(-message.length)
       this.progress++
       this.#end(message)
       this.#easeOff()
-    } else if (!this.#isOpen) {
-      this.#end('gone')
-      this.#forget()
-    }
+    } else if (!this.#isOpen) this.#forget()
   }
 
   #end(message: Buffer | null | 'gone'): void {
@@ -168,3 +183,5 @@ export class LongPoll implements ClientConnection {
 
 /** After its end a session's last messages can be fetched for this long, ms. */
 const lingerMs = 5_000
+/** Status of RFC 6455 for a session that is cut. */
+const tryAgainLater = 1013

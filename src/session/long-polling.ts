@@ -52,8 +52,6 @@ export interface LongPollingDeps {
 /** How long an unreachable node is asked again before its sessions count as lost, ms, and how often. */
 const patienceMs = 15_000
 const retryMs = 500
-/** Status of RFC 6455 for a session that took too much. */
-const tryAgainLater = 1013
 
 /**
  * Sessions over plain HTTP (protocol.md 1.4), for clients behind proxies that pass no WebSocket. The id of
@@ -87,13 +85,17 @@ export class LongPolling {
     const { sid, message } = request
     const poll = this.#polls.get(sid)
     if (poll === undefined || message === null) return this.#serve(request)
-    const sender = { hoards: () => this.#end(sid) }
+    const sender = { hoards: () => poll.cut() }
     this.#deps.unfinished.holds(poll.address, sender, message.length)
     try {
       return await this.#serve(request)
     } finally {
       this.#deps.unfinished.holds(poll.address, sender, 0)
     }
+  }
+
+  underWay(sid: string, passed: Promise<boolean>): void {
+    void this.#polls.get(sid)?.waitFor(passed)
   }
 
   async #serve({ sid, message, tooLarge, missed }: PollRequest): Promise<PollAnswer> {
@@ -131,13 +133,7 @@ export class LongPolling {
   /** Ends the session, too: it may be what keeps the message waiting. */
   #cut(sid: string, { socket }: IncomingMessage): void {
     socket.destroy()
-    this.#end(sid)
-  }
-
-  #end(sid: string): void {
-    const poll = this.#polls.get(sid)
-    poll?.listener?.closed(tryAgainLater)
-    poll?.end(tryAgainLater, '', false)
+    this.#polls.get(sid)?.cut()
   }
 
   /** Reads a message and gives it to its session. */

@@ -12,6 +12,7 @@ const turn = () => new Promise((resolve) => setImmediate(resolve))
 function twoNodes() {
   const time = new VirtualTime()
   const served: { request: PollRequest; answer: (it: PollAnswer) => void }[] = []
+  const underWay: Promise<boolean>[] = []
   const routers = [new MessageRouter(noMetrics), new MessageRouter(noMetrics)]
   const [near, far] = routers.map(
     (router, at) =>
@@ -28,9 +29,10 @@ function twoNodes() {
           },
         },
         serve: (request) => new Promise((answer) => served.push({ request, answer })),
+        underWay: (_, passed) => void underWay.push(passed),
       }),
   )
-  return { time, served, near: near!, far: far! }
+  return { time, served, underWay, near: near!, far: far! }
 }
 
 test('P4: a message for a poll whose node has gone waits for the next poll', async () => {
@@ -57,4 +59,15 @@ test('a poll that is never answered ends the session; a message that has to wait
   const asked = [near.ask(2, poll), near.ask(2, { ...poll, message: Buffer.from('{}') })]
   await time.advance(41_000)
   expect(await Promise.all(asked)).toEqual(['gone', null])
+})
+
+test.each([true, false])('P4: a session learns whether its message passed: %s', async (passes) => {
+  const { served, underWay, near, far } = twoNodes()
+  void near.ask(2, poll)
+  await turn()
+  served[0]!.answer(Buffer.from('{"data":{"seq":1}}'))
+  await turn()
+  if (passes) served[1]!.answer('gone')
+  else far.down(1)
+  expect(await Promise.all(underWay)).toEqual([passes])
 })

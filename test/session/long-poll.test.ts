@@ -39,3 +39,20 @@ test('what did not get through is not kept for a session that is forgotten', () 
   expect(got).toEqual([Buffer.from('hello'), 'gone'])
   expect([gone(), memory.bytes]).toEqual([1, 0])
 })
+
+test.each([
+  { passes: true, hasEnded: false, next: 'two' },
+  { passes: false, hasEnded: false, next: 'gone' },
+  { passes: false, hasEnded: true, next: 'gone' },
+])('P4: no message follows one that may be lost: %o', async ({ passes, hasEnded, next }) => {
+  const { poll } = opened()
+  const got: string[] = []
+  for (const message of ['one', 'two']) poll.push(Buffer.from(message))
+  if (hasEnded) poll.end(1001, 'idle', true)
+  poll.poll((message) => got.push(String(message)))
+  const known = poll.waitFor(Promise.resolve(passes))
+  poll.poll((message) => got.push(String(message)))
+  expect(got).toEqual(['one'])
+  await known
+  expect(got).toEqual(['one', next])
+})
