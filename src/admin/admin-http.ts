@@ -8,6 +8,7 @@ import { splitAddress } from '../config/address.ts'
 import type { Backups } from '../backup/backups.ts'
 import { backupRoutes } from './backup-routes.ts'
 import { changeRoutes } from './admin-changes.ts'
+import { boundConnections } from './admin-connections.ts'
 import { adminRefusals } from './admin-refusals.ts'
 import type { Administration } from './administration.ts'
 import { consoleRoutes } from './console.ts'
@@ -57,8 +58,6 @@ export interface AdminOptions {
   readonly consoleFolder?: string
 }
 
-/** Connections to the admin address. Above: closed at once. */
-export const maxAdminConnections = 32
 const maxBodyBytes = 4 * 1024
 const maxTopicLength = 256
 const requestTimeoutMs = 10_000
@@ -98,8 +97,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
     'admin_refused_connections_total',
     'Connections to the admin address that were closed because too many were open',
   )
-  app.server.maxConnections = maxAdminConnections
-  app.server.on('drop', () => refused.add())
+  boundConnections(app.server, (request) => hasToken(request, options), refused)
   const { host, port } = splitAddress(options.listen)
   await app.listen({ host, port, exclusive: true })
   const at = app.server.address() as AddressInfo
@@ -217,7 +215,7 @@ function isLocal(request: FastifyRequest): boolean {
 /** Headers that proxies add to a request. */
 const proxyHeaders = ['x-forwarded-for', 'forwarded', 'x-real-ip', 'via']
 
-function hasToken(request: FastifyRequest, options: AdminOptions): boolean {
+function hasToken(request: Pick<FastifyRequest, 'headers'>, options: AdminOptions): boolean {
   const sent = Buffer.from(request.headers.authorization ?? '')
   const right = Buffer.from(`Bearer ${options.token()}`)
   return sent.length === right.length && timingSafeEqual(sent, right)

@@ -1,10 +1,12 @@
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import type { Profiler } from 'node:inspector'
 import { request } from 'node:http'
 import { connect } from 'node:net'
+import type { Socket } from 'node:net'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { splitAddress } from '../../src/config/address.ts'
-import { maxAdminConnections, openAdminHttp } from '../../src/admin/admin-http.ts'
+import { maxAdminConnections } from '../../src/admin/admin-connections.ts'
+import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import type { NodeFacts } from '../../src/admin/facts.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
@@ -240,21 +242,53 @@ test('a CPU profile names what the node does, one at a time and with the token o
   expect(JSON.parse(heap.body)).toMatchObject({ head: { callFrame: {} } })
 })
 
-test('connections above the cap are closed and counted; the others go on', async () => {
+/** Opens as many connections as the address takes, one after the other. Each says something, and waits for `heard`. */
+async function crowd(says: string, heard: (socket: Socket) => Promise<unknown>): Promise<Socket[]> {
   const { host, port } = splitAddress(admin.address)
-  const open = async () => {
+  const sockets: Socket[] = []
+  onTestFinished(() => sockets.forEach((socket) => socket.destroy()))
+  while (sockets.length < maxAdminConnections) {
     const socket = connect(port, host).on('error', () => {})
-    await once(socket, 'connect')
-    return socket
+    sockets.push(socket)
+    socket.write(says)
+    await heard(socket)
   }
-  const sockets = await Promise.all(Array.from({ length: maxAdminConnections }, open))
-  const extra = await open()
-  if (!extra.closed) await once(extra.resume(), 'close', { signal: AbortSignal.timeout(5_000) })
-  sockets[0]!.write('GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n')
-  let text = ''
-  for await (const part of sockets[0]!) text += String(part)
-  expect(text).toContain('flotilla_admin_refused_connections_total 1')
-  for (const socket of sockets) socket.destroy()
+  return sockets
+}
+
+const head = (line: string, ...headers: string[]) =>
+  [`${line} HTTP/1.1`, 'Host: localhost', ...headers, '', ''].join('\r\n')
+const unsentBody = ['Content-Type: application/json', 'Content-Length: 2', 'Expect: 100-continue']
+
+test.each([
+  ['have said nothing', '', 'connect'],
+  ['were answered', head('GET /healthz'), 'data'],
+  ['owe a body, and have no token', head('POST /v1/drain', ...unsentBody), 'data'],
+])('connections that %s make room for a probe, the oldest first', async (_, says, event) => {
+  const sockets = await crowd(says, (socket) => once(socket, event))
+  const closed = once(sockets[0]!.resume(), 'close')
+  expect((await call('GET', '/metrics')).body).toContain('admin_refused_connections_total 1')
+  await closed
+  expect(sockets.filter((socket) => socket.closed)).toHaveLength(1)
+})
+
+test('connections on which an administrator sends stay; one more is closed', async () => {
+  const says = head('POST /v1/drain', `Authorization: Bearer ${token}`, ...unsentBody)
+  const [oldest] = await crowd(says, (socket) => once(socket, 'data'))
+  await expect(call('GET', '/healthz')).rejects.toThrow()
+  oldest!.write('{}')
+  expect(String(await once(oldest!, 'data'))).toContain('200 OK')
+})
+
+test('a connection that waits for its answer stays, though it is the oldest', async () => {
+  const work = new EventEmitter()
+  const digest = () => new Promise<never>((answer) => void work.emit('asked', answer))
+  facts = { ...fakeFacts(state), digest }
+  const waiting = call('GET', '/v1/digest')
+  const [answer] = await once(work, 'asked')
+  await crowd(head('GET /healthz'), (socket) => once(socket, 'data'))
+  answer({})
+  expect((await waiting).code).toBe(200)
 })
 
 test('a large body without the token is not parsed', async () => {

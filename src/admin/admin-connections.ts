@@ -1,0 +1,43 @@
+import type { IncomingMessage, Server } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Counter } from '../ports.ts'
+
+/** Connections to the admin address. Above: the one that has been idle for longest is closed. */
+export const maxAdminConnections = 32
+
+/**
+ * Browsers keep connections that they do not use, and anybody may open some. Those must not lock out a probe of
+ * `/healthz`, which would restart a healthy node.
+ *
+ * A connection is idle unless the node owes it an answer, or it is sending a body with the admin token. A new one
+ * is idle, too: if all others are busy, it is the one that is closed.
+ */
+export function boundConnections(
+  server: Server,
+  hasToken: (request: IncomingMessage) => boolean,
+  closed: Counter,
+): void {
+  /** The unanswered request of each connection. The one that was opened or answered last comes last. */
+  const open = new Map<Socket, IncomingMessage | null>()
+  const isIdle = (request: IncomingMessage | null) =>
+    request === null || !(request.complete || hasToken(request))
+
+  server.on('connection', (socket: Socket) => {
+    open.set(socket, null)
+    socket.on('close', () => open.delete(socket))
+    if (open.size <= maxAdminConnections) return
+    const [oldest] = [...open].find(([, request]) => isIdle(request))!
+    open.delete(oldest)
+    oldest.destroy()
+    closed.add()
+  })
+  server.on('request', (request, response) => {
+    const { socket } = request
+    if (open.has(socket)) open.set(socket, request)
+    response.on('close', () => {
+      if (open.get(socket) !== request) return // it is closed, or has sent a further request
+      open.delete(socket)
+      open.set(socket, null)
+    })
+  })
+}
