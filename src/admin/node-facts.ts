@@ -349,7 +349,7 @@ export class NodeFactsReader implements NodeFacts {
     const replicas = (meta.state()?.table.partitions[partition - 1]?.replicas ?? []).map((node) =>
       this.#name(node),
     )
-    const owner = hub.ownerOf(partition)
+    const owner = this.#ownerOf(partition)
     return {
       partition,
       replicas,
@@ -357,6 +357,15 @@ export class NodeFactsReader implements NodeFacts {
       actual: owner === 0 ? null : this.#name(owner),
       term: hub.termOf(partition),
     }
+  }
+
+  /** The edge believes in an owner until that refuses a call or its link breaks. A replica here sees it step down. */
+  #ownerOf(partition: GroupId): NodeIndex {
+    const { hub, groups, identity } = this.#of
+    const owner = hub.ownerOf(partition)
+    const group = groups.get(partition)
+    if (owner === identity.index) return group?.isLeader === true ? owner : 0
+    return group?.lead === 0 && !this.#isMoving(partition) ? 0 : owner
   }
 
   #name(node: NodeIndex): string {

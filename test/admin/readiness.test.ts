@@ -167,3 +167,22 @@ test.each<[string, Partial<ClusterMember> | null, Partial<NodeFactsDeps>, RegExp
   expect(ready).toBe(false)
   expect(reasons.join('; ')).toMatch(reason)
 })
+
+test.each([
+  ['this node leads', 1, 1, [1, 2, 3], '1'],
+  ['this node has stepped down', 1, 0, [1, 2, 3], null],
+  ['this node has stepped down, and no longer holds it', 1, undefined, [2, 3, 4], null],
+  ['another node leads', 2, 2, [1, 2, 3], '2'],
+  ['another node has stepped down', 2, 0, [1, 2, 3], null],
+  ['it has moved away, so that no leader talks to this node', 2, 0, [2, 3, 4], '2'],
+  ['only others hold it', 2, undefined, [2, 3, 4], '2'],
+])('the owner of a partition, if %s', (_, lastOwner, lead, replicas, actual) => {
+  const config = { voters: replicas, outgoing: [], learners: [], learnersNext: [] }
+  const group = { lead, isLeader: lead === 1, status: () => ({ config }) }
+  const sources = {
+    groups: { get: () => (lead === undefined ? undefined : group) },
+    hub: { ownerOf: () => lastOwner, termOf: () => 1 },
+    meta: { state: () => ({ members: [], partitions: 1, table: { partitions: [{ replicas }] } }) },
+  }
+  expect(reader({}, sources as unknown as NodeFactsDeps).locate('sys').actual).toBe(actual)
+})
