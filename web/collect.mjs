@@ -194,4 +194,5 @@ if (
 const page = join(own, '../dist/console')
 rmSync(page, { recursive: true, force: true })
 cpSync(join(own, 'console'), page, { recursive: true })
-cpSync(join(own, '../dist/src/admin/figures.js'), join(page, 'figures.js'))
+for (const file of ['figures.js', 'report-text.js'])
+  cpSync(join(own, '../dist/src/admin', file), join(page, file))

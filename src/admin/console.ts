@@ -18,6 +18,7 @@ const files = [
   'figures.js',
   'page.js',
   'people.js',
+  'report-text.js',
   'ring.js',
   'icon.svg',
 ]

@@ -131,9 +131,11 @@ test('reports reach the operator', async () => {
   const client = await connectStock('ben', cluster.nodes[0]!.client)
   await client.tinode.loginBasic('ben', password)
   await client.tinode.publish('sys', { report: group })
+  await client.tinode.report('report', group)
   client.close()
   const { reports } = await run('admin', 'reports')
-  expect(reports).toMatchObject([{ seq: 1, content: { report: group } }])
+  expect(reports).toMatchObject([{ seq: 1, content: { report: group } }, { seq: 2 }])
+  expect((await cluster.flotilla('admin', 'reports')).out).toContain(`  report: ${group}\n`)
 })
 
 test('a message is removed, and its reader hears of it', async () => {

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { CommandModule } from 'yargs'
 import type { MessagesPage, NewPassword } from '../../admin/people.ts'
+import { reportText } from '../../admin/report-text.ts'
 import type { AuditEntry } from '../../chat/audit.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -85,17 +86,17 @@ const reportsCommand: CommandModule<object, PeopleArguments & { since: number }>
     if (json) return printJson({ reports })
     printList(
       ['number', 'time', 'from', 'says'],
-      reports.map(({ seq, ts, from, content }) => [String(seq), time(ts), from, said(content)]),
+      reports.map(({ seq, ts, from, content }) => [
+        String(seq),
+        time(ts),
+        from,
+        reportText(content),
+      ]),
       since > 1
         ? `nobody has reported anything since number ${since}`
         : 'nobody has reported anything',
     )
   },
-}
-
-/** Text as it is; anything else as JSON. */
-function said(content: unknown): string {
-  return typeof content === 'string' ? content : JSON.stringify(content)
 }
 
 function time(ms: number): string {
