@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Route } from 'playwright-core'
+import type { Page, Route } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { hasBrowser, openBrowser } from './browser.ts'
 import { runProgram, TestCluster, until } from './cluster.ts'
@@ -45,8 +45,7 @@ test.runIf(hasBrowser)(
       }
 
       await page.getByRole('button', { name: 'Sign in' }).first().click()
-      await page.locator('#token').fill('a guess')
-      await page.locator('#token').press('Enter')
+      await signIn(page, 'a guess')
       await page.getByText('do not accept this token').waitFor()
       const { out } = await runProgram(
         'admin',
@@ -54,8 +53,7 @@ test.runIf(hasBrowser)(
         '--config',
         join(cluster.dir, 'cluster.json'),
       )
-      await page.locator('#token').fill(out.trim())
-      await page.locator('#token').press('Enter')
+      await signIn(page, out.trim())
       page.on('dialog', (dialog) => void dialog.accept())
       const ben = page.locator('#found tr', { hasText: 'ben' })
       await ben.getByRole('button', { name: 'Suspend' }).click()
@@ -80,12 +78,16 @@ test.runIf(hasBrowser)(
       await page.route('**/v1/topics*', (route) => void (held = route), { times: 1 })
       await page.getByRole('button', { name: 'Groups' }).click()
       const groups = await until('the question', () => held)
+      expect.soft(await ben.count()).toBe(0)
       await page.getByRole('button', { name: 'Users' }).click()
       await ben.waitFor()
       const answered = page.waitForResponse('**/v1/topics*')
       await groups.continue()
       await (await answered).finished()
       expect(await ben.isVisible()).toBe(true)
+      await showsWhatPeopleWrote(page)
+      await asksForTheTokenAgain(page, out.trim())
+      await asksOnceFromElsewhere(page, out.trim())
       expect(complaints).toEqual([])
     } finally {
       for (const talk of talks) talk.end()
@@ -93,6 +95,62 @@ test.runIf(hasBrowser)(
     }
   },
 )
+
+async function signIn(page: Page, token: string): Promise<void> {
+  await page.locator('#token').fill(token)
+  await page.locator('#token').press('Enter')
+}
+
+/** Opens a tab, whose next question gets this answer in place of the node's. */
+async function openTab(page: Page, name: string, json: unknown, status = 200): Promise<void> {
+  const questions = /\/v1\/(users|topics|audit)/
+  await page.route(questions, (route) => route.fulfill({ status, json }), { times: 1 })
+  await page.getByRole('button', { name }).click()
+}
+
+async function showsWhatPeopleWrote(page: Page): Promise<void> {
+  const content = { txt: '', ent: [{ data: { val: { action: 'report', target: 'usrX' } } }] }
+  await openTab(page, 'Reports', { messages: [{ ts: 0, from: 'usrA', content }], next: null })
+  expect.soft(await page.locator('#found tr', { hasText: 'usrA' }).innerText()).toContain('usrX')
+
+  const entry = { at: 0, by: 'chief', what: 'suspend', whom: 'usrX' }
+  await openTab(page, 'Who did what', Array(100).fill(entry))
+  await page.getByText('chief').first().waitFor()
+  expect.soft(await page.locator('#answer').textContent()).toContain('flotilla admin audit')
+
+  const group = { topic: 'grpWide', name: 'W'.repeat(256), seq: 1, touched: 0 }
+  await openTab(page, 'Groups', { found: [group], next: null })
+  const button = page.locator('#found tr', { hasText: 'grpWide' }).getByRole('button')
+  expect.soft((await button.boundingBox())!.x).toBeLessThan(page.viewportSize()!.width)
+  const [question] = await Promise.all([page.waitForEvent('dialog'), button.click()])
+  expect.soft(question.message()).toContain('grpWide')
+  await button.waitFor({ state: 'detached' })
+
+  await openTab(page, 'Groups', { says: 'no majority' }, 503)
+  await page.getByText('no majority').waitFor()
+  expect.soft(await page.locator('#found tr').count()).toBe(0)
+}
+
+async function asksForTheTokenAgain(page: Page, token: string): Promise<void> {
+  await page.evaluate(`sessionStorage.setItem('flotilla-admin-token', 'of the secret before')`)
+  await page.getByRole('button', { name: 'Users' }).click()
+  await signIn(page, 'no header holds this…')
+  await page.locator('#wrong', { hasText: 'do not accept this token' }).waitFor()
+  await signIn(page, token)
+  await page.locator('#found tr', { hasText: 'ben' }).waitFor()
+}
+
+async function asksOnceFromElsewhere(page: Page, token: string): Promise<void> {
+  await page.evaluate('sessionStorage.clear()')
+  await page.setExtraHTTPHeaders({ via: 'a proxy' })
+  await page.reload()
+  await page.getByRole('button', { name: 'Cancel' }).click()
+  for (let looks = 0; looks < 2; looks++) await page.waitForResponse('**/v1/vitals')
+  expect(await page.locator('#login').isVisible()).toBe(false)
+  await page.locator('#sign-in').click()
+  await signIn(page, token)
+  await page.locator('#cluster', { hasText: 'Flotilla · ' }).waitFor()
+}
 
 /** Somebody who writes to a group of their own, now more and now less, until they are told to stop. */
 class Talk {

@@ -1,5 +1,6 @@
 // Requests to the node that served the page. The admin token stays in this tab.
 const key = 'flotilla-admin-token'
+const refused = 'The nodes do not accept this token.'
 
 export const isSignedIn = () => sessionStorage.getItem(key) !== null
 
@@ -20,44 +21,49 @@ export async function api(
   })
   const answer = await response.json().catch(() => ({}))
   if (response.ok) return answer
-  const error = new Error(answer.says ?? answer.error ?? `the node answered ${response.status}`)
-  error.needsToken = response.status === 401
-  throw error
+  if (response.status !== 401)
+    throw new Error(answer.says ?? answer.error ?? `the node answered ${response.status}`)
+  // Otherwise somebody is trying a token, or has signed in since the request was sent.
+  if (token === sessionStorage.getItem(key)) signOut()
+  throw new Error(token === null ? 'Sign in to see this cluster.' : refused)
 }
 
-let asking = null
+/** The dialog opens by itself only once: whoever has closed it has the button. */
+let hasAsked = false
+
+/** The node wants a token, or another one: it changes with the secret of the cluster. */
+function signOut() {
+  sessionStorage.removeItem(key)
+  document.dispatchEvent(new Event('signed-out'))
+  if (!hasAsked) signIn()
+}
 
 /** Asks for the token until a node accepts it, or the person gives up. */
 export function signIn() {
-  asking ??= ask().finally(() => (asking = null))
-  return asking
-}
-
-function ask() {
   const dialog = document.querySelector('#login')
   const input = document.querySelector('#token')
   const wrong = document.querySelector('#wrong')
+  hasAsked = true
   wrong.hidden = true
   input.value = ''
   dialog.showModal()
-  return new Promise((done) => {
-    dialog.addEventListener('close', () => done(), { once: true })
-    document.querySelector('#cancel').onclick = () => dialog.close()
-    dialog.querySelector('form').onsubmit = async (event) => {
-      event.preventDefault()
-      const token = input.value.trim()
-      try {
-        await api('invitations', { token }) // only whoever has the token may read them
-      } catch (error) {
-        wrong.textContent = error.needsToken ? 'The nodes do not accept this token.' : error.message
-        wrong.hidden = false
-        return
-      }
-      sessionStorage.setItem(key, token)
-      dialog.close()
-      document.dispatchEvent(new Event('signed-in'))
+  document.querySelector('#cancel').onclick = () => dialog.close()
+  dialog.querySelector('form').onsubmit = async (event) => {
+    event.preventDefault()
+    const token = input.value.trim()
+    try {
+      if (/[^!-~]/.test(token)) throw new Error(refused) // tokens are ASCII, and a header cannot hold everything
+      await api('invitations', { token }) // only whoever has the token may read them
+    } catch (error) {
+      wrong.textContent = error.message
+      wrong.hidden = false
+      return
     }
-  })
+    sessionStorage.setItem(key, token)
+    hasAsked = false
+    dialog.close()
+    document.dispatchEvent(new Event('signed-in'))
+  }
 }
 
 /** The latest `most` reports, newest first, and how many there are. A node gives them by pages, the oldest first. */

@@ -10,7 +10,7 @@ import {
   waitedBetween,
 } from './figures.js'
 import { api, signIn, isSignedIn } from './api.js'
-import { people } from './people.js'
+import { showPeople } from './people.js'
 import { drawRing } from './ring.js'
 import { colourOf, element, rows } from './page.js'
 
@@ -21,6 +21,8 @@ const maxEvents = 200
 /** Waiting times are those of the last ten looks, because a quiet cluster answers little. */
 const waitLooks = 10
 
+/** Its name, once a node has told it. */
+let cluster
 const looks = []
 const charts = {
   stored: chart(document.querySelector('#stored'), rounded, '/s'),
@@ -39,6 +41,14 @@ async function look() {
   looks.push(now)
   if (looks.length > maxLooks) looks.shift()
   show(before, now)
+  cluster ??= await nameCluster()
+}
+
+async function nameCluster() {
+  const { name } = (await api('status')).cluster
+  document.querySelector('#cluster').textContent = `Flotilla · ${name}`
+  document.title = `${name} · Flotilla`
+  return name
 }
 
 function show(before, now) {
@@ -165,20 +175,13 @@ async function watch() {
       await look()
     } catch (error) {
       say(error.message, false)
-      if (error.needsToken) await signIn()
     }
     await new Promise((go) => setTimeout(go, Math.max(0, everyMs - (performance.now() - began))))
   }
 }
 
-document.querySelector('#sign-in').addEventListener('click', () => void signIn())
-document.addEventListener('signed-in', () => people())
-if (isSignedIn()) people()
-api('status').then(
-  ({ cluster }) => {
-    document.querySelector('#cluster').textContent = `Flotilla · ${cluster.name}`
-    document.title = `${cluster.name} · Flotilla`
-  },
-  () => {}, // `watch` asks the same node, and says what is wrong
-)
+document.querySelector('#sign-in').addEventListener('click', signIn)
+document.addEventListener('signed-in', () => showPeople(true))
+document.addEventListener('signed-out', () => showPeople(false))
+showPeople(isSignedIn())
 void watch()

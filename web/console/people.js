@@ -1,9 +1,12 @@
 // Users, groups, reports and the audit log. All of it needs the admin token.
 import { api, latestReports } from './api.js'
 import { element, rows } from './page.js'
+import { reportText } from './report-text.js'
 
 const found = document.querySelector('#found')
 const answer = document.querySelector('#answer')
+/** What came of the last change. No answer to a question replaces it: it may be a password. */
+const outcome = document.querySelector('#outcome')
 const find = document.querySelector('#find')
 const buttons = [...document.querySelectorAll('[data-view]')]
 let view = 'users'
@@ -29,8 +32,8 @@ const views = {
   async users() {
     const page = await search('users')
     const body = page.found.map((it) => [
-      it.login || it.externalId || it.uid,
-      it.name,
+      clipped(it.login || it.externalId || it.uid),
+      clipped(it.name),
       state(it),
       date(it.created),
       element('span', {}, ...userActions(it)),
@@ -40,19 +43,29 @@ const views = {
   async topics() {
     const page = await search('topics')
     const body = page.found.map((it) => [
-      it.name || it.topic,
+      clipped(it.name || it.topic),
       it.topic,
       it.channel ? 'channel' : 'group',
       it.seq,
       date(it.touched),
-      act('Delete', 'DELETE', `topics/${it.topic}`, `Delete ${it.name || it.topic} for everybody?`),
+      // The id comes first: anybody may choose any name.
+      act(
+        'Delete',
+        'DELETE',
+        `topics/${it.topic}`,
+        `Delete ${it.topic} for everybody?\n\n${it.name}`,
+      ),
     ])
     const heads = ['Name', 'Id', 'Kind', 'Last number', 'Last change', '']
     return { heads, body, remark: more(page) }
   },
   async reports() {
     const { latest, count } = await latestReports(enough)
-    const body = latest.map((it) => [date(it.ts), it.from, element('span', {}, textOf(it.content))])
+    const body = latest.map((it) => [
+      date(it.ts),
+      it.from,
+      element('bdi', {}, reportText(it.content)),
+    ])
     const older = count > enough ? `There are ${count}. "flotilla admin reports" shows all.` : ''
     const remark = count === 0 ? 'Nobody has reported anything.' : older
     return { heads: ['When', 'From', 'Report'], body, remark, endsInText: true }
@@ -60,9 +73,17 @@ const views = {
   async audit() {
     const month = new Date().toISOString().slice(0, 7)
     const entries = await api(`audit?month=${month}`)
-    const body = entries.map((it) => [date(it.at), it.by, it.what, it.whom, it.detail ?? ''])
-    const remark = entries.length === 0 ? 'Nobody has changed anything this month.' : ''
-    return { heads: ['When', 'Who', 'Did', 'To', ''], body, remark }
+    const body = entries.map((it) => [
+      date(it.at),
+      clipped(it.by),
+      it.what,
+      clipped(it.whom),
+      element('bdi', {}, it.detail ?? ''),
+    ])
+    const latest = `These are the latest ${entries.length}. "flotilla admin audit" shows all.`
+    const older = entries.length >= enough ? latest : ''
+    const remark = entries.length === 0 ? 'Nobody has changed anything this month.' : older
+    return { heads: ['When', 'Who', 'Did', 'To', ''], body, remark, endsInText: true }
   },
 }
 
@@ -90,19 +111,19 @@ function act(title, method, path, question) {
   button.addEventListener('click', async () => {
     if (question !== undefined && !confirm(question)) return
     button.disabled = true
+    outcome.textContent = ''
     try {
       const done = await api(path, { method })
       const isSecret = done.password !== undefined
-      await show()
-      answer.textContent = isSecret
+      outcome.textContent = isSecret
         ? `The new password of ${done.login}, shown only now: ${done.password}`
         : done.changed === false
           ? 'It was so already.'
           : 'Done.'
     } catch (error) {
-      await show() // another administrator may have been quicker
-      answer.textContent = error.message
+      outcome.textContent = error.message
     }
+    await show() // also after a refusal: another administrator may have been quicker
   })
   return button
 }
@@ -122,8 +143,19 @@ async function show() {
       for (const row of found.querySelectorAll('td:last-child')) row.className = 'text'
     answer.textContent = remark
   } catch (error) {
-    if (question === asked) answer.textContent = error.message
+    if (question !== asked) return
+    found.replaceChildren()
+    answer.textContent = error.message
   }
+}
+
+/** Nothing of the view before stays while the node is asked: its buttons would still work. */
+function openView(name) {
+  view = name
+  found.replaceChildren()
+  outcome.textContent = ''
+  answer.textContent = 'Loading…'
+  void show()
 }
 
 function more({ found: these, next }) {
@@ -141,24 +173,19 @@ function date(ms) {
   return new Date(ms).toLocaleString()
 }
 
-/** Reports are what the apps sent: a text, or an object with one. */
-function textOf(content) {
-  if (typeof content === 'string') return content
-  return typeof content?.txt === 'string' ? content.txt : JSON.stringify(content)
+/** A name that somebody chose. However long it is, and in whichever direction it runs, it keeps to its column. */
+function clipped(name) {
+  return element('bdi', { class: 'clipped', title: name }, name)
 }
 
-/** Shows the section. Called when somebody has signed in. */
-export function people() {
-  document.querySelector('#people').hidden = false
-  document.querySelector('#sign-in').hidden = true
-  void show()
+/** Shows this section to whoever is signed in, and to others the button for that. */
+export function showPeople(isSignedIn) {
+  document.querySelector('#people').hidden = !isSignedIn
+  document.querySelector('#sign-in').hidden = isSignedIn
+  if (isSignedIn) openView(view)
 }
 
-for (const button of buttons)
-  button.addEventListener('click', () => {
-    view = button.dataset.view
-    void show()
-  })
+for (const button of buttons) button.addEventListener('click', () => openView(button.dataset.view))
 let waiting
 find.addEventListener('input', () => {
   clearTimeout(waiting)
