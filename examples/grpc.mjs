@@ -1,5 +1,6 @@
 // A bot that connects by gRPC: docs/grpc.md. Programs in other languages do the same with what is generated from model.proto.
 import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
 import grpc from '@grpc/grpc-js'
 import loader from '@grpc/proto-loader'
 import { startNode } from 'flotilla'
@@ -8,7 +9,8 @@ import { FlotillaClient, Publisher, textOf } from 'flotilla/client'
 const address = '127.0.0.1:16099'
 const node = await startNode({ options: { 'grpc-listen': [address] } })
 
-const definition = loader.loadSync('src/grpc/model.proto', { keepCase: true, enums: String })
+const proto = new URL('src/grpc/model.proto', import.meta.resolve('flotilla/package.json'))
+const definition = loader.loadSync(fileURLToPath(proto), { keepCase: true, enums: String })
 const { pbx } = grpc.loadPackageDefinition(definition)
 const channel = new pbx.Node(address, grpc.credentials.createInsecure())
 const bot = channel.MessageLoop()

@@ -14,7 +14,7 @@ import { PushService } from './push/push-endpoints.ts'
 import type { Subscription } from './push/push-endpoints.ts'
 import { root } from './tidy-scan.ts'
 
-/** Each is started as its reader would start it, and says what it says there. */
+/** Each is started as its reader would start it, from any folder, and says what it says there. */
 const says: Readonly<Record<string, string | RegExp>> = {
   'back-end.mjs': '1: Order 1001 is on its way\n2: Order 1002 is on its way\n',
   'bot.mjs':
@@ -31,8 +31,8 @@ const says: Readonly<Record<string, string | RegExp>> = {
 }
 
 test.for(Object.entries(says))('%s', { timeout: 90_000 }, ([name, expected]) => {
-  const { stdout, stderr, status } = spawnSync(process.execPath, [`examples/${name}`], {
-    cwd: root,
+  const { stdout, stderr, status } = spawnSync(process.execPath, [join(root, 'examples', name)], {
+    cwd: tmpdir(),
     encoding: 'utf8',
     timeout: 80_000,
   })
