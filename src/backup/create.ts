@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { FileFacts } from '../chat/ask.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { FileId } from '../ids/file-id.ts'
@@ -7,6 +8,7 @@ import type { Effect } from '../partition/effect.ts'
 import type { Clock } from '../ports.ts'
 import { chunksOf } from './chunks.ts'
 import { eraseFromBackup } from './erase.ts'
+import { hasItsHash } from './file-content.ts'
 import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
@@ -117,6 +119,7 @@ export async function createBackup(
     counts,
     partitions,
     files,
+    areFilesChecked: true,
     missingFiles,
     erased: [...erased].sort(),
     ...(unreadable.size > 0 && { unreadable: [...unreadable].sort() }),
@@ -152,7 +155,13 @@ async function storeFiles(
     bytes += file.size
     listener.progress({ ...counts, bytes }, files.length, wanted.length)
   }
-  for (const file of before?.files ?? []) if (to.has(file.chunks)) take(file)
+  const takeFrom = async (older: BackupManifest): Promise<void> => {
+    for (const file of older.files) {
+      if (!missing.has(file.id) || !to.has(file.chunks)) continue
+      if (older.areFilesChecked === true || (await hasItsHash(file, to))) take(file)
+    }
+  }
+  if (before !== null) await to.ifUsable(before.id, takeFrom)
   for (let tries = 0; tries < maxFileTries; tries++) {
     for (const { id, facts } of missing.values()) take(await copyFile(source, id, facts, put))
     if (missing.size === 0 || source.goneAfterPause === undefined) break
@@ -160,11 +169,12 @@ async function storeFiles(
   }
   // So no old backup has the last copy of a file, and each may go when its time has come.
   for (const id of missing.size === 0 ? [] : await to.ids()) {
-    const older = await to.ifUsable(id, (it) => it)
-    if (older === null || !older.files.some((file) => missing.has(file.id))) continue
-    to.knows(older)
-    await to.forgetMissing()
-    for (const file of older.files) if (to.has(file.chunks)) take(file)
+    await to.ifUsable(id, async (older) => {
+      if (!older.files.some((file) => missing.has(file.id))) return
+      to.knows(older)
+      await to.forgetMissing()
+      await takeFrom(older)
+    })
   }
   counts.bytes = bytes
   return { files, missingFiles: [...missing.keys()] }
@@ -215,6 +225,7 @@ async function lastBackup(
   return before
 }
 
+/** Null: the source has not given all of it, or other bytes than were uploaded. */
 async function copyFile(
   source: BackupSource,
   id: FileId,
@@ -222,13 +233,13 @@ async function copyFile(
   put: (content: Uint8Array) => Promise<string>,
 ): Promise<StoredFile | null> {
   const chunks: string[] = []
-  let size = 0
+  const seen = createHash('sha256')
   for await (const part of source.file(id, facts)) {
-    size += part.length
+    seen.update(part)
     chunks.push(await put(part))
   }
-  const { type, hash } = facts
-  return size === facts.size ? { id, size, type, hash, chunks } : null
+  const { size, type, hash } = facts
+  return seen.digest('hex') === hash ? { id, size, type, hash, chunks } : null
 }
 
 /** Does some of them at the same time. Rejects with the first error, when no other is under way any more. */

@@ -29,6 +29,8 @@ export interface BackupManifest {
   /** The chunks of each partition, in the order of their rows. The first partition is 1. */
   readonly partitions: readonly (readonly string[])[]
   readonly files: readonly StoredFile[]
+  /** Each of `files` was found to have its hash. Missing: the program was too old to look. */
+  readonly areFilesChecked?: true
   /** Files that it lacks, because no node could give them. Up to 0.3.4 also those that the cluster had removed since the cut. */
   readonly missingFiles: readonly FileId[]
   /** Topics, users and files with a row that cannot be parsed; the first 100. Their rows are in it as they were. Missing: none is known. */

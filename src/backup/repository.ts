@@ -103,8 +103,9 @@ export class Repository {
     return { name, added: packed.length }
   }
 
-  /** Throws BackupUnusable if the chunk is missing or is not what it was. */
+  /** Throws BackupUnusable if the chunk is missing or is not what it was; then `put` writes it again. */
   async get(name: string): Promise<Buffer> {
+    this.#known.delete(name)
     const path = pathOf(name)
     const packed = await this.storage.read(path)
     if (packed === null) throw damaged(path)

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FileFacts } from '../chat/ask.ts'
@@ -133,21 +132,18 @@ export class Rescue implements BackupSource {
 }
 
 /**
- * Ends early if the object is gone or has other content, so that the backup counts the file as missing: a restore would stop
- * at it. Throws BackupUnusable if the bucket fails, because then the file may well be there.
+ * Ends early if the object is gone or too short, so that the backup counts the file as missing.
+ * Throws BackupUnusable if the bucket fails, because then the file may well be there.
  */
 async function* objectParts(
   bucket: Bucket,
   key: string,
-  { size, hash }: FileFacts,
+  { size }: FileFacts,
 ): AsyncGenerator<Buffer> {
-  const seen = createHash('sha256')
   for (let from = 0; from < size; from += partBytes) {
     const to = Math.min(size, from + partBytes)
     const part = await bucket.readPart(key, from, to).catch(unusable)
     if (part?.length !== to - from) return
-    seen.update(part)
-    if (to === size && seen.digest('hex') !== hash) return
     yield part
   }
 }

@@ -6,6 +6,7 @@ import { isEntityRow, restoringKey } from '../partition/rows.ts'
 import type { PreparedRestore } from './backups.ts'
 import { inLanes } from './create.ts'
 import type { BackupProgress } from './create.ts'
+import { partsOf } from './file-content.ts'
 import type { Counts, BackupManifest, StoredFile } from './manifest.ts'
 import type { NewPlaces } from './new-places.ts'
 import type { Repository } from './repository.ts'
@@ -50,8 +51,8 @@ export function leapAfter(at: number, now: number): number {
 }
 
 /**
- * Writes a backup into an empty cluster. Returns what it has written. `places` has seen the whole
- * backup.
+ * Writes a backup into an empty cluster. Returns what it has written. `manifest`: what `verifyBackup` has
+ * found usable, while `places` has seen all rows.
  */
 export async function restoreBackup(
   manifest: BackupManifest,
@@ -143,8 +144,4 @@ async function writeRows(
   const writer = new RowWriter(to, () => partition)
   await writer.write(rows)
   await writer.end()
-}
-
-async function* partsOf(file: StoredFile, from: Repository): AsyncGenerator<Buffer> {
-  for (const chunk of file.chunks) yield await from.get(chunk)
 }

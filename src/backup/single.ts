@@ -15,6 +15,7 @@ import type { Effect } from '../partition/effect.ts'
 import { entityKey, entityOf, isEntityRow } from '../partition/rows.ts'
 import type { BackupProgress } from './create.ts'
 import { authorsIn, withoutUsers } from './erase.ts'
+import { hasItsHash, partsOf } from './file-content.ts'
 import type { BackupManifest, Counts, StoredFile } from './manifest.ts'
 import { deletedUserOf, makeFit } from './needed-accounts.ts'
 import type { AccountStates } from './needed-accounts.ts'
@@ -59,6 +60,8 @@ export interface SingleRestored {
   readonly left: readonly TopicName[]
   /** Chats whose other user is deleted. They come back with that account. */
   readonly withDeleted: readonly TopicName[]
+  /** Files that are not back, because they do not have their hash in the backup. */
+  readonly wrongFiles: readonly FileId[]
   /** The new owner of the group, because the one of the backup is deleted. */
   readonly heir?: UserId
   /** The account that is back. */
@@ -80,6 +83,7 @@ export class SingleRestore {
   readonly #stored: ReadonlyMap<FileId, StoredFile>
   /** What the cluster has said of users of this backup. */
   readonly #erased = new Map<string, boolean>()
+  readonly #wrongFiles = new Set<FileId>()
   #files = 0
 
   constructor(
@@ -247,12 +251,11 @@ export class SingleRestore {
     for (const id of new Set(files)) {
       const file = this.#stored.get(id)
       if (file === undefined || (await this.#isErased(file.uid ?? ''))) continue
-      if (await this.#to.hasFile(file)) continue
-      const from = this.#from
-      const parts = async function* () {
-        for (const chunk of file.chunks) yield await from.get(chunk)
-      }
-      await this.#to.file(file, parts())
+      const isRight =
+        this.#manifest.areFilesChecked === true || (await hasItsHash(file, this.#from))
+      if (!isRight) this.#wrongFiles.add(id)
+      if (!isRight || (await this.#to.hasFile(file))) continue
+      await this.#to.file(file, partsOf(file, this.#from))
       this.#files++
     }
   }
@@ -297,6 +300,6 @@ export class SingleRestore {
       withDeleted: [],
       left: [],
     }
-    return { ...none, messages, files: this.#files, ...of }
+    return { ...none, messages, files: this.#files, wrongFiles: [...this.#wrongFiles], ...of }
   }
 }

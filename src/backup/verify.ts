@@ -1,7 +1,9 @@
+import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Effect } from '../partition/effect.ts'
 import { CutCheck } from './check.ts'
 import type { BackupProgress, BackupSource } from './create.ts'
+import { hasItsHash } from './file-content.ts'
 import type { Counts, BackupManifest } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { countRow, rowsIn } from './row-facts.ts'
@@ -12,6 +14,13 @@ export interface Verified {
   readonly digest: string
   /** In words. Empty: the backup is complete and consistent. */
   readonly faults: readonly string[]
+}
+
+export interface VerifiedBackup extends Verified {
+  /** Files that do not have their hash. */
+  readonly wrongFiles: readonly FileId[]
+  /** What can be restored: it counts those as missing. */
+  readonly usable: BackupManifest
 }
 
 /** Sees the rows of all partitions, each in the order of its keys. */
@@ -25,7 +34,7 @@ export async function verifyBackup(
   from: Repository,
   listener: BackupProgress,
   reader?: RowReader,
-): Promise<Verified> {
+): Promise<VerifiedBackup> {
   const { partitions, files } = manifest
   const rows = async function* (partition: number) {
     for (const chunk of partitions[partition - 1] ?? []) {
@@ -33,12 +42,17 @@ export async function verifyBackup(
     }
   }
   const verified = await verifyRows({ partitions: partitions.length, rows }, listener, reader)
+  const wrong = new Set<FileId>()
   for (const file of files) {
-    let size = 0
-    for (const chunk of file.chunks) size += (await from.get(chunk)).length
-    verified.counts.bytes += size
+    if (await hasItsHash(file, from)) verified.counts.bytes += file.size
+    else wrong.add(file.id)
   }
-  return verified
+  const usable = {
+    ...manifest,
+    files: files.filter(({ id }) => !wrong.has(id)),
+    missingFiles: [...manifest.missingFiles, ...wrong],
+  }
+  return { ...verified, wrongFiles: [...wrong], usable }
 }
 
 export async function verifyRows(

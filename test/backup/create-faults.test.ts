@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
@@ -22,6 +23,7 @@ vi.mock('node:timers/promises', () => ({ setTimeout: async () => undefined }))
 vi.mock('../../src/cli/low-priority.ts', () => ({ takeLowPriority() {} }))
 
 const file = fileIdFromBytes(new Uint8Array(16).fill(1))
+const hash = createHash('sha256').update('x').digest('hex')
 let place: string
 let at: Repository
 let said: string
@@ -45,8 +47,8 @@ async function scene(isOld = false) {
   const w = people()
   w.run(anna, team, { kind: 'sub', create: 'grp' })
   w.ask(file, { kind: 'file-begin', uid: anna })
-  w.ask(file, { kind: 'file-commit', file: { size: 1, type: 'a/b', hash: 'ff', at: 1 } })
-  const bucket = { answers: () => true }
+  w.ask(file, { kind: 'file-commit', file: { size: 1, type: 'a/b', hash, at: 1 } })
+  const bucket = { answers: () => true, content: 'x' }
   const app = fastify({ forceCloseConnections: true })
   onTestFinished(() => app.close())
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
@@ -56,7 +58,8 @@ async function scene(isOld = false) {
   app.get('/readyz', async () => ({ ready: true }))
   app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat' } }))
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
-  app.post('/v1/restores/*', async () => ({ partitions: 1 }))
+  const restored: string[] = []
+  app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))
   app.delete('/v1/cuts/c', async () => ({}))
   app.get('/v1/cuts/c/partitions/1', async () => {
     const pages = []
@@ -65,7 +68,7 @@ async function scene(isOld = false) {
   })
   app.get('/v1/cuts/c/files/*', async (_, reply) =>
     bucket.answers()
-      ? Buffer.from('x')
+      ? Buffer.from(bucket.content)
       : reply.code(409).send({ error: 'backup-failed', says: 'the bucket is down' }),
   )
   const where = ['--admin', new URL(await app.listen({ host: '127.0.0.1', port: 0 })).host]
@@ -73,7 +76,7 @@ async function scene(isOld = false) {
     w.run(anna, team, pub('x'))
     return run('create', '--keep', String(keep), ...where)
   }
-  return { w, bucket, create, where }
+  return { w, bucket, create, where, restored }
 }
 
 test.for([false, true])(
@@ -93,6 +96,29 @@ test.for([false, true])(
     await run('verify')
   },
 )
+
+test('a file with other bytes of the same length is missing', async () => {
+  const { bucket, create } = await scene()
+  bucket.content = 'y'
+  await expect(create()).rejects.toThrow(`${file}: it is not what was uploaded`)
+})
+
+test('other bytes that 0.3.7 has stored are found, not restored, and not taken over', async () => {
+  const { create, where, restored } = await scene()
+  await create()
+  const { areFilesChecked: _, ...old } = await at.manifest('latest')
+  const chunks = [(await at.put(Buffer.from('y'))).name]
+  await at.save({ ...old, files: [{ ...old.files[0]!, chunks }] })
+  await expect(run('verify')).rejects.toThrow(file)
+  said = ''
+  await run('restore', ...where)
+  expect(said).toContain(file)
+  expect(restored.join()).not.toContain('/files/')
+  await create()
+  await run('verify')
+  await run('restore', ...where)
+  expect(restored.join()).toContain('/files/')
+})
 
 test('a file is tried again', async () => {
   const { bucket, create } = await scene()

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,6 +18,7 @@ import { VirtualTime } from '../peer/virtual-time.ts'
 
 const cluster = { id: '1', name: 'chat' }
 const quiet = { progress: () => undefined }
+const hash = createHash('sha256').update('ben').digest('hex')
 let place: string
 let at: Repository
 const time = new VirtualTime(1_800_000_000_000)
@@ -105,7 +107,7 @@ test('files of an erased user that the cluster still has are in no backup', asyn
   const w = people()
   const id = fileIdFromBytes(new Uint8Array(16).fill(1), 0)
   w.ask(id, { kind: 'file-begin', uid: ben })
-  w.ask(id, { kind: 'file-commit', file: { size: 3, type: 'a/b', hash: '', at: 1 } })
+  w.ask(id, { kind: 'file-commit', file: { size: 3, type: 'a/b', hash, at: 1 } })
   const file = async function* () {
     yield Buffer.from('ben')
   }

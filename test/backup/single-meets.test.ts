@@ -79,7 +79,7 @@ function backUp(w: World, saved = team): (meanwhile?: Meanwhile) => Promise<unkn
         valueOf(await node.file(id, facts, uid as UserId))
       },
     }
-    const manifest = { partitions: [['chunk']], files } as never
+    const manifest = { partitions: [['chunk']], files, areFilesChecked: true } as never
     const from = { get: async () => chunk } as never
     return new SingleRestore(
       manifest,

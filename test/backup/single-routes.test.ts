@@ -50,7 +50,7 @@ function routesOf(w: World) {
 }
 
 /** Takes a backup now. */
-function backUp(w: World, uploader = anna): (before?: Before) => SingleRestore {
+function backUp(w: World, uploader = anna, isChecked = true): (before?: Before) => SingleRestore {
   const rows = [ben, team, chat, otherChat].flatMap((name) =>
     [...w.rows.get(name)!.values()]
       .sort((a, b) => a.table - b.table || Buffer.compare(a.key, b.key))
@@ -60,7 +60,13 @@ function backUp(w: World, uploader = anna): (before?: Before) => SingleRestore {
     rows.push({ key: rowKey(entityKey(login), table, key), value })
   const from = { get: async () => encodeEffects(rows) } as never
   const files = [{ id: file, ...facts, chunks: [], uid: uploader }]
-  const manifest = { id: 'one', at: w.now, partitions: [['chunk']], files } as never
+  const manifest = {
+    id: 'one',
+    at: w.now,
+    partitions: [['chunk']],
+    files,
+    areFilesChecked: isChecked,
+  } as never
   w.now += 1_000
   const app = routesOf(w)
   return (before) => {
@@ -119,6 +125,15 @@ test('the uploader of a file reaches its owner', async () => {
   expect(await restore().topic(team)).toMatchObject({ files: 1 })
   const [row] = w.rows.get(file)!.values()
   expect(decodeManifest(row!.value)).toMatchObject({ uid: anna, file: { size: 1 } })
+})
+
+test('a topic comes back without a file that does not have its hash', async () => {
+  const { w } = scene()
+  const restore = backUp(w, anna, false)
+  w.ask(team, { kind: 'close-topic', admin })
+  w.now += 10_000
+  w.ask(file, { kind: 'file-sweep', graceMs: 1 })
+  expect(await restore().topic(team)).toMatchObject({ messages: 1, files: 0, wrongFiles: [file] })
 })
 
 test('the life of a topic reaches its owner', async () => {

@@ -17,6 +17,8 @@ import { LocalCluster } from './local-cluster.ts'
 export interface DrillResult extends Counts {
   readonly id: string
   readonly restoreMs: number
+  /** Files that were left out, because they do not have their hash in the backup. */
+  readonly wrongFiles: readonly string[]
   /** In words. Empty: the restored cluster has what the backup has. */
   readonly faults: readonly string[]
 }
@@ -75,7 +77,7 @@ async function compared(
   const prepared = await to.prepare(manifest.id)
   const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now)
   const backup = await verifyBackup(manifest, from, listener, places)
-  await restoreBackup(manifest, from, to, { places, now }, listener)
+  await restoreBackup(backup.usable, from, to, { places, now }, listener)
   const restoreMs = Date.now() - now
   const cut = await ClusterCut.take(node.admin)
   const restored = await verifyRows(cut, listener)
@@ -86,5 +88,5 @@ async function compared(
     if (there !== here) faults.push(`${there} ${what} were restored, and the backup has ${here}`)
   }
   if (restored.digest !== backup.digest) faults.push('messages differ')
-  return { id: manifest.id, restoreMs, ...backup.counts, faults }
+  return { id: manifest.id, restoreMs, ...backup.counts, wrongFiles: backup.wrongFiles, faults }
 }

@@ -26,6 +26,7 @@ import {
   shownOn,
   tellMissingFiles,
   tellUnreadable,
+  tellWrongFiles,
   tellRestored,
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
@@ -81,10 +82,12 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       const { partitions } = await to.prepare(found.id)
       const places = new NewPlaces(found.partitions.length, partitions, began)
       // First all of it, because nobody can use half a cluster.
-      refuseFaults(found, (await verifyBackup(found, from, shownOn(line), places)).faults)
+      const { usable, faults, wrongFiles } = await verifyBackup(found, from, shownOn(line), places)
+      refuseFaults(found, faults)
+      tellWrongFiles(wrongFiles)
       const options = { places, leap, now: began }
-      const counts = await restoreBackup(found, from, to, options, shownOn(line))
-      return { manifest: found, counts }
+      const counts = await restoreBackup(usable, from, to, options, shownOn(line))
+      return { manifest: usable, counts }
     })
     line.end()
     const tookMs = Date.now() - began
@@ -126,6 +129,7 @@ export const drillCommand: CommandModule<
     })
     line.end()
     if (json) printJson(verdict)
+    tellWrongFiles(verdict.wrongFiles)
     if (verdict.faults.length > 0) {
       throw new CommandFailed(
         'violated',

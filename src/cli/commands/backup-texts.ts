@@ -52,18 +52,27 @@ export function tellUnreadable({ unreadable }: BackupManifest): void {
   say(`these have a row that cannot be parsed, which is kept as it is:\n${firstFaults(unreadable)}`)
 }
 
-/** Empty: it lacks none. `why`: by file. */
+/** Empty: it lacks none. `why`: by file, what the node has said; it has said nothing of those that it gave with other bytes. */
 export function missingFilesText(
   { id, missingFiles }: BackupManifest,
   why?: ReadonlyMap<string, string>,
 ): string {
   if (missingFiles.length === 0) return ''
-  const files = missingFiles.map((file) => (why?.has(file) ? `${file}: ${why.get(file)}` : file))
+  const files = missingFiles.map((file) =>
+    why === undefined ? file : `${file}: ${why.get(file) ?? 'it is not what was uploaded'}`,
+  )
   return `${id} lacks ${counted(files.length, 'file')} that no node could give. A backup taken while the nodes and their bucket are well has all that are not lost (docs/operating/backup.md):\n${firstFaults(files)}`
 }
 
 export function tellMissingFiles(manifest: BackupManifest): void {
   if (manifest.missingFiles.length > 0) say(missingFilesText(manifest))
+}
+
+export function tellWrongFiles(files: readonly string[]): void {
+  if (files.length === 0) return
+  say(
+    `these files are not what was uploaded, and are not restored. Another backup may have them (docs/operating/backup.md):\n${firstFaults(files)}`,
+  )
 }
 
 /** Of a rescued backup people only hear it: there is no better one. */
@@ -117,6 +126,7 @@ export function tellRestored(restored: SingleRestored, what: string): void {
   for (const [list, text] of listTexts) {
     if (restored[list].length > 0) say(`${text} ${restored[list].join(', ')}`)
   }
+  tellWrongFiles(restored.wrongFiles)
   if (restored.heir !== undefined) {
     say(
       `its owner is deleted, so it belongs to ${restored.heir} now; flotilla topic give changes that`,

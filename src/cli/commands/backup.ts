@@ -31,6 +31,7 @@ import {
   sizeText,
   summaryOf,
   tellUnreadable,
+  tellWrongFiles,
   unusableText,
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
@@ -143,14 +144,18 @@ const verifyCommand: CommandModule<object, OneBackup> = {
   builder: (y) => oneOf(y) as never,
   handler: async ({ place, id, json, 'key-file': keyFile }) => {
     const line = new ProgressLine()
-    const { manifest, faults } = await explained(async () => {
+    const {
+      usable: manifest,
+      faults,
+      wrongFiles,
+    } = await explained(async () => {
       const from = openRepository(place, keyFile)
-      const found = await from.manifest(id)
-      return { manifest: found, ...(await verifyBackup(found, from, shownOn(line))) }
+      return verifyBackup(await from.manifest(id), from, shownOn(line))
     })
     line.end()
     if (json) printJson({ ...summaryOf(manifest), faults })
     else tellUnreadable(manifest)
+    tellWrongFiles(wrongFiles)
     refuseFaults(manifest, faults)
     refuseMissingFiles(manifest)
     const verdict = manifest.missingFiles.length === 0 ? 'is complete' : 'has all else'
