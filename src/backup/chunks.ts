@@ -7,11 +7,13 @@ const maxChunkBytes = 4 * 1024 * 1024
 /** One row in so many ends a chunk, if that is large enough. */
 const cutEvery = 1_024
 
+export type Pages = AsyncIterable<readonly Effect[]> | Iterable<readonly Effect[]>
+
 /**
  * Cuts the rows of a partition, which come in the order of their keys, into chunks. The keys decide where: so rows
  * that were added or changed since the last backup change the chunk that they are in, and hardly any other.
  */
-export async function* chunksOf(pages: AsyncIterable<readonly Effect[]>): AsyncGenerator<Effect[]> {
+export async function* chunksOf(pages: Pages): AsyncGenerator<Effect[]> {
   let rows: Effect[] = []
   let bytes = 0
   for await (const page of pages) {

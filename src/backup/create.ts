@@ -7,12 +7,13 @@ import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import type { Clock } from '../ports.ts'
 import { chunksOf } from './chunks.ts'
-import { eraseFromBackup } from './erase.ts'
+import { eraseFromBackup, isErasedFile } from './erase.ts'
 import { hasItsHash } from './file-content.ts'
 import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { countRow, erasedUserIn, fileIn, noteUnreadable } from './row-facts.ts'
+import type { FileInRow } from './row-facts.ts'
 import { backupFormat, BackupUnusable } from './seal.ts'
 
 /** The moment of the cluster that a backup shows. */
@@ -45,11 +46,7 @@ export interface BackupOrigin {
   readonly clock: Clock
 }
 
-interface FoundFile {
-  readonly id: FileId
-  readonly facts: FileFacts
-  /** Who has uploaded it. */
-  readonly uid: string
+interface FoundFile extends FileInRow {
   /** Counted from 0. */
   readonly partition: number
 }
@@ -99,7 +96,7 @@ export async function createBackup(
     listener.progress(counts, ++done, partitions.length)
   })
   refuseEmpty(counts, before, to)
-  const wanted = [...found.values()].filter(({ uid }) => !erased.has(uid as UserId))
+  const wanted = [...found.values()].filter((file) => !isErasedFile(file, erased))
   const { files, missingFiles } = await storeFiles(wanted, {
     source,
     before,
@@ -201,7 +198,7 @@ function withoutErased(
 ): Promise<BackupManifest> {
   const known = new Set(before?.erased)
   const isAnyNew = [...users].some((user) => !known.has(user))
-  const theirs = files.filter(({ uid }) => users.has(uid as UserId))
+  const theirs = files.filter((file) => isErasedFile(file, users))
   const withFiles = new Set(theirs.map(({ partition }) => partition))
   return eraseFromBackup(manifest, at, users, (it) => isAnyNew || withFiles.has(it))
 }

@@ -1,18 +1,22 @@
-import { decodeManifest } from '../chat/file-manifest.ts'
+import { fileNamed } from '../chat/attachments.ts'
+import { decodeManifest, usageOf, usageOfAll } from '../chat/file-manifest.ts'
+import type { Manifest } from '../chat/file-manifest.ts'
 import { decodeMessage } from '../chat/message-row.ts'
 import { Reactions } from '../chat/reactions.ts'
 import { fromJsonRow, ifReadable, numberFromKey } from '../chat/row-bytes.ts'
 import type { Row } from '../chat/entity.ts'
-import type { Write } from '../chat/outcome.ts'
+import type { OutboxItem, Write } from '../chat/outcome.ts'
 import { joinSpans } from '../chat/seq-ranges.ts'
 import type { Span } from '../chat/seq-ranges.ts'
-import { authorIn } from '../chat/scheduled.ts'
+import { authorIn, Scheduled } from '../chat/scheduled.ts'
+import { listFiles, tellShown } from '../chat/shown-files.ts'
 import { tables } from '../chat/tables.ts'
 import { TopicState } from '../chat/topic-state.ts'
 import { UserRecord } from '../chat/user-record.ts'
 import { emptyAccount } from '../chat/user-set.ts'
 import { fileIdFromBytes } from '../ids/file-id.ts'
 import type { FileId } from '../ids/file-id.ts'
+import { partitionOf } from '../ids/routing-key.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
 import { kindOf, soleUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -22,8 +26,10 @@ import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { decodeOutboxItem, encodeOutboxItem } from '../partition/outbox.ts'
 import { isEntityRow, isFileRow, readMailRow, rowKeyOffset } from '../partition/rows.ts'
+import { withMail } from './added-mail.ts'
 import { ChangedRows } from './changed-rows.ts'
 import { chunksOf } from './chunks.ts'
+import type { Pages } from './chunks.ts'
 import type { BackupManifest } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
@@ -42,14 +48,28 @@ export async function eraseFromBackup(
   users: ReadonlySet<UserId>,
   isSuspect: (partition: number) => boolean = () => true,
 ): Promise<BackupManifest> {
-  const partitions: (readonly string[])[] = []
+  const partitions = [...manifest.partitions]
   const files = new Set<FileId>()
-  for (const [partition, chunks] of manifest.partitions.entries()) {
-    const erasure = new Erasure(users)
-    for (const chunk of isSuspect(partition) ? chunks : [])
-      for (const row of rowsIn(await at.get(chunk))) erasure.look(row)
+  const released = new Map<FileId, number>()
+  const clean = async (partition: number): Promise<void> => {
+    const chunks = partitions[partition] ?? []
+    const erasure = new Erasure(users, released)
+    for (const chunk of chunks) for (const row of rowsIn(await at.get(chunk))) erasure.look(row)
+    if (!erasure.isNeeded) return
+    partitions[partition] = await rewrite(chunks, at, erasure, partitions.length)
     for (const file of erasure.files) files.add(file)
-    partitions.push(erasure.isNeeded ? await rewrite(chunks, at, erasure) : chunks)
+    for (const { to, fact } of erasure.outbox) {
+      if (fact.kind === 'file-named')
+        released.set(to as FileId, (released.get(to as FileId) ?? 0) + 1)
+    }
+  }
+  for (const partition of partitions.keys()) if (isSuspect(partition)) await clean(partition)
+  // Only now is it known which files of a sign-up nobody else names.
+  const ofSignUps = manifest.files.filter(
+    ({ id, uid }) => !uid && released.has(id) && !files.has(id),
+  )
+  for (const group of new Set(ofSignUps.map(({ id }) => partitionOf(id, partitions.length)))) {
+    await clean(group - 1)
   }
   return {
     ...manifest,
@@ -78,6 +98,17 @@ export async function eraseFromOlder(newest: BackupManifest, at: Repository): Pr
     changed.push(id)
   }
   return changed
+}
+
+/**
+ * True for the files of these users. A file of a sign-up has no uploader, so nobody knows whose it was once it is deleted: it
+ * goes with whoever is erased.
+ */
+export function isErasedFile(
+  { uid, isDeleted }: Pick<Manifest, 'uid' | 'isDeleted'>,
+  users: ReadonlySet<UserId>,
+): boolean {
+  return uid === '' ? isDeleted === true && users.size > 0 : users.has(uid)
 }
 
 /** Who has written a message, now or for later, or has reacted to one. Nobody, if the row cannot be parsed. */
@@ -110,30 +141,44 @@ async function rewrite(
   chunks: readonly string[],
   at: Repository,
   erasure: Erasure,
+  partitions: number,
 ): Promise<string[]> {
+  const mail: Effect[] = []
   const changed = new ChangedRows((name, rows) => erasure.hide(name, rows))
   const pages = async function* (): AsyncGenerator<readonly Effect[]> {
     for (const chunk of chunks) {
-      const rows = rowsIn(await at.get(chunk))
-      yield changed.take(rows.flatMap((row) => erasure.without(row) ?? []))
+      const rows = rowsIn(await at.get(chunk)).flatMap((row) => erasure.without(row) ?? [])
+      for (const row of rows) if (!isEntityRow(row.key)) mail.push(row)
+      yield changed.take(rows.filter(({ key }) => isEntityRow(key)))
     }
     yield changed.end()
   }
+  const entities = await putRows(pages(), at)
+  // The outbox stands first, and is complete last.
+  return [...(await putRows([withMail(mail, erasure.outbox, partitions)], at)), ...entities]
+}
+
+async function putRows(pages: Pages, at: Repository): Promise<string[]> {
   const written: string[] = []
-  for await (const rows of chunksOf(pages())) written.push((await at.put(encodeEffects(rows))).name)
+  for await (const rows of chunksOf(pages)) written.push((await at.put(encodeEffects(rows))).name)
   return written
 }
 
 /** What has to go out of one partition. It sees all rows first. */
 class Erasure {
   readonly #users: ReadonlySet<UserId>
+  /** How many references to each file have gone with the users, in other partitions or in an earlier look at this one. */
+  readonly #released: ReadonlyMap<FileId, number>
   /** Messages of the users, by topic. */
   readonly #messages = new Map<TopicName, Span[]>()
   readonly files: FileId[] = []
+  /** What files and quotas must hear of it after a restore. */
+  readonly outbox: OutboxItem[] = []
   isNeeded = false
 
-  constructor(users: ReadonlySet<UserId>) {
+  constructor(users: ReadonlySet<UserId>, released: ReadonlyMap<FileId, number> = new Map()) {
     this.#users = users
+    this.#released = released
   }
 
   look(row: Effect): void {
@@ -146,7 +191,38 @@ class Erasure {
       if (spans === undefined) this.#messages.set(nameOf(found), [[seq, seq + 1]])
       else spans.push([seq, seq + 1])
     }
-    if (isFileRow(row.key)) this.files.push(fileIdFromBytes(row.key, 2))
+    if (found !== null) ifReadable(() => this.#releaseFiles(found))
+    if (isFileRow(row.key) && row.value !== null) {
+      this.files.push(fileIdFromBytes(row.key, 2))
+      this.#releaseQuota(decodeManifest(row.value))
+    }
+  }
+
+  /** Of an account, or of a message for later. Those of other messages stand in rows of their topic: see `hide`. */
+  #releaseFiles(row: TopicRow): void {
+    if (row.table === tables.scheduled) this.#release(new Scheduled([row]).files())
+    if (row.table !== tables.self || kindOf(nameOf(row)) !== 'me') return
+    const { account } = new UserRecord([row])
+    if (account === null) return
+    tellShown(this.outbox, account.public, undefined)
+    listFiles(this.outbox, account, [])
+  }
+
+  #release(files: readonly FileId[]): void {
+    for (const file of files) this.outbox.push(fileNamed(file, -1, false))
+  }
+
+  #releaseQuota({ file, uid }: Manifest): void {
+    if (file === undefined) return
+    const fact = { kind: 'file-usage', files: -1, bytes: -file.size } as const
+    this.outbox.push({ to: usageOfAll, fact })
+    if (uid !== '') this.outbox.push({ to: usageOf(uid), fact })
+  }
+
+  #isTheirs(file: FileId, manifest: Manifest): boolean {
+    const released = this.#released.get(file)
+    const isLeftAlone = released !== undefined && released >= manifest.named
+    return isErasedFile(isLeftAlone ? { ...manifest, isDeleted: true } : manifest, this.#users)
   }
 
   /** The row as it may stay: itself, a changed one, or null. Nobody knows whose a row is that cannot be parsed, so it stays. */
@@ -161,7 +237,8 @@ class Erasure {
     const found = topicRowOf(row)
     if (found !== null) return this.#withoutTopicRow(row, found)
     if (!isEntityRow(key)) return this.#withoutMail(row, value)
-    if (isFileRow(key)) return this.#has(decodeManifest(value).uid) ? null : row
+    if (isFileRow(key))
+      return this.#isTheirs(fileIdFromBytes(key, 2), decodeManifest(value)) ? null : row
     const table = key[rowKeyOffset - 1]
     if (table === tables.carrier && key.length > rowKeyOffset) return this.#withoutCarrier(row)
     if (table !== tables.self) return row
@@ -175,7 +252,11 @@ class Erasure {
     if (spans === undefined) return []
     const state = ifReadable(() => new TopicState(name, rows))
     if (state === undefined) return []
-    if (state.live) state.hide('', joinSpans(spans))
+    if (state.live) {
+      const gone = joinSpans(spans)
+      state.hide('', gone)
+      this.#release(state.rare.attachments.forget(gone))
+    }
     return state.takeWrites()
   }
 

@@ -1,5 +1,6 @@
 import type { FileFacts } from '../chat/ask.ts'
 import { decodeManifest } from '../chat/file-manifest.ts'
+import type { Manifest } from '../chat/file-manifest.ts'
 import { namesInRow } from '../chat/held-names.ts'
 import { ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
@@ -81,12 +82,20 @@ function parseOwn(row: TopicRow): object {
   return isHead ? decodeHead(row.value) : namesInRow(name, row)
 }
 
+export interface FileInRow extends Pick<Manifest, 'uid' | 'isDeleted'> {
+  readonly id: FileId
+  readonly facts: FileFacts
+}
+
 /** The file that a row tells of, if it is there as a whole. */
-export function fileIn({
-  key,
-  value,
-}: Effect): { id: FileId; facts: FileFacts; uid: string } | null {
+export function fileIn({ key, value }: Effect): FileInRow | null {
   if (!isEntityRow(key) || !isFileRow(key) || value === null) return null
-  const { file, uid = '' } = ifReadable(() => decodeManifest(value)) ?? {}
-  return file === undefined ? null : { id: fileIdFromBytes(entityOf(key), 1), facts: file, uid }
+  const { file, uid = '', isDeleted } = ifReadable(() => decodeManifest(value)) ?? {}
+  if (file === undefined) return null
+  return {
+    id: fileIdFromBytes(entityOf(key), 1),
+    facts: file,
+    uid,
+    ...(isDeleted && { isDeleted }),
+  }
 }

@@ -62,9 +62,9 @@ export class Attachments {
     return [...this.#pages.in([[0, Infinity]])].flatMap(([, files]) => files)
   }
 
-  /** The files of these messages were told in another life of the topic that they are gone. */
-  forget(spans: readonly Span[]): void {
-    this.#pages.take(spans)
+  /** These messages are gone, and somebody else tells their files, or has. Returns those, once for each message. */
+  forget(spans: readonly Span[]): FileId[] {
+    return this.#pages.take(spans).taken.flat()
   }
 
   /** The messages in `spans` are gone for everybody. */

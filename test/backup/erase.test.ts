@@ -5,14 +5,19 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createBackup } from '../../src/backup/create.ts'
 import { eraseFromOlder } from '../../src/backup/erase.ts'
+import { NewPlaces } from '../../src/backup/new-places.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { fileIn, rowsIn } from '../../src/backup/row-facts.ts'
 import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { verifyBackup } from '../../src/backup/verify.ts'
-import { fileIdFromBytes } from '../../src/ids/file-id.ts'
-import { anna, ben, chat, people, pub, team } from '../chat/world.ts'
-import type { World } from '../chat/world.ts'
+import { usageOfAll } from '../../src/chat/file-manifest.ts'
+import { fileIdFromBytes, filePath } from '../../src/ids/file-id.ts'
+import type { FileId } from '../../src/ids/file-id.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
+import { decodeOutboxItem } from '../../src/partition/outbox.ts'
+import { entityKey, entityOf, readMailRow, rowKeyOffset } from '../../src/partition/rows.ts'
+import { anna, ben, chat, own, people, pub, team, World } from '../chat/world.ts'
 import { cutOf } from './cut-of.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
@@ -29,10 +34,14 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(place, { recursive: true }))
 
+async function* content(): AsyncGenerator<Buffer> {
+  yield Buffer.from('ben')
+}
+
 async function backup(w: World, of = cluster) {
   time.advance(60_000)
   return createBackup(
-    cutOf(w, time.now()),
+    { ...cutOf(w, time.now()), file: content },
     at,
     { version: 'test', cluster: of, clock: time },
     quiet,
@@ -103,18 +112,87 @@ test('a place has the backups of one cluster', async () => {
   await expect(other).rejects.toThrow('has backups of another cluster (chat)')
 })
 
+function upload(w: World, n: number, uid: UserId | ''): FileId {
+  const id = fileIdFromBytes(new Uint8Array(16).fill(n), 0)
+  w.ask(id, { kind: 'file-begin', uid })
+  w.ask(id, { kind: 'file-commit', file: { size: 3, type: 'a/b', hash, at: 1 } })
+  return id
+}
+
+/** The entities that `w` knows, as a backup has them, after its outbox has been sent. */
+async function restored(id: string, w: World): Promise<World> {
+  const [back, places] = [new World(), new NewPlaces(1, 1, w.now)]
+  const manifest = await at.manifest(id)
+  expect((await verifyBackup(manifest, at, quiet, places)).faults).toEqual([])
+  const rows = (await Promise.all(manifest.partitions.flat().map((it) => at.get(it)))).flatMap(
+    rowsIn,
+  )
+  for (const name of w.rows.keys()) {
+    const its = rows.filter(({ key }) => Buffer.compare(entityOf(key), entityKey(name)) === 0)
+    const parts = its.map(({ key, value }) => {
+      const row = { table: key[rowKeyOffset - 1]!, key: key.subarray(rowKeyOffset), value: value! }
+      return [`${row.table}:${Buffer.from(row.key).toString('hex')}`, row] as const
+    })
+    back.rows.set(name, new Map(parts))
+    back.open(name)
+  }
+  for (const { key, value } of places.mail().get(1) ?? []) {
+    if (readMailRow(key, value!).kind !== 'item') continue
+    const { to, fact } = decodeOutboxItem(value!)
+    back.fact(to, fact)
+  }
+  return back
+}
+
+test('what an erased user has named and stored is released, with the picture of the sign-up', async () => {
+  const w = people()
+  const [face, annasFace] = [upload(w, 1, ''), upload(w, 2, '')]
+  const [his, forwarded, later] = [upload(w, 3, ben), upload(w, 4, anna), upload(w, 5, anna)]
+  const show = (uid: UserId, files: FileId[]) => {
+    const card = { photos: files.map((file) => filePath + file.slice('fil:'.length)) }
+    w.run(uid, own(uid), { kind: 'sub' })
+    w.run(uid, own(uid), { kind: 'set', desc: { public: card }, files })
+  }
+  show(anna, [annasFace])
+  show(ben, [face, annasFace])
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, { kind: 'sub' })
+  w.run(ben, team, pub('x', { files: [face, his, forwarded] }))
+  const idempotencyKey = { key: '1'.repeat(16), request: 1 }
+  const message = { head: null, content: '"x"', files: [later], idempotencyKey }
+  w.ask(team, { kind: 'schedule', uid: ben, at: w.now + 60_000, ...message })
+  expect(w.ask(face, { kind: 'file-find' })).toMatchObject({ shown: true })
+  const old = await backup(w)
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
+  await eraseFromOlder(await backup(w), at)
+
+  expect((await at.manifest(old.id)).files.map(({ id }) => id)).toEqual([
+    annasFace,
+    forwarded,
+    later,
+  ])
+  const back = await restored(old.id, w)
+  const find = (file: FileId) => back.ask(file, { kind: 'file-find' })
+  expect(find(face)).toBeNull()
+  expect(find(annasFace)).toMatchObject({ shown: true })
+  expect([find(forwarded), find(later)]).toMatchObject([{ isDeleted: true }, { isDeleted: true }])
+  expect(back.ask(usageOfAll, { kind: 'file-usage' })).toEqual({ files: 3, bytes: 9 })
+})
+
+test('a picture of a sign-up that waits for its sweep is in no backup after an erasure', async () => {
+  const w = people()
+  const face = upload(w, 1, '')
+  w.run(ben, own(ben), { kind: 'sub' })
+  w.run(ben, own(ben), { kind: 'set', desc: { public: { fn: 'B' } }, files: [face] })
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
+  for (let n = 0; n < 2; n++) expect(await backup(w)).toMatchObject({ files: [], missingFiles: [] })
+})
+
 test('files of an erased user that the cluster still has are in no backup', async () => {
   const w = people()
-  const id = fileIdFromBytes(new Uint8Array(16).fill(1), 0)
-  w.ask(id, { kind: 'file-begin', uid: ben })
-  w.ask(id, { kind: 'file-commit', file: { size: 3, type: 'a/b', hash, at: 1 } })
-  const file = async function* () {
-    yield Buffer.from('ben')
-  }
+  upload(w, 1, ben)
   const files = async (): Promise<number> => {
-    time.advance(60_000)
-    const cut = { ...cutOf(w, time.now()), file }
-    const made = await createBackup(cut, at, { version: 'test', clock: time }, quiet)
+    const made = await backup(w)
     await at.prune(Infinity)
     expect((await verifyBackup(made, at, quiet)).faults).toEqual([])
     const rows = await Promise.all(made.partitions.flat().map((chunk) => at.get(chunk)))
