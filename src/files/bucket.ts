@@ -102,7 +102,8 @@ export class Bucket {
 
   /** Yields bytes [from, to) of an object. */
   async *read(key: string, from: number, to: number): AsyncGenerator<Uint8Array> {
-    yield* this.#bodyOf(await this.#tried(() => this.#client.getObjectRaw(key, false, from, to)))
+    const get = () => this.#client.getObjectRaw(key, false, from, to)
+    yield* this.#bodyOf(await this.#tried(get, key))
   }
 
   /** Null: there is no such object. */
@@ -161,19 +162,20 @@ export class Bucket {
     return `the bucket ${this.#settings.endpoint}`
   }
 
-  async #tried<T>(work: () => Promise<T>): Promise<T> {
+  /** `key`: the object that an error names. */
+  async #tried<T>(work: () => Promise<T>, key?: string): Promise<T> {
     try {
       const result = await work()
       this.failure = ''
       return result
     } catch (error) {
-      throw this.#failed(codeOf(error), error)
+      throw this.#failed(codeOf(error), error, key)
     }
   }
 
-  #failed(code: string, cause?: unknown): BucketFailed {
+  #failed(code: string, cause?: unknown, key?: string): BucketFailed {
     const cure = cures.find(([codes]) => codes.test(code))?.[1] ?? 'See the log of the S3 server'
-    this.failure = `${this.#name} failed: ${code}. ${cure}`
+    this.failure = `${this.#name} failed${key === undefined ? '' : ` to give ${key}`}: ${code}. ${cure}`
     return new BucketFailed(this.failure, { cause })
   }
 
@@ -201,6 +203,7 @@ export class Bucket {
 const settingsCure = 'in the file that file-s3 or backup-s3 names'
 /** What helps, by the code of the S3 server or of the connection. */
 const cures: readonly (readonly [RegExp, string])[] = [
+  [/^NoSuchKey$/, 'Put that object back, or delete the message or picture that names its file'],
   [/^NoSuchBucket$/, `Make the bucket, or correct endpoint ${settingsCure}`],
   [
     /^(AccessDenied|InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken)$|403/,

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
@@ -16,6 +17,9 @@ const partBytes = 8 * 1024 * 1024
 const atOnce = 16
 /** Listing a bucket costs money. Objects that nobody knows, which broken uploads leave, are looked for this often, ms. */
 const listEveryMs = 6 * 3_600_000
+
+/** Lost files that one line of the log names. Above: it only counts them. */
+const maxLogged = 100
 
 /** This object says whose files the bucket keeps. */
 const ownerKey = 'flotilla-cluster'
@@ -40,6 +44,8 @@ export interface S3StoreDeps {
 interface Looked {
   readonly at: number
   readonly files: ReadonlySet<FileId>
+  /** Those of them that the bucket did not list. */
+  readonly lost: readonly FileId[]
 }
 
 /** Keeps files in a bucket of an S3 server: an object for each, `PARTITION/ID`. */
@@ -64,7 +70,14 @@ export class S3Store implements FileStore {
   }
 
   get problem(): string {
-    return this.#refusal || this.#bucket.failure
+    return this.#refusal || this.#bucket.failure || this.#loss
+  }
+
+  get #loss(): string {
+    const lost = [...this.#looked.values()].flatMap((it) => it.lost)
+    const [first] = lost
+    if (first === undefined) return ''
+    return `the bucket ${this.#deps.settings.endpoint} lacks files: ${lost.length}, first ${first} (the object ${this.#keyOf(first)}). If file-s3 named another bucket before, copy all objects of that one into this. Else put the object back, or delete the message or picture that names the file`
   }
 
   begin(): null {
@@ -92,19 +105,22 @@ export class S3Store implements FileStore {
 
   async *read(
     file: FileId,
-    _facts: FileFacts,
+    facts: FileFacts,
     from: number,
     to: number,
   ): AsyncGenerator<Uint8Array> {
+    if (from === to) return
     try {
-      yield* this.#bucket.read(this.#keyOf(file), from, to)
+      const key = this.#keyOf(file)
+      const hash = to - from === facts.size ? facts.hash : ''
+      yield* checked(this.#bucket.read(key, from, to), key, to - from, hash)
     } catch (error) {
       this.#failed.add()
       throw new FileUnavailable((error as Error).message, { cause: error })
     }
   }
 
-  /** The partition's owner removes objects whose manifests are gone. */
+  /** The partition's owner removes objects whose manifests are gone, and notices manifests whose objects are. */
   async tend(
     partition: GroupId,
     known: ReadonlyMap<FileId, FileFacts>,
@@ -115,14 +131,26 @@ export class S3Store implements FileStore {
     const now = this.#deps.clock.monotonic()
     if (!isOwner) return void this.#looked.delete(partition)
     await this.#own()
-    const isDue = before === undefined || now - before.at > listEveryMs
+    const isDue =
+      before === undefined || now - before.at > listEveryMs || (await this.#isBack(before.lost[0]))
     const suspects = isDue ? await this.#list(partition) : before.files
     for (const file of new Set([...suspects, ...swept])) {
       if (known.has(file)) continue
       const found = await this.#deps.ask(file, { kind: 'file-find' })
       if (found === null) await this.#bucket.remove(this.#keyOf(file))
     }
-    this.#looked.set(partition, { at: isDue ? now : before.at, files: new Set(known.keys()) })
+    // An object is stored before its manifest is committed. Nobody asks the bucket for an empty file.
+    const absent = isDue ? [...known.keys()].filter((file) => !suspects.has(file)) : before.lost
+    const lost = absent.filter((file) => (known.get(file)?.size ?? 0) > 0)
+    this.#looked.set(partition, { at: isDue ? now : before.at, files: new Set(known.keys()), lost })
+    if (isDue && lost.length > 0) {
+      this.#deps.logger.warn({ partition, files: lost.slice(0, maxLogged) }, this.#loss)
+    }
+  }
+
+  /** Costs less than a list. */
+  async #isBack(lost: FileId | undefined): Promise<boolean> {
+    return lost !== undefined && (await this.#bucket.readPart(this.#keyOf(lost), 0, 1)) !== null
   }
 
   /**
@@ -169,6 +197,25 @@ export class S3Store implements FileStore {
 /** Where a bucket keeps a file of this partition. */
 export function objectKey(partition: GroupId, file: FileId): string {
   return `${partition}/${file.slice(file.indexOf(':') + 1)}`
+}
+
+/** Throws before the last piece unless the pieces have this size and hash, so that no reader takes them for complete. `hash`: empty if it is not known. */
+async function* checked(
+  pieces: AsyncIterable<Uint8Array>,
+  key: string,
+  size: number,
+  hash: string,
+): AsyncGenerator<Uint8Array> {
+  const seen = hash === '' ? null : createHash('sha256')
+  let bytes = 0
+  for await (const piece of pieces) {
+    bytes += piece.length
+    seen?.update(piece)
+    if (bytes < size) yield piece
+    else if (bytes === size && (seen === null || seen.digest('hex') === hash)) return yield piece
+    else break
+  }
+  throw new BucketFailed(`the object ${key} is not what was uploaded. Put the right one back`)
 }
 
 async function wholeOf(reader: CopyReader): Promise<Buffer> {

@@ -1,10 +1,11 @@
+import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { buffer, text } from 'node:stream/consumers'
 import { afterAll, afterEach, expect, test } from 'vitest'
 import { openStorage } from '../../src/backup/storage.ts'
 import { BackupUnusable } from '../../src/backup/seal.ts'
@@ -209,11 +210,49 @@ test('a file that came and went between two looks at the bucket is removed there
   expect(asked.at(-1)).toBe('DELETE /files/1/AAAAAAAAAAAAAAAAAAAAAA')
 })
 
+const file = fileIdFromBytes(Buffer.alloc(16))
+const key = '1/AAAAAAAAAAAAAAAAAAAAAA'
+const facts = { size: 2, type: '', hash: createHash('sha256').update('ab').digest('hex'), at: 1 }
+
+test.for(['xy', 'a', 'abc'])(
+  'an object that has become %s is not read to its end',
+  async (wrong) => {
+    let content = 'ab'
+    const endpoint = await serverOf((_, response) => response.end(content))
+    const store = storeOf({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' })
+    const read = () => buffer(store.read(file, facts, 0, 2))
+    expect(String(await read())).toBe('ab')
+    content = wrong
+    await expect(read()).rejects.toThrow(`${key} is not what was uploaded`)
+  },
+)
+
+test('a bucket that lacks a file is a problem, which names it, until the object is back', async () => {
+  let isThere = false
+  const endpoint = await serverOf((request, response) => {
+    if (!isThere && request.url!.includes(key)) return says(404, 'NoSuchKey')(request, response)
+    if (!isThere || !request.url!.includes('list-type'))
+      return emptyOf(() => 'us')(request, response)
+    response.end(`<ListBucketResult><Contents><Key>${key}</Key></Contents></ListBucketResult>`)
+  })
+  const store = storeOf({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' })
+  const tend = () => store.tend(1, new Map([[file, facts]]), true, [])
+  for (let round = 0; round < 2; round++) {
+    await tend()
+    expect(store.problem).toMatch(new RegExp(`${file}.*copy all objects`))
+  }
+  await expect(store.read(file, facts, 0, 2).next()).rejects.toThrow(key)
+  expect(store.problem).toContain(`${key}: NoSuchKey. Put that object back`)
+  isThere = true
+  await tend()
+  expect(store.problem).toBe('')
+})
+
 test('a place for backups says the same', async () => {
-  const file = join(folder, 's3.json')
+  const path = join(folder, 's3.json')
   const endpoint = await serverOf(says(404, 'NoSuchBucket'))
-  writeFileSync(file, JSON.stringify({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' }))
-  const storage = openStorage(`s3:${file}`)
+  writeFileSync(path, JSON.stringify({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' }))
+  const storage = openStorage(`s3:${path}`)
   await expect(storage.list('backups')).rejects.toThrow(BackupUnusable)
   await expect(storage.read('backups/a')).rejects.toThrow('Make the bucket')
 })
@@ -227,8 +266,8 @@ test.for([
   ['http://127.0.0.1:9000', false],
   ['http://localhost:9000/', false],
 ] as const)('an endpoint must name the bucket: %s is taken: %s', ([endpoint, isTaken]) => {
-  const file = join(folder, 's3.json')
-  writeFileSync(file, JSON.stringify({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' }))
-  if (isTaken) expect(readS3Settings(file).endpoint).toBe(endpoint)
-  else expect(() => readS3Settings(file)).toThrow('must be a URL with the bucket')
+  const path = join(folder, 's3.json')
+  writeFileSync(path, JSON.stringify({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' }))
+  if (isTaken) expect(readS3Settings(path).endpoint).toBe(endpoint)
+  else expect(() => readS3Settings(path)).toThrow('must be a URL with the bucket')
 })
