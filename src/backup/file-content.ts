@@ -3,13 +3,13 @@ import type { StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
 
 /** Throws BackupUnusable if a chunk is damaged or missing. */
-export async function* partsOf(file: StoredFile, from: Repository): AsyncGenerator<Buffer> {
+export async function* partsIn(file: StoredFile, from: Repository): AsyncGenerator<Buffer> {
   for (const chunk of file.chunks) yield await from.get(chunk)
 }
 
 /** Reads all of it. False: it is not what was uploaded, so no cluster takes it. Versions up to 0.3.7 stored whatever a bucket gave them. */
 export async function hasItsHash(file: StoredFile, from: Repository): Promise<boolean> {
   const seen = createHash('sha256')
-  for await (const part of partsOf(file, from)) seen.update(part)
+  for await (const part of partsIn(file, from)) seen.update(part)
   return seen.digest('hex') === file.hash
 }

@@ -6,7 +6,7 @@ import { isEntityRow, restoringKey } from '../partition/rows.ts'
 import type { PreparedRestore } from './backups.ts'
 import { inLanes } from './create.ts'
 import type { BackupProgress } from './create.ts'
-import { partsOf } from './file-content.ts'
+import { partsIn } from './file-content.ts'
 import type { Counts, BackupManifest, StoredFile } from './manifest.ts'
 import type { NewPlaces } from './new-places.ts'
 import type { Repository } from './repository.ts'
@@ -92,7 +92,7 @@ export async function restoreBackup(
     listener.progress(counts, ++done, partitions.length)
   })
   for (const [i, file] of files.entries()) {
-    await to.file(file, partsOf(file, from))
+    await to.file(file, partsIn(file, from))
     counts.bytes += file.size
     listener.progress(counts, i + 1, files.length)
   }

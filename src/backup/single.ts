@@ -15,7 +15,7 @@ import type { Effect } from '../partition/effect.ts'
 import { entityKey, entityOf, isEntityRow } from '../partition/rows.ts'
 import type { BackupProgress } from './create.ts'
 import { authorsIn, withoutUsers } from './erase.ts'
-import { hasItsHash, partsOf } from './file-content.ts'
+import { hasItsHash, partsIn } from './file-content.ts'
 import type { BackupManifest, Counts, StoredFile } from './manifest.ts'
 import { deletedUserOf, makeFit } from './needed-accounts.ts'
 import type { AccountStates } from './needed-accounts.ts'
@@ -255,7 +255,7 @@ export class SingleRestore {
         this.#manifest.areFilesChecked === true || (await hasItsHash(file, this.#from))
       if (!isRight) this.#wrongFiles.add(id)
       if (!isRight || (await this.#to.hasFile(file))) continue
-      await this.#to.file(file, partsOf(file, this.#from))
+      await this.#to.file(file, partsIn(file, this.#from))
       this.#files++
     }
   }
