@@ -19,20 +19,25 @@ const pushChanges = [
     'onTogglePushNotifications:this.toggleFCMToken',
     'onTogglePushNotifications:e=>flotillaPush.switched(this,e)',
   ],
-  [
-    'handleLoginSuccessful(){',
-    'handleLoginSuccessful(){flotilla.app=this;flotillaPush.loggedIn(this);',
-  ],
   // A new password voids all tokens and subscriptions. The app overlooks the new token in the answer.
   [
     'updateAccountBasic(null,this.tinode.getCurrentLogin(),e)',
     'updateAccountBasic(null,this.tinode.getCurrentLogin(),e)' +
       '.then(e=>{flotilla.keepToken(this.tinode,e.params);flotillaPush.passwordChanged(this)})',
   ],
+]
+
+/** Logins and logouts pass `one-user.js`: `[of the app, ours]`. */
+const userChanges = [
   [
-    'handleLogout(){',
-    'handleLogout(){flotillaPush.loggedOut();flotilla.forgetSearch();flotilla.forgetReactions();',
+    'handleLoginSuccessful(){',
+    'handleLoginSuccessful(){flotilla.loggedIn(this,()=>this.enter())}' +
+      'enter(){flotilla.app=this;flotillaPush.loggedIn(this);',
   ],
+  ['this.setState(this.getBlankState()),e.then(', 'flotilla.loggedOut(e),!1&&e.then('],
+  ['n&&this.handleLogout()', 'n&&flotilla.tokenRefused(this,n)'],
+  // A list of chats that fails to come is no logout, which would end all tabs.
+  ['this.tinode.disconnect(),localStorage.removeItem("auth-token"),', 'this.tinode.disconnect(),'],
 ]
 
 /** What the app's SDK loses of contacts, which travel as vCards: `[of the SDK, ours]`. */
@@ -280,7 +285,8 @@ export function changedScript(file, original, version) {
     text = replaced(text, '.auth||[])[0]||"email"', '.auth||[])[0]||flotilla.asksFor')
     const asked = 'Ts.Tinode.credential(i)'
     text = replaced(text, `cred:${asked}`, `cred:flotilla.withInvitation(${asked})`)
-    for (const [old, by] of [...pushChanges, ...returnChanges]) text = replaced(text, old, by)
+    for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges])
+      text = replaced(text, old, by)
     text = replaced(text, ...elementChange)
     text = replaced(text, aboveChats, `flotilla.searchButton(!1),"\\xa0",${aboveChats}`)
   }

@@ -144,6 +144,7 @@ function collectPage(version) {
     'messages.js',
     'muted.js',
     'once.js',
+    'one-user.js',
     'places.js',
     'polls.js',
     'push.js',

@@ -106,10 +106,10 @@
         this.loggedIn(app)
       },
 
-      loggedOut() {
+      async loggedOut() {
         if (!isPossible) return
         localStorage.removeItem(item)
-        unsubscribe().catch(warn)
+        await unsubscribe().catch(warn)
       },
 
       /**

@@ -253,10 +253,8 @@
     Tinode.isServerAssignedSeq(seq)
       ? createElement(Reactions, { key: 'reactions', topic, seq, tinode })
       : null
-  /** The next user of this browser sees what they may see. */
-  const forgetReactions = () => chats.clear()
   /** @param {Place} place */
   const canReact = (place) => choicesIn(place).length > 0
   const reacting = { Live, reactedTo, react, canReact, nameIn }
-  Object.assign(flotilla, { reactions, forgetReactions, reacting })
+  Object.assign(flotilla, { reactions, reacting })
 })()

@@ -238,12 +238,5 @@
     const icon = createElement('i', { className: 'material-icons', 'aria-hidden': true }, 'search')
     return createElement('a', { href: '#', role: 'button', ...about, onClick }, icon)
   }
-  /** The next user of this browser does not see what was found. */
-  const forgetSearch = () => {
-    field.value = ''
-    author.value = ''
-    begin()
-    close()
-  }
-  Object.assign(flotilla, { searchButton, forgetSearch })
+  Object.assign(flotilla, { searchButton })
 })()

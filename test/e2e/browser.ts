@@ -71,6 +71,35 @@ export class Visitor {
     return visitor
   }
 
+  /** Another tab of the same browser. */
+  async newTab(): Promise<Visitor> {
+    const tab = new Visitor(await this.page.context().newPage(), this.login)
+    await tab.page.goto(new URL('/', this.page.url()).href)
+    return tab
+  }
+
+  async signIn(login: string): Promise<void> {
+    await this.page.getByPlaceholder('Login').fill(login)
+    await this.page.getByPlaceholder('Password').fill('secret12')
+    await this.button('Sign in').click()
+    await this.#newChat.waitFor()
+  }
+
+  async logOut(): Promise<void> {
+    await this.page.locator('#side-caption-panel').getByText('settings').click()
+    await this.page.getByText('Security').click()
+    await this.page.getByText('Logout').click()
+    await this.button('Sign in').waitFor()
+  }
+
+  /** The messages that the browser has stored, as JSON. */
+  stored(): Promise<string> {
+    return this.page.evaluate(`new Promise((resolve) => {
+      const all = flotilla.app.tinode._db.db.transaction('message').objectStore('message').getAll()
+      all.onsuccess = () => resolve(JSON.stringify(all.result))
+    })`)
+  }
+
   get #newChat() {
     return this.page.locator('#side-caption-panel').getByText('chat', { exact: true })
   }

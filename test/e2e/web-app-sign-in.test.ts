@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { hasBrowser, openBrowser } from './browser.ts'
+import { hasBrowser, openBrowser, Visitor } from './browser.ts'
 import { TestCluster } from './cluster.ts'
 
 test.runIf(hasBrowser)(
@@ -75,5 +75,56 @@ test.runIf(hasBrowser)(
     } finally {
       await browser.close()
     }
+  },
+)
+
+test.runIf(hasBrowser)(
+  'people who share a browser get nothing of each other, in any of its tabs',
+  { retry: 2, timeout: 200_000 },
+  async () => {
+    await using cluster = await TestCluster.start(1)
+    await using browser = await openBrowser()
+    const address = cluster.nodes[0]!.client
+    const ben = await Visitor.signUp(browser, address, 'Ben')
+    const first = await Visitor.signUp(browser, address, 'Cat')
+    await first.find('ben', 'Ben')
+    await first.say('I am Cat.')
+    await ben.open('Cat')
+    await ben.say('Only for Cat.')
+    await first.sees('Only for Cat.')
+
+    // A logout leaves nothing in the page, and ends the other tabs.
+    const second = await first.newTab()
+    await second.open('Ben')
+    await first.logOut()
+    await second.button('Sign in').waitFor()
+    for (const { page } of [first, second]) expect(await page.content()).not.toContain('for Cat')
+
+    /** A message as the page keeps it while there is no connection. */
+    const leaveWaiting = async (content: string): Promise<void> => {
+      await second.page.evaluate(`{
+        const { tinode, state } = flotilla.app
+        const [topic, from] = [state.topicSelected, tinode.getCurrentUserID()]
+        void tinode._db.addMessage({ topic, from, seq: 0xfffffff, ts: new Date(), content: '${content}' })
+      }`)
+      expect(await second.stored()).toContain(content)
+    }
+    // What waits since 0.3.7, which named no user, is sent.
+    await second.signIn('cat')
+    await second.open('Ben')
+    await second.sees('Only for Cat.')
+    await leaveWaiting('From before the upgrade.')
+    await second.page.evaluate(`localStorage.removeItem('kept-for')`)
+    await second.page.reload()
+    await ben.sees('From before the upgrade.')
+
+    // Cat does not log out, and Ben signs in at the form that was open all the time.
+    await leaveWaiting('Never sent.')
+    await first.signIn('ben')
+    await second.page.locator('#side-caption-panel').getByText('Ben', { exact: true }).waitFor()
+    await first.page.reload()
+    await first.page.locator('.contact-box li', { hasText: 'Cat' }).waitFor()
+    expect(await first.page.locator('.contact-box li').count()).toBe(1)
+    expect(await first.stored()).toBe('[]')
   },
 )

@@ -1,0 +1,92 @@
+// @ts-check
+// A browser serves one user at a time. All its tabs share one login token and one store of chats, and the app notes nowhere
+// whose they are: the next user read the chats of the last one, and a tab that had missed a logout wrote its token back.
+;(() => {
+  'use strict'
+  const { flotilla, flotillaPush, tinode: sdk } = /** @type {any} */ (window)
+  const { loginToken } = sdk.Tinode.prototype
+
+  /** In the storage of the page: whose chats the browser keeps, and the app's login token. */
+  const [userItem, tokenItem] = ['kept-for', 'auth-token']
+  /** How long a logout waits for the browser to forget chats and notices, ms. Else the next login sees to both. */
+  const forgetMs = 2_000
+
+  const keptFor = () => localStorage.getItem(userItem)
+  const keptToken = () => JSON.parse(localStorage.getItem(tokenItem) ?? 'null')?.token
+
+  /** Whose chats this page has. Null: nobody knows. */
+  let user = keptFor()
+  /** @param {string} id */
+  const keepFor = (id) => localStorage.setItem(userItem, (user = id))
+  /** In another tab this page's user has logged out, or somebody else has logged in. */
+  const isOutdated = () => user !== null && user !== keptFor()
+
+  /** Only a new page has nothing of its last user. It changes nothing that is stored. @param {Promise<unknown>} [work] */
+  const startAgain = async (work) => {
+    flotilla.app?.tinode.disconnect()
+    document.body.replaceChildren()
+    await work
+    // An upload is no reason to stay.
+    window.addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true)
+    history.replaceState(null, '', location.pathname + location.search)
+    location.reload()
+  }
+
+  window.addEventListener('storage', ({ key, newValue }) => {
+    if (isOutdated() || (key === tokenItem && newValue === null)) void startAgain()
+  })
+
+  // Pages up to 0.3.7 named no user. What they have left, also messages that wait, belongs to the token that they have left.
+  /** @param {string} token @param {any[]} rest */
+  sdk.Tinode.prototype.loginToken = async function (token, ...rest) {
+    const answer = await loginToken.call(this, token, ...rest)
+    if (keptFor() === null && token === keptToken()) keepFor(this.getCurrentUserID())
+    return answer
+  }
+
+  /** Removes the chats of others from the page, and from the device. @param {any} app @param {string} id */
+  const makeRoom = async (app, id) => {
+    const { tinode, state } = app
+    // A chat to which a link has led is opened again after the login.
+    const requestedTopic = state.requestedTopic || state.topicSelected
+    const empty = { chatList: [], searchableContacts: [], topicSelected: null, requestedTopic }
+    await new Promise((drawn) => app.setState(empty, drawn))
+    tinode._cache = {}
+    if (keptFor() === id) return
+    tinode._db.disabled = true
+    // Other tabs lose the store with that. If one delays it, the browser still does it before it opens the store again.
+    await tinode._db.deleteDatabase().catch((/** @type {Error} */ error) => {
+      if (error.message !== 'blocked') throw error
+    })
+    if (state.persist) await tinode.initStorage()
+  }
+
+  /** After each login. `enter`: the app keeps the token, and asks for the chats. @param {any} app @param {() => void} enter */
+  const loggedIn = async (app, enter) => {
+    if (isOutdated()) return startAgain()
+    const id = app.tinode.getCurrentUserID()
+    if (id === user || id === app.state.myUserId) return enter()
+    // A store that the browser refuses to delete stays closed, and the next login tries again.
+    const isEmpty = await makeRoom(app, id).then(
+      () => true,
+      (error) => void console.warn('chats are not kept on this device:', error),
+    )
+    enter() // first: tabs that start again take the new token
+    app.handleHashRoute()
+    if (isEmpty) keepFor(id)
+  }
+
+  /** The app has removed the token. @param {Promise<unknown>} cleared when the chats have gone from the device */
+  const loggedOut = (cleared) => {
+    localStorage.removeItem(userItem)
+    const forgotten = Promise.allSettled([cleared, flotillaPush.loggedOut()])
+    const late = new Promise((resolve) => setTimeout(resolve, forgetMs))
+    return startAgain(Promise.race([forgotten, late]))
+  }
+
+  /** Another tab may have a better token, as after a new password. @param {any} app @param {string} token */
+  const tokenRefused = (app, token) =>
+    (keptToken() ?? token) === token ? app.handleLogout() : startAgain()
+
+  Object.assign(flotilla, { loggedIn, loggedOut, tokenRefused })
+})()
