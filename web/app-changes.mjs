@@ -265,6 +265,9 @@ const scrollChange = [
   'Object.entries(this.chatMessageRefs).every(([n,a])=>',
 ]
 
+/** Whenever the app has drawn a chat, as at each scroll, `places.js` looks for missing messages: `[of the app, ours]`. */
+const gapChange = ['this.componentSetup(e,t)}', 'this.componentSetup(e,t),flotilla.fillGap(this)}']
+
 /** In a group, "Delete for All" stands at one's own messages as well, whatever one's rights: `[of the app, ours]`. */
 const ownMessageChange = [
   't&&t.isDeleter()){let i=t.isOwner()',
@@ -298,6 +301,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, first, `flotilla.chat=this,${first}`)
     text = replaced(text, ...againChange)
     text = replaced(text, ...scrollChange)
+    text = replaced(text, ...gapChange)
     text = replaced(text, ...typingChange, 2)
     text = replaced(text, belowMessage, `flotilla.reactions(this.props),${belowMessage}`)
     for (const [old, by] of [...pollChanges, unreadableChange]) text = replaced(text, old, by)

@@ -1,9 +1,10 @@
 // @ts-check
 // Shows a message in its chat, however far back. The app draws all messages that it has, as if none were missing between
 // them. So while somebody reads at a place far back, it gets only those around that place, and more as they scroll.
+// Other gaps are filled before somebody scrolls to them.
 ;(() => {
   'use strict'
-  /** @typedef {{ topic: string, seq: number, ts: string, _deleted?: boolean }} Message */
+  /** @typedef {{ topic: string, seq: number, ts: string, hi?: number, _deleted?: boolean }} Message */
   const flotilla = /** @type {any} */ (window).flotilla
   const { firstNumber, loadMessages, say } = flotilla
 
@@ -14,6 +15,10 @@
   const lead = 50
   /** More is loaded when the end is so near, px. */
   const near = 400
+  /** A gap is filled when it is so few messages above those that are seen. */
+  const ahead = 12
+  /** Pause before a gap is asked for again after a failure, ms. */
+  const againMs = 5_000
 
   /**
    * Where somebody reads: the messages in [since, before) of a chat. `last`: the first of those behind them that the app
@@ -193,8 +198,46 @@
     document.addEventListener('scroll', scrolled, { capture: true, passive: true })
   }
 
+  /** Messages before which the server was asked for more. A gap that stays there has none. @type {WeakSet<Message>} */
+  const asked = new WeakSet()
+
+  /** What is missing between the messages of a chat, and the place of the one behind it. @param {Message[]} messages */
+  const gapsIn = (messages) => {
+    const gaps = []
+    let since = Infinity // the app itself loads what lies before the first
+    for (const [at, next] of messages.entries()) {
+      const isSent = /** @type {any} */ (window).tinode.Tinode.isServerAssignedSeq(next.seq)
+      if (isSent && next.seq > since && !asked.has(next)) gaps.push({ since, next, at })
+      const end = (next._deleted && next.hi) || next.seq + 1
+      if (since < Infinity) since = Math.max(since, end)
+      else if (!next._deleted) since = end
+    }
+    return gaps
+  }
+
+  /** The app asks only for the last 24 new messages, and for others at the very top of all that it has. @param {any} chat */
+  const fillGap = (chat) => {
+    const { state, props, messagesScroller } = chat
+    if (place !== null || state.fetchingMessages || !state.topic || !messagesScroller) return
+    const topic = props.tinode.getTopic(state.topic)
+    const gaps = topic?.isSubscribed() ? gapsIn(topic._messages.buffer) : []
+    if (gaps.length === 0) return
+    const { min, max } = chat.getVisibleMessageRange(messagesScroller.getBoundingClientRect())
+    const top = topic._messages.find({ seq: min }, true)
+    const gap = gaps.findLast(({ since, at }) => since <= max && at >= top - ahead)
+    if (gap === undefined) return
+    asked.add(gap.next)
+    chat.setState({ fetchingMessages: true }) // the app ends that behind the last message
+    const query = topic.startMetaQuery().withData(gap.since, gap.next.seq, lead).build()
+    topic.getMeta(query).catch((/** @type {Error} */ { message }) => {
+      chat.setState({ fetchingMessages: false })
+      props.onError(message, 'err')
+      setTimeout(() => asked.delete(gap.next), againMs)
+    })
+  }
+
   window.addEventListener('hashchange', () => {
     if (place !== null && openChat() !== place.topic.name) leave()
   })
-  Object.assign(flotilla, { openChat, showMessage })
+  Object.assign(flotilla, { fillGap, openChat, showMessage })
 })()

@@ -8,6 +8,22 @@ import { hasBrowser, openBrowser, Visitor } from './browser.ts'
 import { TestCluster } from './cluster.ts'
 import { RawClient } from './raw-client.ts'
 
+/** Ann has closed the chat, and Ben writes more than her app asks for when she opens it. */
+async function missesNothing(ann: Visitor, ben: Visitor): Promise<void> {
+  await ann.open('Ben')
+  await ben.chatter(30)
+  await ann.sees('and 29')
+  await ann.closeChat()
+  await ben.say('The first of many.')
+  await ben.chatter(30)
+  await ben.say('The last of many.')
+  await ann.open('Ben')
+  await ann.sees('The last of many.')
+  const near = ann.page.locator('#messages-panel').getByText('and 7', { exact: true }).last()
+  await near.evaluate((it: any) => it.scrollIntoView({ block: 'center' }))
+  await ann.sees('The first of many.')
+}
+
 test.runIf(hasBrowser)(
   'a message whose answer was lost is there once: when the line is back, and when the page was loaded again',
   { retry: 2, timeout: 200_000 },
@@ -87,6 +103,8 @@ test.runIf(hasBrowser)(
       await ann.closeChat()
       line.heal()
       await ben.sees('From my pocket.')
+
+      await missesNothing(ann, ben)
 
       // A chat that she deletes with another device is gone here, too, although this page was closed then.
       await ann.page.goto('about:blank')
