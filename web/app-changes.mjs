@@ -170,6 +170,22 @@ const rangeChange = [
   'for(const s of Object.keys(this._messageVersions))s>=e&&s<t&&delete this._messageVersions[s];',
 ]
 
+/** What the SDK kept of deleted messages; see also `deletions.js`: `[of the SDK, ours]`. */
+const deletionChanges = [
+  // To show an edit it gave it the number of its message, and then did not find it any more. Now a copy gets that number.
+  ['return t?t.getLast():null}', 'const s=t?.getLast();return s?s._shown??={...s}:null}'],
+  // It removed from the device only what the page had loaded.
+  [
+    'if(delete this._messageVersions[e],t>=0)return this._tinode._db.remMessages(this.name,e),',
+    'if(delete this._messageVersions[e],this._tinode._db.remMessages(this.name,e),t>=0)return ',
+  ],
+  // It took the record of the last deletion for its number. So after a reload it never asked for later ones.
+  ['e.target.result&&t(e.target.result.value)', 't(e.target.result?.value.clear)'],
+  ['objectStore("dellog").add(', 'objectStore("dellog").put('],
+  ['this.onData&&this.onData(),t))}delMessagesAll', 'flotilla.showRemoval(this),t))}delMessagesAll'],
+  ['>0&&this.onData&&this.onData()}_all', '>0&&flotilla.showRemoval(this)}_all'],
+]
+
 /** The app made a new message of each that it sent again: `[of the app, ours]`. */
 const againChange = [
   'retrySend(e){this.props.sendMessage(e.content,void 0,void 0,e.head).then(t=>{this.props.tinode.getTopic(this.state.topic).delMessagesList([e.seq],!0)})}',
@@ -317,6 +333,7 @@ export function changedScript(file, original, version) {
       ...onceChanges,
       ...tokenChanges,
       ...shapeChanges,
+      ...deletionChanges,
       mergeChange,
       goneChange,
       patienceChange,

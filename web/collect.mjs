@@ -136,6 +136,7 @@ function collectPage(version) {
     'accessibility.js',
     'counted.js',
     'delays.js',
+    'deletions.js',
     'elements.js',
     'escape.js',
     'expiry.js',

@@ -21,8 +21,19 @@
     const isNew = chat !== undefined && seq > chat.seq && !head?.replace && !tinode.isMe(from)
     if (!isNew || flotilla.openChat() !== topic) return
     const name = chat.userDesc(from)?.public?.fn ?? ''
-    log.append(flotilla.make('p', {}, `${name}: ${readable(content)}`))
+    const line = flotilla.make('p', {}, `${name}: ${readable(content)}`)
+    Object.assign(line.dataset, { topic, seq })
+    log.append(line)
     while (log.children.length > most) log.firstChild.remove()
   }
-  Object.assign(flotilla, { speak })
+
+  /** Removes what a chat no longer has. @param {any} chat */
+  const unspeak = (chat) => {
+    for (const line of [...log.children]) {
+      if (line.dataset.topic !== chat.name) continue
+      const message = chat.findMessage(Number(line.dataset.seq))
+      if (!message || message._deleted) line.remove()
+    }
+  }
+  Object.assign(flotilla, { speak, unspeak })
 })()

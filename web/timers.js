@@ -12,23 +12,16 @@
   /** How often it is looked for messages that are over, ms. */
   const everyMs = 1_000
 
-  /** When the SDK shows an edit, it gives it number and time of the message that it replaces. These are its own. @param {any} it */
-  const asStored = (it) =>
-    it.head?.replace && sdk.Tinode.isServerAssignedSeq(it._origSeq)
-      ? { seq: it._origSeq, ts: it._origTs, head: it.head }
-      : it
-
   /** An edit goes with its message. False: nothing has gone. @param {any} chat @param {object} aux */
   const removeOver = (chat, aux) => {
     const isSent = (/** @type {any} */ it) => sdk.Tinode.isServerAssignedSeq(it.seq) && !it._deleted
-    const gone = new Set(over(aux, chat._messages.buffer.map(asStored).filter(isSent), serverNow()))
+    const gone = new Set(over(aux, chat._messages.buffer.filter(isSent), serverNow()))
     if (gone.size === 0) return false
     for (const seq of gone) {
-      chat.messageVersions(seq, (/** @type {any} */ edit) => gone.add(asStored(edit).seq))
+      chat.messageVersions(seq, (/** @type {any} */ edit) => gone.add(edit.seq))
       chat._tinode._db.remMessages(chat.name, seq)
     }
-    // The SDK's `flushMessage` looks for a number, and would not find an edit that it has shown.
-    const stays = (/** @type {any} */ it) => !gone.has(asStored(it).seq)
+    const stays = (/** @type {any} */ it) => !gone.has(it.seq)
     for (const list of [chat._messages, ...Object.values(chat._messageVersions)]) list.filter(stays)
     for (const seq of gone) delete chat._messageVersions[seq]
     return true
@@ -37,12 +30,9 @@
   const sweep = () => {
     const { tinode } = flotilla.app ?? {}
     if (!tinode?.isAuthenticated()) return
-    const me = tinode.getMeTopic()
-    me.contacts((/** @type {any} */ chat) => {
+    tinode.getMeTopic().contacts((/** @type {any} */ chat) => {
       const aux = { keep: chat.aux('keep'), keeping: chat.aux('keeping') }
-      if (!aux.keep || !removeOver(chat, aux)) return
-      chat.onData?.() // the app draws the chat again
-      me.onContactUpdate?.('read', chat) // and its row in the list
+      if (aux.keep && removeOver(chat, aux)) flotilla.showRemoval(chat)
     })
   }
   setInterval(sweep, everyMs)

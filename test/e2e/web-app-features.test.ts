@@ -69,6 +69,8 @@ test.runIf(hasBrowser)(
       await ben.chooseForLast('Delete for All')
       const gone = ann.page.locator('#messages-panel').getByText('Wrong chat, sorry.')
       await gone.waitFor({ state: 'detached' })
+      for (const { page } of [ann, ben])
+        await expect.poll(() => page.content()).not.toContain('Wrong chat') // nor as a preview, nor spoken
 
       // Ben has another chat open, and his app rings.
       await ann.open('Ben')

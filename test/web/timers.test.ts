@@ -25,6 +25,7 @@ function chatWith(messages: readonly (readonly [content: string, replace?: strin
     ...pagePart<object>('expiry.js'),
     app: { tinode },
     reacted: {},
+    showRemoval: () => undefined,
     make: () => ({ setAttribute: () => undefined }),
     closesByEscape: () => undefined,
     serverNow: () => now,
