@@ -117,6 +117,9 @@ const shapeChanges = [
   ],
 ]
 
+/** The SDK counted the letters of a message again for each of its formats: `[of the SDK, ours]`. */
+const lettersChange = ['s+a>D(t).length', 's+a>(n.letters??=D(t).length)']
+
 /** The SDK merged descriptions into what a value inherits, which the whole page shares: `[of the SDK, ours]`. */
 const mergeChange = ['e[s]=u(e[s],t[s])', 'e[s]=u(Object.hasOwn(e,s)?e[s]:void 0,t[s])']
 
@@ -334,6 +337,7 @@ export function changedScript(file, original, version) {
       ...tokenChanges,
       ...shapeChanges,
       ...deletionChanges,
+      lettersChange,
       mergeChange,
       goneChange,
       patienceChange,

@@ -37,6 +37,23 @@
     return entity
   }
 
+  /** A message with more formats, or with more inside each other, is shown as plain text. Each line break is one. */
+  const [mostFormats, deepestFormats] = [4_096, 16]
+
+  /** The page would stand still while it draws them. @param {{ at: number, len: number }[]} formats */
+  const areTooMany = (formats) => {
+    if (formats.length > mostFormats) return true
+    const spans = formats.map(({ at, len }) => ({ from: at | 0, to: (at | 0) + (len | 0) }))
+    /** @type {number[]} */
+    let ends = []
+    return spans
+      .sort((a, b) => a.from - b.from)
+      .some(({ from, to }) => {
+        ends = [...ends, to].filter((end) => end > from)
+        return ends.length > deepestFormats
+      })
+  }
+
   /** @param {any} content */
   const shapeDrafty = (content) => {
     keepTexts(content, ['txt'])
@@ -48,6 +65,7 @@
       const needsEntity = !format.tp || format.at < 0
       return !needsEntity || content.ent?.[format.key ?? 0] !== undefined
     })
+    if (content.fmt && areTooMany(content.fmt)) content.fmt = content.ent = undefined
   }
 
   /** Changes what has come from the server or was stored on the device, and returns it. @param {any} message */

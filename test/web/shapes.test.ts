@@ -97,3 +97,15 @@ test.for([{ limit: 1 }, { ranges: [{ low: 1 }] }])(
     expect(await store.readMessages('grpA', query)).toEqual([{ seq: 1, head: {} }])
   },
 )
+
+test.for([
+  ['inside each other', 16, (at: number) => ({ tp: 'ST', at, len: 40 - 2 * at })],
+  ['in a row', 4_096, (at: number) => ({ tp: 'BR', at, len: 1 })],
+] as const)('a message with too many formats %s is plain text', ([, most, format]) => {
+  const txt = 'x'.repeat(5_000)
+  const withFormats = (length: number) => ({
+    data: { content: { txt, fmt: Array.from({ length }, (_, at) => format(at)) } },
+  })
+  expect(inShape(withFormats(most))).toEqual(withFormats(most))
+  expect(inShape(withFormats(most + 1))).toEqual({ data: { content: { txt } } })
+})
