@@ -309,7 +309,8 @@
 
   /** Beside the field for messages, and for a text to a file. The app draws it. @param {any} of the field */
   const laterButton = (of) => {
-    if (of.state.audioRec || flotilla.chat?.props.forwardMessage) return null
+    const { props, state } = flotilla.chat ?? {}
+    if (of.state.audioRec || props?.forwardMessage || state?.reply?.editing) return null
     field = of
     const onClick = (/** @type {any} */ event) => {
       event.preventDefault()

@@ -98,6 +98,11 @@ test.runIf(hasBrowser)(
       await ann.sees('See you there')
       await ann.button('Edit: See you there').waitFor({ state: 'detached' })
       await ann.page.keyboard.press('Escape') // closes the panel only
+      // An edit cannot wait.
+      await ann.chooseForLast('Edit')
+      await ann.button('Send later').waitFor({ state: 'detached' })
+      await ann.say('See you here')
+      await ann.button('Send later').waitFor()
 
       await ann.button('Disappearing messages: off').click()
       await ann.button('5 minutes').click()
