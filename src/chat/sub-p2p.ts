@@ -63,17 +63,22 @@ function begin(
   if (granted === null) return unreadableRights('desc.defacs')
   if (asked === null) return unreadableRights('mode')
   const offer = actor.level === 'anon' ? theirs.defacs.anon : theirs.defacs.auth
-  // What was given survives leaving, and so does a ban.
+  // What was given and what was wanted survive leaving, and so does a ban.
   const before = s.members.get(actor.uid)
   const theirsBefore = s.members.get(peer)
   const given = before?.given ?? (offer === 0 ? 0 : asPeer(offer, env.limits))
-  // Whoever lets no stranger write to them still wants an answer when they write.
-  const usual = (mine.defacs.auth & J) === 0 ? newUserDefaults.auth : mine.defacs.auth
-  const peerGiven = theirsBefore?.given ?? asPeer(granted ?? usual, env.limits)
+  const myOffer = asPeer(granted ?? usual(mine.defacs.auth), env.limits)
+  // Whoever comes back by themselves lifts their own block.
+  const want = asked ?? (blocks(before) ? undefined : before?.want) ?? myOffer
   return {
-    mine: { want: asPeer(asked ?? peerGiven, env.limits) | (asked === 0 ? 0 : J), given },
-    theirs: { want: asPeer(given, env.limits), given: peerGiven },
+    mine: { want: asPeer(want, env.limits) | (asked === 0 ? 0 : J), given },
+    theirs: theirsBefore ?? { want: asPeer(usual(offer), env.limits), given: myOffer },
   }
+}
+
+/** Whoever lets no stranger write to them still wants an answer in the chats that they have. */
+function usual(offer: AccessMode): AccessMode {
+  return (offer & J) === 0 ? newUserDefaults.auth : offer
 }
 
 /**
@@ -82,11 +87,10 @@ function begin(
  */
 export function bringPeerBack(s: TopicState, actor: Actor, outcome: Outcome, env: Env): Outcome {
   if (s.kind !== 'p2p' || s.members.count !== 1 || outcome.events.length === 0) return outcome
-  const me = s.members.subscribed(actor.uid)
   const peer = s.members.get(otherUser(s.name, actor.uid))
-  if (me === undefined || peer === undefined || peer.banned || blocks(peer)) return outcome
+  if (peer === undefined || peer.subscribed || peer.banned || blocks(peer)) return outcome
   const t: Turn = { s, actor, env, d: draft() }
-  enter(t, peer.uid, { want: asPeer(me.given, env.limits), given: peer.given })
+  enter(t, peer.uid, peer)
   const { events, outbox } = outcome
   return { ...outcome, events: [...events, ...t.d.events], outbox: [...outbox, ...t.d.outbox] }
 }

@@ -1,4 +1,4 @@
-import { A, J, O } from './access-mode.ts'
+import { A, J, O, P } from './access-mode.ts'
 import { breakCall } from './media-call.ts'
 import type { Member } from './member.ts'
 import { malformedReply, replies } from './replies.ts'
@@ -86,9 +86,9 @@ export function takeOut(t: Turn, member: Member): void {
   if (s.kind === 'p2p' && s.members.count === 0) closeTopic(t, isKept)
 }
 
-/** Blocked the topic, or the other one has taken rights away. */
+/** Blocked the topic or hides in it, or the other one has taken rights away. */
 function isKept({ want, isRestricted }: Member): boolean {
-  return (want & J) === 0 || isRestricted
+  return (want & J) === 0 || (want & P) === 0 || isRestricted
 }
 
 /**

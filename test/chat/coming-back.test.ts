@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { modeText } from '../../src/chat/access-mode.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command, SubCommand } from '../../src/chat/command.ts'
 import { decodeMember, encodeMember } from '../../src/chat/member.ts'
 import { maxGone } from '../../src/chat/members.ts'
@@ -208,4 +210,48 @@ test('who was invited without the right to write does not get it by reading the 
   for (const command of [sub(), leave]) w.run(ben, team, command, asChan)
   expect(enter(w, ben, team)).toBe(200)
   expect(codes(w.run(ben, team, pub('again')))).toEqual([403])
+})
+
+const ownMode = (w: World, uid: UserId): string => {
+  const { want, given } = (w.ask(chat, { kind: 'row', uid }) as MeRow).acs
+  return modeText(want & given)
+}
+
+test.each(['JRPA', 'N'])('who gives the other %s in a chat loses nothing by leaving it', (mode) => {
+  for (const leaving of [[anna], [anna, ben]]) {
+    const w = people()
+    for (const uid of [anna, ben]) enter(w, uid, chat)
+    const had = ownMode(w, anna)
+    w.run(anna, chat, give(mode))
+    for (const uid of leaving) w.run(uid, chat, leave)
+    enter(w, anna, chat)
+    expect(ownMode(w, anna)).toBe(had)
+  }
+})
+
+test.each<[string, Command[]]>([
+  ['opens it', [sub()]],
+  ['deletes it and begins anew', [leave, sub()]],
+])('who may not write in a chat and %s brings the other back with all rights', (_, commands) => {
+  const w = people()
+  for (const uid of [anna, ben]) enter(w, uid, chat)
+  const had = ownMode(w, anna)
+  w.run(anna, chat, give('JRPA'))
+  w.run(anna, chat, leave)
+  for (const command of commands) w.run(ben, chat, command)
+  expect(ownMode(w, anna)).toBe(had)
+})
+
+test.each<[string, UserId, Command[]]>([
+  ['she opens it', anna, [sub()]],
+  ['he opens it', ben, [sub()]],
+  ['he writes', ben, [pub('there?')]],
+  ['he deletes it, too, and begins anew', ben, [leave, sub()]],
+])('who hides in a chat and deletes it is still hidden when %s', (_, uid, commands) => {
+  const w = people()
+  for (const it of [anna, ben]) enter(w, it, chat)
+  w.run(anna, chat, { kind: 'set', sub: { mode: 'JRWA' } })
+  w.run(anna, chat, leave)
+  for (const command of commands) w.run(uid, chat, command)
+  expect(ownMode(w, anna)).toBe('JRWA')
 })
