@@ -51,7 +51,7 @@ export class SearchState implements Entity {
       case 'sub':
         d.parts.push(replies.ok)
         if (!actor.attached) d.attach = { want: selfTopicMode, given: selfTopicMode, seq: 0 }
-        if (command.get?.what.includes('desc') === true) this.#desc(d)
+        this.#get(d, command.get?.what ?? [])
         break
       case 'leave':
         if (command.unsub) d.parts.push(replies.denied)
@@ -61,6 +61,7 @@ export class SearchState implements Entity {
         }
         break
       case 'get':
+        if (command.query.what.length === 0) d.parts.push(malformedReply('say in what: desc'))
         this.#get(d, command.query.what)
         break
       case 'set':
@@ -100,7 +101,6 @@ export class SearchState implements Entity {
   }
 
   #get(d: Draft, what: readonly string[]): void {
-    if (what.length === 0) d.parts.push(malformedReply('say in what: desc'))
     for (const word of what) {
       if (word === 'desc') this.#desc(d)
       else if (word === 'data') d.parts.push(replies.denied)

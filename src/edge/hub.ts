@@ -81,7 +81,14 @@ export class Hub implements Topics {
     const order: typeof this.order = (...request) => this.#order(...request)
     this.#publishes = new Publishes({ partitions, calls, order, clock, metrics, debts })
     this.#requests = new Requests({ ...deps, calls, proxies: this.#proxies, ask, debts })
-    this.#search = new Searches({ ask, clock, logger, debts })
+    this.#search = new Searches({
+      ask,
+      clock,
+      logger,
+      debts,
+      pass: (...request) => this.request(...request),
+      isAttached: (sid, topic) => this.isAttached(sid, topic),
+    })
     this.inspection = new Inspection(partitions, calls)
     this.#logins = new Logins({
       partitions,

@@ -2,7 +2,7 @@ import { modeText } from '../chat/access-mode.ts'
 import type { AccountFacts } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse, FoundRow } from '../chat/ask.ts'
 import { pickColumns, shownColumns } from '../chat/columns.ts'
-import type { Command, Json, SessionId } from '../chat/command.ts'
+import type { Command, GetQuery, Json, SessionId } from '../chat/command.ts'
 import { findHits, rankHits } from '../chat/rank.ts'
 import type { Hit } from '../chat/rank.ts'
 import { parseSearch, tagsInQuery, uniqueTag } from '../chat/search-query.ts'
@@ -34,6 +34,16 @@ const rowsAtOnce = 16
  */
 const answerChars = 512 * 1024
 
+export interface SearchesDeps {
+  readonly ask: AskEntity
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly debts: WorkDebts
+  /** Carries out a request that has nothing of a search in it. */
+  pass(from: Subscriber, request: TopicRequest, done: () => void): void
+  isAttached(sid: SessionId, topic: TopicName): boolean
+}
+
 /**
  * Searches that sessions make on `fnd` (protocol.md 8.8). The search text of a session is kept only
  * here. A stored text belongs to the user's `fnd` entity. The entity of a tag knows who has it, and
@@ -44,43 +54,54 @@ export class Searches {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #debts: WorkDebts
+  readonly #hub: Pick<SearchesDeps, 'pass' | 'isAttached'>
   /** By session, while it is attached to `fnd`: one short text each. */
   readonly #texts = new Map<SessionId, string>()
 
-  constructor(deps: { ask: AskEntity; clock: Clock; logger: Logger; debts: WorkDebts }) {
+  constructor(deps: SearchesDeps) {
     this.#ask = deps.ask
     this.#clock = deps.clock
     this.#logger = deps.logger
     this.#debts = deps.debts
+    this.#hub = deps
   }
 
-  /** True if a request to `fnd` is a search. Others go to the user's `fnd` entity. */
+  /** True if a request to `fnd` is a search, or a part of it is. Others go to the user's `fnd` entity. */
   takes({ command }: TopicRequest): boolean {
-    return textOf(command) !== undefined || wordOf(command) !== undefined
+    return textOf(command) !== undefined || wordsOf(command).some(isSearchWord)
   }
 
+  /** The entity answers its part of the request first. */
   request(from: Subscriber, request: TopicRequest, done: () => void): void {
-    const { command, id, said } = request
+    const { command, id, said, topic } = request
     const to: Addressee = { id, topic: said }
     const text = textOf(command)
-    if (text !== undefined) {
-      if (text === clear || text === '') this.#texts.delete(from.sid)
-      else this.#texts.set(from.sid, text)
-      from.deliver(ctrlMessage(to, 200, this.#clock.now()))
-      return done()
+    if (text === clear || text === '') this.#texts.delete(from.sid)
+    else if (text !== undefined) this.#texts.set(from.sid, text)
+    const search = (): void => {
+      if (command.kind === 'sub' && !this.#hub.isAttached(from.sid, topic)) return done()
+      this.#get(from, request, to).then(done, (error: unknown) => {
+        this.#logger.error({ error: String(error) }, 'a search failed')
+        from.deliver(errorMessage(to, 'internal', this.#clock.now()))
+        done()
+      })
     }
-    const search =
-      wordOf(command) === 'tags' ? this.#holder(from, to) : this.#search(from, request, to)
-    search.then(done, (error: unknown) => {
-      this.#logger.error({ error: String(error) }, 'a search failed')
-      from.deliver(errorMessage(to, 'internal', this.#clock.now()))
-      done()
-    })
+    const rest = forEntity(command)
+    if (rest !== undefined) return this.#hub.pass(from, { ...request, command: rest }, search)
+    if (text === undefined) return search()
+    from.deliver(ctrlMessage(to, 200, this.#clock.now()))
+    done()
   }
 
   /** The session is gone, or has left `fnd`. */
   forget(sid: SessionId): void {
     this.#texts.delete(sid)
+  }
+
+  async #get(from: Subscriber, request: TopicRequest, to: Addressee): Promise<void> {
+    const words = wordsOf(request.command)
+    if (words.includes('sub')) await this.#search(from, request, to)
+    if (words.includes('tags')) await this.#holder(from, to)
   }
 
   async #search(from: Subscriber, request: TopicRequest, to: Addressee): Promise<void> {
@@ -226,8 +247,20 @@ function textOf(command: Command): string | undefined {
   return typeof text === 'string' ? text : undefined
 }
 
-function wordOf(command: Command): 'sub' | 'tags' | undefined {
-  if (command.kind !== 'get') return undefined
-  const { what } = command.query
-  return what.includes('sub') ? 'sub' : what.includes('tags') ? 'tags' : undefined
+function wordsOf(command: Command): GetQuery['what'] {
+  if (command.kind === 'get') return command.query.what
+  return command.kind === 'sub' ? (command.get?.what ?? []) : []
+}
+
+function isSearchWord(word: string): boolean {
+  return word === 'sub' || word === 'tags'
+}
+
+/** What is left of a request without the search. Undefined: nothing. */
+function forEntity(command: Command): Command | undefined {
+  const what = wordsOf(command).filter((word) => !isSearchWord(word))
+  if (command.kind === 'sub') return { ...command, get: { what } }
+  if (command.kind === 'get') return what.length === 0 ? undefined : { ...command, query: { what } }
+  if (command.kind !== 'set' || command.desc?.private === undefined) return undefined
+  return { ...command, desc: { private: command.desc.private } }
 }

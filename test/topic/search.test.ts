@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
+import type { Command } from '../../src/chat/command.ts'
+import { fndTopic, grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits } from '../../src/limits.ts'
@@ -104,4 +105,33 @@ test.each([
   await world.settle()
   expect(reading).toEqual([])
   expect(a.answer(ids[0]!)).toMatchObject({ code: 208 })
+})
+
+test('every part of a request to `fnd` is carried out, whether the node or the owner has it', async () => {
+  const world = await new World(2).start(1)
+  await account(world, 1, anna, anna)
+  const a = new Client(world, 2, anna, 'sa')
+  const [group, fnd] = [grpTopic(9, 1), fndTopic(anna)]
+  await a.sub(group, { create: 'grp', tags: ['travel'] })
+  const answers = async (client: Client, command: Command): Promise<unknown[]> => {
+    const id = client.send(fnd, command)
+    await world.settle(200)
+    return client.got.map(({ meta, ctrl }) => meta ?? ctrl).filter((it) => it?.id === id)
+  }
+  await a.sub(fnd)
+  const both = { public: 'cooking', private: 'travel' }
+  expect(await answers(a, { kind: 'set', desc: both })).toMatchObject([{ code: 200 }])
+  const get: Command = { kind: 'get', query: { what: ['desc', 'sub', 'tags'] } }
+  expect(await answers(a, get)).toMatchObject([
+    { desc: { private: 'travel' } },
+    { code: 204, params: { what: 'sub' } },
+    { code: 204, params: { what: 'tags' } },
+  ])
+  const sub: Command = { kind: 'sub', get: { what: ['sub', 'del'] } }
+  expect(await answers(a.beside('other'), sub)).toMatchObject([
+    { code: 200 },
+    { code: 204, params: { what: 'del' } },
+    { sub: [{ topic: group }] },
+  ])
+  expect(await answers(new Client(world, 2, ben, 'sb'), sub)).toMatchObject([{ code: 404 }])
 })

@@ -32,6 +32,8 @@ function entities(tag: string, { name, index, isInAccount }: Known) {
 async function holderOf(tag: string, known: Known): Promise<unknown> {
   const debts = { charge() {} } as never
   const searches = new Searches({
+    pass() {},
+    isAttached: () => true,
     ask: entities(tag, known),
     clock: new VirtualTime(),
     logger: silentLogger,
