@@ -50,8 +50,8 @@ export type EntityRequest =
   | { readonly kind: 'agent'; readonly ua: string }
   /** User: a session has begun that takes the place of others like it, and all sessions on `me` hear of it. → true */
   | { readonly kind: 'replaces'; readonly ua: string }
-  /** User: the last session has left `me`. → true */
-  | { readonly kind: 'seen'; readonly when: number; readonly ua: string }
+  /** User: the last session has left `me`. `ua`: null if all were in the background. → true */
+  | { readonly kind: 'seen'; readonly when: number; readonly ua: string | null }
   /**
    * User: the serial that the user's sessions and tokens must carry; 0: the user may have none. →
    * number | null (no such user)

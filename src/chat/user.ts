@@ -125,7 +125,7 @@ export class User implements Entity {
       case 'seen':
         // Whoever is hidden was last seen when that began. The sessions of a deleted account end after its deletion.
         if (account !== null && account.state !== 'del' && (account.want & P) !== 0) {
-          this.#record.see(ask.when, ask.ua)
+          if (ask.ua !== null) this.#record.see(ask.when, ask.ua)
         }
         return { ...respond(true), events: [{ kind: 'account', what: 'offline' }] }
       case 'device-add':

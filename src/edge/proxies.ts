@@ -288,8 +288,8 @@ export class Proxies {
     subscriber.deliver(presMessage(topic.name, newsOf(missed), { uid, level, asChan }, true))
   }
 
-  #dropped(topic: TopicName, { sid, uid, userAgent }: Subscriber): void {
-    this.#tellOwner(topic, [topicKinds.dropped, topic, sid, uid, userAgent])
+  #dropped(topic: TopicName, { sid, uid, userAgent, isBackground }: Subscriber): void {
+    this.#tellOwner(topic, [topicKinds.dropped, topic, sid, uid, userAgent, isBackground])
   }
 
   /**

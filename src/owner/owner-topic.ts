@@ -34,8 +34,8 @@ export interface OwnerTopicDeps extends GraceDeps {
   readonly grace: Grace
   /** There is something to send. */
   gathered(topic: OwnerTopic): void
-  /** The last session of a user has left their `me`. */
-  seen(uid: UserId, userAgent: string): void
+  /** The last session of a user has left their `me`. `userAgent`: null if all were in the background. */
+  seen(uid: UserId, userAgent: string | null): void
   /** A call between the two users of the topic must end. */
   endCall(topic: TopicName, seq: number, isLate: boolean): void
 }
@@ -59,6 +59,8 @@ export class OwnerTopic {
   #leaving: Set<NodeIndex> | null = null
   /** Null: none, as in most topics. */
   #admissions: Set<Admission> | null = null
+  /** On `me`: the program of the latest session that has left from the foreground, until the last session leaves. */
+  #lastAgent: string | null = null
 
   constructor(name: TopicName, deps: OwnerTopicDeps) {
     this.name = name
@@ -181,12 +183,21 @@ export class OwnerTopic {
     }
   }
 
-  detach(node: NodeIndex, sid: SessionId, uid: UserId, userAgent = ''): void {
-    const wasLast = this.presence.detach(node, sid, uid)
-    if (wasLast && kindOf(this.name) === 'me') this.#deps.seen(uid, userAgent)
+  detach(node: NodeIndex, sid: SessionId, uid: UserId, userAgent = '', isBackground = false): void {
+    const wasHere = this.presence.detach(node, sid)
+    if (wasHere) this.#noteSeen(uid, isBackground ? null : userAgent)
     this.#notices.left(uid)
     this.#calls?.left(sid)
     this.trim(node)
+  }
+
+  /** A session has left. `userAgent`: null if it was in the background, where nobody sees it. */
+  #noteSeen(uid: UserId, userAgent: string | null): void {
+    if (kindOf(this.name) !== 'me') return
+    this.#lastAgent = userAgent ?? this.#lastAgent
+    if (this.presence.attached(uid)) return
+    this.#deps.seen(uid, this.#lastAgent)
+    this.#lastAgent = null
   }
 
   /** All sessions of a user are detached. */
@@ -265,7 +276,7 @@ export class OwnerTopic {
       const users = this.presence.expire(node)
       sometimes(users.size > 0, 'topic: ghosts of a node expired')
       for (const uid of users) {
-        if (kindOf(this.name) === 'me' && !this.presence.attached(uid)) this.#deps.seen(uid, '')
+        this.#noteSeen(uid, '')
         this.#notices.removed(uid)
       }
       this.#calls?.check()

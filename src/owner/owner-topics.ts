@@ -42,7 +42,7 @@ export class OwnerTopics {
     timers: Timers
     graceMs: number
     /** The last session of a user has left their `me`. */
-    seen: (uid: UserId, userAgent: string) => void
+    seen: (uid: UserId, userAgent: string | null) => void
     /** A call between the two users of a topic must end. */
     endCall: OwnerTopicDeps['endCall']
   }) {

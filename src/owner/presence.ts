@@ -81,9 +81,15 @@ export class Presence {
     return first
   }
 
-  /** Returns true if it was the user's last session. */
-  detach(node: NodeIndex, sid: SessionId, uid: UserId): boolean {
-    return this.#remove(node, sid) && !this.attached(uid)
+  /** Returns false if the node has no such session. */
+  detach(node: NodeIndex, sid: SessionId): boolean {
+    const [edge, ghost] = [this.#edges.get(node), this.#ghosts.get(node)]
+    const uid = edge?.sids.get(sid) ?? ghost?.sids.get(sid)
+    if (uid === undefined) return false
+    edge?.sids.delete(sid)
+    ghost?.sids.delete(sid)
+    this.#forget(uid, sid)
+    return true
   }
 
   /** Detaches all sessions of a user who was evicted or has left for good. */
@@ -252,17 +258,6 @@ export class Presence {
     const own = this.#sessions.get(uid) ?? sid
     if (own instanceof Set) own.add(sid)
     else this.#sessions.set(uid, own === sid ? sid : new Set([own, sid]))
-  }
-
-  /** Returns false if the node has no such session. */
-  #remove(node: NodeIndex, sid: SessionId): boolean {
-    const [edge, ghost] = [this.#edges.get(node), this.#ghosts.get(node)]
-    const uid = edge?.sids.get(sid) ?? ghost?.sids.get(sid)
-    if (uid === undefined) return false
-    edge?.sids.delete(sid)
-    ghost?.sids.delete(sid)
-    this.#forget(uid, sid)
-    return true
   }
 
   #forget(uid: UserId, sid: SessionId): void {

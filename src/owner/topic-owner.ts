@@ -188,7 +188,7 @@ export class TopicOwner implements PartitionListener {
         return this.#topics.flush()
       case topicKinds.dropped:
         this.#entering.dropped(`${from} ${m[2]} ${m[1]}`, m)
-        this.#topics.find(m[1])?.detach(from, m[2], m[3], m[4])
+        this.#topics.find(m[1])?.detach(from, m[2], m[3], m[4], m[5])
         return this.#topics.flush()
       case topicKinds.numbersOnly:
         return this.#topics.find(m[1])?.presence.setNumbersOnly(from, m[2])

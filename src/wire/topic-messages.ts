@@ -264,8 +264,8 @@ export type Interested = readonly [
  */
 export type Watch = readonly [28, call: number, topic: TopicName, ...watcher: Watcher]
 export type Unwatch = readonly [29, topic: TopicName, uid: UserId]
-/** edge → owner: an attached session is gone. */
-export type Dropped = readonly [30, topic: TopicName, sid: SessionId, uid: UserId, ua?: string]
+/** edge → owner: an attached session is gone. `bkg`: it never came to the foreground. Owners of 0.3.7 ignore that. */
+export type Dropped = readonly [30, TopicName, SessionId, UserId, ua?: string, bkg?: boolean]
 /**
  * edge → owner: whether the numbers of messages are enough for this node, because nobody there may read them.
  * True holds until somebody else comes there, or rights change. Owners of version 0.1.0 ignore it.

@@ -188,7 +188,8 @@ test('presence counts a session once, whoever tells of it and how often', () => 
   expect(presence.retell(1, [['s2', v, '']], [])).toBe(true)
   expect(presence.expire(1)).toEqual(new Set([u, v]))
   expect([presence.attached(u), presence.agentOf(v)]).toEqual([false, undefined])
-  expect(presence.detach(1, 's2', v)).toBe(true)
+  presence.detach(1, 's2')
+  expect(presence.attached(v)).toBe(false)
   expect(presence.active).toBe(false)
 })
 
