@@ -375,7 +375,7 @@ function contactOf(
   s: TopicState,
   uid: UserId,
 ): { onlyUser: UserId; needs: number; evenAttached: true } {
-  return { onlyUser: otherUser(s.name, uid), needs: J | P, evenAttached: true }
+  return { onlyUser: otherUser(s.name, uid), needs: J, evenAttached: true }
 }
 
 /**

@@ -236,7 +236,7 @@ export class User implements Entity {
       updated: account.updated,
       defacs: account.defaults,
       ...pickColumns(account, shownColumns),
-      ...(seen === null ? {} : { seen }),
+      ...(seen === null || (account.want & P) === 0 ? {} : { seen }),
       serial: account.serial,
       level: account.level,
       login: account.login ?? '',

@@ -43,11 +43,12 @@ test('who was banned from a group hears nothing of it, whatever other rights the
   expect(list).toMatchObject({ code: 204 })
 })
 
-test.each<[string, Command]>([
-  ['blocks the chat', set({ mode: 'N' })],
-  ['mutes it', set({ mode: 'JRWA' })],
-  ['leaves it', { kind: 'leave', unsub: true }],
-])('who %s does not show any more when they were here', async (_, hides) => {
+test.each<[string, Command, 'chat' | 'me']>([
+  ['blocks the chat', set({ mode: 'N' }), 'chat'],
+  ['mutes it', set({ mode: 'JRWA' }), 'chat'],
+  ['leaves it', { kind: 'leave', unsub: true }, 'chat'],
+  ['hides on `me`', set({ mode: 'JS' }), 'me'],
+])('who %s does not show any more when they were here', async (_, hides, where) => {
   const { world, clients } = await Scene.make(spread, 2)
   const [a, b] = [clients[0]!, clients[1]!]
   const chat = p2pName(a.uid, b.uid)
@@ -64,7 +65,7 @@ test.each<[string, Command]>([
   }
   const when = { when: expect.any(String), ua: 'test' }
   expect(await seen()).toEqual([when, when])
-  await b.ask(chat, hides)
+  await b.ask(where === 'me' ? meTopic(b.uid) : chat, hides)
   expect(await seen()).toEqual([undefined, undefined])
 })
 

@@ -47,6 +47,33 @@ test.for([0, 1, 2, 3, 5, 8, 13, 30])(
   },
 )
 
+test('a session that ends in the background does not count for when its user was last seen', async () => {
+  const { world, a, b, chat } = await contacts()
+  const visit = async (userAgent: string, isBackground: boolean): Promise<Client> => {
+    const session = Object.assign(b.beside(userAgent), { userAgent, isBackground })
+    await session.me()
+    return session
+  }
+  const seenAfter = async (...sessions: Client[]): Promise<unknown> => {
+    for (const session of sessions) session.gone()
+    await world.settle(graceMs + 200)
+    return (await a.ask(chat, { kind: 'get', query: { what: ['desc'] } })).desc.seen
+  }
+  const seen = await seenAfter(await visit('phone', false))
+  expect(seen).toMatchObject({ ua: 'phone' })
+  expect(await seenAfter(await visit('push', true))).toEqual(seen)
+  const both = [await visit('tablet', false), await visit('later push', true)]
+  expect(await seenAfter(...both)).toMatchObject({ ua: 'tablet' })
+})
+
+test('who has muted a chat hears that the other one has a new name', async () => {
+  const { world, a, b, chat, told } = await contacts()
+  await a.ask(chat, { kind: 'set', sub: { mode: 'JRWA' } })
+  await b.ask(meTopic(b.uid), { kind: 'set', desc: { public: { fn: 'Robert' } } })
+  await world.settle()
+  expect(told()).toContain('upd')
+})
+
 test('a visit while the chat has no owner leaves nobody online', async () => {
   const { world, b, chat, told } = await contacts()
   world.cut.add('3 1')
