@@ -45,6 +45,8 @@ export interface FoundGroup {
   readonly touched: number
   readonly seq: number
   readonly channel: boolean
+  /** People may have visited it (open-group.ts). Nodes up to 0.3.7 do not say it. */
+  readonly open?: boolean
 }
 
 /** A topic as administrators see it. */

@@ -76,8 +76,15 @@ function groupOf(name: string, rows: readonly Row[]): FoundGroup | null {
   if (head === undefined || described === undefined) return null
   const { state, seq, touched } = decodeHead(head.value)
   if (state !== 'live') return null
-  const { owner, created, channel, public: shown } = decodeDescription(described.value)
-  return { topic: name as TopicName, name: nameIn(shown), owner, created, touched, seq, channel }
+  const {
+    owner,
+    created,
+    channel,
+    open = false,
+    public: shown,
+  } = decodeDescription(described.value)
+  const topic = name as TopicName
+  return { topic, name: nameIn(shown), owner, created, touched, seq, channel, open }
 }
 
 /** A name may be as long as a message. Above: cut, so that a page stays small. */

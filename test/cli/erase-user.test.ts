@@ -16,11 +16,14 @@ import type { World } from '../chat/world.ts'
 
 const admin = 'operator root'
 const other = 'grpAAAAAAAAAAE' as TopicName
+const open = 'grpAAAAAAAAAAI' as TopicName
 let w: World
 let groups: TopicName[]
 /** The topics whose messages the command has read. */
 let read: Set<string>
 let unreadable: TopicName | null
+/** Whether the list says that a group is open. */
+let said: (group: TopicName) => boolean | undefined
 
 const messagesIn = (topic: string) =>
   [...(w.rows.get(topic)?.values() ?? [])]
@@ -41,7 +44,9 @@ async function answer(method: string, path: string[], { query = {} }: { query?: 
   } as never)
   if (name === undefined) {
     const at = Number(query.after)
-    const found = [w.ask(groups[at]!, { kind: 'topic' }) as TopicFacts]
+    const found = [
+      { ...(w.ask(groups[at]!, { kind: 'topic' }) as TopicFacts), open: said(groups[at]!) },
+    ]
     return { found, next: at + 1 < groups.length ? String(at + 1) : null }
   }
   if (what === 'topics') read.add(name)
@@ -74,6 +79,7 @@ beforeEach(() => {
   groups = [other, team]
   read = new Set()
   unreadable = null
+  said = (group) => group === open
   for (const group of groups) {
     w.run(anna, group, { kind: 'sub', create: 'grp' })
     w.run(anna, group, pub('x'))
@@ -120,7 +126,6 @@ test('a group that cannot be read is named, and holds up nothing', async () => {
 })
 
 test('with a whole list only its topics are read, open groups, and reports', async () => {
-  const open = 'grpAAAAAAAAAAI' as TopicName
   groups.push(open)
   w.run(ben, open, { kind: 'sub', open: 'live://1' } as never)
   w.run(ben, open, pub('a word of a visitor'))
@@ -130,3 +135,17 @@ test('with a whole list only its topics are read, open groups, and reports', asy
   expect(read).toEqual(new Set([team, open, sysTopic]))
   expect([team, open, sysTopic].map(authorsIn)).toEqual([[anna], [], []])
 })
+
+test.for(['this version', '0.3.7'])(
+  'a visitor is erased from an open group that was given to somebody, at a node of %s',
+  async (version) => {
+    if (version === '0.3.7') said = () => undefined
+    groups.push(open)
+    w.run(ben, open, { kind: 'sub', open: 'live://1' } as never)
+    w.run(ben, open, pub('a word of a visitor'))
+    w.run(anna, open, { kind: 'sub' })
+    expect(w.ask(open, { kind: 'give-topic', to: anna, admin })).toBe(true)
+    await erase()
+    expect(authorsIn(open)).toEqual([])
+  },
+)

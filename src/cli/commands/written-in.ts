@@ -1,6 +1,6 @@
 import type { FoundPage, MessagesPage } from '../../admin/people.ts'
 import type { AccountFacts, FoundGroup } from '../../chat/admin-views.ts'
-import { nobodyOf, sysTopic } from '../../ids/topic-name.ts'
+import { sysTopic } from '../../ids/topic-name.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -47,7 +47,7 @@ export async function visitWrittenIn(
 
 /**
  * The topics in which a user may have written, each once: those of their list; reports and open groups, which no list knows. If the
- * list may have gaps, all groups.
+ * list may have gaps, or a node does not say which groups are open, all groups.
  */
 async function* mayHaveWrittenIn(
   { topics, leftTopics, isListWhole }: AccountFacts,
@@ -58,9 +58,9 @@ async function* mayHaveWrittenIn(
   for (let after: string | null = ''; after !== null;) {
     const query: Record<string, string> = { after }
     const page: FoundPage = await askPeople(where, (it) => it.people('GET', ['topics'], { query }))
-    for (const { topic, owner, seq } of page.found as readonly FoundGroup[]) {
+    for (const { topic, open, seq } of page.found as readonly FoundGroup[]) {
       if (seq === 0 || listed.has(topic)) continue
-      if (isListWhole !== true || owner === nobodyOf(topic)) yield topic
+      if (isListWhole !== true || open !== false) yield topic
     }
     after = page.next
   }
