@@ -5,6 +5,7 @@ import type { Json, SetCommand, SetDesc } from './command.ts'
 import { setOwnColumns } from './evaluate-sub.ts'
 import { clearMark, isObject } from './json-merge.ts'
 import type { Member } from './member.ts'
+import { endsVisits } from './open-group.ts'
 import { setReaction } from './react.ts'
 import { malformedReply, policy, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
@@ -85,6 +86,7 @@ function setDesc(t: Turn, member: Member, said: SetDesc, files: SetCommand['file
   const isForAll = isRedescribed || change.defaults !== description.defaults
   if (isForAll) {
     tellShown(d.outbox, before, description.public)
+    if (endsVisits(s, change.defaults)) d.events.push({ kind: 'visits-end' })
     description.defaults = change.defaults
     description.updated = env.now
     s.touchDescription()

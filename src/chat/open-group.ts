@@ -1,9 +1,11 @@
 import { nobodyOf } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, P, R, W, fullMode } from './access-mode.ts'
+import type { AccessMode } from './access-mode.ts'
 import type { AuthLevel } from './command.ts'
 import { Member } from './member.ts'
 import { categoryDefaults, newcomerMode } from './rights.ts'
+import type { Defaults } from './rights.ts'
 import type { TopicState } from './topic-state.ts'
 
 /**
@@ -41,7 +43,7 @@ export function visitorOf(
   if (!s.live || open !== true) return undefined
   const ceiling = s.members.get(uid)?.ceiling ?? fullMode
   const mode = newcomerMode(level, defaults, false) & (J | R | W | P) & ceiling
-  if ((mode & (J | R)) !== (J | R)) return undefined
+  if (!mayVisit(mode)) return undefined
   const visitor = new Member(uid)
   visitor.want = mode
   visitor.given = mode
@@ -51,4 +53,15 @@ export function visitorOf(
 /** The member with this id, or else somebody who visits an open group. */
 export function memberOrVisitor(s: TopicState, uid: UserId, level?: AuthLevel): Member | undefined {
   return s.members.subscribed(uid) ?? visitorOf(s, uid, level)
+}
+
+/** True if these new defaults shut somebody out who may be visiting. */
+export function endsVisits({ description }: TopicState, next: Defaults): boolean {
+  const { open, defaults } = description
+  const isLost = (level: keyof Defaults) => mayVisit(defaults[level]) && !mayVisit(next[level])
+  return open === true && (isLost('auth') || isLost('anon'))
+}
+
+function mayVisit(mode: AccessMode): boolean {
+  return (mode & (J | R)) === (J | R)
 }

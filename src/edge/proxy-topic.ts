@@ -317,6 +317,7 @@ export class ProxyTopic {
         return this.#fanOut.info(event)
       case 'call':
       case 'account':
+      case 'visits-end':
         return // for the owner alone
       case 'invite':
         return this.#fanOut.invite(event)

@@ -92,6 +92,10 @@ export class OwnerTopic {
         continue
       }
       if (event.kind === 'account') continue
+      if (event.kind === 'visits-end') {
+        this.#evictVisitors()
+        continue
+      }
       if (event.kind === 'closed') this.#admissions = null
       if (!this.presence.isEmpty) {
         this.#events ??= []
@@ -108,6 +112,12 @@ export class OwnerTopic {
       } else if (event.kind === 'evict') this.evict(event.uid)
     }
     if (events.length > 0) this.#deps.gathered(this)
+  }
+
+  /** An open group is no channel, so all who are unseen there visit it. */
+  #evictVisitors(): void {
+    const visitors = [...this.presence.users].filter((uid) => this.presence.isReader(uid))
+    this.publish(visitors.map((uid) => ({ kind: 'evict', uid, unsub: false })))
   }
 
   take(): readonly (TopicEvent | PageMessage)[] {

@@ -193,6 +193,8 @@ function lastIfOnlyMessages(events: readonly Streamed[]): number | null {
 
 /** Characters of messages that travel together. The last message may exceed this. */
 const portionChars = 512 * 1024
+/** What any other event counts: all visitors of a group may be evicted at once. */
+const eventChars = 64
 
 /** Splits the events of one run of releases, so that none of the parts holds up a link for long. */
 function portions(events: readonly Streamed[]): (readonly Streamed[])[] {
@@ -201,7 +203,7 @@ function portions(events: readonly Streamed[]): (readonly Streamed[])[] {
   let chars = 0
   for (let at = 0; at < events.length; at++) {
     const event = events[at]
-    if (Array.isArray(event)) chars += (event as PageMessage)[4].length
+    chars += Array.isArray(event) ? (event as PageMessage)[4].length : eventChars
     if (chars < portionChars) continue
     parts.push(events.slice(from, at + 1))
     from = at + 1

@@ -369,3 +369,25 @@ test('nothing comes twice when the user has deleted a chat, and the partner writ
   for (const one of [goim, later]) await one.holds('the next', () => one.pushed.includes('5 3'))
   expect([goim.pushed, later.pushed]).toEqual([['5 1', '5 2', '5 3'], ['5 3']])
 })
+
+test('visitors get nothing more when an open group closes, and come back when it opens', async () => {
+  const [room, topic] = ['live://closing', topicOfRoom('live://closing')!]
+  const { goim } = await entered('tcp', 'vic', room)
+  const [{ client: owner }, { client: member }] = [await person('oda'), await person('mel')]
+  const seen: unknown[] = []
+  await owner.subscribe(topic)
+  await member.subscribe(room, { data: ({ content }) => seen.push(content) })
+  await member.request('sub', { topic })
+  const give = { kind: 'give-topic', to: owner.user as UserId, admin: 'test' } as const
+  await live.world.node(1).hub.order(topic, give)
+  await owner.set(topic, { desc: { defacs: { auth: 'N' } } })
+  await owner.publish(topic, 'secret')
+  await expect.poll(() => seen).toEqual(['secret'])
+  expect(await live.world.node(1).hub.ask(topic, { kind: 'sessions' })).toBe(2)
+  await owner.set(topic, { desc: { defacs: { auth: 'JRWP' } } })
+  await goim.ask(2)
+  await goim.ask(4, 'back')
+  await owner.publish(topic, 'for all')
+  await goim.holds('the message', () => goim.pushed.includes('5 for all'))
+  expect(goim.pushed).toEqual(['5 for all'])
+})
