@@ -6,6 +6,8 @@ import type { Hub } from '../edge/hub.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { Unanswered } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
+import { nobodyOf } from '../ids/topic-name.ts'
+import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { hasExternalSource, isExternalId } from '../session/external-ids.ts'
@@ -109,5 +111,11 @@ export class Accounts {
     const user = { uid, serial: card.serial }
     this.#known.set(uid, user)
     return user
+  }
+
+  /** The same in a topic. There it may be the owner of an open group, who is nobody and has no account. */
+  async actingIn(topic: TopicName, app: AppKey, who: string): Promise<ActingUser> {
+    const uid = nobodyOf(topic)
+    return who === uid && app.as === undefined ? { uid, serial: 0 } : this.acting(app, who)
   }
 }

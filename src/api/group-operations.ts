@@ -3,7 +3,7 @@ import type { Json, SetSub } from '../chat/command.ts'
 import { aliasesOf } from '../chat/tag-list.ts'
 import { clearMark } from '../chat/json-merge.ts'
 import { onlyAdmins } from '../chat/writers.ts'
-import { kindOf, parseTopicName } from '../ids/topic-name.ts'
+import { kindOf, parseTopicName, shownOwner } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { noUser } from './accounts.ts'
@@ -131,7 +131,7 @@ const read = operation({
   params: { topic: groupName },
   answer: {
     topic: groupName,
-    owner: { type: 'string' },
+    owner: { type: 'string', description: 'empty: an open group that belongs to nobody' },
     created: { type: 'string', format: 'date-time' },
     channel: { type: 'boolean' },
     last: { type: 'integer', description: 'the number of the latest message' },
@@ -159,7 +159,7 @@ const read = operation({
     } = await topicFactsOf(api, topic, true)
     return {
       topic,
-      owner,
+      owner: shownOwner(topic, owner),
       created: new Date(created).toISOString(),
       channel,
       last: seq,
@@ -297,7 +297,7 @@ export async function ownGroup(
 ): Promise<{ topic: TopicName; user: ActingUser }> {
   const { topic, owner } = await groupOf(api, params)
   if (app.as !== undefined) return { topic, user: await api.accounts.acting(app, owner) }
-  const user = await api.accounts.acting(app, owner).catch((error: unknown) => {
+  const user = await api.accounts.actingIn(topic, app, owner).catch((error: unknown) => {
     if (!(error instanceof Problem) || error.error !== 'denied') throw error
     const cure = `PUT /v1/groups/${topic}/owner/{user} gives it to another member`
     throw new Problem('denied', `the owner of the group, ${owner}, is suspended: ${cure}`)

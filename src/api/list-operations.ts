@@ -1,7 +1,7 @@
 import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
 import { hasText, listBeginning } from '../edge/inspection.ts'
 import type { ListPage, ListPlace } from '../edge/inspection.ts'
-import { parseTopicName } from '../ids/topic-name.ts'
+import { parseTopicName, shownOwner } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import { operation, userText } from './operation.ts'
 import type { Operation } from './operation.ts'
@@ -99,7 +99,7 @@ const listGroups = operation({
         properties: {
           topic: { type: 'string' },
           name: { type: 'string', description: 'the `fn` of what others see' },
-          owner: { type: 'string' },
+          owner: { type: 'string', description: 'empty: an open group that belongs to nobody' },
           created: { type: 'string', format: 'date-time' },
           channel: { type: 'boolean' },
           last: { type: 'integer', description: 'the number of the latest message' },
@@ -125,7 +125,7 @@ const listGroups = operation({
     const groups = found.map(({ topic, name, owner: its, created, channel, seq }) => ({
       topic,
       name,
-      owner: its,
+      owner: shownOwner(topic, its),
       created: new Date(created).toISOString(),
       channel,
       last: seq,

@@ -188,7 +188,7 @@ const list = operation({
   async run(api, { app, params, query, id }) {
     const said = query['as'] === undefined ? app.as : String(query['as'])
     const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
-    const user = await api.accounts.acting(app, reader)
+    const user = await api.accounts.actingIn(topic, app, reader)
     const { seq: last } = await topicFactsOf(api, topic)
     const time = query['since'] === undefined ? undefined : Date.parse(String(query['since']))
     const view = { user, id, topic, last }
@@ -240,7 +240,7 @@ const find = operation({
     const sought = await soughtIn(api, query)
     const said = query['as'] === undefined ? app.as : String(query['as'])
     const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
-    const user = await api.accounts.acting(app, reader)
+    const user = await api.accounts.actingIn(topic, app, reader)
     const data = { before: Number(query['before']), limit: Number(query['limit']), ...sought }
     const command = { kind: 'get', query: { what: ['data'], data } } as const
     const { messages, params: end } = await actAs(api.topics, user, id, topic, command)

@@ -30,7 +30,7 @@ import { endCall, ownTurn, remindOfCall } from './media-call.ts'
 import { importReactions } from './imported-reactions.ts'
 import type { Member } from './member.ts'
 import { appoint, heirOf } from './ownership.ts'
-import { memberOrVisitor } from './open-group.ts'
+import { memberOrVisitor, shownCount } from './open-group.ts'
 import type { Outcome, Write } from './outcome.ts'
 import { draft, malformedReply, refuse, replies, respond } from './replies.ts'
 import { sweepTime } from './retention.ts'
@@ -303,7 +303,7 @@ export class Conversation implements Entity {
       recv: ownRecvOf(s, member),
       ...(maxMissed === undefined ? {} : { missedAfter: missedAfter(s, member, maxMissed) }),
       online: this.#isOnlineFor(member, env),
-      ...(kind === 'grp' ? { subcnt: s.members.count } : {}),
+      ...(kind === 'grp' ? { subcnt: shownCount(s) } : {}),
       ...(kind === 'p2p' ? unseen(s, member) : {}),
       ...(s.lastReaction === 0 ? {} : { mrrid: s.lastReaction }),
       ...pickColumns(description, shownColumns),
@@ -330,7 +330,7 @@ export class Conversation implements Entity {
       updated: description.updated,
       mode: own ?? offered,
       ...(brief === true ? {} : pickColumns(description, shownColumns)),
-      subcnt: members.count,
+      subcnt: shownCount(this.#state),
       ...(channel ? { chan: true } : {}),
     }
   }

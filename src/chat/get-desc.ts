@@ -4,6 +4,7 @@ import { descColumns, ownColumns, putColumns, shownColumns } from './columns.ts'
 import type { GetCommand, Json } from './command.ts'
 import { put } from './json-merge.ts'
 import type { Member } from './member.ts'
+import { shownCount } from './open-group.ts'
 import { acs, replies } from './replies.ts'
 import { asPeer, newcomerMode } from './rights.ts'
 import type { TopicState } from './topic-state.ts'
@@ -27,7 +28,7 @@ export function getDesc(t: Turn, member: Member, ims: number | undefined): void 
   if (kind === 'grp') {
     if ((member.mode & P) !== 0) put(value, 'online', env.active())
     put(value, 'chan', description.channel)
-    put(value, 'subcnt', s.members.count)
+    put(value, 'subcnt', shownCount(s))
   }
   if (kind === 'slf' || (kind === 'grp' && (member.mode & (S | A | O)) !== 0)) {
     value['defacs'] = defacs(t)
@@ -76,7 +77,7 @@ export function getStrangersDesc(
   }
   if (kind === 'grp') {
     put(value, 'chan', description.channel)
-    put(value, 'subcnt', s.members.count)
+    put(value, 'subcnt', shownCount(s))
     if (description.owner === actor.uid) value['defacs'] = defacs(t)
   }
   const offered = actor.asChan

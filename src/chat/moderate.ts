@@ -6,6 +6,7 @@ import { J, P, R, W } from './access-mode.ts'
 import type { Actor } from './command.ts'
 import { lessUnread, shownTo, withEdits } from './delete-messages.ts'
 import type { EntityResult, Env } from './entity.ts'
+import { isNobody } from './open-group.ts'
 import { appoint } from './ownership.ts'
 import { draft, respond } from './replies.ts'
 import { joinSpans, wireRanges } from './seq-ranges.ts'
@@ -95,7 +96,7 @@ export function topicFacts(
   { withoutMembers = false, withoutReaders = false }: TopicPart = {},
 ): TopicFacts | null {
   if (!s.live) return null
-  const members = withoutMembers ? [] : [...s.members.all()]
+  const members = withoutMembers ? [] : [...s.members.all()].filter((it) => !isNobody(s, it))
   const restricted = members.filter((it) => it.banned || (it.taken & W) !== 0).map(({ uid }) => uid)
   const { owner, created, channel, tags } = s.description
   return {

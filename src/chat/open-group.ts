@@ -25,9 +25,15 @@ export function makeOpenGroup(s: TopicState, name: string, now: number): void {
   owner.given = fullMode
 }
 
-/** The owner of an open group, whom nobody is to see. */
-export function isNobody({ description }: TopicState, { uid }: Member): boolean {
-  return description.open === true && uid === description.owner
+/** The first owner of an open group, whom nobody is to see. They stay a member when it is given away, as its last heir. */
+export function isNobody({ name, description }: TopicState, { uid }: Member): boolean {
+  return description.open === true && uid === nobodyOf(name)
+}
+
+/** The number of subscribers that people are shown. */
+export function shownCount({ name, description, members }: TopicState): number {
+  const hasNobody = description.open === true && members.subscribed(nobodyOf(name)) !== undefined
+  return members.count - (hasNobody ? 1 : 0)
 }
 
 /**

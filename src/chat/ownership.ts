@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import { J, O, P, fullMode, isAdmin } from './access-mode.ts'
 import type { Member } from './member.ts'
+import { isNobody } from './open-group.ts'
 import type { TopicState } from './topic-state.ts'
 import { setRights, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
@@ -17,7 +18,7 @@ export function passOwnership(t: Turn, to: Member): void {
     if (member === to || (member.given & O) === 0) continue
     const before = { want: member.want, given: member.given }
     setRights(t, member, { want: member.want & ~O, given: member.given & ~O })
-    tellModes(t, member, before)
+    if (!isNobody(s, member)) tellModes(t, member, before)
   }
   sometimes(true, 'chat: an ownership passed')
 }
@@ -28,23 +29,27 @@ export function appoint(t: Turn, member: Member): void {
   passOwnership(t, member)
   const muted = (before.want & P) === 0 ? P : 0
   setRights(t, member, { want: fullMode & ~muted, given: fullMode })
-  tellModes(t, member, before)
+  if (!isNobody(t.s, member)) tellModes(t, member, before)
 }
 
 /**
  * Who gets the group when its owner's account is deleted: of the admins the one who has been a member for longest. Undefined:
  * there is none, and the group goes with its owner. Admins are those whom the owner made so, whether they use it or not.
+ * An open group without one belongs to nobody again.
  */
-export function heirOf({ members, description }: TopicState): Member | undefined {
+export function heirOf(s: TopicState): Member | undefined {
+  const { members, description } = s
   let heir: Member | undefined
+  let nobody: Member | undefined
   for (const member of members.all()) {
     const { uid, mode, given, created } = member
     if (uid === description.owner || !isAdmin(given) || (mode & J) === 0) continue
     if (description.suspended.includes(uid)) continue
     const isEarlier = heir === undefined || created < heir.created
-    if (isEarlier || (created === heir?.created && uid < heir.uid)) heir = member
+    if (isNobody(s, member)) nobody = member
+    else if (isEarlier || (created === heir?.created && uid < heir.uid)) heir = member
   }
-  return heir
+  return heir ?? nobody
 }
 
 /** Who may get a group of a backup whose owner is gone: admins first, and then who has been a member for longest. */

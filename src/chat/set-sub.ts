@@ -1,6 +1,6 @@
 import { otherUser } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { D, J, O, R, isAdmin, isSharer, parseMode } from './access-mode.ts'
+import { D, J, O, R, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SetCommand } from './command.ts'
 import { breakCallIfCutOff } from './media-call.ts'
@@ -56,6 +56,8 @@ function setOther(
   const isOwner = s.description.owner === caller.uid
   if (!isOwner && isBeyond(caller, asked, target?.given ?? 0)) return replies.denied
   if (target === undefined) {
+    const bans = asked !== undefined && (asked & J) === 0
+    if (bans && s.description.open === true) return banVisitor(t, user, asked, command)
     const answer = invite(t, caller, user, asked, command)
     if (s.members.subscribed(user) !== undefined) return answer
     return setAbsent(t, user, asked, answer === replies.rejected) ?? answer
@@ -110,6 +112,23 @@ function setReader(t: Turn, reader: Member, asked: AccessMode | undefined): Ctrl
   takeOut(t, reader)
   t.d.events.push({ kind: 'evict', uid: reader.uid, unsub: true })
   return ok({ acs: acs(reader.want, 0), user: reader.uid })
+}
+
+/** Anybody may visit an open group, so anybody can be banned there. It goes on record as for a member who has left. */
+function banVisitor(t: Turn, user: UserId, asked: AccessMode, { facts }: SetCommand): CtrlPart {
+  const { s, env, d } = t
+  const card = facts?.[user]
+  if (card === undefined || card === null || card.state === 'del') return replies.userNotFound
+  let former = s.members.get(user)
+  if (former?.banned === true) return replies.notModified
+  if (former === undefined) {
+    former = s.enter(user, env.now, false)
+    former.want = groupAuthMode // they have blocked nothing, and can be invited
+    s.members.leave(former, env.now)
+  }
+  s.members.giveFormer(former, asked & ~O)
+  d.events.push({ kind: 'evict', uid: user, unsub: false })
+  return ok({ acs: acs(0, former.given), user })
 }
 
 /**

@@ -235,3 +235,8 @@ function isP2p(text: string): boolean {
 export function nobodyOf(group: TopicName): UserId {
   return `usr${group.slice(3)}` as UserId
 }
+
+/** The owner as people are shown it. Empty: the group belongs to nobody. */
+export function shownOwner(group: TopicName, owner: UserId | ''): UserId | '' {
+  return owner === nobodyOf(group) ? '' : owner
+}

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { freePorts } from '../../src/node/free-ports.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
 import { ApiClient } from '../e2e/api-client.ts'
@@ -9,7 +10,8 @@ let api: ApiClient
 let users = 0
 
 beforeAll(async () => {
-  node = await startNode()
+  const [port] = await freePorts(1, '127.0.0.1')
+  node = await startNode({ options: { 'goim-listen': [`tcp://127.0.0.1:${port}`] } }) // for open groups
   api = new ApiClient(node.api, await node.newAppKey())
 })
 afterAll(() => node?.close())
@@ -65,4 +67,30 @@ test('only a bot that may read a group learns how many messages it has', async (
     expect((await inside.get(`${path}?after=${after}`)).body).toEqual(nothing)
     expect((await outside.get(`${path}?after=${after}`)).status).toBe(403)
   }
+})
+
+test('an open group is read and moderated although nobody owns it', async () => {
+  const [visitor, other] = [await newUser(), await newUser()]
+  const { token } = (await api.post(`/v1/users/${visitor}/tokens`)).body
+  const client = await RawClient.logIn(node.client, token)
+  const { topic } = await client.must({ sub: { topic: 'live://1' } })
+  await client.must({ pub: { topic, content: 'spam' } })
+  const path = `/v1/groups/${topic}`
+  const { messages } = (await api.get(`/v1/topics/${topic}/messages`)).body
+  expect(messages).toMatchObject([{ content: 'spam' }])
+  for (const [method, end, body] of [
+    ['PUT', `/members/${visitor}`, { rights: 'N' }],
+    ['PUT', `/members/${other}`, {}],
+    ['PUT', '/writers', { who: 'admins' }],
+    ['PATCH', '', { public: { fn: 'Live' } }],
+  ] as const) {
+    expect((await api.call(method, path + end, body)).status).toBe(200)
+  }
+  expect((await client.ask({ sub: { topic: 'live://1' } })).code).toBe(403)
+  const [group, list] = [await api.get(path), await api.get('/v1/groups?text=Live')]
+  expect(group.body).toMatchObject({ members: [other], restricted: [visitor] })
+  expect([group.body.owner, list.body.groups[0].owner]).toEqual(['', ''])
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: other }))
+  expect((await bot.call('PUT', `${path}/writers`, { who: 'all' })).status).toBe(403)
+  client.close()
 })

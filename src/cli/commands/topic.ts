@@ -1,7 +1,7 @@
 import type { Argv, CommandModule } from 'yargs'
 import type { Changed, MessagesPage } from '../../admin/people.ts'
 import type { AccountFacts, FoundGroup } from '../../chat/admin-views.ts'
-import { parseTopicName } from '../../ids/topic-name.ts'
+import { parseTopicName, shownOwner } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
@@ -60,7 +60,8 @@ const findCommand: CommandModule<object, PeopleArguments & { text: string }> = {
       .options(whereaboutsOptions)
       .option('json', jsonOption) as never,
   handler: async ({ text, json, ...where }) => {
-    const topics = await findAll<FoundGroup>(where, 'topics', text)
+    const found = await findAll<FoundGroup>(where, 'topics', text)
+    const topics = found.map((it) => ({ ...it, owner: shownOwner(it.topic, it.owner) }))
     if (json) return printJson({ topics })
     printList(
       ['topic', 'name', 'owner', 'last number', 'last change'],
