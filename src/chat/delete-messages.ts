@@ -8,6 +8,7 @@ import type { Env } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import type { Member } from './member.ts'
 import type { MessageLookUp } from './message-look-up.ts'
+import { deniedTo } from './open-group.ts'
 import { malformedReply, ok, policy, replies } from './replies.ts'
 import {
   clipSpans,
@@ -42,7 +43,8 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   if (!actor.attached) return void d.parts.push(replies.attachFirst)
   const member = s.members.subscribed(actor.uid)
   if (member?.reader === true) return void d.parts.push(replies.notAllowed)
-  if (member === undefined || (member.mode & R) === 0) return void d.parts.push(replies.denied)
+  if (member === undefined) return void d.parts.push(deniedTo(s, actor.uid, actor.level))
+  if ((member.mode & R) === 0) return void d.parts.push(replies.denied)
   const asked = deleteSpans(command.delseq, s.head.seq)
   if (asked === null) return void d.parts.push(malformedReply(badSpans))
   // A chat of two may have got its D before the operator took `p2p-delete` away.

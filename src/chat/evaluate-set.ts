@@ -5,7 +5,7 @@ import type { Json, SetCommand, SetDesc } from './command.ts'
 import { setOwnColumns } from './evaluate-sub.ts'
 import { clearMark, isObject } from './json-merge.ts'
 import type { Member } from './member.ts'
-import { endsVisits } from './open-group.ts'
+import { deniedTo, endsVisits } from './open-group.ts'
 import { setReaction } from './react.ts'
 import { malformedReply, policy, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
@@ -57,7 +57,8 @@ function answerStranger(
   const isOwn = sub?.user === undefined || sub.user === actor.uid
   if (desc !== undefined) d.parts.push(replies.notFound)
   if (sub !== undefined) d.parts.push(isOwn ? replies.notFound : replies.denied)
-  for (const part of [tags, cred, aux, react]) if (part !== undefined) d.parts.push(replies.denied)
+  for (const part of [tags, cred, aux]) if (part !== undefined) d.parts.push(replies.denied)
+  if (react !== undefined) d.parts.push(deniedTo(s, actor.uid, actor.level))
 }
 
 function setDesc(t: Turn, member: Member, said: SetDesc, files: SetCommand['files']): CtrlPart {

@@ -4,6 +4,8 @@ import { J, P, R, W, fullMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { AuthLevel } from './command.ts'
 import { Member } from './member.ts'
+import { replies } from './replies.ts'
+import type { CtrlPart } from './replies.ts'
 import { categoryDefaults, newcomerMode } from './rights.ts'
 import type { Defaults } from './rights.ts'
 import type { TopicState } from './topic-state.ts'
@@ -59,6 +61,14 @@ export function visitorOf(
 /** The member with this id, or else somebody who visits an open group. */
 export function memberOrVisitor(s: TopicState, uid: UserId, level?: AuthLevel): Member | undefined {
   return s.members.subscribed(uid) ?? visitorOf(s, uid, level)
+}
+
+/** The refusal of what only members may do. A visitor is told how to become one. */
+export function deniedTo(s: TopicState, uid: UserId, level?: AuthLevel): CtrlPart {
+  const visits = s.members.subscribed(uid) === undefined && visitorOf(s, uid, level) !== undefined
+  if (!visits) return replies.denied
+  const reason = `visitors only read and write; a {sub} to ${s.name} makes you a member`
+  return { ...replies.denied, params: { reason } }
 }
 
 /** True if these new defaults shut somebody out who may be visiting. */

@@ -7,6 +7,7 @@ import type { EntityResult, Env } from './entity.ts'
 import { evaluatePub } from './evaluate-pub.ts'
 import type { TopicEvent } from './event.ts'
 import { invitesToCall } from './media-call.ts'
+import { deniedTo } from './open-group.ts'
 import type { Outcome, OutboxItem } from './outcome.ts'
 import { malformedReply, policy, replies, respond } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
@@ -54,7 +55,7 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   if (known !== null) return known
   if (!s.live) return replies.topicNotFound
   const mode = s.members.subscribed(uid)?.mode ?? 0
-  if ((mode & (J | W)) !== (J | W) || s.readOnly || isClosedTo(s, mode)) return replies.denied
+  if ((mode & (J | W)) !== (J | W) || s.readOnly || isClosedTo(s, mode)) return deniedTo(s, uid)
   if (invitesToCall(head)) return malformedReply('a call begins now; leave extra.time out')
   if (at <= env.now) return malformedReply('the time to send it at is over; leave it out')
   if (at > env.now + maxWaitDays * dayMs)

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { nobodyOf } from '../../src/ids/topic-name.ts'
 import { openGroupTopic } from '../../src/session/open-groups.ts'
 import { anna, ben, carl, codes, people, pub } from './world.ts'
 
@@ -55,4 +56,79 @@ test('other groups have no visitors', () => {
   world.run(anna, topic, { kind: 'sub', create: 'grp' })
   expect(codes(world.run(ben, topic, visit))).toEqual([403])
   expect(codes(world.run(ben, topic, pub('hi'), { attached: true }))).toEqual([403])
+})
+
+/** Anna owns the group, and Ben visits it. */
+function given() {
+  const world = people()
+  world.run(ben, topic, visit)
+  world.run(anna, topic, { kind: 'sub' })
+  world.told.clear()
+  world.ask(topic, { kind: 'give-topic', to: anna, admin: 'root' })
+  return world
+}
+
+test('the first owner, who is nobody, is not shown or counted when the group has another', () => {
+  const world = given()
+  expect(world.told.get(topic)).not.toContainEqual(
+    expect.objectContaining({ src: nobodyOf(topic) }),
+  )
+  const { parts } = world.run(anna, topic, { kind: 'get', query: { what: ['desc', 'sub'] } })
+  expect(parts).toMatchObject([{ value: { subcnt: 1 } }, { value: [{ user: anna }] }])
+  expect(world.ask(topic, { kind: 'topic' })).toMatchObject({ members: [anna] })
+})
+
+test.for([
+  ['JRWPA', carl],
+  ['JRWP', nobodyOf(topic)],
+] as const)('it outlasts its owner, and a member with %s inherits it or not', ([mode, owner]) => {
+  const world = given()
+  world.now++
+  world.run(anna, topic, { kind: 'set', sub: { user: carl, mode } })
+  world.fact(topic, { kind: 'user-state', uid: anna, state: 'del' })
+  expect(world.ask(topic, { kind: 'topic' })).toMatchObject({ owner })
+})
+
+test.for(['never', 'once'])('a visitor who was %s a member is banned until invited', (was) => {
+  const world = given()
+  if (was === 'once') {
+    world.run(ben, topic, { kind: 'sub' })
+    world.run(ben, topic, { kind: 'leave', unsub: true })
+    world.run(ben, topic, visit)
+  }
+  const ban: Command = { kind: 'set', sub: { user: ben, mode: 'N' } }
+  const banned = world.run(anna, topic, ban)
+  expect(codes(banned)).toEqual([200])
+  expect(banned.events).toContainEqual({ kind: 'evict', uid: ben, unsub: false })
+  expect(codes(world.run(anna, topic, ban))).toEqual([304])
+  for (const command of [visit, { kind: 'sub' } as const, pub('hi')]) {
+    expect(codes(world.run(ben, topic, command, { attached: true }))).toEqual([403])
+  }
+  expect(world.ask(topic, { kind: 'topic' })).toMatchObject({ members: [anna], restricted: [ben] })
+  expect(codes(world.run(anna, topic, { kind: 'set', sub: { user: ben } }))).toEqual([200])
+  expect(codes(world.run(ben, topic, visit))).toEqual([200])
+})
+
+test.for([
+  [{ auth: 'JR' }, false],
+  [{ anon: 'JR' }, false],
+  [{ auth: 'JWP' }, true],
+  [{ auth: 'RWP' }, true],
+] as const)('with the defaults %j visits end: %s', ([defacs, ends]) => {
+  const { events } = given().run(anna, topic, { kind: 'set', desc: { defacs } })
+  expect(events.some(({ kind }) => kind === 'visits-end')).toBe(ends)
+})
+
+test('a visitor is told how to get what only members may do', () => {
+  const world = given()
+  world.run(ben, topic, pub('hi'))
+  const del: Command = { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true }
+  const react: Command = { kind: 'set', react: { seq: 1, val: '👍' } }
+  const later = { uid: ben, at: world.now + 1, head: null, content: '1' }
+  const refusal = { code: 403, params: { reason: expect.stringContaining(`{sub} to ${topic}`) } }
+  expect([
+    ...world.run(ben, topic, del).parts,
+    ...world.run(ben, topic, react).parts,
+    world.ask(topic, { kind: 'schedule', ...later, idempotencyKey: { key: 'k', request: 1 } }),
+  ]).toMatchObject([refusal, refusal, refusal])
 })
