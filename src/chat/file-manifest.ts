@@ -27,17 +27,13 @@ export interface Manifest {
   readonly shown: number
   /** Something named it once, and nothing does now. So it was deleted, and readers do not get it any more. */
   readonly isDeleted?: true
-  /** There is no such file, but something names it. That counts if a restore brings the file back. */
-  readonly isMissing?: true
   /** When it was registered, or when the last message or description that named it went, ms. Later, while a restore holds it. */
   readonly since: number
 }
 
-const missing: Manifest = { uid: '', named: 0, shown: 0, since: 0, isMissing: true }
-
 /**
  * A file (`fil:…`): decides whether the file exists, and for how long. It goes through its states
- * in one direction: none, uploading, there, gone. Ids are random, so only a restore brings an id back.
+ * in one direction: none, uploading, there, gone. Ids are random, so an id never comes back.
  */
 export class FileManifest implements Entity {
   readonly name: FileId
@@ -56,13 +52,12 @@ export class FileManifest implements Entity {
 
   ask(ask: EntityRequest, env: Env): EntityResult {
     if (!isRequestOf('file', ask)) return respond(null)
-    const manifest = this.#begun
+    const manifest = this.#manifest
     switch (ask.kind) {
       case 'file-begin': {
         // The same request again is a retry.
         const since = env.now + (ask.holdMs ?? 0)
-        const { named = 0, shown = 0 } = this.#manifest ?? {}
-        if (manifest === null) this.#set({ uid: ask.uid, named, shown, since })
+        if (manifest === null) this.#set({ uid: ask.uid, named: 0, shown: 0, since })
         else if (ask.holdMs !== undefined) this.#set({ ...manifest, since })
         return respond('ok')
       }
@@ -80,17 +75,16 @@ export class FileManifest implements Entity {
     }
   }
 
-  /** What names a missing file has a dead link. It is counted, too, in a row that goes with the last of them. */
+  /** A message that names a missing file has a dead link. It is not counted. */
   fact(fact: Fact, env: Env): EntityResult {
-    if (fact.kind !== 'file-named') return respond(null)
-    const manifest = this.#manifest ?? missing
+    const manifest = this.#manifest
+    if (fact.kind !== 'file-named' || manifest === null) return respond(null)
     const named = Math.max(0, manifest.named + fact.by)
     const shown = Math.max(0, manifest.shown + (fact.shown ? fact.by : 0))
     const { isDeleted: _, ...kept } = manifest
     const isDeleted = named === 0 ? { isDeleted: true as const } : {}
     const since = fact.by < 0 ? env.now : manifest.since
-    const isNeeded = named > 0 || this.#begun !== null
-    this.#set(isNeeded ? { ...kept, ...isDeleted, named, shown, since } : null)
+    this.#set({ ...kept, ...isDeleted, named, shown, since })
     return respond(null)
   }
 
@@ -105,19 +99,13 @@ export class FileManifest implements Entity {
     return 600
   }
 
-  /** Null unless the file is coming or there. An owner of 0.3.7 leaves `isMissing` when it commits one. */
-  get #begun(): Manifest | null {
-    const manifest = this.#manifest
-    return manifest?.isMissing === true && manifest.file === undefined ? null : manifest
-  }
-
   #found({ file, shown, isDeleted }: Manifest): EntityResponse {
     if (file === undefined) return 'coming'
     return { file, shown: shown > 0, ...(isDeleted === true ? { isDeleted } : {}) }
   }
 
   #commit(file: FileFacts): EntityResult {
-    const manifest = this.#begun
+    const manifest = this.#manifest
     if (manifest === null) return respond('gone')
     if (manifest.file !== undefined) return respond('ok')
     this.#set({ ...manifest, file })

@@ -101,25 +101,6 @@ describe('messages', () => {
     expect(survives(world, file(1))).toBe(false)
   })
 
-  test('count for a file that is missing, because a restore may bring it back', () => {
-    const world = people()
-    world.limits = { ...world.limits, messageDeleteAgeS: 0 }
-    chatting(world)
-    const remove = (low: number) =>
-      world.run(anna, chat, { kind: 'del', what: 'msg', delseq: [{ low }], hard: true })
-    world.run(anna, chat, pub('forwarded', { files: [file(1), file(2)] }))
-    expect(survives(world, file(1))).toBe(false)
-    expect(world.ask(file(1), { kind: 'file-commit', file: facts })).toBe('gone')
-    upload(world, file(1))
-    expect(world.ask(usageOf(anna), { kind: 'file-usage' })).toEqual({ files: 1, bytes: 1_000 })
-    world.run(anna, chat, pub('restored', { files: [file(1)] }))
-    remove(1)
-    expect(survives(world, file(1))).toBe(true)
-    expect(world.rows.get(file(2))?.size ?? 0).toBe(0)
-    remove(2)
-    expect(survives(world, file(1))).toBe(false)
-  })
-
   test('a publish that comes twice names its files once', () => {
     const world = people()
     chatting(world)
