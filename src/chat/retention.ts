@@ -13,7 +13,7 @@ export type Retention = Pick<ChatLimits, 'keepMessages' | 'keepMessagesS'>
 const steps = 32
 const leastStepMs = 1_000
 /** Marks of one topic. Above: the one closest to its neighbours is dropped, and its messages go with the next. */
-export const maxMarks = 64
+const maxMarks = 64
 /**
  * The most messages by which a topic is trimmed at once; also no more than an eighth of what is
  * kept.
@@ -35,6 +35,8 @@ export type TimeMark = readonly [ms: number, seq: number]
 /** Messages of which the marks only say that they were written by a time, ms, and that may be much older. */
 export interface Vague {
   readonly span: Span
+  /** The time of the mark before them. */
+  readonly since: number
   readonly by: number
 }
 
@@ -155,14 +157,15 @@ export class TimeMarks {
     return marks.flatMap(([by, high], i) => {
       const [since, low] = marks[i - 1] ?? [-Infinity, 1]
       const isVague = by - since > stepMs(keepMessagesS) && high - low > 1 && high > head.kept
-      return isVague ? [{ span: [Math.max(low, head.kept), high], by }] : []
+      return isVague ? [{ span: [Math.max(low, head.kept), high], since, by }] : []
     })
   }
 
   /** Adds marks that were made from the times of stored messages. */
   learn(found: readonly TimeMark[], now: number, { keepMessagesS }: Retention): void {
     const all = [...this.#marks, ...found].sort((a, b) => a[0] - b[0] || a[1] - b[1])
-    this.#marks = thinned(all, now - keepMessagesS * 1000)
+    const distinct = all.filter(([time], i) => time !== all[i + 1]?.[0])
+    this.#marks = thinned(distinct, now - keepMessagesS * 1000)
     this.dirty = true
   }
 

@@ -1,5 +1,5 @@
 import type { FoundInMessages, MessageLookUp } from '../chat/message-look-up.ts'
-import { maxMarks, stepMs } from '../chat/retention.ts'
+import { stepMs } from '../chat/retention.ts'
 import type { TimeMark, Vague } from '../chat/retention.ts'
 import { joinSpans } from '../chat/seq-ranges.ts'
 import type { Span } from '../chat/seq-ranges.ts'
@@ -8,6 +8,9 @@ import { limits } from '../limits.ts'
 import type { PartitionRows } from './partition-rows.ts'
 
 type Messages = Pick<PartitionRows, 'ascending'>
+
+/** Pages of messages that one look for marks reads. Above: the next look goes on. It is more than a topic has marks. */
+const maxPagesForMarks = 128
 
 /** Reads what a deletion by `uid` must know of the messages of `entity`. */
 export async function lookUpMessages(
@@ -22,25 +25,34 @@ export async function lookUpMessages(
   }
 }
 
-/** Makes the marks that a topic lacks for a limit of `keepS`, from the times of its messages. `now`: ms. */
+/**
+ * Makes marks that a topic lacks for a limit of `keepS`, from the times of its messages. `now`: ms. It reads every message
+ * that it calls old: a clock may have been set back, and a search by halves would then take young ones along.
+ */
 export async function lookUpMarks(
   rows: Messages,
   entity: Uint8Array,
   vague: readonly Vague[],
   { keepS, now }: { readonly keepS: number; readonly now: number },
 ): Promise<TimeMark[]> {
-  const marks: TimeMark[] = []
-  for (const { span, by } of vague) {
-    for (let [low, high] = span; low < high && marks.length < maxMarks;) {
-      const [first] = (await rows.ascending(entity, low, high, { limit: 1 })).messages
-      if (first === undefined) break
-      const time = Math.max(first.message.ts + stepMs(keepS), now - keepS * 1000)
-      if (time >= by) break
-      low = await youngFrom(rows, entity, [first.seq, high], time)
-      marks.push([time, low])
+  /** The seq of each mark, by its time. */
+  const marks = new Map<number, number>()
+  let pages = maxPagesForMarks
+  for (const { span, since, by } of vague) {
+    let time = Math.max(since, now - keepS * 1000)
+    // Mostly the first message shows that no mark is missing.
+    for (let [low, high] = span, limit = 1; low < high && time < by && pages-- > 0;) {
+      const part = { limit, maxBytes: limits.historyPageBytes }
+      const { messages, cutAt } = await rows.ascending(entity, low, high, part)
+      for (const { seq, message } of messages) {
+        if (message.ts > time) time = message.ts > now ? by : message.ts + stepMs(keepS)
+        if (time < by) marks.set(time, seq + 1)
+      }
+      low = cutAt === null ? high : cutAt + 1
+      limit = limits.maxHistoryPage
     }
   }
-  return marks
+  return [...marks]
 }
 
 /** Which messages of `spans` the user has written. Stops at the first that somebody else has. */

@@ -48,6 +48,8 @@ export class Sweeper {
   readonly #known = new Set<string>()
   /** Marks for the next sweep of topics that a look has just found due, so for `topicsPerLook` at most. */
   readonly #marks = new Map<string, readonly TimeMark[]>()
+  /** Of those, the ones that have got their marks, and are looked at again: more may be missing. */
+  readonly #lacking = new Set<string>()
   /** Topics whose sweep has failed, and until when each is left alone, monotonic ms. It outlasts the term. */
   readonly #failed = new Map<string, number>()
   #plan = new SweepPlan()
@@ -80,6 +82,7 @@ export class Sweeper {
     this.#ticking = null
     this.#known.clear()
     this.#marks.clear()
+    this.#lacking.clear()
     this.#plan = new SweepPlan()
     this.#round = null
     this.#lastIndex = 0
@@ -121,6 +124,8 @@ export class Sweeper {
       this.#known.delete(name) // `noticed` brings it back while rows are left
       return this.#sweep(name)
     }
+    for (const lacking of this.#lacking) this.#plan.set(lacking, 0)
+    this.#lacking.clear()
     if (!this.#hasWork) return this.stop()
     const now = this.#clock.now()
     if (this.#round === null && this.#plan.takeRound(now)) this.#round = { after: null }
@@ -142,7 +147,9 @@ export class Sweeper {
       if (this.#ticking !== ticking) return // the term has ended; the next owner makes its own round
       this.#isBusy = false
       if (isLeft) this.#known.add(name)
-      if (isLeft && marks !== undefined) this.#marks.set(name, marks)
+      if (marks === undefined) return
+      if (isLeft) this.#marks.set(name, marks)
+      else this.#lacking.add(name)
     }
     this.#ask(name, marks === undefined ? { kind: 'sweep' } : { kind: 'sweep', marks }, {
       released: () => done(false),

@@ -185,6 +185,39 @@ test.for([0, 1_000_000])(
   },
 )
 
+test('messages of a clock that was set back take no young ones along', async () => {
+  const topic = topics[0]!
+  let it = await filled(10)
+  for (const [from, afterMs] of [[11, 6_000_000], [21, -5_000_000], [31, 5_000_000]] as const) {
+    it = it.restart({}, afterMs)
+    await it.lead()
+    it.publish(topic, from, from + 9)
+    await it.pass(2_000)
+  }
+  it = it.restart({ keepMessagesS: 600 })
+  await it.lead()
+  await it.pass(10_000)
+  expect(await it.count(topic)).toBe(30)
+})
+
+test('a topic too large for one look gets all its marks', async () => {
+  const topic = topics[0]!
+  let it = (await filled(10)).restart({})
+  await it.lead()
+  for (let from = 11; from < 14_000; from += 500) {
+    it.publish(topic, from, from + 499)
+    await it.pass(0)
+  }
+  it = it.restart({}, 800_000)
+  await it.lead()
+  it.publish(topic, 14_011, 14_020)
+  await it.pass(0)
+  it = it.restart({ keepMessagesS: 600 })
+  await it.lead()
+  await it.pass(30_000)
+  expect(await it.count(topic)).toBe(10)
+})
+
 test('members who want their messages gone need no limit of the cluster, nor anybody who looks', async () => {
   const first = await filled(20)
   const topic = topics[1]!
