@@ -47,7 +47,7 @@ export type ReplyPart =
       readonly cards?: boolean
       /**
        * With `peer` or `cards`: leave out public and trusted of users who have not changed since,
-       * ms.
+       * ms. With `cards`, their row must not have changed either.
        */
       readonly ims?: number
       /** sub rows of a group: the `{get sub}` query for the next page. Missing on the last page. */

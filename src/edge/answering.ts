@@ -276,13 +276,10 @@ export class Answering {
     return rows.map((row) => {
       const card = facts[row['user'] as UserId]
       if (card === null || card === undefined || row['deleted'] !== undefined) return row
-      if (ims !== undefined && card.updated <= ims) return row
-      const updated = row['updated']
-      return {
-        ...row,
-        updated: Math.max(typeof updated === 'number' ? updated : 0, card.updated),
-        ...pickColumns(card, shownColumns),
-      }
+      // However old the card is, the client may not know a member whose row is new.
+      const updated = Math.max(Number(row['updated'] ?? 0), card.updated)
+      if (ims !== undefined && updated <= ims) return row
+      return { ...row, updated, ...pickColumns(card, shownColumns) }
     })
   }
 

@@ -212,3 +212,14 @@ test('nothing waits for a session that is gone', async () => {
   await world.settle()
   expect(done).toBe(1)
 })
+
+test('with ims, whoever has joined since comes with their card, however old that is', async () => {
+  const { world, a, join } = await scene()
+  const [ben, carl] = [await join(users[1]!), await join(users[2]!)]
+  await carl.sub(team)
+  const ims = world.time.now()
+  await world.settle()
+  await ben.sub(team)
+  const { sub } = await a.ask(team, get('sub', { sub: { ims } }))
+  expect(sub.filter((row: any) => row.public).map((row: any) => row.user)).toEqual([ben.uid])
+})
