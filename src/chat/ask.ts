@@ -323,7 +323,10 @@ export interface MeRow extends Readonly<ShownColumns & OwnColumns> {
   readonly subcnt?: number
   /** The number of the latest reaction to a message. Missing: there was none. */
   readonly mrrid?: number
+  /** The user is a reader, and knows the topic by its `chn` name. */
   readonly chan?: boolean
+  /** The topic has such a name. Owners up to 0.3.7 do not say it. */
+  readonly isChannel?: true
   /** The user is no member, but visits an open group. */
   readonly visits?: boolean
   /** When the user became a member, ms. Missing for a user, and from nodes of version 0.2.0. */

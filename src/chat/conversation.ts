@@ -309,6 +309,7 @@ export class Conversation implements Entity {
       ...pickColumns(description, shownColumns),
       ...pickColumns(member.own, ownColumns),
       ...(member.reader ? { chan: true } : {}),
+      ...(description.channel ? { isChannel: true } : {}),
       ...(s.members.subscribed(uid) === undefined ? { visits: true } : {}),
       joined: member.created,
     }

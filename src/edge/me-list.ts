@@ -50,10 +50,10 @@ export async function* meList(
   for (let at = 0; at < chosen.length;) {
     const items = chosen.slice(at, at + rowsAtOnce)
     const rows = await Promise.all(
-      items.map((item) => rowOf(item, { ims, hidden }, deps, deadline)),
+      items.map((item) => rowsOf(item, { ims, hidden }, deps, deadline)),
     )
     const isWhole = !rows.includes(undefined)
-    yield isWhole ? rows.filter((row): row is Json => row !== null) : undefined
+    yield isWhole ? rows.flatMap((some) => some ?? []) : undefined
     if (isWhole) at += rowsAtOnce
     deadline = undefined
   }
@@ -106,16 +106,24 @@ async function changeOf(
   return at > ims || (times.online && !hidden) ? at : null
 }
 
-async function rowOf(
+/** What the client must hear of one topic. Undefined if an owner did not answer in time. */
+async function rowsOf(
   { topic, deleted }: Item,
   { ims, hidden }: Sight,
   { uid, payer, ask, cards, offline }: MeListDeps,
   until: number | undefined,
-): Promise<Json | null | undefined> {
+): Promise<Json[] | undefined> {
+  const gone = (asChan: boolean, at: number): Json => ({
+    topic: clientTopicName(topic, uid, asChan),
+    deleted: at,
+    updated: at,
+  })
   if (deleted !== undefined) {
-    return ims === undefined || deleted <= ims
-      ? null
-      : { topic: clientTopicName(topic, uid), deleted, updated: deleted }
+    if (ims === undefined || deleted <= ims) return []
+    // The list does not say by which name the client knows a group. Apps pass over one that they do not know.
+    return kindOf(topic) === 'grp'
+      ? [gone(false, deleted), gone(true, deleted)]
+      : [gone(false, deleted)]
   }
   const peer = kindOf(topic) === 'p2p' ? otherUser(topic, uid) : null
   const [answer, card] = await Promise.all([
@@ -124,14 +132,17 @@ async function rowOf(
   ])
   if (answer === undefined || card === undefined) return undefined
   const found = answer as MeRow | null
-  if (found === null) return null // the user has left meanwhile; the user's list will soon say so, too
+  if (found === null) return [] // the user has left meanwhile; the user's list will soon say so, too
   if (!found.online) offline?.(topic)
   const me = hidden ? { ...found, online: false } : found
   const updated = Math.max(me.updated, card?.updated ?? 0)
-  if (ims === undefined || Math.max(updated, me.touched) > ims) {
-    return full(topic, me, card, updated, { ims, hidden }, uid)
+  if (ims !== undefined && Math.max(updated, me.touched) <= ims) {
+    return me.online ? [{ topic: clientTopicName(topic, uid, me.chan), online: true }] : []
   }
-  return me.online ? { topic: clientTopicName(topic, uid, me.chan), online: true } : null
+  const row = full(topic, me, card, updated, { ims, hidden }, uid)
+  // Who has joined a channel as a member may have been its reader before, and the other way round.
+  const { isChannel = false, chan = false, joined = 0 } = me
+  return isChannel && ims !== undefined && joined > ims ? [gone(!chan, joined), row] : [row]
 }
 
 function full(

@@ -142,3 +142,20 @@ test('a reader who is made a full member hears like one, and under the grp name'
   await world.settle()
   expect(reader.got.map((m) => m.data?.from ?? m.info?.what)).toEqual([owner.uid, 'kp'])
 })
+
+test('with ims, the list takes back the name under which a device knew the channel', async () => {
+  const { world, owner, reader, onMe } = await scene()
+  const query = { what: ['sub'], sub: { ims: world.time.now() } } as const
+  const names = async (): Promise<string[]> => {
+    const { sub } = await onMe.ask(meTopic(reader.uid), { kind: 'get', query }, 'me')
+    return sub.map((row: any) => `${row.deleted ? '-' : '+'}${row.topic}`)
+  }
+  await world.settle()
+  await reader.ask(channel, { kind: 'leave', unsub: true }, chn)
+  expect(await names()).toEqual([`-${channel}`, `-${chn}`])
+  await owner.ask(channel, { kind: 'set', sub: { user: reader.uid, mode: 'JRWPS' } })
+  expect(await names()).toEqual([`-${chn}`, `+${channel}`])
+  await reader.ask(channel, { kind: 'leave', unsub: true })
+  await reader.sub(channel, {}, chn)
+  expect(await names()).toEqual([`-${channel}`, `+${chn}`])
+})
