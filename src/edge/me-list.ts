@@ -13,6 +13,9 @@ const rowsAtOnce = 16
 /** Times that are asked for at the same time. */
 const timesAtOnce = 128
 
+/** The place of a topic without news. Before the others, such topics could fill every page. */
+const last = Number.MAX_SAFE_INTEGER
+
 type Item = ListPart['topics'][number]
 /** What the user knows already, and whether others are shown to be online. */
 type Sight = { readonly ims: number | undefined; readonly hidden: boolean }
@@ -100,10 +103,11 @@ async function changeOf(
   if (own === undefined || peer === undefined) return undefined
   const times = own as RowTimes | null
   // The user has left, or the owner has version 0.1.0 and does not know this question. The row will tell.
-  if (times === null) return ims ?? 0
+  if (times === null) return ims === undefined ? 0 : last
   if (ims === undefined) return times.touched
   const at = Math.max(times.updated, times.touched, (peer as RowTimes | null)?.updated ?? 0)
-  return at > ims || (times.online && !hidden) ? at : null
+  if (at > ims) return at
+  return times.online && !hidden ? last : null
 }
 
 /** What the client must hear of one topic. Undefined if an owner did not answer in time. */

@@ -223,3 +223,18 @@ test('with ims, whoever has joined since comes with their card, however old that
   const { sub } = await a.ask(team, get('sub', { sub: { ims } }))
   expect(sub.filter((row: any) => row.public).map((row: any) => row.user)).toEqual([ben.uid])
 })
+
+test('with ims and a limit, chats that are only online leave the page to those with news', async () => {
+  const { world, a, join } = await scene()
+  const ben = await join(users[1]!)
+  await a.sub(p2pName(anna, ben.uid))
+  await a.me()
+  const ims = world.time.now()
+  await world.settle()
+  a.publish(p2pName(anna, ben.uid), 'news')
+  await world.settle()
+  const list = async (limit: number) =>
+    (await a.ask(meTopic(anna), get('sub', { sub: { ims, limit } }))).sub
+  expect(await list(1)).toMatchObject([{ topic: ben.uid, seq: 1 }])
+  expect(await list(2)).toMatchObject([{ topic: ben.uid }, { topic: team, online: true }])
+})
