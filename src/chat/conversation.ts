@@ -51,7 +51,7 @@ import {
   evaluateUnsub,
   sweepMembers,
 } from './unsubscribe.ts'
-import { missedAfter, ownReadOf, ownRecvOf } from './read-marks.ts'
+import { missedAfter, ownReadOf, ownRecvOf, rowUpdated } from './read-marks.ts'
 
 /** A p2p topic, a group or channel, the saved messages of a user, or `sys`. */
 export class Conversation implements Entity {
@@ -278,11 +278,11 @@ export class Conversation implements Entity {
   }
 
   #rowTimes(uid: UserId, env: Env): RowTimes | null {
-    const { live, members, description, head } = this.#state
+    const { live, members, head } = this.#state
     const member = live ? members.subscribed(uid) : undefined
     if (member === undefined) return null
     return {
-      updated: Math.max(description.updated, member.updated, member.marked),
+      updated: rowUpdated(this.#state, member),
       touched: head.touched,
       online: this.#isOnlineFor(member, env),
     }
@@ -294,7 +294,7 @@ export class Conversation implements Entity {
     if (member === undefined) return null
     const { description, head, kind } = s
     return {
-      updated: Math.max(description.updated, member.updated, member.marked),
+      updated: rowUpdated(this.#state, member),
       touched: head.touched,
       acs: { want: member.want, given: member.given },
       seq: head.seq,

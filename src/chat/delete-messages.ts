@@ -76,9 +76,10 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   if (spans === null) return void d.parts.push(policy(tooManySpans))
   if (!hasRoom(s, spans)) return void d.parts.push(policy(onlyFromFirst))
 
-  const clear = s.hide(viewer, spans)
+  const clear = s.hide(viewer, spans, env.now)
   if (!hard) {
     member.clear = clear
+    member.marked = env.now
     s.members.touch(member)
   }
   d.parts.push(ok({ del: clear }))

@@ -41,7 +41,7 @@ export function moderate(s: TopicState, order: TopicOrder, env: Env): EntityResu
   const spans = withEdits(s, '', asked)
   // The topic remembers each deletion, and the key of any bot may ask for this one.
   if (shownTo(s, '', spans).length === 0) return respond('gone')
-  const clear = s.hide('', spans)
+  const clear = s.hide('', spans, env.now)
   const common = { clear, delseq: wireRanges(spans) }
   return {
     response: true,

@@ -56,3 +56,8 @@ export function missedAfter(s: TopicState, member: Member, most: number): number
   const [first] = s.deletions.newestShown(member.uid, [[recvOf(s, member) + 1, seq + 1]], most)
   return first === undefined ? seq : first[0] - 1
 }
+
+/** When the member's row on `me` last changed, other than by a message. A deletion changes what is unread. */
+export function rowUpdated({ description, head }: TopicState, member: Member): number {
+  return Math.max(description.updated, head.cleared, member.updated, member.marked)
+}

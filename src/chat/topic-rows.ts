@@ -32,6 +32,8 @@ export interface Head {
   deletions: number
   /** The last delete transaction for everybody. */
   clear: number
+  /** Its time, ms. 0: unknown, because an owner up to 0.3.7 has written the row. */
+  cleared: number
   /**
    * Messages below this were trimmed, because there were too many or they were too old. 1: none
    * were.
@@ -52,6 +54,7 @@ export function emptyHead(): Head {
     touched: 0,
     deletions: 0,
     clear: 0,
+    cleared: 0,
     kept: 1,
     swept: 1,
     trim: 0,
@@ -59,7 +62,14 @@ export function emptyHead(): Head {
   }
 }
 
-/** What belongs to trimming and to imports stands last, and only in topics that had one. */
+/** Numbers the next delete transaction for everybody. */
+export function nextClear(head: Head, now: number): number {
+  head.clear = ++head.deletions
+  head.cleared = now
+  return head.clear
+}
+
+/** What belongs to trims, imports and deletions stands last, and only in topics that had one. */
 export function encodeHead(head: Head): Uint8Array {
   const row = new RowWriter()
     .byte(states.indexOf(head.state))
@@ -67,10 +77,9 @@ export function encodeHead(head: Head): Uint8Array {
     .varint(head.touched)
     .varint(head.deletions)
     .varint(head.clear)
-  if (head.kept > 1 || head.imported > 0) {
-    row.varint(head.kept).varint(head.swept).varint(head.trim)
-  }
-  if (head.imported > 0) row.varint(head.imported)
+  const hasMore = head.imported > 0 || head.cleared > 0
+  if (head.kept > 1 || hasMore) row.varint(head.kept).varint(head.swept).varint(head.trim)
+  if (hasMore) row.varint(head.imported).varint(head.cleared)
   return row.done()
 }
 
@@ -93,6 +102,7 @@ export function decodeHead(value: Uint8Array): Head {
     swept: row.varint(),
     trim: row.varint(),
     imported: row.atEnd ? 0 : row.varint(),
+    cleared: row.atEnd ? 0 : row.varint(),
   }
 }
 

@@ -30,6 +30,7 @@ import {
   emptyHead,
   encodeDescription,
   encodeHead,
+  nextClear,
   selfKeys,
 } from './topic-rows.ts'
 import type { Description, Head } from './topic-rows.ts'
@@ -235,8 +236,7 @@ export class TopicState {
     if (kept === head.kept) return false
     assert(kept > head.kept && kept <= head.seq + 1, 'CHAT-9', { kept, head })
     head.kept = kept
-    head.trim = ++head.deletions
-    head.clear = head.trim
+    head.trim = nextClear(head, now)
     this.#headDirty = true
     this.deletions.dropBelow(kept)
     this.#rare?.attachments.release([[1, kept]])
@@ -253,7 +253,7 @@ export class TopicState {
     if (over === null) return
     const spans = expiredIn(this, now)
     if (spans.length === 0) return times.went(over[1], times.expiredBy)
-    head.clear = ++head.deletions
+    nextClear(head, now)
     this.#headDirty = true
     this.deletions.grow(times.expiredBy, { id: head.clear, uid: '', spans })
     times.went(over[1], head.clear)
@@ -271,16 +271,13 @@ export class TopicState {
     return !this.#erasing.isEmpty || this.head.kept - this.head.swept >= worthSweeping
   }
 
-  /** Numbers the next delete transaction and hides `spans` from `uid`; '' means everybody. */
-  hide(uid: UserId | '', spans: readonly Span[]): number {
-    const id = ++this.head.deletions
+  /** Numbers the next delete transaction and hides `spans` from `uid`; '' means everybody. Backups know no `now`. */
+  hide(uid: UserId | '', spans: readonly Span[], now = this.head.cleared): number {
+    const id = uid === '' ? nextClear(this.head, now) : ++this.head.deletions
     this.#headDirty = true
     if (this.deletions.size >= maxDeletions) this.deletions.fold(this.times.expiredBy)
     this.deletions.add({ id, uid, spans })
-    if (uid === '') {
-      this.head.clear = id
-      this.#erase(spans)
-    }
+    if (uid === '') this.#erase(spans)
     return id
   }
 
