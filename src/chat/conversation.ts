@@ -42,7 +42,7 @@ import { dismiss, moderate, nobody, topicFacts } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
 import { bringPeerBack, hasBlockedPeer } from './sub-p2p.ts'
 import { TopicState } from './topic-state.ts'
-import { modesOf, pres } from './turn.ts'
+import { pres, tellGone } from './turn.ts'
 import type { Turn } from './turn.ts'
 import {
   closeTopic,
@@ -355,7 +355,7 @@ export class Conversation implements Entity {
     if (heir !== undefined) appoint({ ...t, actor: { ...actor, uid: heir.uid } }, heir)
     if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
     else {
-      if (member.subscribed) t.d.events.push({ ...modesOf(member), member: false })
+      if (member.subscribed) tellGone(t, member)
       if (fact.erased !== true && mattersToRestore(s, member)) s.members.keepRights(member, env.now)
       else s.members.remove(member)
       s.deletions.forget(uid)

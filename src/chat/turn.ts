@@ -61,7 +61,7 @@ export function tellModes(t: Turn, target: Member, before: Rights | undefined): 
   d.events.push(pres('watchers', 'acs', { ...common, onlyUser: uid }))
 }
 
-/** Tells everybody concerned that `target` is not subscribed any more. */
+/** Tells everybody concerned that `target` goes, or has gone. */
 export function tellGone(t: Turn, target: Member): void {
   const { s, actor, d } = t
   const dacs: Dacs = { want: 'N', given: 'N' }
@@ -73,7 +73,7 @@ export function tellGone(t: Turn, target: Member): void {
     const fields = { src: target.uid, act: actor.uid, dacs, skipSid: actor.sid }
     d.events.push(pres('attached', 'acs', { ...fields, ...whom }))
   }
-  d.events.push(modesOf(target))
+  d.events.push({ ...modesOf(target), member: false })
 }
 
 /** The member's rights, as the edges must know them from now on. */

@@ -235,6 +235,17 @@ describe('the account', () => {
     expect(w.rows.get(fndTopic(anna))?.size).toBe(0)
   })
 
+  test('deleted: those attached to a group hear that the member has gone', () => {
+    const w = me()
+    w.run(ben, team, { kind: 'sub', create: 'grp' })
+    w.run(anna, team, { kind: 'sub' })
+    const fact = { kind: 'user-state', uid: anna, state: 'del' } as const
+    expect(w.entity(team).fact(fact, w.env(team)).events).toMatchObject([
+      { to: 'attached', what: 'acs', src: anna, dacs: { want: 'N', given: 'N' } },
+      { kind: 'modes', uid: anna, member: false },
+    ])
+  })
+
   test('suspended, and back', () => {
     const w = me()
     w.run(anna, chat, { kind: 'sub' })
