@@ -1,5 +1,13 @@
 import type { Json } from './command.ts'
-import { acceptable, isTooLong, mergeJson, put, sameJson } from './json-merge.ts'
+import {
+  acceptable,
+  clearMark,
+  isObject,
+  isTooLong,
+  mergeJson,
+  put,
+  sameJson,
+} from './json-merge.ts'
 import { replies, tooDeep } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 
@@ -21,6 +29,11 @@ interface Column {
    * they leave.
    */
   readonly readers: 'everybody' | 'members' | 'member'
+  /**
+   * What stays of these keys when they are removed. Clients merge what they get into what they have, so they never notice
+   * that a key is missing.
+   */
+  readonly empty?: { readonly [key: string]: Json }
 }
 
 export type ColumnWriter = 'owner' | 'admin' | 'root' | 'member'
@@ -28,8 +41,13 @@ export type ColumnWriter = 'owner' | 'admin' | 'root' | 'member'
 export const columns = {
   public: { part: 'desc', writer: 'owner', readers: 'everybody' },
   trusted: { part: 'desc', writer: 'root', readers: 'everybody' },
-  private: { part: 'desc', writer: 'member', readers: 'member' },
-  aux: { part: 'aux', writer: 'admin', readers: 'members' },
+  private: {
+    part: 'desc',
+    writer: 'member',
+    readers: 'member',
+    empty: { arch: false, comment: '', tpin: [] },
+  },
+  aux: { part: 'aux', writer: 'admin', readers: 'members', empty: { pins: [], keep: 0 } },
 } as const satisfies Record<string, Column>
 
 export type ColumnName = keyof typeof columns
@@ -72,11 +90,36 @@ export function changeColumns(
   if (!touched.every((name) => may[columns[name].writer] === true)) return replies.denied
   const change = new Map<ColumnName, Json | undefined>()
   for (const name of touched) {
-    const value = mergeJson(now[name], said[name])
+    const value = mergeJson(now[name], withEmpty(name, said[name], now[name]))
     if (isTooLong(value, now[name])) return replies.tooLarge
     if (!sameJson(value, now[name])) change.set(name, value)
   }
   return change
+}
+
+/** `said`, but keys that have an empty value get that instead of being removed. */
+function withEmpty(
+  name: ColumnName,
+  said: Json | undefined,
+  before: Json | undefined,
+): Json | undefined {
+  const { empty = {} }: Column = columns[name]
+  const had = isObject(before) ? Object.keys(before) : []
+  const isByKey = said === clearMark && had.some((key) => Object.hasOwn(empty, key))
+  const each = isByKey ? Object.fromEntries(had.map((key) => [key, clearMark])) : said
+  if (!isObject(each)) return each
+  const removed = Object.entries(empty).filter(([key]) => each[key] === clearMark)
+  return { ...each, ...Object.fromEntries(removed) }
+}
+
+/** What stays when a member leaves: only empty values, for devices that still have the old ones when the member is back. */
+export function emptied(own: OwnColumns): OwnColumns {
+  const left: OwnColumns = {}
+  for (const name of ownColumns) {
+    const value = mergeJson(own[name], withEmpty(name, clearMark, own[name]))
+    if (value !== undefined) left[name] = value
+  }
+  return left
 }
 
 /** Applies a change to the columns that are kept here. */

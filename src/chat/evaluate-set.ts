@@ -132,11 +132,7 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
   if (!actor.attached) return replies.denied
   if (s.kind === 'sys') return replies.notAllowed
   const isAdmin = (member.mode & (O | A)) !== 0 && !member.reader
-  const change = changeColumns(
-    description,
-    { aux: withEmpty(said, description.aux) },
-    { admin: isAdmin },
-  )
+  const change = changeColumns(description, { aux: said }, { admin: isAdmin })
   if ('code' in change) return change
   if (!isObject(said) && said !== clearMark) {
     return malformedReply(`aux is an object, or ${clearMark} to clear it`)
@@ -155,19 +151,4 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
   s.touchDescription()
   d.events.push(pres('attached', 'aux', { needs: R, skipSid: actor.sid }))
   return replies.ok
-}
-
-/** What stays of a part of `aux` that is removed. */
-const empty = { pins: [], keep: 0 }
-
-/**
- * Clients only notice that the last message was unpinned, or that messages no longer disappear, if they get an empty value
- * (protocol.md 12.10).
- */
-function withEmpty(said: Json, before: Json | undefined): Json {
-  const cleared = said === clearMark && isObject(before) ? Object.keys(before) : null
-  const each = cleared === null ? said : Object.fromEntries(cleared.map((key) => [key, clearMark]))
-  if (!isObject(each)) return each
-  const removed = Object.entries(empty).filter(([key]) => each[key] === clearMark)
-  return { ...each, ...Object.fromEntries(removed) }
 }

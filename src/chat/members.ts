@@ -3,6 +3,7 @@ import { userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { O } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
+import { emptied } from './columns.ts'
 import type { Row } from './entity.ts'
 import { FirstToLeave } from './first-to-leave.ts'
 import { Member, decodeMember, decodeOwn, encodeMember, encodeOwn, ownKey } from './member.ts'
@@ -159,7 +160,7 @@ export class Members {
     return member
   }
 
-  /** Ends a subscription. The rights stay on record, the member's own columns are removed. */
+  /** Ends a subscription. The rights stay on record, the member's own columns are emptied. */
   leave(member: Member, now: number): void {
     this.#forgetMarks(member)
     this.#uncount(member)
@@ -168,7 +169,7 @@ export class Members {
     member.updated = now
     member.clear = 0
     if (Object.keys(member.own).length > 0) {
-      member.own = {}
+      member.own = emptied(member.own)
       member.ownDirty = true
     }
     this.touch(member)
@@ -188,7 +189,8 @@ export class Members {
     member.wrote = 0
     member.marked = 0
     member.updated = 0 // see `hasNoAccount`
-    this.touch(member)
+    member.own = {}
+    this.touchOwn(member)
   }
 
   /** Changes what is on record for somebody who has left. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { descColumns } from '../../src/chat/columns.ts'
-import type { Json, SetCommand } from '../../src/chat/command.ts'
+import type { Command, Json, SetCommand } from '../../src/chat/command.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { anna, ben, chat, codes, people, saved, team } from './world.ts'
 import type { World } from './world.ts'
@@ -60,4 +60,27 @@ test('many small changes cannot make a description with so many values that each
     return codes(w.run(anna, team, set({ desc: { public: Object.fromEntries(keys) } })))
   }
   expect(['a', 'b', 'c'].map(add)).toEqual([[200], [200], [413]])
+})
+
+test.each<[string, Command[], object]>([
+  ['its key', [set({ desc: { private: { arch: '\u2421' } } })], { comment: 'boss', x: 1 }],
+  ['all', [set({ desc: { private: '\u2421' } })], { comment: '' }],
+  ['the chat', [{ kind: 'leave', unsub: true }, { kind: 'sub' }], { comment: '' }],
+])('other devices learn that a chat is not archived when %s is removed', (_, commands, rest) => {
+  const w = people()
+  for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'sub' })
+  w.run(anna, chat, set({ desc: { private: { arch: true, comment: 'boss', x: 1 } } }))
+  for (const command of commands) w.run(anna, chat, command)
+  expect(w.ask(chat, { kind: 'row', uid: anna })).toHaveProperty('private', {
+    arch: false,
+    ...rest,
+  })
+})
+
+test('other devices learn that the last chat is unpinned', () => {
+  const w = people()
+  w.run(anna, anna, { kind: 'sub' })
+  for (const tpin of [['slf'], '\u2421']) w.run(anna, anna, set({ desc: { private: { tpin } } }))
+  const { parts } = w.run(anna, anna, { kind: 'get', query: { what: ['desc'] } })
+  expect(parts).toMatchObject([{ value: { private: { tpin: [] } } }])
 })
