@@ -217,6 +217,8 @@ export interface PubCommand extends MessageOfCall {
   readonly files?: readonly FileId[] | undefined
   /** When it was written in another system, ms: the message is imported (imported.ts). Missing: now, and here. */
   readonly writtenAt?: number | undefined
+  /** Set by the owner of the topic, when the rule has asked for it (Outcome.lookUp). */
+  readonly found?: FoundInMessages
 }
 
 /** Of a program that may repeat the request through any node. */

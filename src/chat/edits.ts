@@ -21,11 +21,15 @@ export function isEditing(head: string): boolean {
   return mayHaveKey(head, '"replace"')
 }
 
-/** The message that one with this head replaces. 0: none. */
-export function editedBy(head: string | null): number {
+/**
+ * The message that one with this head replaces. 0: none. Null: `replace` is written in another way than ":12". Apps do not
+ * agree on what that means: the JavaScript SDK takes "x:12th" for message 12.
+ */
+export function editedBy(head: string | null): number | null {
   if (head === null || !isEditing(head)) return 0
   const { replace } = JSON.parse(head) as { replace?: unknown }
-  return typeof replace === 'string' ? Number(/^:(\d{1,15})$/.exec(replace)?.[1] ?? 0) : 0
+  if (!replace) return 0
+  return typeof replace === 'string' && /^:\d{1,15}$/.test(replace) ? Number(replace.slice(1)) : null
 }
 
 /** An edit in a row: its distance from the first message of the page, and the message that it replaces. */
@@ -33,7 +37,7 @@ type Stored = readonly [offset: number, edited: number]
 
 /**
  * Records which messages edit which (protocol.md 9.3), so that all versions of a message are deleted
- * together. An edit that belongs to somebody else is shown by no client, and goes as well.
+ * together. An edit that belongs to somebody else goes as well. Apps do not show it, and channels refuse it (evaluate-pub.ts).
  *
  * A deletion looks through all later edits, so they are plain numbers in memory, and it makes no object for each.
  */
@@ -66,7 +70,7 @@ export class Edits {
   /** The newest message, `seq`, has this head, as JSON text. */
   add(seq: number, head: string): void {
     const edited = editedBy(head)
-    if (edited < 1 || edited >= seq) return
+    if (edited === null || edited < 1 || edited >= seq) return
     const page = pageOf(seq)
     this.#write(page, [...(this.#pages?.get(page) ?? []), seq, edited])
   }

@@ -49,7 +49,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   const { writtenAt } = command
   const isCall = writtenAt === undefined && invitesToCall(command.head)
   const refusal = refuseMessage(s, command, isCall, env)
-  if (refusal !== null) return draft(refusal)
+  if (refusal !== null) return refusal
   // The topic `sys` begins to exist with its first message.
   if (system && !s.live) s.open(env.now)
 
@@ -134,15 +134,35 @@ function refuseMessage(
   command: PubCommand,
   isCall: boolean,
   env: Env,
-): CtrlPart | null {
+): Outcome | null {
   if (isUsedUp(s.head.seq)) {
-    return policy(`a topic takes ${maxSeq} messages in its life; go on in a new group`)
+    return draft(policy(`a topic takes ${maxSeq} messages in its life; go on in a new group`))
   }
-  const edited = editedBy(command.head)
-  if (edited > 0 && s.goneFor('', edited, edited + 1, env.now).length > 0) {
-    return policy(`message ${edited} is gone, and cannot be edited; leave head.replace out`)
+  const refusal = isCall ? refuseCall(s, env) : refuseImport(s, command, env.now)
+  return refusal === null ? refuseEdit(s, command, env.now) : draft(refusal)
+}
+
+/**
+ * Apps show an edit only if it has the author of its message. Readers of a channel are told no authors, so there the owner
+ * of the topic must look that up.
+ */
+function refuseEdit(s: TopicState, { head, found }: PubCommand, now: number): Outcome | null {
+  const edited = editedBy(head)
+  if (edited === 0) return null
+  if (edited === null) return draft(unreadableEdit)
+  if (s.goneFor('', edited, edited + 1, now).length > 0) {
+    return draft(policy(`message ${edited} is gone, and cannot be edited; leave head.replace out`))
   }
-  return isCall ? refuseCall(s, env) : refuseImport(s, command, env.now)
+  if (!s.description.channel) return null
+  if (found === undefined)
+    return { ...draft(), lookUp: { authorOf: [[edited, edited + 1]], ageOf: null } }
+  return found.own.length > 0 ? null : draft(notTheAuthor)
+}
+
+export const unreadableEdit = malformedReply('head.replace looks like ":12", for message 12')
+const notTheAuthor: CtrlPart = {
+  ...replies.denied,
+  params: { cure: 'in a channel only its author edits a message; leave head.replace out' },
 }
 
 /** `repeated`: an earlier call of the API has stored the message. */

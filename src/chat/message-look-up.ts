@@ -1,6 +1,6 @@
 import type { Span } from './seq-ranges.ts'
 
-/** What a deletion must know of stored messages. Rules read no rows, so the owner of the topic looks it up. */
+/** What a deletion, or an edit in a channel, must know of stored messages. Rules read no rows, so the owner of the topic looks it up. */
 export interface MessageLookUp {
   /** Which of these has the user written? */
   readonly authorOf: readonly Span[]

@@ -3,8 +3,9 @@ import type { ErrorCode } from '../errors.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, W } from './access-mode.ts'
 import type { Actor, PubCommand } from './command.ts'
+import { editedBy } from './edits.ts'
 import type { EntityResult, Env } from './entity.ts'
-import { evaluatePub } from './evaluate-pub.ts'
+import { evaluatePub, unreadableEdit } from './evaluate-pub.ts'
 import type { TopicEvent } from './event.ts'
 import { invitesToCall } from './media-call.ts'
 import { deniedTo } from './open-group.ts'
@@ -57,6 +58,11 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   const mode = s.members.subscribed(uid)?.mode ?? 0
   if ((mode & (J | W)) !== (J | W) || s.readOnly || isClosedTo(s, mode)) return deniedTo(s, uid)
   if (invitesToCall(head)) return malformedReply('a call begins now; leave extra.time out')
+  const edited = editedBy(head)
+  if (edited === null) return unreadableEdit
+  // When its time has come, nobody looks up whose message it edits.
+  if (edited > 0 && s.description.channel)
+    return policy('in a channel an edit cannot wait; send it without a time')
   if (at <= env.now) return malformedReply('the time to send it at is over; leave it out')
   if (at > env.now + maxWaitDays * dayMs)
     return policy(`a message waits ${maxWaitDays} days at most`)
@@ -131,7 +137,8 @@ function sendNow(s: TopicState, it: DueMessage, env: Env): Outcome | ErrorCode {
   return bringPeerBack(s, actor, evaluatePub(s, actor, command, env), env)
 }
 
-function refusalIn({ parts: [part] }: Outcome): ErrorCode | null {
+function refusalIn({ parts: [part], lookUp }: Outcome): ErrorCode | null {
+  if (lookUp !== undefined) return 'denied' // an edit in a channel, which an earlier version has taken
   return part?.kind === 'ctrl' && part.code >= 300 ? (part.error ?? 'internal') : null
 }
 

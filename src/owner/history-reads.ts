@@ -1,4 +1,5 @@
 import type { EntityRequest } from '../chat/ask.ts'
+import type { Actor } from '../chat/command.ts'
 import type { Shown } from '../chat/oldest-shown.ts'
 import type { Span } from '../chat/seq-ranges.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
@@ -17,7 +18,7 @@ import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
 import { entityKey } from '../partition/rows.ts'
 import type { Clock, Gauge, Logger, Metrics } from '../ports.ts'
-import type { CatchUp, ListEntities, PageMessage, Post, Request } from '../wire/topic-messages.ts'
+import type { CatchUp, ListEntities, PageMessage, Post } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 
 /**
@@ -120,22 +121,19 @@ export class OwnerReads {
     }
   }
 
-  /** Finds what a deletion must know of its messages, and calls `again` with the request that says so. */
+  /** Finds what the rule for a command of `actor` must know of messages. */
   lookUp(
-    from: NodeIndex,
-    [kind, call, topic, actor, command, ...page]: Request,
+    { node: from, uid }: Actor,
+    call: number,
+    topic: TopicName,
     partition: Partition,
     wanted: MessageLookUp,
     after: number,
-    again: (request: Request) => void,
+    then: (found: FoundInMessages) => void,
   ): void {
-    const read: OpenRead = { from, call, partition }
     const find = (rows: PartitionRows): Promise<FoundInMessages> =>
-      lookUpMessages(rows, entityKey(topic), actor[0], wanted)
-    this.#read(read, after, find, (found) => {
-      const known = command.kind === 'del' ? { ...command, found } : command
-      again([kind, call, topic, actor, known, ...page])
-    })
+      lookUpMessages(rows, entityKey(topic), uid, wanted)
+    this.#read({ from, call, partition }, after, find, then)
   }
 
   catchUp(from: NodeIndex, m: CatchUp, partition: Partition | null): void {

@@ -5,19 +5,22 @@ import type { Partition } from '../partition/partition.ts'
 import type { Clock } from '../ports.ts'
 import { commandsOf } from '../wire/publish-runs.ts'
 import type { Post, PublishRun } from '../wire/topic-messages.ts'
+import type { OwnerReads } from './history-reads.ts'
 import type { Refuse } from './interests.ts'
 import { acceptedRun, talkMessage } from './outcome-message.ts'
 import type { OwnerTopics } from './owner-topics.ts'
 
-/** Publishes and notes at their owner. Neither attaches a session, reads rows, or waits for other partitions. */
+/** Publishes and notes at their owner. Neither attaches a session or waits for other partitions, and only an edit in a channel reads rows. */
 export class Talk {
   readonly #topics: OwnerTopics
+  readonly #reads: OwnerReads
   readonly #post: Post
   readonly #clock: Clock
   readonly #refuse: Refuse
 
-  constructor(topics: OwnerTopics, deps: { post: Post; clock: Clock }, refuse: Refuse) {
+  constructor(topics: OwnerTopics, reads: OwnerReads, deps: { post: Post; clock: Clock }, refuse: Refuse) {
     this.#topics = topics
+    this.#reads = reads
     this.#post = deps.post
     this.#clock = deps.clock
     this.#refuse = refuse
@@ -26,8 +29,12 @@ export class Talk {
   one(call: number, topic: TopicName, partition: Partition, actor: Actor, command: Command): void {
     const from = actor.node
     partition.command(topic, actor, command, {
-      released: (outcome) => {
-        const { events } = outcome
+      released: (outcome, _receipts, after) => {
+        const { events, lookUp } = outcome
+        if (lookUp !== undefined && command.kind === 'pub')
+          return this.#reads.lookUp(actor, call, topic, partition, lookUp, after, (found) =>
+            this.one(call, topic, partition, actor, { ...command, found }),
+          )
         const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
         const reach = listened?.presence.listeners ?? 0
         this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))

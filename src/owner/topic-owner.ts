@@ -84,9 +84,9 @@ export class TopicOwner implements PartitionListener {
     })
     const refuse: Refuse = (from, call, name, why) => this.#refuse(from, call, name, why)
     this.#interests = new Interests(this.#topics, deps.post, refuse)
-    this.#talk = new Talk(this.#topics, deps, refuse)
     this.#revocations = new Revocations(deps)
     this.#reads = new OwnerReads(deps, (from, call, id, why) => this.#refuseIn(from, call, id, why))
+    this.#talk = new Talk(this.#topics, this.#reads, deps, refuse)
   }
 
   add(partition: Partition): void {
@@ -244,9 +244,9 @@ export class TopicOwner implements PartitionListener {
       released: (outcome, receipts, after) => {
         const dropped = entered?.()
         const { lookUp } = outcome
-        if (lookUp !== undefined)
-          return this.#reads.lookUp(from, m, partition, lookUp, after, (it) =>
-            this.#request(from, it),
+        if (lookUp !== undefined && command.kind === 'del')
+          return this.#reads.lookUp(actor, call, topic, partition, lookUp, after, (found) =>
+            this.#request(from, [m[0], call, topic, m[3], { ...command, found }]),
           )
         if (outcome.attach !== undefined || outcome.detach === true) this.#topics.flush()
         const send = (said = outcome): void => {

@@ -9,7 +9,7 @@ import { isIn, joinSpans, withoutSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { TopicState } from '../../src/chat/topic-state.ts'
-import { anna, limits, people, team } from './world.ts'
+import { anna, codes, limits, people, pub, team } from './world.ts'
 
 const replacing = (seq: number): string => `{"replace":":${seq}"}`
 const alone = (seq: number): Span => [seq, seq + 1]
@@ -89,3 +89,14 @@ test('the rows about edits go with the rows of their messages, some in each batc
   } while (state.erase())
   expect(pages.size).toBe(0)
 })
+
+test.for(['x:1', ':1x', ':+1', ': 1', ':1:2', '1', 1, [':1']])(
+  'an edit of %j is refused, because apps do not agree on what it means',
+  (replace) => {
+    const w = people()
+    w.run(anna, team, { kind: 'sub', create: 'grp' })
+    w.run(anna, team, pub('first'))
+    const head = JSON.stringify({ replace })
+    expect(codes(w.run(anna, team, pub('better', { head })))).toEqual([400])
+  },
+)

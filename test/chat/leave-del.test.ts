@@ -311,7 +311,7 @@ describe('deleting messages', () => {
     edit(w, 5, ':4')
     edit(w, 6, ':3')
     edit(w, 7, ':99')
-    edit(w, 8, 'what?')
+    edit(w, 8, '')
     const soft = w.run(ben, team, del({ delseq: [{ low: 3 }] }))
     expect(soft.events[0]).toMatchObject({ delseq: [{ low: 3 }, { low: 7 }] })
     const hard = w.run(anna, team, del({ delseq: [{ low: 2 }], hard: true }))

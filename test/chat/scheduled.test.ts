@@ -245,3 +245,20 @@ describe('refused', () => {
     expect(answers.filter((code) => code === 202).length).toBeGreaterThan(4)
   })
 })
+
+test('in a channel no edit waits, and one that an earlier version has taken is not sent', () => {
+  const edit = { head: '{"replace":":1"}' }
+  const before = group()
+  expect(later(before, anna, 'better', 1, { head: '{"replace":"x:1"}' }).code).toBe(400)
+  expect(later(before, anna, 'better', 1, edit).code).toBe(202)
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'chn' })
+  w.run(anna, team, pub('first'))
+  expect(later(w, anna, 'better', 1, edit).code).toBe(422)
+
+  for (const [id, row] of before.rows.get(team)!)
+    if (row.table === tables.scheduled) w.rows.get(team)!.set(id, row)
+  w.open(team)
+  w.now += 2 * minute
+  expect(due(w)).toEqual({ sent: 0, unsent: 1 })
+})

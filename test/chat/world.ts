@@ -9,6 +9,7 @@ import { openEntity } from '../../src/chat/open.ts'
 import type { Outcome, OutboxItem, Write } from '../../src/chat/outcome.ts'
 import { rereadMessages } from '../../src/chat/repeats.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
+import { editedBy } from '../../src/chat/edits.ts'
 import type { FoundInMessages, MessageLookUp } from '../../src/chat/message-look-up.ts'
 import { isIn, joinSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
@@ -164,9 +165,9 @@ export class World {
 
   /** Asked of a copy: the command itself is evaluated once. */
   #withFacts(name: string, actor: Actor, command: Command): Command {
-    if (command.kind === 'pub') return command
+    if (command.kind === 'pub' && !editedBy(command.head)) return command
     const { needs, lookUp } = this.reopened(name).evaluate(actor, command, this.env(name))
-    if (lookUp !== undefined && command.kind === 'del') {
+    if (lookUp !== undefined && (command.kind === 'del' || command.kind === 'pub')) {
       return { ...command, found: this.#found(name, actor, lookUp) }
     }
     return needs === undefined ? command : ({ ...command, facts: this.facts(needs) } as Command)
