@@ -7,7 +7,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import { attachmentsOf, maxAttachments } from '../session/set-parts.ts'
-import { bodyHash } from '../session/verbs/pub.ts'
+import { bodyHash, headText } from '../session/verbs/pub.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
 import { actAs, isClosed, publishAs } from './acting.ts'
@@ -156,9 +156,7 @@ function publishOf(text: string, producer: string, idempotencyKey: IdempotencyKe
   }
   const written = membersOf(text)
   const content = written.get('content') ?? 'null'
-  const members = membersOf(written.get('head') ?? '{}')
-  members.delete('sender') // only the server writes it
-  const head = members.size === 0 ? null : textOf([...members])
+  const head = headText(written.get('head'), '')
   const hash = bodyHash(head, content)
   return { kind: 'pub', producer, n: 1, hash, head, content, noecho: false, idempotencyKey }
 }

@@ -123,6 +123,16 @@ test('a page without messages leads behind all that is gone', async () => {
   expect(own.body).toEqual({ messages: [], next: 6, last: 6 })
 })
 
+test('a forwarded message does not name the chat that it comes from', async () => {
+  const path = '/v1/topics/shop:7/messages'
+  for (const forwarded of ['grpAbcDefGhiJk:12', 'p2pAbcDefGhiJkAbcDefGhiJk:12']) {
+    const head = { forwarded, sender: 'usrAbcDefGhiJk' }
+    const { seq } = (await api.post(path, { from: 'shop:9', content: 'look', head })).body
+    const { messages } = (await api.get(`${path}?as=shop:9&after=${seq - 1}`)).body
+    expect(messages[0].head).toEqual({ forwarded: ':12' })
+  }
+})
+
 test('a message with sendAt waits, can be deleted, and is sent once', async () => {
   const path = '/v1/topics/shop:7/messages'
   const waiting = async () => (await api.get('/v1/users/shop:9/scheduled')).body.messages

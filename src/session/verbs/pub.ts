@@ -99,14 +99,14 @@ function textsOf(
 }
 
 /** Where a forwarded message comes from, as JSON text: a group or a chat with somebody, and its number there. */
-const origin = /^"(?:grp|usr)[\w-]+(?=:)/
+const origin = /^"(?:grp|usr|p2p)[\w-]+(?=:)/
 
 /**
  * Only the server writes `sender`: it names who really sent a message on behalf of another user. Of `forwarded` the number
  * is enough. With the name of a group the receivers could join it and read everything, and nobody means that who
  * forwards a message.
  */
-function headText(written: string | undefined, sender: string): string | null {
+export function headText(written: string | undefined, sender: string): string | null {
   if (written === undefined && sender === '') return null
   const members = membersOf(written === undefined || written === 'null' ? '{}' : written)
   const forwarded = members.get('forwarded') ?? ''
