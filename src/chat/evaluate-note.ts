@@ -1,4 +1,4 @@
-import { P, R, W } from './access-mode.ts'
+import { P, R } from './access-mode.ts'
 import type { InfoEvent } from './event.ts'
 import type { NoteCommand } from './note-command.ts'
 import { acceptable } from './json-merge.ts'
@@ -8,6 +8,7 @@ import type { Member } from './member.ts'
 import { pres } from './turn.ts'
 import type { Turn } from './turn.ts'
 import { ownReadOf } from './read-marks.ts'
+import { mayWrite } from './writers.ts'
 
 /**
  * Up to this number of subscribers, typing is also announced to those who are not attached
@@ -77,7 +78,7 @@ function mark(t: Turn, member: Member, what: 'recv' | 'read', seq: number): void
 
 function typing(t: Turn, member: Member, { what, seq }: NoteCommand): void {
   const { s, actor, d } = t
-  if (!actor.attached || seq > 0 || (member.mode & W) === 0 || s.readOnly) return
+  if (!actor.attached || seq > 0 || !mayWrite(s, member.mode)) return
   d.events.push({
     kind: 'info',
     from: actor.uid,
@@ -91,7 +92,7 @@ function typing(t: Turn, member: Member, { what, seq }: NoteCommand): void {
 
 function payload(t: Turn, member: Member, command: NoteCommand): void {
   const { s, actor, d } = t
-  if (!actor.attached || command.payload === undefined || (member.mode & W) === 0) return
+  if (!actor.attached || command.payload === undefined || !mayWrite(s, member.mode)) return
   if (command.seq > s.head.seq) return
   if (acceptable(command.payload)) forward(d, actor.uid, actor.sid, command)
 }

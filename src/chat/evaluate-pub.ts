@@ -1,6 +1,6 @@
 import { sometimes } from '../assert.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { J, P, R, W } from './access-mode.ts'
+import { J, P, R } from './access-mode.ts'
 import type { Actor, PubCommand } from './command.ts'
 import { editedBy } from './edits.ts'
 import type { Env } from './entity.ts'
@@ -17,7 +17,7 @@ import { draft, malformedReply, policy, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import type { TopicState } from './topic-state.ts'
 import { wroteLast } from './read-marks.ts'
-import { isClosedTo } from './writers.ts'
+import { mayWrite } from './writers.ts'
 
 const nobody: Outcome['outbox'] = []
 const silence: Outcome['events'] = []
@@ -42,8 +42,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   if (repeated !== null) return repeated
   const sender = s.members.subscribed(uid)
   const mode = (sender ?? visitorOf(s, uid, actor.level))?.mode ?? 0
-  if (!system && (mode & (J | W)) !== (J | W)) return draft(replies.denied)
-  if (s.readOnly || isClosedTo(s, mode)) return draft(replies.denied)
+  if (!system && !mayWrite(s, mode)) return draft(replies.denied)
   if (verdict.kind === 'forgotten') return draft(replies.keyRetired)
   if (verdict.kind === 'gap') return draft(replies.outOfOrder)
   const { writtenAt } = command

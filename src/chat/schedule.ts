@@ -1,7 +1,6 @@
 import { sometimes } from '../assert.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { J, W } from './access-mode.ts'
 import type { Actor, PubCommand } from './command.ts'
 import { editedBy } from './edits.ts'
 import type { EntityResult, Env } from './entity.ts'
@@ -17,7 +16,7 @@ import type { DueMessage, ScheduleRequest } from './scheduled.ts'
 import type { IdempotencyKey } from './sent-keys.ts'
 import { bringPeerBack } from './sub-p2p.ts'
 import type { TopicState } from './topic-state.ts'
-import { isClosedTo } from './writers.ts'
+import { mayWrite } from './writers.ts'
 
 /** Messages that are sent in one evaluation. The others follow at once. */
 export const maxSentAtOnce = 32
@@ -56,7 +55,7 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   if (known !== null) return known
   if (!s.live) return replies.topicNotFound
   const mode = s.members.subscribed(uid)?.mode ?? 0
-  if ((mode & (J | W)) !== (J | W) || s.readOnly || isClosedTo(s, mode)) return deniedTo(s, uid)
+  if (!mayWrite(s, mode)) return deniedTo(s, uid)
   if (invitesToCall(head)) return malformedReply('a call begins now; leave extra.time out')
   const edited = editedBy(head)
   if (edited === null) return unreadableEdit

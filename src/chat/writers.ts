@@ -1,4 +1,4 @@
-import { isAdmin } from './access-mode.ts'
+import { isAdmin, J, W } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import { isObject } from './json-merge.ts'
 import type { TopicState } from './topic-state.ts'
@@ -6,8 +6,13 @@ import type { TopicState } from './topic-state.ts'
 /** The value of `aux.write` by which admins keep a group to themselves for a while (protocol.md 9.4). */
 export const onlyAdmins = 'admins'
 
+/** True if a member with these rights may show something to the others now: a message, a signal, or that they type. */
+export function mayWrite(s: TopicState, mode: AccessMode): boolean {
+  return (mode & (J | W)) === (J | W) && !s.readOnly && !isClosedTo(s, mode)
+}
+
 /** True if the group is closed to this member, although they have W. */
-export function isClosedTo({ kind, description }: TopicState, mode: AccessMode): boolean {
+function isClosedTo({ kind, description }: TopicState, mode: AccessMode): boolean {
   if (kind !== 'grp' || description.aux === undefined || isAdmin(mode)) return false
   return isObject(description.aux) && description.aux['write'] === onlyAdmins
 }

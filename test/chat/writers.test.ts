@@ -36,3 +36,14 @@ test('a rule that nobody knows is refused, and two people cannot close their cha
   write(w, 'admins', ben, chat)
   expect(codes(w.run(anna, chat, pub('hi')))).toEqual([202])
 })
+
+test.for(['kp', 'data'] as const)('who may not write sends no note %s either', (what) => {
+  const w = group()
+  const note = { kind: 'note', what, seq: 0, payload: { draft: 'spam' } } as const
+  const heard = () => [ben, carl].map((uid) => w.run(uid, team, note).events.length)
+  expect(heard()).toEqual([1, 1])
+  write(w, 'admins')
+  expect(heard()).toEqual([1, 0])
+  w.fact(team, { kind: 'user-state', uid: anna, state: 'susp' })
+  expect(heard()).toEqual([0, 0])
+})
