@@ -53,18 +53,18 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   const { uid, at, head, content, files, idempotencyKey } = ask
   const known = scheduledBefore(s, idempotencyKey)
   if (known !== null) return known
-  if (!s.live) return replies.topicNotFound
-  const mode = s.members.subscribed(uid)?.mode ?? 0
-  if (!mayWrite(s, mode)) return deniedTo(s, uid)
-  if (invitesToCall(head)) return malformedReply('a call begins now; leave extra.time out')
+  // These come first: the API begins a chat that is not there, and none must be left by a message that is refused anyway.
   const edited = editedBy(head)
   if (edited === null) return unreadableEdit
-  // When its time has come, nobody looks up whose message it edits.
-  if (edited > 0 && s.description.channel)
-    return policy('in a channel an edit cannot wait; send it without a time')
+  if (invitesToCall(head)) return malformedReply('a call begins now; leave extra.time out')
   if (at <= env.now) return malformedReply('the time to send it at is over; leave it out')
   if (at > env.now + maxWaitDays * dayMs)
     return policy(`a message waits ${maxWaitDays} days at most`)
+  if (!s.live) return replies.topicNotFound
+  if (!mayWrite(s, s.members.subscribed(uid)?.mode ?? 0)) return replies.denied
+  // When its time has come, nobody looks up whose message it edits.
+  if (edited > 0 && s.description.channel)
+    return policy('in a channel an edit cannot wait; send it without a time')
   const { count, bytes } = s.rare.scheduled.sizeOf(uid)
   if (count >= maxScheduled) {
     return policy(`at most ${maxScheduled} messages of yours wait in a chat; delete one`)

@@ -46,7 +46,10 @@ function wordsOf(what: string): GetWord[] {
 export function timeOf(text: string | null | undefined): number | undefined | null {
   if (text === undefined || text === null || text === '') return undefined
   const ms = timePattern.test(text) ? Date.parse(text) : NaN
-  return Number.isNaN(ms) ? null : ms
+  if (Number.isNaN(ms)) return null
+  // Date takes 31 February for a day in March.
+  const day = text.slice(0, 10)
+  return new Date(day).toISOString().startsWith(day) ? ms : null
 }
 
 const timePattern = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/

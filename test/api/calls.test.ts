@@ -161,6 +161,15 @@ test('a message with sendAt waits, can be deleted, and is sent once', async () =
   expect((await api.post(path, { ...first, sendAt: '2020-01-01T00:00:00Z' })).status).toBe(400)
 })
 
+test('a message with a time that is refused begins no chat', async () => {
+  await api.post('/v1/users', { externalId: 'shop:new' })
+  const path = '/v1/topics/shop:new/messages'
+  const send = async (sendAt: string) =>
+    (await api.post(path, { from: 'shop:9', content: 'surprise', sendAt })).status
+  expect([await send('2020-01-01T00:00:00Z'), await send('2999-01-01T00:00:00Z')]).toEqual([400, 422])
+  expect((await api.get(`${path}?as=shop:9`)).status).toBe(404)
+})
+
 describe('a file that a program sends', () => {
   const upload = (user: string, body: Buffer | ReadableStream, type = 'text/plain') =>
     fetch(`http://${node.api}/v1/users/${user}/files`, {

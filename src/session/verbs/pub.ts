@@ -40,7 +40,7 @@ export const pub: VerbHandler = {
     const head = headText(written.head, address.from === session ? '' : session.uid)
     const { content = 'null' } = written
     const hash = bodyHash(head, content)
-    const later = extra && isLater ? scheduling(extra, address.from.uid, hash, now) : null
+    const later = extra && isLater ? scheduling(extra, address, hash, now) : null
     if (later !== null && isRefusal(later)) return later
     const command: PubCommand = {
       kind: 'pub',

@@ -8,7 +8,6 @@ import { timeText } from '../../edge/times.ts'
 import { Unanswered } from '../../edge/topics.ts'
 import { work } from '../../edge/work-debts.ts'
 import { clientTopicName, kindOf } from '../../ids/topic-name.ts'
-import type { UserId } from '../../ids/user-id.ts'
 import type { Address } from '../addressing.ts'
 import { timeOf } from '../get-query.ts'
 import { malformed, refusal } from '../refusal.ts'
@@ -29,10 +28,12 @@ const keyDigits = 16
  */
 export function scheduling(
   { time, producer, n }: ExtraBody,
-  uid: UserId,
+  { from: { uid }, topic }: Address,
   hash: number,
   nowMs: number,
 ): Pick<PubCommand, 'sendAt' | 'idempotencyKey'> | Refusal {
+  if (['me', 'fnd', 'sys'].includes(kindOf(topic)))
+    return malformed('messages wait only in chats, groups and slf, not in me, fnd or sys')
   const sendAt = timeOf(time)
   const id = producer ?? ''
   if (typeof sendAt !== 'number') return malformed('extra.time looks like 2026-12-01T09:00:00Z')
