@@ -43,12 +43,16 @@
     )
   }
 
-  /** Case and accents do not matter. @param {string} text */
+  const accents = /[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u064b-\u065f\u0670]/g
+  /** @type {Record<string, string>} */
+  const plainLetters = { ß: 'ss', ς: 'σ', ı: 'i', ł: 'l', ø: 'o', đ: 'd', ð: 'd', ħ: 'h', æ: 'ae', œ: 'oe' }
+  /** Case and accents do not matter: as the server has it (`chat/find-text.ts`). @param {string} text */
   const folded = (text) =>
     text
       .normalize('NFKD')
-      .replaceAll(/[\u0300-\u036f]/g, '')
+      .replaceAll(accents, '')
       .toLowerCase()
+      .replaceAll(/./gu, (letter) => plainLetters[letter] ?? letter)
 
   /**
    * The part of a text around the first word that was searched for, in pieces: `[text, is it such a word]`.

@@ -57,6 +57,13 @@ function readable(content: Json): string {
   return [txt, ...names].filter((part) => typeof part === 'string').join('\n')
 }
 
+/** Accents, and the vowel marks of Hebrew and Arabic. In other scripts, such as those of India, marks make another word. */
+const accents = /[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u064b-\u065f\u0670]/g
+/** Small letters that Unicode does not take apart, and what people type for them. */
+const plainLetters: Readonly<Record<string, string>> = { ß: 'ss', ς: 'σ', ı: 'i', ł: 'l', ø: 'o', đ: 'd', ð: 'd', ħ: 'h', æ: 'ae', œ: 'oe' }
+const specialLetters = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'g')
+
+/** The chat page marks what was found by the same rule (`web/found.js`). */
 function folded(text: string): string {
   // Most texts are plain, and then this is all.
   // eslint-disable-next-line no-control-regex
@@ -64,6 +71,7 @@ function folded(text: string): string {
   const safe = text.length > shortText ? text.replaceAll(longMarks, '$1') : text
   return safe
     .normalize('NFKD')
-    .replaceAll(/[\u0300-\u036f]/g, '')
+    .replaceAll(accents, '')
     .toLowerCase()
+    .replaceAll(specialLetters, (letter) => plainLetters[letter]!)
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
+import { textFinder } from '../../src/chat/find-text.ts'
 import { root } from '../tidy-scan.ts'
 
 interface Message {
@@ -88,6 +89,24 @@ test.for([
   ['<b>bold</b>', 'b', '<[b]>[b]old</[b]>'],
   ['nothing here', 'lunch', 'nothing here'],
 ] as const)('%s, searched for %s', ([text, search, expected]) => {
+  expect(shown(text, search)).toBe(expected)
+})
+
+test.for([
+  ['[ΠΡΟΣ]ΟΧΗ', 'ΠΡΟΣ'],
+  ['[οδός]', 'ΟΔΟΣ'],
+  ['[Hauptstraße] 1', 'HAUPTSTRASSE'],
+  ['[STRASSE]', 'Straße'],
+  ['ılık [kapı]', 'KAPI'],
+  ['[Łódź]', 'lodz'],
+  ['[København]', 'kobenhavn'],
+  ['[Đà] [Nẵng]', 'da nang'],
+  ['[Ærø] [cœur] [Ħamrun] [Garður]', 'aero coeur hamrun gardur'],
+  ['[مُحَمَّد]', 'محمد'],
+  ['[שָׁלוֹם]', 'שלום'],
+] as const)('the server finds what the page marks: %s', ([expected, search]) => {
+  const text = expected.replaceAll(/[[\]]/g, '')
+  expect(textFinder(search)!(JSON.stringify(text))).toBe(true)
   expect(shown(text, search)).toBe(expected)
 })
 
