@@ -29,7 +29,9 @@ export function editedBy(head: string | null): number | null {
   if (head === null || !isEditing(head)) return 0
   const { replace } = JSON.parse(head) as { replace?: unknown }
   if (!replace) return 0
-  return typeof replace === 'string' && /^:\d{1,15}$/.test(replace) ? Number(replace.slice(1)) : null
+  return typeof replace === 'string' && /^:\d{1,15}$/.test(replace)
+    ? Number(replace.slice(1))
+    : null
 }
 
 /** An edit in a row: its distance from the first message of the page, and the message that it replaces. */

@@ -18,7 +18,12 @@ export class Talk {
   readonly #clock: Clock
   readonly #refuse: Refuse
 
-  constructor(topics: OwnerTopics, reads: OwnerReads, deps: { post: Post; clock: Clock }, refuse: Refuse) {
+  constructor(
+    topics: OwnerTopics,
+    reads: OwnerReads,
+    deps: { post: Post; clock: Clock },
+    refuse: Refuse,
+  ) {
     this.#topics = topics
     this.#reads = reads
     this.#post = deps.post

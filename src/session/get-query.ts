@@ -48,8 +48,7 @@ export function timeOf(text: string | null | undefined): number | undefined | nu
   const ms = timePattern.test(text) ? Date.parse(text) : NaN
   if (Number.isNaN(ms)) return null
   // Date takes 31 February for a day in March.
-  const day = text.slice(0, 10)
-  return new Date(day).toISOString().startsWith(day) ? ms : null
+  return new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10)) ? ms : null
 }
 
 const timePattern = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/

@@ -166,7 +166,9 @@ test('a message with a time that is refused begins no chat', async () => {
   const path = '/v1/topics/shop:new/messages'
   const send = async (sendAt: string) =>
     (await api.post(path, { from: 'shop:9', content: 'surprise', sendAt })).status
-  expect([await send('2020-01-01T00:00:00Z'), await send('2999-01-01T00:00:00Z')]).toEqual([400, 422])
+  expect([await send('2020-01-01T00:00:00Z'), await send('2999-01-01T00:00:00Z')]).toEqual([
+    400, 422,
+  ])
   expect((await api.get(`${path}?as=shop:9`)).status).toBe(404)
 })
 
