@@ -64,13 +64,7 @@ export const serverPatches: readonly Patch[] = [
   {
     plants: 'K17, K18',
     file: 'src/owner/talk.ts',
-    find: `released: (outcome) => {
-      const { events } = outcome
-      const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
-      const reach = listened?.presence.listeners ?? 0
-      this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
-      listened?.publish(events)
-    },`,
+    find: 'released: (outcome, _receipts, after) => {',
     replace: `proposed: (outcome) => {
       if (command.kind !== 'pub') return
       if (planted('K17')) this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, 0))
@@ -78,17 +72,21 @@ export const serverPatches: readonly Patch[] = [
       this.#topics.tell(topic, outcome.events)
       this.#topics.flush()
     },
-    released: (outcome) => {
-      const { events } = outcome
-      const listened = events.length === 0 ? undefined : this.#topics.heard(topic, partition.id)
-      const reach = listened?.presence.listeners ?? 0
+    $&`,
+  },
+  {
+    plants: 'K17, K18',
+    file: 'src/owner/talk.ts',
+    find: `const reach = listened?.presence.listeners ?? 0
+      this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
+      listened?.publish(events)`,
+    replace: `const reach = listened?.presence.listeners ?? 0
       const isPublish = command.kind === 'pub'
       if (isPublish) faultPoint('before-ack')
       if (!isPublish || !planted('K17'))
         this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
       if (isPublish) faultPoint('after-ack')
-      if (!isPublish || !planted('K18')) listened?.publish(events)
-    },`,
+      if (!isPublish || !planted('K18')) listened?.publish(events)`,
   },
   {
     plants: 'before-ack, after-ack',

@@ -61,7 +61,7 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   if (at > env.now + maxWaitDays * dayMs)
     return policy(`a message waits ${maxWaitDays} days at most`)
   if (!s.live) return replies.topicNotFound
-  if (!mayWrite(s, s.members.subscribed(uid)?.mode ?? 0)) return replies.denied
+  if (!mayWrite(s, s.members.subscribed(uid)?.mode ?? 0)) return deniedTo(s, uid)
   // When its time has come, nobody looks up whose message it edits.
   if (edited > 0 && s.description.channel)
     return policy('in a channel an edit cannot wait; send it without a time')

@@ -123,16 +123,6 @@ test('a page without messages leads behind all that is gone', async () => {
   expect(own.body).toEqual({ messages: [], next: 6, last: 6 })
 })
 
-test('a forwarded message does not name the chat that it comes from', async () => {
-  const path = '/v1/topics/shop:7/messages'
-  for (const forwarded of ['grpAbcDefGhiJk:12', 'p2pAbcDefGhiJkAbcDefGhiJk:12']) {
-    const head = { forwarded, sender: 'usrAbcDefGhiJk' }
-    const { seq } = (await api.post(path, { from: 'shop:9', content: 'look', head })).body
-    const { messages } = (await api.get(`${path}?as=shop:9&after=${seq - 1}`)).body
-    expect(messages[0].head).toEqual({ forwarded: ':12' })
-  }
-})
-
 test('a message with sendAt waits, can be deleted, and is sent once', async () => {
   const path = '/v1/topics/shop:7/messages'
   const waiting = async () => (await api.get('/v1/users/shop:9/scheduled')).body.messages
@@ -159,17 +149,6 @@ test('a message with sendAt waits, can be deleted, and is sent once', async () =
   expect(messages.filter((it: { content: unknown }) => it.content === 'sent later')).toHaveLength(1)
   expect((await api.post(path, { ...first, ts: soon })).status).toBe(400)
   expect((await api.post(path, { ...first, sendAt: '2020-01-01T00:00:00Z' })).status).toBe(400)
-})
-
-test('a message with a time that is refused begins no chat', async () => {
-  await api.post('/v1/users', { externalId: 'shop:new' })
-  const path = '/v1/topics/shop:new/messages'
-  const send = async (sendAt: string) =>
-    (await api.post(path, { from: 'shop:9', content: 'surprise', sendAt })).status
-  expect([await send('2020-01-01T00:00:00Z'), await send('2999-01-01T00:00:00Z')]).toEqual([
-    400, 422,
-  ])
-  expect((await api.get(`${path}?as=shop:9`)).status).toBe(404)
 })
 
 describe('a file that a program sends', () => {

@@ -94,3 +94,22 @@ test('an open group is read and moderated although nobody owns it', async () => 
   expect((await bot.call('PUT', `${path}/writers`, { who: 'all' })).status).toBe(403)
   client.close()
 })
+
+test('a forwarded message does not name the group or chat that it comes from', async () => {
+  const { owner, topic } = await closedGroup()
+  const messages = `/v1/topics/${topic}/messages`
+  for (const forwarded of [`${topic}:12`, 'p2pAbcDefGhiJkAbcDefGhiJk:12']) {
+    await api.post(messages, { from: owner, content: 'look', head: { forwarded, sender: owner } })
+    expect((await api.get(messages)).body.messages.at(-1).head).toEqual({ forwarded: ':12' })
+  }
+})
+
+test('a message with a time that is refused begins no chat', async () => {
+  const [from, to] = [await newUser(), await newUser()]
+  const path = `/v1/topics/${to}/messages`
+  const send = async (sendAt: string) =>
+    (await api.post(path, { from, content: 'surprise', sendAt })).status
+  expect(await send('2020-01-01T00:00:00Z')).toBe(400)
+  expect(await send('2999-01-01T00:00:00Z')).toBe(422)
+  expect((await api.get(`${path}?as=${from}`)).status).toBe(404)
+})

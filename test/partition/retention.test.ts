@@ -188,7 +188,11 @@ test.for([0, 1_000_000])(
 test('messages of a clock that was set back take no young ones along', async () => {
   const topic = topics[0]!
   let it = await filled(10)
-  for (const [from, afterMs] of [[11, 6_000_000], [21, -5_000_000], [31, 5_000_000]] as const) {
+  for (const [from, afterMs] of [
+    [11, 6_000_000],
+    [21, -5_000_000],
+    [31, 5_000_000],
+  ] as const) {
     it = it.restart({}, afterMs)
     await it.lead()
     it.publish(topic, from, from + 9)
