@@ -15,6 +15,7 @@ import { compiledLater } from '../session/late-schema.ts'
 import { misfit } from '../session/schema.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
 import { minted } from '../session/session-deps.ts'
+import { tlsServer } from '../session/tls-server.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { parseKeepingNumbers, withKeptNumbers } from '../wire/exact-numbers.ts'
 import { measure } from '../wire/json-text.ts'
@@ -73,6 +74,8 @@ export interface ApiTools {
   admit(authorization: string | undefined, scope: AppScope): Promise<AppKey>
 }
 
+/** How long the handshake of TLS may take, ms. */
+const handshakeMs = 5_000
 /** How long the headers of a call may take, ms. */
 const headersTimeoutMs = 30_000
 /** How long headers and body may take, ms: the body may be a large file. */
@@ -347,15 +350,14 @@ function serverFor(
     requestTimeout: requestTimeoutMs,
     keepAliveTimeout: keepAliveMs,
   }
-  const server = certificate === undefined ? createServer(common, handler) : tls()
+  const server =
+    certificate === undefined
+      ? createServer(common, handler)
+      : tlsServer(
+          (tls) => createTlsServer({ ...common, ...tls }, handler),
+          certificate,
+          handshakeMs,
+        )
   server.maxConnections = maxConnections
   return server
-
-  function tls(): Server {
-    const source = certificate as CertificateSource
-    const minVersion = 'TLSv1.2'
-    const secure = createTlsServer({ ...common, minVersion, ...source.current() }, handler)
-    source.onChange((fresh) => secure.setSecureContext({ minVersion, ...fresh }))
-    return secure
-  }
 }

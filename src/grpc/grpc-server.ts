@@ -17,6 +17,7 @@ import type { MethodDefinition, PackageDefinition } from '@grpc/proto-loader'
 import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
+import { tlsServer } from '../session/tls-server.ts'
 import { CallGate, ignoreDeadline, refuseCompressed } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
@@ -135,17 +136,8 @@ export class GrpcServer implements ConnectionServer {
     const { certificate } = this.#deps
     const opened = (socket: Socket): void => this.#opened(socket)
     if (certificate === undefined) return createServer({ noDelay: true }, opened)
-    const tls = {
-      noDelay: true,
-      minVersion: 'TLSv1.2',
-      ALPNProtocols: ['h2'],
-      handshakeTimeout: handshakeMs,
-    } as const
-    const server = createTlsServer({ ...tls, ...certificate.current() }, opened)
-    // Node reports a handshake that takes too long, but leaves its connection open.
-    server.on('tlsClientError', (_error, socket) => socket.destroy())
-    certificate.onChange((fresh) => server.setSecureContext({ ...tls, ...fresh }))
-    return server
+    const own = { noDelay: true, ALPNProtocols: ['h2'] }
+    return tlsServer((tls) => createTlsServer({ ...own, ...tls }, opened), certificate, handshakeMs)
   }
 
   /** A client that has several addresses takes the next one when a connection fails, but not when a call does. */

@@ -29,6 +29,7 @@ import { inTurn } from './requests-in-turn.ts'
 import type { SessionOptions } from './session-options.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
+import { tlsServer } from './tls-server.ts'
 import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Where stock clients open their WebSocket (protocol.md 1.1). */
@@ -354,10 +355,11 @@ function serverFor(options: SessionOptions, certificate: CertificateSource | und
     connectionsCheckingInterval: Math.max(50, Math.min(1_000, options.handshakeMs / 4)),
   }
   if (certificate === undefined) return createServer(common)
-  const tls = { minVersion: 'TLSv1.2', handshakeTimeout: options.handshakeMs } as const
-  const server = createTlsServer({ ...common, ...tls, ...certificate.current() })
-  certificate.onChange((fresh) => server.setSecureContext({ ...tls, ...fresh }))
-  return server
+  return tlsServer(
+    (tls) => createTlsServer({ ...common, ...tls }),
+    certificate,
+    options.handshakeMs,
+  )
 }
 
 /** A variable, because the types of `ws` lack some of its options. */

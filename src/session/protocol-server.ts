@@ -6,6 +6,7 @@ import type { Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { WebSocketServer } from 'ws'
 import type { WebSocket } from 'ws'
+import type { CertificateSource } from '../ports.ts'
 import { codecs } from '../wire/client-codec.ts'
 import { OversizeFilter } from '../wire/oversize-filter.ts'
 import type { FilteredFrames, MessageBounds } from '../wire/oversize-filter.ts'
@@ -17,6 +18,7 @@ import type {
 } from './client-protocol.ts'
 import { listenAt } from './listen-at.ts'
 import { readListener } from './listener-text.ts'
+import { tlsServer } from './tls-server.ts'
 import { TranslatedClient } from './translated-client.ts'
 import type { Carrier } from './translated-client.ts'
 import { maxBufferedChunks, maxFragments } from './websocket.ts'
@@ -60,8 +62,7 @@ export class ProtocolServer implements ConnectionServer {
   listen(): Promise<readonly number[]> {
     return Promise.all(
       this.#deps.protocol.listen.map((text) => {
-        const { kind } = readListener(text)
-        const server = kind === 'tcp' ? this.#tcp() : this.#http(kind === 'wss')
+        const server = this.#serverFor(text)
         this.#servers.push(server)
         this.#deps.guard(server)
         return listenAt(server, `${this.#deps.protocol.name}-listen`, text)
@@ -77,6 +78,14 @@ export class ProtocolServer implements ConnectionServer {
     })
     for (const socket of this.#open) socket.destroy()
     await Promise.all(closed)
+  }
+
+  #serverFor(listener: string): Server {
+    const { kind } = readListener(listener)
+    if (kind !== 'wss') return kind === 'tcp' ? this.#tcp() : this.#http()
+    const { certificate } = this.#deps
+    if (certificate === undefined) throw new Error(`${listener} needs client-tls-cert`)
+    return this.#http(certificate)
   }
 
   #tcp(): Server {
@@ -98,16 +107,12 @@ export class ProtocolServer implements ConnectionServer {
     })
   }
 
-  #http(isSecure: boolean): HttpServer {
+  #http(certificate?: CertificateSource): HttpServer {
     const times = { headersTimeout: handshakeMs, connectionsCheckingInterval: 1_000 }
-    const { certificate } = this.#deps
-    const tls = { minVersion: 'TLSv1.2', handshakeTimeout: handshakeMs } as const
-    const server = isSecure
-      ? createHttpsServer({ ...times, ...tls, ...certificate?.current() })
-      : createHttpServer(times)
-    if (isSecure && 'setSecureContext' in server) {
-      certificate?.onChange((fresh) => server.setSecureContext({ ...tls, ...fresh }))
-    }
+    const server =
+      certificate === undefined
+        ? createHttpServer(times)
+        : tlsServer((tls) => createHttpsServer({ ...times, ...tls }), certificate, handshakeMs)
     server.on('request', (_request, response) => response.writeHead(404).end())
     server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head))
     return server

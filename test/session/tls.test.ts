@@ -1,18 +1,21 @@
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect as connectPlain, createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connect } from 'node:tls'
+import { connect, createServer as createTlsServer } from 'node:tls'
 import type { TLSSocket } from 'node:tls'
 import { credentials } from '@grpc/grpc-js'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { ClientOptions } from 'ws'
-import { makeOwnCertificates } from '../../src/cli/cluster/own-certificates.ts'
+import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
 import { trusting } from '../../src/cli/cluster/client-target.ts'
+import { splitAddress } from '../../src/config/address.ts'
 import { grpcProtocol } from '../../src/grpc/grpc-protocol.ts'
+import { startNode } from '../../src/node/start-node.ts'
 import type { CertificateSource, TlsCredentials } from '../../src/ports.ts'
+import { tlsServer } from '../../src/session/tls-server.ts'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { definition, noFiles, StockGrpcClient } from '../grpc/stock-client.ts'
 import { group, TestClient, TestEdge } from './edge-fixture.ts'
@@ -111,14 +114,49 @@ test('the client address listens last: whoever can connect there can use the oth
   expect([client, (await fetch(`http://127.0.0.1:${port}/`)).status]).toEqual(['closed', 404])
 })
 
-test('a client of gRPC that does not finish the handshake of TLS is closed', async () => {
-  const listen = ['127.0.0.1:0']
-  const protocols = [grpcProtocol({ listen, definition, maxMessageBytes: 1_024, files: noFiles })]
-  await using edge = new TestEdge({}, { certificate: new Replaceable(), protocols })
-  await edge.edge.listen('127.0.0.1', 0)
-  const silent = await RawClient.open(edge.edge.otherPorts[0]!)
+test('every address with TLS cuts a connection that does not finish the handshake', async () => {
+  const [grpc = 0, goim = 0, kim = 0] = await freePorts(3)
+  const tokens = join(dir, 'kim.json')
+  writeFileSync(tokens, JSON.stringify({ secret: 's'.repeat(32) }), { mode: 0o600 })
+  const node = await startNode({
+    data: join(dir, 'node'),
+    options: {
+      ...ownTlsOptions(join(dir, 'a')),
+      'grpc-listen': [`127.0.0.1:${grpc}`],
+      'goim-listen': [`wss://127.0.0.1:${goim}`],
+      'kim-listen': [`wss://127.0.0.1:${kim}`],
+      'kim-tokens': tokens,
+      'handshake-timeout-ms': 1_000,
+      'log-level': 'error',
+    },
+  })
+  onTestFinished(() => node.close())
+  const [client, api] = [splitAddress(node.client).port, splitAddress(node.api).port]
+  const open = new Map(Object.entries({ client, api, grpc, goim, kim }))
+  for (const [name, port] of open) {
+    const silent = await RawClient.open(port)
+    void silent.ended.then(() => open.delete(name))
+  }
+  await expect.poll(() => [...open.keys()], { timeout: 15_000 }).toEqual([])
+}, 30_000)
+
+test('a server that closes cuts handshakes, and leaves the other connections to their owners', async () => {
+  const server = tlsServer(
+    (tls) => createTlsServer(tls, (it) => it.pipe(it)),
+    new Replaceable(),
+    600_000,
+  )
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const silent = await RawClient.open(port)
+  const secure = connect({ port, host: '127.0.0.1', rejectUnauthorized: false })
+  await once(server, 'secureConnection')
+  const closed = once(server.close(), 'close')
   await silent.ended
-}, 9_000)
+  secure.end('still here')
+  expect(String(await once(secure, 'data'))).toBe('still here')
+  await closed
+})
 
 test('gRPC goes by TLS, too: with the latest certificate, and behind a PROXY header', async () => {
   const certificate = new Replaceable()

@@ -1,0 +1,42 @@
+import type { Socket } from 'node:net'
+import type { Server, TlsOptions } from 'node:tls'
+import type { CertificateSource } from '../ports.ts'
+
+/**
+ * Makes a server for clients or programs that speaks TLS with the latest certificate. A connection that has not finished its
+ * handshake is cut after `handshakeMs`, and when the server closes.
+ */
+export function tlsServer<S extends Server>(
+  create: (tls: TlsOptions) => S,
+  certificate: CertificateSource,
+  handshakeMs: number,
+): S {
+  const tls = { minVersion: 'TLSv1.2', handshakeTimeout: handshakeMs } as const
+  const server = create({ ...tls, ...certificate.current() })
+  certificate.onChange((fresh) => server.setSecureContext({ ...tls, ...fresh }))
+  // Node only reports it. First, because HTTPS passes it on as a broken request, whose answer could never be sent.
+  server.prependListener('tlsClientError', (_error, socket) => socket.destroy())
+  cutHandshakesAtClose(server)
+  return server
+}
+
+/** `close` waits for these connections, and `closeAllConnections` does not know them. */
+function cutHandshakesAtClose(server: Server): void {
+  const opening = new Map<string, Socket>()
+  server.prependListener('connection', (socket: Socket) => {
+    const name = nameOf(socket)
+    opening.set(name, socket)
+    socket.once('close', () => opening.delete(name))
+  })
+  server.prependListener('secureConnection', (socket) => opening.delete(nameOf(socket)))
+  const close = server.close.bind(server)
+  server.close = (closed) => {
+    for (const socket of opening.values()) socket.destroy()
+    return close(closed)
+  }
+}
+
+/** The same for a connection and for the TLS inside it. */
+function nameOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`
+}
