@@ -100,6 +100,8 @@ export interface NodeStatus {
    * older version.
    */
   readonly peerCertificateEnds?: number | null
+  /** Why the files of that certificate cannot be used as they are now. Missing: nothing is known against them. */
+  readonly peerCertificateFault?: string | undefined
   /** Options that must be the same on every node, but for defaults. Missing: an older version. */
   readonly settings?: Readonly<Record<string, string>>
 }

@@ -86,6 +86,7 @@ export interface NodeFactsDeps {
   fileProblem(): string
   stalled(): readonly StalledReceiver[]
   peerCertificateEnds(): number | null
+  peerCertificateFault(): string | undefined
   readonly options: Options
   drain(): Promise<void>
 }
@@ -239,6 +240,7 @@ export class NodeFactsReader implements NodeFacts {
       fileProblem: this.#of.fileProblem(),
       stalled: this.#of.stalled(),
       peerCertificateEnds: this.#of.peerCertificateEnds(),
+      peerCertificateFault: this.#of.peerCertificateFault(),
       settings: sharedSettings(this.#of.options),
     }
   }

@@ -12,6 +12,8 @@ import { refuseNewer } from '../errors.ts'
 
 /** Of everything that a backup writes. Higher: a newer version wrote it. */
 export const backupFormat = 1
+/** Of a key file. Below: refused, because it could be guessed. */
+export const minKeyBytes = 32
 
 const magic = Buffer.from('FLBK')
 const headBytes = magic.length + 2

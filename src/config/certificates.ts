@@ -8,6 +8,7 @@ import { ConfigRefused } from './cluster-file.ts'
 import type { Complaint } from './cluster-file.ts'
 import type { OptionName, Options } from './options.ts'
 import { isReadableByOthers } from './secrets.ts'
+import { tryLink } from './trial-link.ts'
 
 /** Where a certificate stands, by the options that say so. */
 export interface CertificateFiles {
@@ -97,22 +98,21 @@ export function certificateRemarks(
  * Reads the certificates that the options name, as a node does at its start. Throws ConfigRefused if one
  * cannot be used, or would be refused by everybody now; returns what else there is to say.
  */
-export function checkCertificates(
+export async function checkCertificates(
   options: Options,
   clientAddresses: readonly string[],
   nowMs: number,
-): CertificateRemark[] {
+): Promise<CertificateRemark[]> {
   const remarks: CertificateRemark[] = []
   if (options['client-tls-cert'] !== '') {
     const credentials = readCertificate(options, clientCertificate)
     remarks.push(...certificateRemarks(credentials, 'client-tls-cert', clientAddresses, nowMs))
   }
-  if (options['peer-tls'] !== 'off') {
-    const credentials = readCertificate(options, peerCertificate)
-    remarks.push(...certificateRemarks(credentials, 'peer-tls-cert', [], nowMs))
-  }
+  const peer = options['peer-tls'] === 'off' ? null : readCertificate(options, peerCertificate)
+  if (peer !== null) remarks.push(...certificateRemarks(peer, 'peer-tls-cert', [], nowMs))
   const refused = remarks.filter(({ isRefused }) => isRefused)
   if (refused.length > 0) throw new ConfigRefused('the certificate', refused)
+  if (peer !== null) await tryLink(peer)
   return remarks
 }
 

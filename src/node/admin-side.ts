@@ -24,6 +24,7 @@ export function factsOf(
     | 'clusterName'
     | 'options'
     | 'peerCertificateEnds'
+    | 'peerCertificateFault'
   > & {
     readonly node: NodeDeps
     readonly config: NodeConfig
@@ -61,6 +62,7 @@ export function factsOf(
     clusterName: config.cluster.name,
     options: config.options,
     peerCertificateEnds: () => node.certificates.peerEnds(),
+    peerCertificateFault: () => node.certificates.peerFault(),
     clock,
     timers,
     version,

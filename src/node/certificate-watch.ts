@@ -10,6 +10,7 @@ import {
 import type { CertificateFiles } from '../config/certificates.ts'
 import { ConfigRefused } from '../config/cluster-file.ts'
 import type { OptionName, Options } from '../config/options.ts'
+import { tryLink } from '../config/trial-link.ts'
 import type { PeerTls } from '../peer/transport.ts'
 import type {
   Cancel,
@@ -33,6 +34,8 @@ export interface NodeCertificates {
   readonly peer: PeerTls | undefined
   /** When other nodes stop accepting the one in use, ms since 1970. Null: there is none. */
   peerEnds(): number | null
+  /** Why other nodes would not accept what is in the files now. Undefined: nothing is known against it. */
+  peerFault(): string | undefined
   close(): void
 }
 
@@ -62,6 +65,7 @@ export function certificatesOf(
     client,
     peer: peer && { credentials: peer, isRequired: options['peer-tls'] === 'required' },
     peerEnds: () => peer?.ends ?? null,
+    peerFault: () => peer?.fault,
     close: () => {
       client?.close()
       peer?.close()
@@ -84,7 +88,8 @@ export interface CertificateWatchDeps {
 /**
  * The certificate of one address of this node, read again when its files change. A new one that cannot be
  * used, or is not valid now, is refused with a line in the log, and the old one stays. It is tried again at
- * each look, because its time may come. Throws ConfigRefused at the start.
+ * each look, because its time may come. At the start there is no old one: it throws ConfigRefused for files that
+ * cannot be read, and only tells of the rest.
  */
 export class CertificateWatch implements CertificateSource {
   readonly #options: Options
@@ -99,6 +104,7 @@ export class CertificateWatch implements CertificateSource {
   #seen = ''
   /** The files and the reason of the last refusal, so that it is logged once. */
   #refusal = ''
+  #fault: string | undefined
   #isLooking = false
 
   constructor(options: Options, files: CertificateFiles, deps: CertificateWatchDeps) {
@@ -120,6 +126,11 @@ export class CertificateWatch implements CertificateSource {
     return this.#ends
   }
 
+  /** Why the files were refused at the last look. */
+  get fault(): string | undefined {
+    return this.#fault
+  }
+
   onChange(listener: (fresh: TlsCredentials) => void): void {
     this.#listeners.push(listener)
   }
@@ -136,34 +147,45 @@ export class CertificateWatch implements CertificateSource {
     if (this.#isLooking) return
     this.#isLooking = true
     const state = await this.#state()
-    this.#isLooking = false
     const isStill = state === this.#seen
     this.#seen = state
-    if (!isStill || state === this.#read) return
+    if (isStill && state !== this.#read) await this.#take(state)
+    this.#isLooking = false
+  }
+
+  async #take(state: string): Promise<void> {
+    let isNew = true
     try {
-      this.#replace()
+      const fresh = readCertificate(this.#options, this.#files)
+      const { cert, key, ca } = this.#current
+      isNew = fresh.cert !== cert || fresh.key !== key || fresh.ca !== ca
+      if (isNew) this.#checkDates(fresh)
+      if (fresh.ca !== undefined) await tryLink(fresh)
+      if (isNew) this.#replace(fresh)
       this.#read = state
+      this.#fault = undefined
     } catch (error) {
-      const says = error instanceof Error ? error.message : String(error)
-      const refusal = `${state} ${says}`
+      this.#fault = faultOf(error)
+      const refusal = `${state} ${this.#fault}`
       if (refusal === this.#refusal) return
       this.#refusal = refusal
-      const file = this.#options[this.#files.cert]
       this.#deps.logger.error(
-        { file, error: says },
-        'the new certificate cannot be used; the old one stays',
+        { file: this.#options[this.#files.cert], error: (error as Error).message },
+        isNew
+          ? 'the new certificate cannot be used; the old one stays'
+          : 'other nodes refuse the certificate in use',
       )
     }
   }
 
   /** Throws ConfigRefused. */
-  #replace(): void {
-    const fresh = readCertificate(this.#options, this.#files)
-    const { cert, key, ca } = this.#current
-    if (fresh.cert === cert && fresh.key === key && fresh.ca === ca) return
+  #checkDates(fresh: TlsCredentials): void {
     const remarks = certificateRemarks(fresh, this.#files.cert, [], this.#deps.clock.now())
     const refused = remarks.filter(({ isRefused }) => isRefused)
     if (refused.length > 0) throw new ConfigRefused('the certificate', refused)
+  }
+
+  #replace(fresh: TlsCredentials): void {
     this.#ends = certificateEnd(fresh)
     this.#current = fresh
     for (const listener of this.#listeners) listener(fresh)
@@ -198,4 +220,10 @@ export class CertificateWatch implements CertificateSource {
     })
     return (await Promise.all(states)).join(', ')
   }
+}
+
+/** In one line. */
+function faultOf(error: unknown): string {
+  if (!(error instanceof ConfigRefused)) return String(error)
+  return error.complaints.map(({ at, says }) => `${at}: ${says}`).join('; ')
 }

@@ -1,5 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 import type { CertificateSource, Clock } from '../ports.ts'
 
 /** How connections between nodes are made. The handshake and all frames are the same over each. */
@@ -59,7 +60,11 @@ export function tlsTransport(tls: PeerTls, handshakeMs: number, clock: Clock): T
         else opened(socket)
       })
     })
-    inner.on('tlsClientError', (error) => server.emit('tlsClientError', error))
+    inner.on('tlsClientError', (error: Error, { authorizationError }: TLSSocket) => {
+      // Of a certificate that this side has refused, `error` says only "socket hang up".
+      const why = authorizationError ? new Error(`its certificate: ${authorizationError}`) : error
+      server.emit('tlsClientError', why)
+    })
     return server
   }
   if (tls.isRequired) return { ...encrypted, serve }

@@ -352,6 +352,9 @@ test('config check refuses files that a start would refuse', async () => {
   const { err, ...rest } = await check()
   expect(rest).toEqual(refused)
   for (const name of Object.keys(named)) expect(err).toContain(`options.${name}: `)
+  writeFileSync(join(dir, 'c'), 'hunter2')
+  writeFileSync(file, JSON.stringify({ cluster, nodes, options: { 'backup-key-file': 'c' } }))
+  expect(await check()).toMatchObject({ ...refused, err: expect.stringContaining('32 bytes') })
 })
 
 test('keys: a production cluster accepts its own and no other', async () => {

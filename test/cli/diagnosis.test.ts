@@ -141,6 +141,12 @@ test.each<[string, 'bad' | 'care', string, Examined]>([
     'n2: its certificate ends in 3 days',
     node('n2', { status: status({ peerCertificateEnds: now + 3 * dayMs }) }),
   ],
+  [
+    'peer certificates',
+    'bad',
+    'n2: INVALID_PURPOSE',
+    node('n2', { status: status({ peerCertificateFault: 'INVALID_PURPOSE' }) }),
+  ],
 ])('%s: %s, %s', (what, grade, says, second) => {
   expect(worse(diagnose([node('n1'), second], now))).toEqual([{ what, grade, says }])
 })
@@ -214,6 +220,12 @@ test('for a node that was shut out, neither the network nor the partitions are b
     { says: 'n1: it has secret 1, and 2 counts', cure: expect.stringContaining('secrets.json') },
     { what: 'links', cure: expect.stringContaining('"secret"') },
   ])
+})
+
+test.for([now + 99 * dayMs, null])('the cure for links names TLS where it is used: %s', (ends) => {
+  const alone = node('n1', { status: status({ members: unlinked, peerCertificateEnds: ends }) })
+  const links = diagnose([alone], now).find(({ what }) => what === 'links')
+  expect(links?.cure.includes('TLS')).toBe(ends !== null)
 })
 
 test('the network is not blamed for links that an expired certificate prevents', () => {

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { createPrivateKey } from 'node:crypto'
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -114,7 +114,7 @@ test.for(faults)('%s', ([change, at, says, cure]) => {
   }
 })
 
-test('what clients will hold against it is said', () => {
+test('what clients will hold against it is said', async () => {
   const credentials = readCertificate(options(), clientCertificate)
   const day = 24 * 3_600_000
   const remarks = (addresses: string[], days = 0): string =>
@@ -126,10 +126,47 @@ test('what clients will hold against it is said', () => {
   expect(remarks([], 390)).toContain('ends on')
   expect(remarks([], 400)).toContain('ended on')
   expect(remarks([], -5)).toContain('begins on')
-  const check = (days: number): unknown => {
+  const check = (days: number): Promise<unknown> => {
     const addresses = ['chat.example.com:443']
     return checkCertificates(options(), addresses, Date.now() + days * day)
   }
-  expect(check(0)).toHaveLength(1)
-  expect(() => check(400)).toThrow('renew it')
+  expect(await check(0)).toHaveLength(1)
+  await expect(check(400)).rejects.toThrow('renew it')
+})
+
+/** Makes NAME.pem and NAME.key, and returns their path without the ending. `by`: such a path of the authority. */
+function issue(name: string, extension: string, by?: string): string {
+  const path = join(dir, name)
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes']
+  const files = ['-config', '/dev/null', '-keyout', `${path}.key`, '-out', `${path}.pem`]
+  const signer = by === undefined ? [] : ['-CA', `${by}.pem`, '-CAkey', `${by}.key`]
+  const content = ['-subj', `/CN=${name}`, '-addext', extension]
+  execFileSync('openssl', ['req', '-x509', ...key, ...files, ...signer, ...content], {
+    stdio: 'pipe',
+  })
+  return path
+}
+
+test('a certificate between nodes is tried as TLS would', async () => {
+  const [signs, both] = ['basicConstraints=CA:true', 'extendedKeyUsage=serverAuth,clientAuth']
+  const root = issue('root', signs)
+  const middle = issue('middle', signs, root)
+  const ended = join(dir, 'ended')
+  await makeOwnCertificates(ended, Date.now() - 4_000 * 24 * 3_600_000)
+  copyFileSync(join(ended, 'tls/ca.pem'), `${ended}.pem`)
+  copyFileSync(join(ended, 'tls/ca-key.pem'), `${ended}.key`)
+  const check = (extension: string, by: string): Promise<unknown> => {
+    const own = issue('own', extension, by)
+    const files = { 'peer-tls-cert': `${own}.pem`, 'peer-tls-key': `${own}.key` }
+    return checkCertificates(options({ ...files, 'peer-tls-ca': `${by}.pem` }), [], Date.now())
+  }
+  expect(await check(both, root)).toEqual([])
+  for (const [extension, by, says] of [
+    ['extendedKeyUsage=serverAuth', root, /INVALID_PURPOSE[^]*serverAuth,clientAuth/],
+    ['extendedKeyUsage=clientAuth', root, /INVALID_PURPOSE/],
+    [both, middle, /ISSUER[^]*the root/],
+    [both, ended, /EXPIRED[^]*the authority/],
+  ] as const) {
+    await expect(check(extension, by)).rejects.toThrow(says)
+  }
 })

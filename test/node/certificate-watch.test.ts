@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
-import { clientCertificate } from '../../src/config/certificates.ts'
+import { clientCertificate, peerCertificate } from '../../src/config/certificates.ts'
 import { defaultOptions } from '../../src/config/options.ts'
 import { certificatesOf, CertificateWatch } from '../../src/node/certificate-watch.ts'
 import { Seen } from '../peer/surroundings.ts'
@@ -107,7 +107,7 @@ test('the ends are those of the certificates in use; between nodes the authority
   const own = join(dir, 'ends')
   const endOf = (file: string): number =>
     Date.parse(new X509Certificate(readFileSync(join(own, 'tls', file))).validTo)
-  let now = Date.now()
+  let now = Date.now() - 3_450 * 24 * 3_600_000
   await makeOwnCertificates(own, now)
   const seen = new Seen()
   const certificates = certificatesOf(
@@ -125,7 +125,7 @@ test('the ends are those of the certificates in use; between nodes the authority
   const first = endOf('node.pem')
   expect(ends()).toEqual([first, first, first])
 
-  now = endOf('ca.pem') - 200 * 24 * 3_600_000 // the new certificate outlasts its authority
+  now = Date.now() // the new certificate outlasts its authority
   await makeOwnCertificates(own, now)
   for (const watch of [certificates.client, certificates.peer?.credentials] as CertificateWatch[]) {
     await watch.look()
@@ -133,4 +133,30 @@ test('the ends are those of the certificates in use; between nodes the authority
   }
   expect(endOf('node.pem')).toBeGreaterThan(endOf('ca.pem'))
   expect(ends()).toEqual([endOf('node.pem'), endOf('ca.pem'), endOf('ca.pem')])
+})
+
+test('files with which nodes cannot link replace nothing, and prevent no start', async () => {
+  const own = join(dir, 'unlinked')
+  const seen = new Seen()
+  const started = (): CertificateWatch =>
+    new CertificateWatch({ ...defaultOptions(), ...ownTlsOptions(own) }, peerCertificate, {
+      // By this clock the dates are right, so only the handshake finds the fault.
+      clock: { now: () => Date.now() - 400 * 24 * 3_600_000, monotonic: () => 0 },
+      timers: { after: () => () => {}, every: () => () => {}, soon: () => {} },
+      logger: seen.logger,
+    })
+  await makeOwnCertificates(own, Date.now())
+  const running = started()
+  const before = running.current()
+  rmSync(own, { recursive: true })
+  await makeOwnCertificates(own, Date.now() - 400 * 24 * 3_600_000)
+  for (const watch of [running, started()]) {
+    for (let look = 0; look < 3; look++) await watch.look()
+    expect(watch.fault).toContain('CERT_HAS_EXPIRED')
+  }
+  expect(running.current()).toBe(before)
+  expect(seen.lines.filter((line) => line.startsWith('error'))).toEqual([
+    expect.stringContaining('the old one stays'),
+    expect.stringContaining('other nodes refuse'),
+  ])
 })

@@ -62,6 +62,17 @@ test.for([
   expect(nodes.flatMap((node) => node.events)).toEqual([])
 })
 
+test('the log says what is wrong with a certificate', async () => {
+  const node = await startNode({ index: 1 }, { tls: by(ours) })
+  open.push(node)
+  const place = { port: node.peers.port, host: '127.0.0.1' }
+  connect({ ...place, ...others, rejectUnauthorized: false })
+    .on('error', () => {})
+    .resume()
+  await until(() => node.seen.values.get('peer_tls_refused_total') === 1, 'a refusal')
+  expect(node.seen.lines.join('\n')).toMatch(/its certificate: [A-Z_]+/)
+})
+
 const closed = (socket: Socket): Promise<void> =>
   new Promise((resolve) => void socket.once('close', () => resolve()))
 

@@ -60,6 +60,7 @@ const fewConnections = 1_000
 const littleSpaceBytes = 2 * 2 ** 30
 const dayMs = 24 * 3_600_000
 const certificateDays = 14
+const tlsPage = 'docs/operating/tls-and-proxies.md'
 
 /** Judges a cluster from what its nodes said. `now`: ms since 1970. */
 export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
@@ -92,7 +93,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     secret,
     finding('links', 'bad', found, ({ status }) => brokenLinks(status), {
       good: `a message takes ${slowestLink(found)} ms at most between any two nodes and back`,
-      cure: cureAfter([secret, peerTls], 'let every node reach the peer address of every other'),
+      cure: cureAfter([secret, peerTls], linkCure(found)),
     }),
     finding('partitions', 'bad', witness, ({ ring }) => leaderless(ring), {
       good: 'every partition has a leader',
@@ -180,6 +181,12 @@ function cureAfter(causes: readonly Finding[], usual: string): string {
   return cause === undefined ? usual : `first do what the line "${cause.what}" says`
 }
 
+function linkCure(found: readonly Found[]): string {
+  const reach = 'let every node reach the peer address of every other'
+  if (!found.some(({ status }) => typeof status.peerCertificateEnds === 'number')) return reach
+  return `${reach}, and accept its certificate: look for TLS in their logs (${tlsPage})`
+}
+
 function closedPorts(nodes: readonly Examined[]): Finding {
   const closed = ({ said, clientPort }: Examined) => said !== null && closedPort(clientPort)
   return finding('client addresses', 'bad', nodes, closed, {
@@ -215,12 +222,17 @@ function clientCertificates(nodes: readonly Examined[], now: number): Finding {
 function peerCertificates(found: readonly Found[], now: number): Finding {
   const all = found.map(({ name, status }) => ({ name, ends: status.peerCertificateEnds ?? null }))
   const isKnown = found.some(({ status }) => status.peerCertificateEnds !== undefined)
-  return certificates('peer certificates', all, now, {
+  const dates = certificates('peer certificates', all, now, {
     none: isKnown
       ? 'nodes link without TLS'
       : 'nodes of this version do not tell: flotilla config check',
-    cure: 'replace the files of peer-tls-cert and peer-tls-key, and of peer-tls-ca if it is the authority that ends',
+    cure: `replace the files of peer-tls-cert and peer-tls-key (if it is the authority that ends, in three rounds: ${tlsPage})`,
   })
+  const files = finding(dates.what, 'bad', found, (it) => it.status.peerCertificateFault ?? '', {
+    good: '',
+    cure: 'mend the files before that node restarts; flotilla config check there says how',
+  })
+  return dates.grade === 'bad' || files.grade === 'good' ? dates : files
 }
 
 /** `wrong` says what is wrong with one node; empty or false: nothing. */

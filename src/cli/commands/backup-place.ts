@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import type { Argv } from 'yargs'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { Repository } from '../../backup/repository.ts'
-import { BackupUnusable, Seal } from '../../backup/seal.ts'
+import { BackupUnusable, minKeyBytes, Seal } from '../../backup/seal.ts'
 import { openStorage } from '../../backup/storage.ts'
 import { isNoSpace, NewerFormat } from '../../errors.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
@@ -45,7 +45,7 @@ export function oneOf(y: Argv) {
 
 export function openRepository(place: string, keyFile: string | undefined): Repository {
   const secret = keyFile === undefined ? null : readFileSync(keyFile)
-  if (secret !== null && secret.length < 32) {
+  if (secret !== null && secret.length < minKeyBytes) {
     throw new CommandFailed(
       'usage',
       `${keyFile} is too short for a key. Make one: flotilla key new --secret-file ${keyFile}`,

@@ -1,11 +1,12 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import type { CommandModule } from 'yargs'
 import { environmentName, optionNames, optionRow } from '../../config/options.ts'
+import { minKeyBytes } from '../../backup/seal.ts'
 import { checkCertificates } from '../../config/certificates.ts'
 import type { CertificateRemark } from '../../config/certificates.ts'
 import { loadCluster } from '../../config/config.ts'
 import type { ResolvedCluster } from '../../config/config.ts'
-import { clusterFileSchema } from '../../config/cluster-file.ts'
+import { clusterFileSchema, ConfigRefused } from '../../config/cluster-file.ts'
 import { readSecret } from '../../config/secrets.ts'
 import { checkSettingsFiles } from '../../node/settings-files.ts'
 import { optionFlags, overridesOf } from '../option-flags.ts'
@@ -30,13 +31,14 @@ const checkCommand: CommandModule<object, ConfigArguments> = {
   describe: 'check a cluster file, the environment and the flags as serve would; start nothing',
   builder: (y) =>
     y.option('config', fileOption).option('json', jsonOption).options(optionFlags()) as never,
-  handler: (argv) => {
+  handler: async (argv) => {
     const { cluster, nodes, options } = loadCluster(argv.config, overridesOf({ ...argv }))
     if (cluster.profile === 'production') readSecret(cluster.secret) // others make theirs at the first start
     checkSettingsFiles(options)
+    checkBackupKey(options['backup-key-file'])
     const addresses = nodes.map(({ client }) => client)
     const remarks = [
-      ...checkCertificates(options, addresses, Date.now()),
+      ...(await checkCertificates(options, addresses, Date.now())),
       ...backupRemarks(options['backup-folder']),
     ]
     if (argv.json) {
@@ -46,6 +48,14 @@ const checkCommand: CommandModule<object, ConfigArguments> = {
     print(`${argv.config} is good: cluster ${cluster.name}, ${nodes.length} node(s)`)
     for (const { at, says, cure } of remarks) print(`  ${at}: ${says}\n      cure: ${cure}`)
   },
+}
+
+/** A node starts with such a key, and each of its backups fails. */
+function checkBackupKey(file: string): void {
+  if (file === '' || readFileSync(file).length >= minKeyBytes) return
+  const says = `${file} has fewer than ${minKeyBytes} bytes: no backup is made with it`
+  const cure = 'make another one: flotilla key new --secret-file FILE'
+  throw new ConfigRefused('the key of backups', [{ at: 'options.backup-key-file', says, cure }])
 }
 
 /** Where a share is not mounted, the nodes would make the folder on their own disks. */
