@@ -5,6 +5,7 @@ import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { Readable } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
+import { TLSSocket } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../config/address.ts'
 
@@ -146,7 +147,7 @@ export class ApiCalls {
       }
       const request = this.#agent instanceof TlsAgent ? tlsRequest : plainRequest
       const made = request(options, resolve)
-      made.on('error', reject)
+      made.on('error', (error) => reject(tlsFault(error, made.socket, address) ?? error))
       made.on('timeout', () => {
         made.destroy(Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' }))
       })
@@ -157,6 +158,18 @@ export class ApiCalls {
     const { statusCode: status = 0 } = response
     return { status, problem: status < 400 ? {} : (said as Problem), value: said }
   }
+}
+
+/** What no further attempt would change: it has no `code`, so none is made. Null: `error` is of another kind. */
+function tlsFault(error: Error, socket: unknown, address: string): Error | null {
+  if (!(socket instanceof TLSSocket)) return null
+  if (socket.authorizationError) {
+    return new Error(
+      `the certificate of ${address} is not accepted: ${error.message}. Name the authority that signed it with --ca FILE, and use a name that it has`,
+    )
+  }
+  if (!error.message.includes('wrong version number')) return null
+  return new Error(`${address} does not speak TLS: say --api ${address}, without --ca`)
 }
 
 /** Keys have names in them, which may be long and in any script. */

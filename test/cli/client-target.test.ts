@@ -1,5 +1,6 @@
+import { X509Certificate } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -16,6 +17,8 @@ test('a certificate for the name that people use is enough where the file has ad
   await makeOwnCertificates(dir, Date.now())
   const options = ownTlsOptions(dir)
   const [cert, key] = [options['client-tls-cert']!, options['client-tls-key']!]
+  // As most authorities hand it out: without their own.
+  writeFileSync(cert, new X509Certificate(readFileSync(cert)).toString())
   const node = createServer({ cert: readFileSync(cert), key: readFileSync(key) })
   const sockets = new WebSocketServer({ server: node })
   await new Promise<void>((go) => node.listen(0, '127.0.0.2', go)) // the certificate has 127.0.0.1

@@ -1,7 +1,11 @@
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { makeOwnCertificates } from '../../src/cli/cluster/own-certificates.ts'
 import { importCommand } from '../../src/cli/commands/import.ts'
 import { ApiCalls } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
@@ -45,6 +49,26 @@ test('a run that fails tells what it has left out', async () => {
   const { said, done } = run('failed')
   await expect(done).rejects.toThrow('no node')
   expect(said).toContain(leftOut)
+})
+
+test('an API with TLS is reached, or the cure is named at once', async () => {
+  await makeOwnCertificates(folder, Date.now())
+  const [ca, cert, key] = ['ca', 'node', 'node-key'].map((name) => join(folder, `tls/${name}.pem`))
+  const node = createServer({ cert: readFileSync(cert!), key: readFileSync(key!) }, (_, answer) =>
+    answer.writeHead(401).end('{"detail":"reached"}'),
+  )
+  await once(node.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void node.close())
+  const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
+  for (const [words, says] of [
+    [{ api: [address] }, `--api https://${address}`],
+    [{ api: [`https://${address}`] }, '--ca FILE'],
+    [{ api: [`https://${address}/`], ca }, 'reached'],
+    [{ api: [address], ca }, 'reached'],
+    [{ api: ['nowhere'] }, 'host:port'],
+  ] as const) {
+    await expect(run('tls', words).done).rejects.toThrow(says)
+  }
 })
 
 test('a run that is interrupted tells what it has left out, and then ends', async () => {

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { createSecureContext, rootCertificates } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../../config/address.ts'
@@ -35,10 +35,19 @@ function nameIn(pem: string, nodes: ResolvedCluster['nodes']): string | undefine
   return /DNS:([^,\s]+)/.exec(certificate.subjectAltName ?? '')?.[1]?.replace('*', 'any')
 }
 
-/** The authorities that everybody trusts, and those of the file. */
+export const caOption = {
+  type: 'string',
+  requiresArg: true,
+  describe: 'PEM file of the authority that signed the certificates of the nodes',
+} as const
+
+/** The authorities that Node trusts, and every certificate of the file, also without its root. */
 export function trusting(file: string): SecureContext {
+  // Who names authorities replaces Node's own, and those of this variable with them.
+  const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? ''
   try {
-    return createSecureContext({ ca: [...rootCertificates, readFileSync(file, 'utf8')] })
+    const own = [file, ...(existsSync(extra) ? [extra] : [])].map((it) => readFileSync(it, 'utf8'))
+    return createSecureContext({ ca: [...rootCertificates, ...own], allowPartialTrustChain: true })
   } catch (error) {
     const says = error instanceof Error ? error.message : String(error)
     throw new CommandFailed('usage', `${file} holds no certificate that could be trusted: ${says}`)

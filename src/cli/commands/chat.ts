@@ -8,7 +8,7 @@ import { readEditedText } from '../../config/edited-file.ts'
 import { lastingKeys, readSecret, stockApiKey } from '../../config/secrets.ts'
 import { TerminalChat } from '../chat/conversation.ts'
 import { StreamTerminal, type Terminal } from '../chat/terminal.ts'
-import { clientTargetOf, trusting } from '../cluster/client-target.ts'
+import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
 import type { ClientTarget } from '../cluster/client-target.ts'
 import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -57,11 +57,7 @@ export const chatCommand: CommandModule<object, ChatArguments> = {
         requiresArg: true,
         describe: 'API key of the cluster (FLOTILLA_API_KEY)',
       })
-      .option('ca', {
-        type: 'string',
-        requiresArg: true,
-        describe: 'PEM file of the authority that signed the certificates of the nodes',
-      }) as never,
+      .option('ca', caOption) as never,
   handler: async (argv) => {
     await chat(argv, new StreamTerminal(process.stdin, process.stdout))
   },
@@ -94,7 +90,7 @@ export async function chat(argv: ChatArguments, terminal: Terminal): Promise<voi
   })
   try {
     const connected = await client.connect()
-    if (connected.kind !== 'ok') throw new CommandFailed('unreachable', connected.text)
+    if (connected.kind !== 'ok') throw new CommandFailed('unreachable', withCure(connected.text))
     const isFirstLine = !terminal.isTty && argv['password-file'] === undefined
     terminal.say(await enterAs(client, { login: user, password, isFirstLine }, argv.invitation))
     await converse(client, terminal, argv.topic)
@@ -102,6 +98,12 @@ export async function chat(argv: ChatArguments, terminal: Terminal): Promise<voi
     client.close()
     terminal.close()
   }
+}
+
+/** The client knows only the words of a fault, not its code. */
+function withCure(why: string): string {
+  if (!why.includes('certificate')) return why
+  return `${why}. Name the authority that signed it with --ca FILE, and use a name that it has`
 }
 
 async function converse(

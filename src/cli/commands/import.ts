@@ -1,12 +1,16 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { createSecureContext } from 'node:tls'
+import type { SecureContext } from 'node:tls'
 import type { CommandModule } from 'yargs'
 import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
+import { isAddress } from '../../config/address.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
 import type { ApiCalls, ApiPlace } from '../../import/api-calls.ts'
 import type { ImportReport } from '../../import/importer.ts'
 import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
-import { clientTargetOf } from '../cluster/client-target.ts'
+import { examinePort } from '../cluster/client-port.ts'
+import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
 import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
@@ -16,6 +20,7 @@ import { askPeople, jsonOption } from './people-call.ts'
 type ImportArguments = Whereabouts & {
   readonly archive: string
   readonly api?: readonly string[]
+  readonly ca?: string
   readonly 'dry-run': boolean
   readonly 'same-logins': boolean
   readonly 'external-id'?: string
@@ -45,8 +50,10 @@ export const importCommand: CommandModule<object, ImportArguments> = {
         type: 'string',
         array: true,
         requiresArg: true,
-        describe: 'where nodes serve the API, if no cluster file here says it',
+        describe:
+          'where nodes serve the API, host:port or https://host:port, if no cluster file here says it',
       })
+      .option('ca', caOption)
       .option('dry-run', {
         type: 'boolean',
         default: false,
@@ -150,7 +157,7 @@ async function bring(said: Bringing): Promise<void> {
     import('../../import/imported-people.ts'),
     import('../../import/import-progress.ts'),
   ])
-  const { maxMembers, ...place } = apiOf(said)
+  const { maxMembers, ...place } = await apiOf(said)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const line = new ProgressLine()
   line.progress(`reading ${path}…`)
@@ -233,9 +240,12 @@ function sayLeftOut(leftOut: ReadonlyMap<string, number>): void {
   for (const [why, count] of leftOut) say(`left out: ${count} ${why}`)
 }
 
+type ApiTarget = Omit<ApiPlace, 'key'> & { readonly maxMembers?: number }
+
 /** The nodes that serve the API, as the cluster file names them. */
-function apiOf({ api, ...where }: Bringing): Omit<ApiPlace, 'key'> & { maxMembers?: number } {
-  if (api !== undefined) return { addresses: api }
+async function apiOf({ api, ca, ...where }: Bringing): Promise<ApiTarget> {
+  const own = ca === undefined ? undefined : trusting(ca)
+  if (api !== undefined) return await namedApi(api, own)
   if (where.admin !== undefined) {
     throw new CommandFailed('usage', 'with --admin say also where nodes serve the API: --api')
   }
@@ -250,7 +260,30 @@ function apiOf({ api, ...where }: Bringing): Omit<ApiPlace, 'key'> & { maxMember
   }
   const { secureContext, serverName } = clientTargetOf(cluster)
   const maxMembers = cluster.options['max-subscriber-count']
-  return { addresses, secureContext, serverName, maxMembers }
+  return { addresses, secureContext: own ?? secureContext, serverName, maxMembers }
+}
+
+/** Who says whom to trust wants TLS. */
+async function namedApi(
+  api: readonly string[],
+  own: SecureContext | undefined,
+): Promise<ApiTarget> {
+  const addresses = api.map(hostAndPort)
+  if (own !== undefined || api.some((text) => text.startsWith('https://'))) {
+    return { addresses, secureContext: own ?? createSecureContext() }
+  }
+  // A node with TLS only hangs up on a plain call, like one that restarts.
+  const ports = await Promise.all(addresses.map(examinePort))
+  const address = ports.find(({ certificateEnds }) => certificateEnds !== null)?.address
+  if (address === undefined) return { addresses }
+  throw new CommandFailed('usage', `${address} speaks TLS: say --api https://${address}`)
+}
+
+function hostAndPort(text: string): string {
+  const bare = text.replace(/^https?:\/\/|\/$/g, '')
+  const address = text.startsWith('https://') && !isAddress(bare) ? `${bare}:443` : bare
+  if (isAddress(address)) return address
+  throw new CommandFailed('usage', `--api takes host:port or https://host:port, not ${text}`)
 }
 
 /** That of the run before, if it was interrupted: then the cluster knows what it has had already. */
