@@ -55,7 +55,7 @@ export async function runStopPlan(steps: readonly LifecycleStep[], log: Logger):
 
 /** What this needs of the process. Tests bring their own. */
 export interface LifecycleDeps {
-  on(event: 'SIGTERM' | 'SIGINT', listener: () => void): unknown
+  on(event: 'SIGTERM' | 'SIGINT' | 'SIGHUP', listener: () => void): unknown
   on(event: 'uncaughtException' | 'unhandledRejection', listener: (error: unknown) => void): unknown
   exit(code: number): void
 }
@@ -114,6 +114,12 @@ export class Lifecycle {
    */
   onStop(stop: (why: string) => Promise<number>): void {
     this.#stop = stop
+  }
+
+  /** Programs that renew certificates send SIGHUP, often to all nodes at once. */
+  ignoreHangUps(): void {
+    const says = 'SIGHUP changes nothing; new certificates are taken without it'
+    this.#deps.on('SIGHUP', () => this.#log.info({}, says))
   }
 
   /** A signal came, or something else that asks for a stop. `why` names it. */

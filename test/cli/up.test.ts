@@ -168,7 +168,8 @@ test(
   async () => {
     const it = up('--nodes', '1')
     const { nodes } = await it.ready
-    it.child.kill('SIGKILL')
+    process.kill(nodes[0]!.pid, 'SIGHUP') // a node without a terminal goes on
+    it.child.kill('SIGHUP')
     await until('the end of the node', () => !isAlive(nodes[0]!.pid))
     const log = readFileSync(join(dir, 'n1.log'), 'utf8')
     expect(log).toContain('"why":"parent gone"')

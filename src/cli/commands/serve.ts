@@ -1,4 +1,5 @@
 import { write } from 'node:fs'
+import { isatty } from 'node:tty'
 import type { CommandModule } from 'yargs'
 import type { Addresses } from '../../config/cluster-file.ts'
 import { loadCluster, nodeConfig } from '../../config/config.ts'
@@ -82,6 +83,8 @@ export const serveCommand: CommandModule<object, ServeArguments> = {
       explain(run)
       return
     }
+    // In a terminal, SIGHUP says that it was closed, and the node ends with it.
+    if (!isatty(1) && !isatty(2)) run.lifecycle.ignoreHangUps()
     if (argv['until-stdin-ends']) stopWithParent(run)
     await run.start()
     run.manageMemory()
