@@ -3,6 +3,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -81,6 +82,14 @@ test('with TLS it has certificates of its own, also when it began without', asyn
   const fresh = await openClusterFolder(wish({ dir: `${dir}2`, nodes: 1, tls: true }))
   expect([fresh.isTls, fresh.fresh]).toEqual([true, true])
   expect(statSync(join(fresh.dir, 'tls/node-key.pem')).mode & 0o777).toBe(0o600)
+})
+
+test('a folder with TLS may be moved, and is not switched back', async () => {
+  await openClusterFolder(wish({ nodes: 1, tls: true }))
+  await expect(openClusterFolder(wish({ tls: false }))).rejects.toThrow('--no-tls')
+  renameSync(dir, `${dir}2`)
+  const { options } = loadCluster(join(`${dir}2`, 'cluster.json'), noOverrides)
+  expect(() => readCertificate(options, peerCertificate)).not.toThrow()
 })
 
 test('a cluster that another process runs is not switched to TLS', async () => {

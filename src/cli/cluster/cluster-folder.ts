@@ -61,8 +61,11 @@ export interface FolderOptions {
   readonly options: Partial<Options>
   /** The whole environment of the nodes. Options in it count more than those of the cluster file. */
   readonly environment: Overrides['environment']
-  /** Clients and nodes connect by TLS, with certificates that are made here. A known cluster is switched. */
-  readonly tls?: boolean
+  /**
+   * Clients and nodes connect by TLS, with certificates that are made here. A known cluster is switched, but
+   * not back. Undefined: as it is.
+   */
+  readonly tls?: boolean | undefined
 }
 
 const host = '127.0.0.1'
@@ -75,6 +78,8 @@ const firstPort = 6060
  */
 const lastPort = 32_000
 const blockStep = 100
+/** With paths from the cluster file on, so that the folder may be moved. */
+const tlsOptions = ownTlsOptions('.')
 
 /** Opens the folder, or makes a new one. Throws CommandFailed or ConfigRefused. */
 export async function openClusterFolder(requested: FolderOptions): Promise<ClusterFolder> {
@@ -82,7 +87,11 @@ export async function openClusterFolder(requested: FolderOptions): Promise<Clust
   const file = join(dir, clusterFileName)
   if (!existsSync(file)) return newFolder(dir, file, requested)
   const known = readClusterFile(file)
-  const tls = requested.tls === true ? ownTlsOptions(dir) : {}
+  if (requested.tls === false && known.options?.['client-tls-cert']) {
+    const cure = `leave it out, take the options of TLS out of ${file}, or start another cluster with --dir`
+    throw new ConfigRefused(file, [{ at: '--no-tls', says: 'this cluster has TLS', cure }])
+  }
+  const tls = requested.tls === true ? tlsOptions : {}
   const content = { ...known, options: { ...known.options, ...tls } }
   const { environment } = requested
   const { nodes, options, sources } = resolveCluster(content, file, { environment, flags: {} })
@@ -158,7 +167,7 @@ async function newFolder(
       ...(requested.partitions === undefined ? {} : { partitions: requested.partitions }),
     },
     nodes,
-    options: { ...requested.options, ...(requested.tls === true ? ownTlsOptions(dir) : {}) },
+    options: { ...requested.options, ...(requested.tls === true ? tlsOptions : {}) },
   }
   makeFolder(dir)
   createSecretFile(join(dir, 'secret'))

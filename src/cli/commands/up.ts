@@ -15,7 +15,7 @@ interface UpArguments {
   readonly nodes: number | undefined
   readonly dir: string
   readonly 'base-port': number | undefined
-  readonly tls: boolean
+  readonly tls: boolean | undefined
   readonly json: boolean
 }
 
@@ -44,7 +44,6 @@ export const upCommand: CommandModule<object, UpArguments> = {
       )
       .option('tls', {
         type: 'boolean',
-        default: false,
         describe: 'encrypt all connections, with certificates that are made here; stays on',
       })
       .option('json', {
@@ -87,7 +86,7 @@ export const upCommand: CommandModule<object, UpArguments> = {
         ? error
         : new CommandFailed('failed', (error as Error).message)
     }
-    announce(cluster, argv)
+    announce(cluster, argv, environment[environmentName('client-tls-cert')])
     await Promise.race([stopped, cluster.allGone()])
     cluster.release()
     throw new CommandFailed('failed', 'no node is left')
@@ -131,7 +130,8 @@ function stopOnSignal(cluster: LocalCluster): Promise<never> {
   return new Promise(() => {})
 }
 
-function announce(cluster: LocalCluster, argv: UpArguments): void {
+/** `certificate`: of this run only; the cluster file does not know it. */
+function announce(cluster: LocalCluster, argv: UpArguments, certificate: string | undefined): void {
   const { folder } = cluster
   const nodes = cluster.nodes.filter((node) => node.alive)
   if (argv.json) {
@@ -146,12 +146,13 @@ function announce(cluster: LocalCluster, argv: UpArguments): void {
     return
   }
   const where = argv.dir === defaultDir ? '' : ` --dir ${argv.dir}`
+  const [ws, http] = folder.isTls ? ['wss', 'https'] : ['ws', 'http']
   print()
   printTable(
     ['node', 'client', 'admin', 'pid'],
     nodes.map((node) => [
       node.seed.name,
-      `${folder.isTls ? 'wss' : 'ws'}://${node.seed.client}/v0/channels`,
+      `${ws}://${node.seed.client}/v0/channels`,
       `http://${node.seed.admin}`,
       String(node.pid),
     ]),
@@ -161,24 +162,24 @@ function announce(cluster: LocalCluster, argv: UpArguments): void {
     if (addresses.length > 0)
       print(`\n${strong(`Clients of ${protocol} connect to:`)} ${addresses.join(' ')}`)
   }
-  const [first, second] = nodes.map(
-    (node) => `${folder.isTls ? 'https' : 'http'}://${node.seed.client}/`,
-  )
+  const [first, second] = nodes.map((node) => `${http}://${node.seed.client}/`)
   print(`\n${strong('Open in a browser and sign up:')} ${first}`)
   if (second !== undefined)
     print(`  a friend can use ${second} in another window: it is one cluster`)
-  if (folder.isTls) {
+  if (folder.isTls && certificate === undefined) {
     print(`  browsers trust it when they know ${relative('', join(folder.dir, 'tls/ca.pem'))}`)
   }
   print(`${strong('Watch the cluster:')} http://${nodes[0]?.seed.admin}/`)
   const api = nodes[0]?.seed.api
   if (api !== undefined) {
     print(
-      `${strong('Call it from your programs:')} http://${api}/openapi.json (docs/integrating.md)`,
+      `${strong('Call it from your programs:')} ${http}://${api}/openapi.json (docs/integrating.md)`,
     )
   }
   print(`\n${strong('Or in another terminal:')}`)
-  print(`  npx flotilla chat${where}      sign up and talk; a second one talks with the first`)
+  const trust = folder.isTls ? ` --ca ${certificate}` : ''
+  const chat = certificate === undefined ? where : ` --node ${nodes[0]?.seed.client}${trust}`
+  print(`  npx flotilla chat${chat}      sign up and talk; a second one talks with the first`)
   print(`  npx flotilla status${where}    which nodes are there and what they hold`)
   print(`  npx flotilla ring${where}      who leads what; kill -9 a node and look again`)
   print(`  npx flotilla token new${where} how another node joins; flotilla nodes shows it catch up`)
