@@ -20,8 +20,9 @@ const patienceS = 600
 /** How long the other system may take to answer this node, s. Above: that request has failed. */
 const answerS = 10
 
-/** Keeps the login where the chat page looks for it, and opens the page. */
+/** Keeps the login where the chat page looks for it, and opens the page. Chats of an unknown user are not this one's (web/one-user.js). */
 const script = `const { login } = document.body.dataset
+localStorage.setItem('kept-for', localStorage.getItem('kept-for') ?? 'unknown')
 localStorage.setItem('auth-token', login)
 localStorage.setItem('keep-logged-in', 'true')
 location.replace('/')

@@ -37,7 +37,19 @@ async function logInWithBrowser(chat: string): Promise<void> {
   try {
     const page = await browser.newPage()
     await page.goto(chat)
-    await page.getByRole('button', { name: 'Sign in with Corp Ltd' }).click()
+    const signIn = page.getByRole('button', { name: 'Sign in with Corp Ltd' })
+    await signIn.waitFor()
+    // As a page of 0.3.7 has left the chats of somebody else.
+    const inStore = (call: string): Promise<unknown> =>
+      page.evaluate(`new Promise((done) => {
+        indexedDB.open('tinode-web').onsuccess = ({ target: { result: db } }) => {
+          const request = db.transaction('user', 'readwrite').objectStore('user').${call}
+          request.onsuccess = () => done(request.result)
+          db.close()
+        }
+      })`)
+    await inStore(`put({ uid: 'usrOfAnother' })`)
+    await signIn.click()
     await page.locator('input[name=login]').fill('ben')
     await page.locator('input[name=password]').fill('x')
     await page.locator('button[type=submit]').click()
@@ -45,6 +57,7 @@ async function logInWithBrowser(chat: string): Promise<void> {
     await page.locator('button[type=submit]').click()
     await page.locator('#side-caption-panel').getByText('chat', { exact: true }).waitFor()
     expect(await page.getByPlaceholder('Password').count()).toBe(0)
+    expect(await inStore('getAllKeys()')).not.toContain('usrOfAnother')
   } finally {
     await browser.close()
   }
