@@ -79,7 +79,6 @@ export function deleteMessages(t: Turn, command: DelCommand): void {
   const clear = s.hide(viewer, spans, env.now)
   if (!hard) {
     member.clear = clear
-    member.marked = env.now
     s.members.touch(member)
   }
   d.parts.push(ok({ del: clear }))

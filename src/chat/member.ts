@@ -30,7 +30,7 @@ export class Member {
   created = 0
   /** When rights or own columns last changed. */
   updated = 0
-  /** When a note last changed the read or received mark, or a deletion `clear`. */
+  /** When a note last changed the read or received mark. */
   marked = 0
   /** When the member left; 0 while subscribed. */
   left = 0

@@ -66,7 +66,9 @@ function begin(
   // What was given and what was wanted survive leaving, and so does a ban.
   const before = s.members.get(actor.uid)
   const theirsBefore = s.members.get(peer)
-  const given = before?.given ?? (offer === 0 ? 0 : asPeer(offer, env.limits))
+  // When both have left, only a restriction does: muting the chat is no way past an offer that has changed since.
+  const kept = s.live || before?.isRestricted === true ? before?.given : undefined
+  const given = kept ?? (offer === 0 ? 0 : asPeer(offer, env.limits))
   const myOffer = asPeer(granted ?? usual(mine.defacs.auth), env.limits)
   // Whoever comes back by themselves lifts their own block.
   const want = asked ?? (blocks(before) ? undefined : before?.want) ?? myOffer

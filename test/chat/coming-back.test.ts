@@ -255,3 +255,12 @@ test.each<[string, UserId, Command[]]>([
   for (const command of commands) w.run(uid, chat, command)
   expect(ownMode(w, anna)).toBe('JRWA')
 })
+
+test('who has muted a chat that both have deleted is a stranger like any other', () => {
+  const w = people()
+  for (const it of [anna, ben]) enter(w, it, chat)
+  w.run(ben, chat, { kind: 'set', sub: { mode: 'JRWA' } })
+  for (const it of [anna, ben]) w.run(it, chat, leave)
+  expect(codes(w.run(anna, anna, { kind: 'set', desc: { defacs: { auth: 'N' } } }))).toEqual([200])
+  expect(enter(w, ben, chat)).toBe(403)
+})

@@ -239,21 +239,18 @@ test('with ims and a limit, chats that are only online leave the page to those w
   expect(await list(2)).toMatchObject([{ topic: ben.uid }, { topic: team, online: true }])
 })
 
-test.each([true, false])(
-  'with ims, the list says that a deleted message is not unread (hard: %s)',
-  async (hard) => {
-    const { world, a, join } = await scene()
-    const ben = await join(users[1]!)
-    await ben.sub(team)
-    await a.me()
-    ben.publish(team, 'oops')
-    await world.settle()
-    const ims = world.time.now()
-    await world.settle()
-    await a.ask(team, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard })
-    for (const group of world.groups.slice(1)) group.elect(2)
-    await world.settle()
-    const { sub } = await a.ask(meTopic(anna), get('sub', { sub: { ims } }))
-    expect(sub).toMatchObject([{ topic: team, seq: 1, read: 1, clear: 1 }])
-  },
-)
+test('with ims, the list says that a deleted message is not unread', async () => {
+  const { world, a, join } = await scene()
+  const ben = await join(users[1]!)
+  await ben.sub(team)
+  await a.me()
+  ben.publish(team, 'oops')
+  await world.settle()
+  const ims = world.time.now()
+  await world.settle()
+  await a.ask(team, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true })
+  for (const group of world.groups.slice(1)) group.elect(2)
+  await world.settle()
+  const { sub } = await a.ask(meTopic(anna), get('sub', { sub: { ims } }))
+  expect(sub).toMatchObject([{ topic: team, seq: 1, read: 1, clear: 1 }])
+})
