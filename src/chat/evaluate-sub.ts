@@ -159,7 +159,8 @@ function attach(t: Turn, command: SubCommand, member: Member, isNew: boolean): v
   if (!actor.attached) {
     const { want, given } = member
     const isVisit = s.members.subscribed(actor.uid) === undefined
-    d.attach = { want, given, seq: s.head.seq, asChan: member.reader, ...(isVisit && { isVisit }) }
+    const more = { ...(isVisit && { isVisit }), ...(s.description.channel && { isChannel: true }) }
+    d.attach = { want, given, seq: s.head.seq, asChan: member.reader, ...more }
   }
   if (command.get !== undefined)
     getAfterSub({ ...t, actor: { ...actor, attached: true } }, command.get)

@@ -119,6 +119,8 @@ export interface Outcome {
     readonly isAnother?: boolean
     /** The user visits an open group. Nobody is told when visitors come and go. */
     readonly isVisit?: boolean
+    /** The topic is a channel, also for those who write in it. */
+    readonly isChannel?: boolean
   }
   /** The session is detached, because the user leaves or bans themselves. */
   readonly detach?: boolean

@@ -1,5 +1,4 @@
 import type { Command } from './command.ts'
-import { editedBy } from './edits.ts'
 import { isTyping } from './note-command.ts'
 
 /** How far a session has got: connected, greeted with `{hi}`, logged in (protocol.md 1.5). */
@@ -169,12 +168,8 @@ export const unknownVerb: CommandRow = {
   offeredBy: [],
 }
 
-/**
- * True if later requests of the session must wait until this one is done. Who removes others stays where they are. For an edit
- * the owner may have to look something up, and the next publish must not overtake it.
- */
+/** True if later requests of the session must wait until this one is done. Who removes others stays where they are. */
 export function isBarrier(command: Command): boolean {
-  if (command.kind === 'pub') return editedBy(command.head) !== 0
   return rowOf(command).barrier === 'always' && !(command.kind === 'del' && command.what === 'sub')
 }
 

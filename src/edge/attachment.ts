@@ -17,6 +17,8 @@ export class Attachment implements Reader, KnownReader {
    * True for readers of a channel: because they used the `chn` name, or because the owner says so.
    */
   asChan: boolean
+  /** The topic is a channel, whether the user reads or writes there. */
+  isInChannel = false
   mayRead = false
   rightsChanges = -1
   /** The session has everything up to this message, or gets it as history. */

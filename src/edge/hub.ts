@@ -220,6 +220,10 @@ export class Hub implements Topics {
     return this.#proxies.isAttached(sid, topic)
   }
 
+  isInChannel(sid: SessionId, topic: TopicName): boolean {
+    return this.#proxies.isInChannel(sid, topic)
+  }
+
   ask(entity: string, ask: EntityRequest, until?: number): Promise<EntityResponse | undefined> {
     return this.#ask(entity, ask, until)
   }

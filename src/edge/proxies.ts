@@ -155,6 +155,10 @@ export class Proxies {
     return this.#proxies.get(topic)?.sessions.get(sid)?.live === true
   }
 
+  isInChannel(sid: SessionId, topic: TopicName): boolean {
+    return this.#proxies.get(topic)?.sessions.get(sid)?.isInChannel === true
+  }
+
   /** A session is about to enter. What is streamed from now on waits for it. */
   arrive(from: Subscriber, request: TopicRequest): Attachment {
     const proxy = this.#proxy(request.topic)
@@ -182,7 +186,7 @@ export class Proxies {
     from: Subscriber,
     request: TopicRequest,
     attachment: Attachment,
-    [, , seq, asChan, term]: Attached,
+    [, , seq, asChan, term, , isChannel = false]: Attached,
   ): void {
     attachment.asked--
     const proxy = this.#proxies.get(request.topic)
@@ -195,6 +199,7 @@ export class Proxies {
     if (current !== attachment) return // the session left and asked again, so the answer to the later request counts
     this.#reports.use(proxy)
     attachment.asChan ||= asChan
+    attachment.isInChannel = isChannel
     attachment.resumes = request.cursor !== undefined
     proxy.enter(attachment, seq, request.cursor)
     // The owner that let the session in has lost the topic, or has meanwhile had a report of this

@@ -108,6 +108,8 @@ export interface Topics {
   forget(sid: SessionId): void
   /** True if the session is attached to the topic, as far as this node knows. */
   isAttached(sid: SessionId, topic: TopicName): boolean
+  /** True if it is attached, as reader or writer, and the topic is a channel. */
+  isInChannel(sid: SessionId, topic: TopicName): boolean
   /**
    * Asks an entity (a user, a unique name, a tag and so on), wherever it lives. Undefined if no
    * answer comes before the deadline. `until`: that, monotonic ms; missing: that of a request which begins now.

@@ -123,6 +123,10 @@ export class AskedTopics implements Topics {
     return this.#topics.isAttached(sid, topic)
   }
 
+  isInChannel(sid: SessionId, topic: TopicName): boolean {
+    return this.#topics.isInChannel(sid, topic)
+  }
+
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined> {
     return this.#topics.ask(entity, ask)
   }

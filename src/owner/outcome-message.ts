@@ -64,6 +64,6 @@ function acceptedParams({ parts }: Outcome): CtrlPart['params'] {
 /** What the edge must know of a session that is attached now. Null: none is. */
 function attachedBy({ attach }: Outcome, term: Term): Attached | null {
   if (attach === undefined) return null
-  const { want, given, seq, asChan = false, isAnother = false } = attach
-  return [want, given, seq, asChan, term, isAnother]
+  const { want, given, seq, asChan = false, isAnother = false, isChannel = false } = attach
+  return [want, given, seq, asChan, term, isAnother, isChannel]
 }

@@ -1,5 +1,7 @@
-import type { Command } from '../chat/command.ts'
+import type { SessionId } from '../chat/command.ts'
+import { editedBy } from '../chat/edits.ts'
 import { isBarrier, isTypingOrReceipt } from '../chat/verbs.ts'
+import type { TopicRequest } from '../edge/topics.ts'
 import { limits } from '../limits.ts'
 import type { ClientCodec } from '../wire/client-codec.ts'
 import type { ClientConnection } from './connection.ts'
@@ -64,8 +66,14 @@ export class RequestQueue {
   }
 
   /** Typing and receipts wait on purpose, and have no answer. So they are not timed. */
-  beginCommand(command: Command): () => void {
-    return this.begin(isBarrier(command), !isTypingOrReceipt(command))
+  beginCommand(sid: SessionId, { command, topic }: TopicRequest): () => void {
+    // For an edit in a channel the owner looks something up, and the next publish must not overtake it.
+    const isLookedUp =
+      command.kind === 'pub' &&
+      command.head !== null &&
+      this.#deps.topics.isInChannel(sid, topic) &&
+      editedBy(command.head) !== 0
+    return this.begin(isLookedUp || isBarrier(command), !isTypingOrReceipt(command))
   }
 
   /** A request begins. Call the result when it is done; further calls do nothing. */

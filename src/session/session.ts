@@ -248,7 +248,7 @@ export class Session
   ): void {
     const { id, topic: said } = body
     const request = { id: id ?? undefined, said: said ?? '', topic, asChan, command, cursor }
-    this.deps.topics.request(from, request, this.#requests.beginCommand(command))
+    this.deps.topics.request(from, request, this.#requests.beginCommand(from.sid, request))
   }
 
   /** A request begins. Call the result when it is done; further calls do nothing. */

@@ -82,6 +82,8 @@ export type Attached = readonly [
   term: Term,
   /** On `me`: the user was there already. An older node does not say. */
   isAnother?: boolean,
+  /** Owners up to 0.3.7 do not say. */
+  isChannel?: boolean,
 ]
 
 /** edge → owner: a command of a session. */

@@ -109,6 +109,10 @@ export class MemoryTopics implements Topics {
     for (const topic of this.#conversations.values()) topic.attached.delete(sid)
   }
 
+  isInChannel(): boolean {
+    return false
+  }
+
   isAttached(sid: string, topic: TopicName): boolean {
     return this.#conversations.get(topic)?.attached.has(sid) ?? false
   }

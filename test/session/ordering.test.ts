@@ -23,7 +23,10 @@ describe('requests of one session', () => {
     await using edge = await TestEdge.open()
     const client = await edge.client(await edge.user('ann'))
     edge.topics.held = []
-    for (let n = 0; n < 20; n++) client.send({ pub: { id: `p${n}`, topic: group(1), content: n } })
+    for (let n = 0; n < 20; n++) {
+      const head = n % 2 === 0 ? undefined : { replace: ':1' } // only in a channel an edit is one
+      client.send({ pub: { id: `p${n}`, topic: group(1), head, content: n } })
+    }
     await eventually(() => edge.topics.requests.length === 20)
     edge.topics.release()
     await client.until((m) => m.ctrl?.id === 'p19')

@@ -88,9 +88,9 @@ test('typing and receipts do not count as time for which clients wait', () => {
   } as unknown as SessionDeps
   const queue = new RequestQueue({ address: '' } as never, {} as never, deps)
   for (const what of ['kp', 'recv', 'read'] as const) {
-    queue.beginCommand({ kind: 'note', what, seq: 1 })()
+    queue.beginCommand('s1', { command: { kind: 'note', what, seq: 1 } } as never)()
   }
   expect(timed).toBe(0)
-  queue.beginCommand({ kind: 'note', what: 'call', seq: 1 })()
+  queue.beginCommand('s1', { command: { kind: 'note', what: 'call', seq: 1 } } as never)()
   expect([timed, queue.open]).toEqual([1, 0])
 })
