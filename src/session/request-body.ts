@@ -21,9 +21,7 @@ export function watchTransfer(
   tooSlow: () => void,
 ): void {
   const { socket } = request
-  response.on('timeout', () => {
-    if (response.writableLength > 0) socket.destroy()
-  })
+  cutIfUnread(response)
   if (!hasBody(request)) return
   let heard = socket.bytesRead
   let cancel: Cancel = () => {}
@@ -48,6 +46,17 @@ export function watchTransfer(
     cancel()
     if (request.complete) return
     cancel = timers.after(lingerMs, () => socket.destroy())
+    // Node forgets a request that has its answer. A handler that still reads it would wait for ever.
+    const breakOff = (): void => void request.destroy()
+    socket.once('close', breakOff)
+    request.once('close', () => socket.off('close', breakOff))
+  })
+}
+
+/** The `timeout` of the server cuts a client that takes nothing of this response, but not one that waits for it. */
+export function cutIfUnread(response: ServerResponse): void {
+  response.on('timeout', () => {
+    if (response.writableLength > 0) response.req.socket.destroy()
   })
 }
 

@@ -141,6 +141,25 @@ describe('a transfer', () => {
     expect(edge.counts.get('session_slow_bodies_total')).toBe(1)
   })
 
+  test.for([408, 413])(
+    'after an early %i, whoever reads the body hears of its end',
+    async (code) => {
+      let isOver = false
+      const reading = said('', {
+        methods: ['POST'],
+        handle: ({ request, response }) => {
+          request.resume().once('close', () => (isOver = true))
+          if (code !== 408) response.writeHead(code).end()
+        },
+      })
+      await using edge = await TestEdge.open({ stallMs: 200 }, [reading])
+      const client = await post(edge, '/', 100)
+      expect(await client.status()).toBe(code)
+      client.close()
+      await eventually(() => isOver)
+    },
+  )
+
   test('a slow handler is not held against the client', async () => {
     const slow = said('', {
       path: '/slow',
