@@ -2,6 +2,7 @@ import type { Server, Socket } from 'node:net'
 import type { Timers } from '../ports.ts'
 import { canonicalAddress } from './client-address.ts'
 import type { TrustedProxies } from './client-address.ts'
+import { cutAtClose } from './cut-at-close.ts'
 import { readProxyHeader } from './proxy-header.ts'
 
 /**
@@ -29,13 +30,18 @@ export class ProxyProtocol {
   guard(server: Server): void {
     const served = server.listeners('connection') as ((socket: Socket) => void)[]
     server.removeAllListeners('connection')
+    const opening = new Set<Socket>()
     const serve = (socket: Socket): void => {
+      opening.delete(socket)
       for (const listener of served) listener.call(server, socket)
     }
     server.on('connection', (socket: Socket) => {
-      if (this.#trusted.has(socket.remoteAddress ?? '')) this.#read(socket, () => serve(socket))
-      else serve(socket)
+      if (!this.#trusted.has(socket.remoteAddress ?? '')) return serve(socket)
+      opening.add(socket)
+      socket.once('close', () => opening.delete(socket))
+      this.#read(socket, () => serve(socket))
     })
+    cutAtClose(server, opening)
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions } from 'node:tls'
 import type { CertificateSource } from '../ports.ts'
+import { cutAtClose } from './cut-at-close.ts'
 
 /**
  * Makes a server for clients or programs that speaks TLS with the latest certificate. A connection that has not finished its
@@ -20,7 +21,6 @@ export function tlsServer<S extends Server>(
   return server
 }
 
-/** `close` waits for these connections, and `closeAllConnections` does not know them. */
 function cutHandshakesAtClose(server: Server): void {
   const opening = new Map<string, Socket>()
   server.prependListener('connection', (socket: Socket) => {
@@ -29,11 +29,7 @@ function cutHandshakesAtClose(server: Server): void {
     socket.once('close', () => opening.delete(name))
   })
   server.prependListener('secureConnection', (socket) => opening.delete(nameOf(socket)))
-  const close = server.close.bind(server)
-  server.close = (closed) => {
-    for (const socket of opening.values()) socket.destroy()
-    return close(closed)
-  }
+  cutAtClose(server, opening)
 }
 
 /** The same for a connection and for the TLS inside it. */

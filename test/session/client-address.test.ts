@@ -162,6 +162,15 @@ describe('behind a trusted proxy', () => {
     expect(edge.counts.get('session_bad_proxy_headers_total')).toBe(2)
   })
 
+  test('a connection that waits for its header does not hold up a stop', async () => {
+    const options = { trustedProxies: ['127.0.0.1'], proxyProtocol: true, handshakeMs: 3_600_000 }
+    const edge = await TestEdge.open(options)
+    const silent = await RawClient.open(edge.port)
+    expect(await statusFrom(edge, '', upgradeRequest())).toBe(0) // so the first is accepted, too
+    await edge.edge.close()
+    await silent.ended
+  })
+
   test('a whole session goes through', async () => {
     await using edge = await TestEdge.open({ trustedProxies: ['127.0.0.1'], proxyProtocol: true })
     const createConnection = () => {
