@@ -1,7 +1,4 @@
 import { randomUUID } from 'node:crypto'
-import { createServer } from 'node:http'
-import type { Server } from 'node:http'
-import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { Ajv } from 'ajv'
 import fastify from 'fastify'
@@ -9,16 +6,16 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { AppKey, AppScope } from '../chat/app-keys.ts'
 import type { Json } from '../chat/command.ts'
 import { errors } from '../errors.ts'
-import type { CertificateSource, Clock, Logger, Metrics } from '../ports.ts'
+import type { Clock, Logger } from '../ports.ts'
 import { timeOf } from '../session/get-query.ts'
 import { compiledLater } from '../session/late-schema.ts'
 import { misfit } from '../session/schema.ts'
-import { inTurn } from '../session/requests-in-turn.ts'
 import { minted } from '../session/session-deps.ts'
-import { tlsServer } from '../session/tls-server.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { parseKeepingNumbers, withKeptNumbers } from '../wire/exact-numbers.ts'
 import { measure } from '../wire/json-text.ts'
+import { ApiConnections } from './api-connections.ts'
+import type { ApiConnectionsDeps } from './api-connections.ts'
 import { AppAccess } from './app-access.ts'
 import { descriptionOperations } from './description-operations.ts'
 import { fileOperations } from './file-operations.ts'
@@ -48,17 +45,12 @@ export const operations: readonly Operation[] = [
   ...pushOperations,
 ]
 
-export interface ApiServerDeps {
+export interface ApiServerDeps extends ApiConnectionsDeps {
   readonly api: Api
   readonly version: string
   readonly maxBodyBytes: number
-  /** Above: closed at once. */
-  readonly maxConnections: number
-  /** If given, the API is served by TLS only. */
-  readonly certificate?: CertificateSource | undefined
   readonly clock: Clock
   readonly logger: Logger
-  readonly metrics: Metrics
   /** While false, calls are sent to other nodes. */
   ready(): boolean
   /** Calls with rules of their own, which other rooms bring. */
@@ -73,15 +65,6 @@ export interface ApiTools {
   /** As in AppAccess. Throws a Problem. */
   admit(authorization: string | undefined, scope: AppScope): Promise<AppKey>
 }
-
-/** How long the handshake of TLS may take, ms. */
-const handshakeMs = 5_000
-/** How long the headers of a call may take, ms. */
-const headersTimeoutMs = 30_000
-/** How long headers and body may take, ms: the body may be a large file. */
-const requestTimeoutMs = 600_000
-/** An idle connection is kept for the next call, ms: longer than the proxies before it usually do. */
-const keepAliveMs = 65_000
 
 /** Storing thousands of levels would overflow the stack. Messages and descriptions have lower bounds of their own. */
 const bodyLimits = { ...clientObjectLimits, maxDepth: 64, maxKeys: Infinity }
@@ -98,23 +81,18 @@ export class ApiServer {
     const { hub: topics } = deps.api
     this.#access = new AppAccess({ ...deps, topics })
     this.#once = new OnceOnly({ ...deps, topics })
-    const crowded = deps.metrics.counter(
-      'api_crowded_connections_total',
-      'Connections to the API cut because too many calls waited on them for their turn',
-    )
+    const connections = new ApiConnections(deps)
     this.#app = fastify({
       logger: false,
       bodyLimit: deps.maxBodyBytes,
       routerOptions: { maxParamLength: 512 },
-      forceCloseConnections: 'idle',
-      serverFactory: (handler) =>
-        serverFor(
-          inTurn(handler, () => crowded.add()),
-          deps,
-        ),
+      forceCloseConnections: true, // after `preClose`
+      return503OnClosing: false, // `draining` says that in our own words
+      serverFactory: (handler) => connections.serverFor(handler),
       schemaErrorFormatter: (faults, where) =>
         new Error(misfit(places[where] ?? where, faults as Parameters<typeof misfit>[1])),
     })
+    this.#app.addHook('preClose', () => connections.lastAnswers())
     this.#app.setValidatorCompiler(({ schema, httpPart }) =>
       compiledLater(httpPart === 'body' ? strict : fromText, schema as object),
     )
@@ -147,6 +125,7 @@ export class ApiServer {
     return { port: (this.#app.server.address() as AddressInfo).port }
   }
 
+  /** Lets calls under way end, then cuts all connections. */
   close(): Promise<void> {
     return this.#app.close()
   }
@@ -339,25 +318,4 @@ const fromText = new Ajv({ ...options, coerceTypes: true })
 
 function objectOf(properties: Readonly<Record<string, object>>): object {
   return { type: 'object', properties }
-}
-
-function serverFor(
-  handler: Parameters<typeof createServer>[1] & {},
-  { certificate, maxConnections }: ApiServerDeps,
-): Server {
-  const common = {
-    headersTimeout: headersTimeoutMs,
-    requestTimeout: requestTimeoutMs,
-    keepAliveTimeout: keepAliveMs,
-  }
-  const server =
-    certificate === undefined
-      ? createServer(common, handler)
-      : tlsServer(
-          (tls) => createTlsServer({ ...common, ...tls }, handler),
-          certificate,
-          handshakeMs,
-        )
-  server.maxConnections = maxConnections
-  return server
 }

@@ -20,7 +20,7 @@ export function apiServerOf(
 ): ApiServer {
   const { 'goim-listen': listen } = deps.config.options
   const hosts = (): string[] => places.best().map((address) => splitAddress(address).host)
-  const { clock, logger, metrics, secrets, version, certificates } = deps.node
+  const { clock, timers, logger, metrics, secrets, version, certificates } = deps.node
   const options = sessionOptions(deps.config, deps.node)
   const { hub } = deps.topics
   const cost = { costLog2: options.passwordCostLog2, blockSize: 8, parallel: 1 }
@@ -43,8 +43,10 @@ export function apiServerOf(
     version,
     maxBodyBytes: options.maxMessageBytes + envelopeBytes,
     maxConnections: deps.node.shares.apiConnections,
+    stallMs: options.stallMs,
     certificate: certificates.client,
     clock,
+    timers,
     logger: logger.child({ room: 'api' }),
     metrics,
     ready: () => deps.ready(),

@@ -1,0 +1,85 @@
+import { createServer } from 'node:http'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import type { CertificateSource, Metrics, Timers } from '../ports.ts'
+import { cutIfUnread } from '../session/request-body.ts'
+import { inTurn } from '../session/requests-in-turn.ts'
+import { tlsServer } from '../session/tls-server.ts'
+
+/** How long the handshake of TLS may take, ms. */
+const handshakeMs = 5_000
+/** How long the headers of a call may take, ms. */
+const headersTimeoutMs = 30_000
+/** How long headers and body may take, ms: the body may be a large file. */
+const requestTimeoutMs = 600_000
+/** An idle connection is kept for the next call, ms: longer than the proxies before it usually do. */
+const keepAliveMs = 65_000
+/** How long a stop waits for calls under way, ms: a little more than an owner may take. Above: cut. */
+const lastAnswersMs = 5_000
+
+export interface ApiConnectionsDeps {
+  /** Above: closed at once. */
+  readonly maxConnections: number
+  /** How long a program may take nothing of its answer, ms. Above: cut. */
+  readonly stallMs: number
+  /** If given, the API is served by TLS only. */
+  readonly certificate?: CertificateSource | undefined
+  readonly timers: Timers
+  readonly metrics: Metrics
+}
+
+/** The connections of programs: how many there may be, how slow, and when they may be cut. */
+export class ApiConnections {
+  readonly #deps: ApiConnectionsDeps
+  /** At most one of each connection. */
+  readonly #underWay = new Set<ServerResponse>()
+
+  constructor(deps: ApiConnectionsDeps) {
+    this.#deps = deps
+  }
+
+  serverFor(handler: (request: IncomingMessage, response: ServerResponse) => void): Server {
+    const { certificate, maxConnections, stallMs, metrics } = this.#deps
+    const crowded = metrics.counter(
+      'api_crowded_connections_total',
+      'Connections to the API cut because too many calls waited on them for their turn',
+    )
+    const serve = inTurn(
+      (request, response) => {
+        this.#underWay.add(response)
+        response.once('close', () => this.#underWay.delete(response))
+        cutIfUnread(response)
+        handler(request, response)
+      },
+      () => crowded.add(),
+    )
+    const common = {
+      headersTimeout: headersTimeoutMs,
+      requestTimeout: requestTimeoutMs,
+      keepAliveTimeout: keepAliveMs,
+    }
+    const server =
+      certificate === undefined
+        ? createServer(common, serve)
+        : tlsServer(
+            (tls) => createTlsServer({ ...common, ...tls }, serve),
+            certificate,
+            handshakeMs,
+          )
+    server.maxConnections = maxConnections
+    server.timeout = stallMs
+    return server
+  }
+
+  /** Resolves when the calls that are under way now have their answers, or their time is over. */
+  lastAnswers(): Promise<void> {
+    const answers = [...this.#underWay].map((response) => {
+      if (!response.headersSent) response.setHeader('connection', 'close')
+      return new Promise((resolve) => response.once('close', resolve))
+    })
+    return new Promise((resolve) => {
+      const cancel = this.#deps.timers.after(lastAnswersMs, resolve)
+      void Promise.all(answers).then(cancel).then(resolve)
+    })
+  }
+}

@@ -1,0 +1,72 @@
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { expect, test } from 'vitest'
+import { ApiServer } from '../../src/api/api-server.ts'
+import type { ApiFamily } from '../../src/api/api-server.ts'
+import type { Api } from '../../src/api/operation.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
+import type { Timers } from '../../src/ports.ts'
+import { eventually } from '../session/edge-fixture.ts'
+import { RawClient } from '../session/raw-client.ts'
+
+const call = 'GET /call HTTP/1.1\r\nHost: x\r\n\r\n'
+
+/** An API with one more call. Its time passes only if the test calls what is `due`. */
+async function apiWith(family: ApiFamily, stallMs = 3_600_000) {
+  const due: (() => void)[] = []
+  const after: Timers['after'] = (_ms, run) => {
+    due.push(run)
+    return () => {}
+  }
+  const server = new ApiServer({
+    api: {} as Api,
+    version: '',
+    maxBodyBytes: 1_024,
+    maxConnections: 8,
+    stallMs,
+    clock: { now: Date.now, monotonic: () => 1 },
+    timers: { after } as Timers,
+    logger: silentLogger,
+    metrics: noMetrics,
+    ready: () => true,
+    families: [family],
+  })
+  return { server, due, ...(await server.listen('127.0.0.1', 0)) }
+}
+
+test.for(['answered', 'cut'])('at a stop a call is %s, and all connections end', async (end) => {
+  let answer: ((text: string) => void) | undefined
+  const { server, due, port } = await apiWith((app) =>
+    app.get('/call', () => new Promise((resolve) => (answer = resolve))),
+  )
+  const [silent, busy] = [await RawClient.open(port), await RawClient.open(port)]
+  busy.socket.write(call)
+  await eventually(() => answer !== undefined)
+  const closed = server.close()
+  await eventually(() => due.length > 0)
+  if (end === 'answered') answer?.('done')
+  else due[0]?.()
+  await Promise.all([closed, silent.ended, busy.ended])
+  expect(String(busy.received)).toMatch(end === 'cut' ? /^$/ : /connection: close.*done$/is)
+})
+
+test('a program that takes nothing of its answer is cut, but not while it waits for it', async () => {
+  let isCut = false
+  let hasWaited = false
+  const { server, port } = await apiWith(
+    (app) =>
+      app.get('/call', async ({ socket }) => {
+        socket.once('close', () => (isCut = true))
+        await once(socket, 'timeout')
+        hasWaited = !socket.destroyed
+        return Buffer.alloc(30_000_000)
+      }),
+    200,
+  )
+  const socket = connect(port, '127.0.0.1').on('error', () => {}) // it is cut
+  socket.write(call)
+  await eventually(() => isCut)
+  expect(hasWaited).toBe(true)
+  socket.destroy()
+  await server.close()
+})
