@@ -137,7 +137,7 @@ export class Bucket {
     const chunks = body[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>
     try {
       while (true) {
-        const next = await this.#tried(() => inTime(chunks.next(), this.#patience.answerMs))
+        const next = await this.#tried(() => chunks.next())
         if (next.done) return
         yield next.value
       }
@@ -188,7 +188,7 @@ export class Bucket {
       try {
         const answering = fetch(input, { ...init, signal: given.signal })
         const answer = await inTime(answering, answerMs + bytes * byteMs)
-        if (answer.status < 500 || pauseMs === null) return answer
+        if (answer.status < 500 || pauseMs === null) return watched(answer, answerMs, given)
         await answer.body?.cancel()
       } catch (error) {
         given.abort()
@@ -234,6 +234,27 @@ function codeOf(error: unknown): string {
 
 class Silent extends Error {
   override readonly name = 'Silent'
+}
+
+/**
+ * The same answer, whose body fails if a piece takes more than `ms`, whoever reads it. The time runs only while somebody
+ * waits for that piece, so a slow reader does no harm.
+ */
+function watched(answer: Response, ms: number, request: AbortController): Response {
+  if (answer.body === null) return answer
+  const pieces = answer.body.getReader()
+  const pull = async (body: ReadableStreamDefaultController): Promise<void> => {
+    try {
+      const { done, value } = await inTime(pieces.read(), ms)
+      if (done) body.close()
+      else body.enqueue(value)
+    } catch (error) {
+      request.abort()
+      throw error
+    }
+  }
+  const body = new ReadableStream({ pull, cancel: () => request.abort() }, { highWaterMark: 0 })
+  return new Response(body, { status: answer.status, headers: answer.headers })
 }
 
 async function inTime<T>(work: Promise<T>, ms: number): Promise<T> {

@@ -122,6 +122,24 @@ test('a server that falls silent is given up, before it answers and in the middl
   await expect(content.next()).rejects.toThrow('silent')
 })
 
+test.for([200, 403, 503])('an answer %i that stalls in its body is given up', async (status) => {
+  const bucket = await bucketOf((_, response) => {
+    response.writeHead(status, { 'content-length': 9 }).write('<')
+  })
+  const asked: Promise<unknown>[] = [bucket.list('1/'), bucket.putParts('a', parts(), 'text/plain')]
+  if (status !== 200) asked.push(bucket.put('a', Buffer.from('x'), 'text/plain'))
+  await Promise.all(asked.map((one) => expect(one).rejects.toThrow('silent')))
+})
+
+test('a reader may pause for longer than the server may', async () => {
+  const size = 8_000_000
+  const bucket = await bucketOf((_, response) => response.end(Buffer.alloc(size)))
+  const content = bucket.read('a', 0, size)
+  const first = await content.next()
+  await expect((await bucketOf(() => undefined)).remove('a')).rejects.toThrow('silent')
+  expect(first.value!.length + (await buffer(content)).length).toBe(size)
+})
+
 test('a crowd of uploads goes to the bucket a few at a time, so that all fit into memory', async () => {
   let open = 0
   let most = 0
