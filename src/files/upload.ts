@@ -67,6 +67,9 @@ export interface UploadDeps {
 /** The user who uploads. Null for a stranger who creates an account. */
 type Uploader = Pick<Person, 'uid' | 'serial'> | null
 
+/** What the sender says of a file. */
+type Said = Pick<SentFile, 'type' | 'isCancelled'>
+
 /** A file on its way. */
 interface Arrival {
   readonly file: FileId
@@ -111,12 +114,13 @@ export class Uploads {
 
   /** Takes a file of `who`, whom the sender acts for or has proved to be. */
   async takeFor(who: Uploader & object, sent: SentFile): Promise<KeptFile | ErrorCode> {
-    const { body, address, size, type } = sent
+    const { body, address, size } = sent
     const kept = await this.#arrive(address, size, async (arrival) => {
       if (size >= earlyBytes) arrival.early = this.#deps.store.begin(arrival.file)
       const { maxFileBytes } = this.#deps.limits
       const fault = await this.#write(sentBody(body, this.#intake), arrival, maxFileBytes, sent)
-      return fault ?? this.#kept(who, arrival, type)
+      if (fault !== null) return fault
+      return arrival.writer.size < size ? 'malformed' : this.#kept(who, arrival, sent)
     })
     if (typeof kept === 'string') this.#refused.add()
     return kept
@@ -174,7 +178,7 @@ export class Uploads {
     if (who !== null && isRefusal(who)) return this.#refuse(call, who.error, id)
     const refused = who === null ? this.#refuseStranger(call, fields, arrival) : null
     if (refused !== null) return this.#refuse(call, refused, id)
-    const kept = await this.#kept(who, arrival, type)
+    const kept = await this.#kept(who, arrival, { type })
     if (typeof kept === 'string') return this.#refuse(call, kept, id)
     const params = { url: kept.url, expires: timeText(kept.expires) }
     answerCtrl(call.response, this.#deps.clock.now(), 200, 'ok', id, params)
@@ -188,10 +192,10 @@ export class Uploads {
   }
 
   /** All of it is here: stores and counts it. */
-  async #kept(who: Uploader, arrival: Arrival, type: string): Promise<KeptFile | ErrorCode> {
+  async #kept(who: Uploader, arrival: Arrival, said: Said): Promise<KeptFile | ErrorCode> {
     const { clock, limits } = this.#deps
     const began = clock.monotonic()
-    const kept = await this.#intake.end(() => this.#keep(who, arrival, type))
+    const kept = await this.#intake.end(() => this.#keep(who, arrival, said))
     if (typeof kept === 'string') return kept
     this.#seconds.observe((clock.monotonic() - began) / 1_000)
     this.#taken.add()
@@ -242,14 +246,14 @@ export class Uploads {
   async #keep(
     who: Uploader,
     { file, writer, early }: Arrival,
-    said: string,
+    said: Said,
   ): Promise<Omit<KeptFile, 'expires'> | ErrorCode> {
     const { store, clock } = this.#deps
     const { hash } = await writer.finish()
     const reader = await CopyReader.open(writer.path)
     if (reader === null) throw new Error('an upload has vanished from the disk')
     const uid: UserId | '' = who?.uid ?? ''
-    const type = await contentTypeOf(await firstBytes(reader), said)
+    const type = await contentTypeOf(await firstBytes(reader), said.type)
     const [begun, revoked, overQuota] = await Promise.all([
       this.#deps.order(file, { kind: 'file-begin', uid }),
       this.#revoked(who),
@@ -263,7 +267,7 @@ export class Uploads {
     }
     this.#deps.copies.disk.uploaded()
     const isKept = await store.keep(file, { path: writer.path, reader, type, early })
-    if (!isKept) return this.#giveUp(file)
+    if (!isKept || said.isCancelled?.() === true) return this.#giveUp(file)
     const facts: FileFacts = { size: writer.size, type, hash, at: clock.now() }
     const committed = await this.#deps.order(file, { kind: 'file-commit', file: facts })
     if (committed instanceof Unanswered) return committed.why

@@ -90,6 +90,8 @@ export class FileCalls {
       size: meta?.size ?? 0,
       address,
       type: meta?.mime_type ?? '',
+      // Node's client ends its half of a call before it cancels it, so a part looks like a whole file.
+      isCancelled: () => call.cancelled,
       pays: (ms) => this.#deps.pays(address, ms),
     }
     const take = () => this.#files.uploads.takeFor(who, sent)

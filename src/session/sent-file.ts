@@ -7,12 +7,14 @@ import type { HttpCall } from './http-route.ts'
 export interface SentFile {
   /** The file while it arrives. If it closes before its end, the sender has broken off. */
   readonly body: Readable
-  /** As the sender says, bytes. 0: not known. */
+  /** As the sender says, bytes. A file that is shorter is refused. 0: not known. */
   readonly size: number
   /** The address of the sender. */
   readonly address: string
   /** What the sender says of it; may be empty. */
   readonly type: string
+  /** Whether the sender has taken it back, even after its end. Missing: senders cannot. */
+  readonly isCancelled?: () => boolean
   /** Charges the sender. Missing: nobody is charged. */
   readonly pays?: HttpCall['pays']
 }

@@ -69,6 +69,7 @@ test('what is refused says why, with the codes of HTTP', async () => {
   expect(await client.upload(partsOf(small, { auth: null }))).toMatchObject({ id: '7', code: 401 })
   const wrong = { scheme: 'token', secret: 'AAAA' }
   expect(await client.upload(partsOf(small, { auth: wrong }))).toMatchObject({ code: 401 })
+  expect(await client.upload(partsOf(small, { meta: { size: 2 } }))).toMatchObject({ code: 400 })
   const large = Buffer.alloc(fileLimits.maxFileBytes + 1)
   expect(await client.upload(partsOf(large, {}))).toMatchObject({ code: 413 })
   const uri = '/v0/file/s/AAAAAAAAAAAAAAAAAAAAAA'
@@ -77,8 +78,12 @@ test('what is refused says why, with the codes of HTTP', async () => {
 })
 
 test('an upload that breaks off leaves nothing', async () => {
-  const parts = partsOf(Buffer.alloc(2 ** 20), {})
-  await expect(client.upload(parts, false)).rejects.toMatchObject({ code: 1 })
+  const taken = vi.spyOn(files.nodes.get(1)!.files.uploads, 'takeFor')
+  const parts = partsOf(Buffer.from('half'), {})
+  const begun = eventually(() => files.unfinished().length > 0)
+  await expect(client.upload(parts, begun)).rejects.toMatchObject({ code: 1 })
+  expect(await taken.mock.results[0]?.value).toBeTypeOf('string')
+  taken.mockRestore()
   await eventually(() => files.unfinished().length === 0, 15_000)
   expect((await client.upload(partsOf(Buffer.from('x'), {}))).code).toBe(200)
 })

@@ -85,15 +85,15 @@ export class StockGrpcClient {
     })
   }
 
-  /** Sends a file in these messages. `end` false: the client breaks off. */
-  upload(parts: readonly object[], end = true): Promise<any> {
+  /** Sends a file in these messages. With `cancelAfter`, the client breaks off then. */
+  upload(parts: readonly object[], cancelAfter?: Promise<unknown>): Promise<any> {
     return new Promise((resolve, reject) => {
       const call = this.#channel.LargeFileReceive((error: ServiceError | null, answer: any) =>
         error === null ? resolve(answer) : reject(error),
       )
       for (const part of parts) call.write(part)
-      if (end) call.end()
-      else setTimeout(() => call.cancel(), 50)
+      if (cancelAfter === undefined) call.end()
+      else cancelAfter.then(() => call.cancel(), reject)
     })
   }
 
