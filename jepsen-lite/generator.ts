@@ -88,8 +88,9 @@ export class Generator<Kind extends string> {
   next(): Step<Kind> {
     const meanMs = this.#meanMs()
     const idleShare = this.#idleShare
-    const idleChance = idleShare === 0 ? 0 : Math.min(1, (meanMs * idleShare) / this.#idleMs)
-    if (this.#prng.chance(idleChance))
+    // So many idle stretches come to one operation; at a gentle rate that is more than one.
+    const stretches = idleShare === 0 ? 0 : (meanMs * idleShare) / this.#idleMs
+    if (this.#prng.chance(stretches / (1 + stretches)))
       return { kind: 'idle', after: this.#wait(this.#prng.exponential(this.#idleMs)) }
     const gapMs = meanMs * (1 - idleShare)
     return { kind: this.#kind(), after: this.#wait(this.#prng.exponential(gapMs)) }

@@ -6,6 +6,8 @@ test.for([
   [100, 4, 0, 50],
   [1_000, 50, 0.25, 500],
   [20, 1, 0.5, 2_000],
+  [10, 20, 0.1, 500],
+  [2, 20, 0.1, 500],
 ] as const)(
   'rate %i over %i lanes, idle share %f: the mean rate and the mix are kept',
   ([rate, lanes, idleShare, idleMs]) => {
