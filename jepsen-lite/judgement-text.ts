@@ -1,4 +1,5 @@
 import type { Judgement } from './checker/run-checkers.ts'
+import { isIdle } from './checker/verdict.ts'
 import type { Verdict } from './checker/verdict.ts'
 
 /** Anomalies and doubts written out per checker; the JSON and the report have more. */
@@ -6,7 +7,9 @@ const maxLines = 8
 
 /** A judgement for a terminal, the verdict last, where the eye is. */
 export function judgementText({ result, verdicts }: Judgement): string {
-  const lines = verdicts.flatMap(verdictLines)
+  const idle = verdicts.filter(isIdle).map(({ checker }) => checker)
+  const lines = verdicts.filter((verdict) => !isIdle(verdict)).flatMap(verdictLines)
+  if (idle.length > 0) lines.push(`– nothing to judge for ${idle.join(', ')}`)
   return [...lines, '', `verdict: ${result}`].join('\n')
 }
 

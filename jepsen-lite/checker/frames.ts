@@ -8,6 +8,7 @@ export const frames: Checker = {
   says: 'clients get only messages of the protocol, only of their topics, one answer to a publish, and pages newest first.',
   check(history) {
     const findings = new Findings('frames')
+    findings.count('operations', history.operations.length)
     for (const op of history.facts) {
       if (op.f !== 'violation') continue
       const says = `${op.node} sent ${String(fields(op)['says'])}`

@@ -39,6 +39,12 @@ export function worst(results: readonly Result[]): Result {
   return results.reduce((a, b) => (badness[a] >= badness[b] ? a : b))
 }
 
+/** It found nothing wrong because nothing of its kind happened. One that is `notChecked` could not look. */
+export function isIdle({ result, counts, notChecked }: Verdict): boolean {
+  if (notChecked !== undefined) return false
+  return result === 'valid' && Object.values(counts).every((count) => count === 0)
+}
+
 /** Collects what a checker finds, within bounds. */
 export class Findings {
   readonly #checker: string

@@ -1,5 +1,6 @@
 import { faultBands } from '../checker/fault-bands.ts'
 import type { FaultBand } from '../checker/fault-bands.ts'
+import { isIdle } from '../checker/verdict.ts'
 import type { Verdict } from '../checker/verdict.ts'
 import type { History } from '../operations.ts'
 import { escape } from './chart.ts'
@@ -29,20 +30,17 @@ export function checkerTable(
   )
 }
 
-function checkerRow({ checker, result, total, counts, doubts }: Verdict, says: string): string {
+function checkerRow(verdict: Verdict, says: string): string {
+  const { checker, result, total, counts, doubts, notChecked } = verdict
+  const [look, word] = notChecked === undefined ? [result, result] : ['idle', 'not checked']
   const figures = Object.entries(counts).map(([name, count]) => `${name} ${count}`)
   const doubt = doubts.slice(0, 4).map((text) => `<div class="doubt">${escape(text)}</div>`)
   const more = doubts.length > 4 ? `<div class="doubt">and ${doubts.length - 4} more</div>` : ''
   return (
-    `<tr><td><span class="pill ${result}">${result}</span></td><td><b>${escape(checker)}</b></td>` +
+    `<tr><td><span class="pill ${look}">${word}</span></td><td><b>${escape(checker)}</b></td>` +
     `<td class="says">${escape(says)}${doubt.join('')}${more}</td>` +
-    `<td class="number">${total || ''}</td><td class="quiet">${escape(figures.slice(0, 12).join(' · '))}</td></tr>`
+    `<td class="number">${total || ''}</td><td class="quiet">${escape(notChecked ?? figures.slice(0, 12).join(' · '))}</td></tr>`
   )
-}
-
-/** It found nothing wrong because there was nothing to look at. */
-function isIdle({ result, counts }: Verdict): boolean {
-  return result === 'valid' && Object.values(counts).every((count) => count === 0)
 }
 
 export function faultTable(history: History, frame: TimeFrame): string {

@@ -16,6 +16,7 @@ import { checkHistory, loadHistory } from '../../jepsen-lite/check-history.ts'
 import { defaultCheckOptions } from '../../jepsen-lite/checker/checker.ts'
 import { digest } from '../../jepsen-lite/checker/digest.ts'
 import { logLines } from '../../jepsen-lite/checker/log-lines.ts'
+import { ring } from '../../jepsen-lite/checker/ring.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { exitCodeOf } from '../../jepsen-lite/exit-code.ts'
 import { judgementText } from '../../jepsen-lite/judgement-text.ts'
@@ -77,6 +78,7 @@ test.for([
 test.for([
   [digest, [], '– digest: not checked, no digests were read'],
   [digest, [seen('digest', 'n1', { applied: 5, digest: 'x' }, 'meta')], '✓ digest'],
+  [ring, [], '– nothing to judge for ring'],
   [logLines, [], '– log-lines: not checked, no logs were read'],
   [logLines, [seen('log-read', 'n1', undefined)], '✓ log-lines'],
   [logLines, [seen('log-missing', 'n1', undefined)], '? log-lines'],

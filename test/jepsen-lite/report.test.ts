@@ -58,3 +58,9 @@ test('scales', () => {
   expect([log(0.01), log(0.1), log(1), log(1000)]).toEqual([0, 0, 1, 4])
   expect(log.ticks).toEqual([0.1, 1, 10, 100, 1000])
 })
+
+test('a checker that could not look is not among those with nothing to judge', () => {
+  const html = page(new History(story(publish('a.1', 1))))
+  expect(html).toMatch(/not checked<\/span><\/td><td><b>digest<.*?no digests were read/)
+  expect(/nothing to judge for [^<]*/.exec(html)?.[0]).not.toMatch(/digest|log-lines|frames/)
+})
