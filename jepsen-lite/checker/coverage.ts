@@ -33,7 +33,13 @@ function checkSuccesses(history: History, options: CheckOptions, findings: Findi
 }
 
 function checkFaults(history: History, findings: Findings): void {
-  for (const band of history.derived(faultBands)) {
+  const bands = history.derived(faultBands)
+  // Each of them may do nothing, but not all.
+  if (bands.length > 0 && bands.every(({ optional, effects }) => optional && effects.length === 0))
+    findings.doubt(
+      'faults were asked for, and none had an effect; give it more time, or another seed',
+    )
+  for (const band of bands) {
     findings.count(`fault ${band.name}`)
     if (band.effects.length === 0 && !band.optional)
       findings.doubt(

@@ -25,7 +25,8 @@ export function everything(others: readonly Nemesis[]): Nemesis {
     needs: [],
     wants: every,
     load: 'any',
-    lastsMs: Math.max(0, ...others.map(({ lastsMs = 0 }) => lastsMs)),
+    lastsMs: longestMs(others),
+    lastsMsIn: (world) => longestMs(possibleIn(world, others)),
     async start(context) {
       const { world, prng } = context
       let mixture = mixtures.get(world)
@@ -42,6 +43,14 @@ export function everything(others: readonly Nemesis[]): Nemesis {
   }
 }
 
+function possibleIn(world: World, kinds: readonly Nemesis[]): Nemesis[] {
+  return kinds.filter(({ needs }) => needs.every((need) => !world.lacks(need)))
+}
+
+function longestMs(kinds: readonly Nemesis[]): number {
+  return Math.max(0, ...kinds.map(({ lastsMs = 0 }) => lastsMs))
+}
+
 /** The first `count`, with at most one that may cost a node. */
 function fewOf(kinds: readonly Nemesis[], count: number): Nemesis[] {
   const costly = kinds.find((kind) => kind.costsNode)
@@ -49,7 +58,7 @@ function fewOf(kinds: readonly Nemesis[], count: number): Nemesis[] {
 }
 
 function draw({ world, prng }: NemesisContext, others: readonly Nemesis[]): Mixture {
-  const able = others.filter((nemesis) => nemesis.needs.every((need) => !world.lacks(need)))
+  const able = possibleIn(world, others)
   const [least, most] = kindsInMixture
   return {
     kinds: prng.shuffled(able).slice(0, least + prng.below(most - least + 1)),

@@ -19,6 +19,8 @@ export interface Nemesis {
   readonly costsNode?: boolean
   /** It takes so long on a machine that is not busy, ms; without so much time left it is not begun, for clients would be gone before its end. */
   readonly lastsMs?: number
+  /** The same, if it is less in a world that cannot do everything. */
+  lastsMsIn?(world: World): number
   /** What it makes clients do; a workload for which that means nothing skips the fault. `any`: whatever the workload knows. */
   readonly load?: LoadKind | 'any'
   /** It takes no turns with the others: it comes and goes beside them, through the whole run. */

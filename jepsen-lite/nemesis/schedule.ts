@@ -78,7 +78,8 @@ export class Schedule {
       if (round.length === 0) round = prng.shuffled(nemeses)
       const next = round.shift() as Nemesis
       const latest = until - (this.#recoveryMs.get(next) ?? 0)
-      const fits = performance.now() + Math.max(next.lastsMs ?? 0, faultMs[0]) < latest
+      const lastsMs = next.lastsMsIn?.(world) ?? next.lastsMs ?? 0
+      const fits = performance.now() + Math.max(lastsMs, faultMs[0]) < latest
       if (fits && (await this.#once(next, latest))) missing.delete(next)
       await sleep(prng.between(...restMs), until)
     }
@@ -119,10 +120,12 @@ export class Schedule {
     if (!isLarge) this.#log('stop', name)
     this.#inForce = 'none'
     if (this.#options.isBeside === true) return true
-    const afterMs = await this.#recovery()
+    const from = performance.now()
+    const isRecovered = await allReady(world, from + recoveryDeadlineMs)
+    const afterMs = Math.round(performance.now() - from)
     this.#recoveryMs.set(nemesis, afterMs)
     if (isLarge) this.#log('stop', name)
-    this.#log('recovered', name, { afterMs })
+    if (isRecovered) this.#log('recovered', name, { afterMs })
     return true
   }
 
@@ -136,14 +139,6 @@ export class Schedule {
   #needed(): string[] {
     const { ops } = this.#options.history
     return [...new Set(ops.flatMap(({ user, needs = [] }) => needs.concat(user ?? [])))]
-  }
-
-  /** How long it took until all serve, ms. */
-  async #recovery(): Promise<number> {
-    const { world } = this.#options
-    const from = performance.now()
-    await allReady(world, from + recoveryDeadlineMs)
-    return Math.round(performance.now() - from)
   }
 
   /** Waits for the effect of a fault, until `end` at most. */

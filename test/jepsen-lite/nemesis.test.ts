@@ -182,6 +182,25 @@ test('the steps of a fault come after its start, and a large one ends when all s
   expect(facts).toEqual(['start', 'effect', 'stop', 'recovered'])
 })
 
+test('a cluster that does not serve again is not said to have recovered', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const [world, history] = [new ToyWorld(3), new HistoryWriter()]
+  world.isReady = async () => false
+  const pace = { quietMs: 1, faultMs: [5, 6], restMs: [1, 2], stepMs: 1 } as const
+  const schedule = new Schedule({
+    world,
+    nemeses: [bare('a')],
+    history,
+    prng: new Prng(7),
+    ...pace,
+  })
+  const playing = schedule.run(performance.now() + 50)
+  await vi.runAllTimersAsync()
+  await playing
+  expect(history.ops.map(({ f }) => f)).toEqual(['start', 'effect', 'stop', 'heal'])
+})
+
 test('equal seeds draw equal faults', async () => {
   const drawn = async (seed: number): Promise<string[]> => {
     const prng = new Prng(seed).split('nemesis')

@@ -286,6 +286,8 @@ table(liveness, [
   ],
 ])
 
+const quietTurn = [nemesis('start', 'delay', { optional: true }), nemesis('stop', 'delay')]
+
 table(coverage, [
   ['enough', [...publish('a.1', 1), ...fault, ...final(['a.1'])], []],
   ['nothing happened', [], 'unknown'],
@@ -296,11 +298,9 @@ table(coverage, [
     [...publish('a.1', 1), nemesis('start', 'kill'), nemesis('stop', 'kill')],
     'unknown',
   ],
-  [
-    'it need not have one',
-    [...publish('a.1', 1), nemesis('start', 'delay', { optional: true }), nemesis('stop', 'delay')],
-    [],
-  ],
+  ['it need not have one', [...publish('a.1', 1), ...fault, ...quietTurn], []],
+  ['but some fault must', [...publish('a.1', 1), ...quietTurn], 'unknown'],
+  ['unless none was asked for', publish('a.1', 1), []],
   [
     'a fault was skipped',
     [...publish('a.1', 1), nemesis('skip', 'disk', { why: 'no cc' })],
