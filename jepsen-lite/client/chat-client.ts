@@ -67,7 +67,7 @@ export class ChatClient {
   static async open(
     address: ClientAddress,
     deadlineMs: number,
-    told: Pick<ConnectionEvents, 'onClose' | 'onViolation'> = {},
+    told: Pick<ConnectionEvents, 'onRefused' | 'onClose' | 'onViolation'> = {},
   ): Promise<ChatClient | undefined> {
     const events: ConnectionEvents = { ...told }
     const connection = await Connection.open(address, deadlineMs, events)
@@ -79,6 +79,7 @@ export class ChatClient {
     }
     const hi = await client.#call('hi', { ver: '0.25', ua: 'jepsen-lite', lang: 'en' })
     if (hi.outcome === 'ok') return client
+    told.onRefused?.(`{hi}: ${hi.error}`)
     connection.close()
     return undefined
   }
@@ -92,23 +93,20 @@ export class ChatClient {
   }
 
   /** Creates an account and logs in with it. */
-  async createAccount({ login, password }: Account): Promise<CallResult> {
-    const secret = base64(`${login}:${password}`)
-    const desc = { public: { fn: login } }
-    return this.#loggedIn(
-      await this.#call('acc', { user: 'new', scheme: 'basic', secret, login: true, desc }),
-    )
+  async createAccount(account: Account): Promise<CallResult> {
+    return this.#loggedIn(await this.#signUp(account, { login: true }))
   }
 
   /** Creates an account for somebody else, and stays who we are. */
-  createOther({ login, password }: Account): Promise<CallResult> {
+  createOther(account: Account): Promise<CallResult> {
+    return this.#signUp(account)
+  }
+
+  #signUp({ login, password }: Account, more: object = {}): Promise<CallResult> {
     const secret = base64(`${login}:${password}`)
-    return this.#call('acc', {
-      user: 'new',
-      scheme: 'basic',
-      secret,
-      desc: { public: { fn: login } },
-    })
+    const desc = { public: { fn: login } }
+    const { admission } = this.#connection
+    return this.#call('acc', { user: 'new', scheme: 'basic', secret, desc, ...admission, ...more })
   }
 
   /** With the token of an earlier login: no password has to be hashed, and any node will do. */

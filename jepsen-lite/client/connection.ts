@@ -13,6 +13,8 @@ export interface ClientAddress {
   readonly apiKey: string
   /** Its clients connect by TLS. */
   readonly isTls?: boolean
+  /** The code that new accounts bring. Missing: anybody may sign up. */
+  readonly invitation?: string
   /** Base path of the API; `/` when missing. */
   readonly path?: string
 }
@@ -42,6 +44,8 @@ export interface ConnectionEvents {
   onData?: (frame: DataFrame) => void
   /** A ctrl that answers nothing: evicted, shutting down. */
   onNotice?: (ctrl: Ctrl) => void
+  /** Why no connection came about. */
+  onRefused?: (why: string) => void
   /** Once, when the connection is over, whoever ended it. */
   onClose?: (why: string) => void
   /** The server has sent what the protocol does not allow. */
@@ -68,6 +72,8 @@ interface OpenCall {
 /** One WebSocket connection with numbered requests. Written from the protocol's description alone. */
 export class Connection {
   readonly node: string
+  /** What belongs in every `{acc}` that makes an account here. */
+  readonly admission: object
   #socket: ClientSocket | undefined
   readonly #events: ConnectionEvents
   readonly #calls = new Map<string, OpenCall>()
@@ -76,8 +82,9 @@ export class Connection {
   #nextId = 1
   #closed: string | undefined
 
-  private constructor(node: string, events: ConnectionEvents) {
+  private constructor({ node, invitation }: ClientAddress, events: ConnectionEvents) {
     this.node = node
+    this.admission = invitation === undefined ? {} : { cred: [{ meth: 'invite', val: invitation }] }
     this.#events = events
   }
 
@@ -90,13 +97,14 @@ export class Connection {
     const { host, port, apiKey, path = '/' } = address
     const scheme = address.isTls === true ? 'wss' : 'ws'
     const url = `${scheme}://${host}:${port}${path}v0/channels?apikey=${encodeURIComponent(apiKey)}`
-    const connection = new Connection(address.node, events)
+    const connection = new Connection(address, events)
     try {
       connection.#socket = await ClientSocket.open(url, deadlineMs, {
         onMessage: (bytes) => connection.#receive(bytes.toString('utf8')),
         onClose: (why) => connection.#end(why),
       })
-    } catch {
+    } catch (error) {
+      events.onRefused?.((error as Error).message)
       return undefined // whoever is refused asks again, or another node
     }
     return connection

@@ -108,10 +108,16 @@ export async function oneRun(argv: RunArguments, plan: RunPlan): Promise<Done> {
   const needs = wanted.flatMap((nemesis) => [...nemesis.needs, ...(nemesis.wants ?? [])])
   const uses = new Set([...needs, ...(workload.needs ?? [])])
   const world = plan.makeWorld({ folder, prng, uses })
+  if (workload.needs?.some((need) => world.lacks(need)?.kind === 'world'))
+    throw new CouldNotRun(`the workload ${workload.name} is not possible with attach; use run`)
   const { able, skipped } = sorted(wanted, world)
   for (const { name: fault, why } of skipped) console.error(`${fault} is skipped: ${why}`)
+  const { seed, time, rate, lanes, topics, 'min-throughput': floor } = argv
+  if (rate < floor)
+    console.error(
+      `--rate ${rate} is below --min-throughput ${floor}: expect the verdict unknown, or lower that floor`,
+    )
   const release = stopOnSignal(world)
-  const { seed, time, rate, lanes, topics } = argv
   const summary = await runOne({
     name,
     seed,
@@ -127,30 +133,41 @@ export async function oneRun(argv: RunArguments, plan: RunPlan): Promise<Done> {
     nemeses: able,
     seconds: time,
     afterHealMs: 5_000,
-    minThroughput: argv['min-throughput'],
+    minThroughput: floor,
     minAvailability: argv['min-availability'],
-    config: {
-      ...plan.config,
-      workload: workload.name,
-      nemesis: argv.nemesis,
-      time,
-      rate,
-      lanes,
-      topics,
-      'min-throughput': argv['min-throughput'],
-      'min-availability': argv['min-availability'],
-    },
+    config: { ...plan.config, ...settingsOf(argv) },
     progress: (line) => console.error(line),
   }).finally(release)
   const { path } = await writeReport(folder.path)
   if (summary.judgement.result === 'valid') dropData(folder)
-  const again = `${plan.again} --seed ${seed} --workload ${workload.name} --nemesis ${argv.nemesis} --time ${time} --rate ${rate}`
   return {
     name,
     result: summary.judgement.result,
-    text: `${judgementText(summary.judgement)}\nreport: ${path}\nagain: jepsen-lite ${again}`,
+    text: `${judgementText(summary.judgement)}\nreport: ${path}\nagain: ${againLine(argv, plan)}`,
     json: { folder: folder.path, report: path, ...summary },
   }
+}
+
+/** The flags that shape a run and its verdict, beside the seed. */
+const settings = [
+  'workload',
+  'nemesis',
+  'time',
+  'rate',
+  'lanes',
+  'topics',
+  'min-throughput',
+  'min-availability',
+] as const
+
+function settingsOf(argv: RunArguments): Record<string, unknown> {
+  return Object.fromEntries(settings.map((name) => [name, argv[name]]))
+}
+
+/** The command line that does the same run once more. */
+export function againLine(argv: RunArguments, { again }: Pick<RunPlan, 'again'>): string {
+  const flags = settings.map((name) => `--${name} ${argv[name]}`)
+  return `jepsen-lite ${again} --seed ${argv.seed} ${flags.join(' ')}`
 }
 
 /** What this kind of world can never do is refused before anything begins. What a missing tool prevents is skipped. */

@@ -71,7 +71,7 @@ function run(argv: LocalArguments): Promise<Done> {
   const { nodes, partitions, server, 'snapshot-every': every } = argv
   return oneRun(argv, {
     config: { nodes, partitions, ...(every !== undefined && { 'snapshot-every': every }) },
-    again: `run --nodes ${nodes} --partitions ${partitions}${every === undefined ? '' : ` --snapshot-every ${every}`}`,
+    again: `run --nodes ${nodes} --partitions ${partitions}${every === undefined ? '' : ` --snapshot-every ${every}`}${server === undefined ? '' : ` --server ${server}`}`,
     makeWorld: ({ folder, prng, uses }) =>
       new LocalWorld({
         nodes,

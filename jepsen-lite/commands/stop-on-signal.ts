@@ -1,3 +1,4 @@
+import { CouldNotRun } from '../could-not-run.ts'
 import { exitCodes } from '../exit-code.ts'
 import type { World } from '../world/world.ts'
 
@@ -16,7 +17,8 @@ export function stopOnSignal(world: Pick<World, 'stop'>): () => void {
       .finally(() => process.exit(exitCodes.couldNotRun))
   }
   const broke = (error: unknown): void => {
-    if (!stopping) console.error('jepsen-lite:', error)
+    if (!stopping)
+      console.error('jepsen-lite:', error instanceof CouldNotRun ? error.message : error)
     stop()
   }
   for (const signal of signals) process.on(signal, stop)

@@ -254,7 +254,7 @@ function signUp(connection: Connection): Promise<CallResult> {
   const secret = base64(`${login}:${password}`)
   const desc = { public: face(login) }
   const body = { user: 'new', scheme: 'basic', secret, login: true, tags: [sharedTag], desc }
-  return ask(connection, 'acc', body)
+  return ask(connection, 'acc', { ...body, ...connection.admission })
 }
 
 function face(fn: string): object {

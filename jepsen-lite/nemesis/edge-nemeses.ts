@@ -1,5 +1,5 @@
 import { allReady } from '../world/all-ready.ts'
-import type { World } from '../world/world.ts'
+import type { Need, World } from '../world/world.ts'
 import { usable } from './nemesis.ts'
 import type { Fault, Nemesis } from './nemesis.ts'
 
@@ -17,7 +17,7 @@ export const edgeNemeses: readonly Nemesis[] = [
   edge(
     'edge-drain',
     'E2: SIGTERM of one edge; it sends its clients elsewhere and leaves.',
-    'processes',
+    'stops',
     {
       begin: (world, target) => world.terminate(target),
       end: (world, target) => world.restart(target),
@@ -30,7 +30,7 @@ export const edgeNemeses: readonly Nemesis[] = [
   {
     name: 'restart-nodes',
     says: 'E4: all nodes that hold data are stopped in order and started again, one after the other; clients of edges keep their connections.',
-    needs: ['edges', 'processes'],
+    needs: ['edges', 'stops'],
     lastsMs: 3 * restartMs,
     async start({ world }): Promise<Fault> {
       const targets = usable(world)
@@ -55,7 +55,7 @@ export const edgeNemeses: readonly Nemesis[] = [
 function edge(
   name: string,
   says: string,
-  need: 'processes' | 'pauses',
+  need: Need,
   doing: {
     begin(world: World, target: string): Promise<void>
     end(world: World, target: string): Promise<void>

@@ -117,7 +117,7 @@ function ends(name: string, says: string, pick: Choose, how: 'kill' | 'terminate
   return {
     name,
     says,
-    needs: ['processes'],
+    needs: [how === 'kill' ? 'processes' : 'stops'],
     async start(context) {
       const { world } = context
       const targets = await pick(context)

@@ -15,6 +15,7 @@ export const admin: Workload = {
   name: 'admin',
   says: 'W10: nodes join, drain, come back and leave for good, beside publish and subscribe.',
   mustSucceed: ['publish', 'attach', 'read-all', 'join', 'drain', 'settle'],
+  needs: ['members'],
   prepare,
 }
 

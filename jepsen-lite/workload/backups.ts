@@ -16,6 +16,7 @@ export const backups: Workload = {
   name: 'backup',
   says: 'W13: backups beside publish and subscribe, restored into new clusters and read there.',
   mustSucceed: ['publish', 'attach', 'read-all', 'backup', 'restored'],
+  needs: ['folders'],
   prepare,
 }
 

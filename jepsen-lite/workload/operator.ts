@@ -16,6 +16,7 @@ export const operator: Workload = {
   name: 'operator',
   says: 'W12: the console is open, and users are suspended and resumed, beside publish and subscribe.',
   mustSucceed: ['publish', 'attach', 'read-all', 'look', 'administer', 'audit'],
+  needs: ['members'],
   prepare,
 }
 

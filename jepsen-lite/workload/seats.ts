@@ -1,5 +1,6 @@
 import { ChatClient, endOfTopic } from '../client/chat-client.ts'
 import type { Account } from '../client/chat-client.ts'
+import type { CallResult } from '../client/connection.ts'
 import { newAccount } from '../client/new-account.ts'
 import { CouldNotRun } from '../could-not-run.ts'
 import { sleep } from '../sleep.ts'
@@ -13,27 +14,40 @@ export interface Seat {
 }
 
 const prepareDeadlineMs = 20_000
+/** A rule of the cluster stands against a sign-up: to ask again is of no use. */
+const forbiddingCodes: ReadonlySet<number> = new Set([403, 422])
+const signUpCure =
+  'Unless `sign-up` is open, it must be `invitation`, and the file of `attach` needs an `invitation` ' +
+  'with uses left: flotilla invite new --uses 1000'
 
 /** Makes `count` accounts. Rejects with CouldNotRun when the healthy cluster does not let us. */
-export async function makeSeats({ world, prng }: WorkloadContext, count: number): Promise<Seat[]> {
+export async function makeSeats(context: WorkloadContext, count: number): Promise<Seat[]> {
   const seats: Seat[] = []
-  for (let i = 0; i < count; i++) {
-    const account = newAccount(`jepsen${i}x`)
-    const { user, token } = await insist(`create the account ${account.login}`, async () => {
-      const node = prng.pick(world.nodes)
-      const client = await ChatClient.open(world.clientAddress(node), 5_000)
-      const made = await client?.createAccount(account)
-      // An unknown outcome may have taken the name; then the password opens it.
-      const result = made?.outcome === 'ok' ? made : await client?.login(account)
-      client?.close()
-      const { user: id, token: given } = result?.outcome === 'ok' ? result.params : {}
-      return typeof given === 'string' && typeof id === 'string'
-        ? { user: id, token: given }
-        : undefined
-    })
-    seats.push({ account, user, token })
-  }
+  for (let i = 0; i < count; i++) seats.push(await makeSeat(context, newAccount(`jepsen${i}x`)))
   return seats
+}
+
+function makeSeat({ world, prng }: WorkloadContext, account: Account): Promise<Seat> {
+  return insist(`create the account ${account.login}`, async (onRefused) => {
+    const address = world.clientAddress(prng.pick(world.nodes))
+    const client = await ChatClient.open(address, 5_000, { onRefused })
+    if (!client) return undefined
+    const made = await client.createAccount(account)
+    const isForbidden = forbiddingCodes.has(made.code ?? 0)
+    // An unknown outcome may have taken the name; then the password opens it.
+    const result = made.outcome === 'ok' || isForbidden ? made : await client.login(account)
+    client.close()
+    if (isForbidden)
+      throw new CouldNotRun(`${address.node} makes no account: ${reasonOf(made)}. ${signUpCure}`)
+    const { user, token } = result.outcome === 'ok' ? result.params : {}
+    if (typeof user === 'string' && typeof token === 'string') return { account, user, token }
+    onRefused(reasonOf(made))
+    return undefined
+  })
+}
+
+function reasonOf({ error = 'no token came', params: { reason } }: CallResult): string {
+  return typeof reason === 'string' ? `${error}, ${reason}` : error
 }
 
 /** Where clients may connect: nodes that hold data, and edges. */
@@ -63,14 +77,18 @@ export async function sitDown(
   return undefined
 }
 
-/** Tries again and again until there is a result. */
-export async function insist<T>(what: string, attempt: () => Promise<T | undefined>): Promise<T> {
+/** Tries again and again until there is a result. An attempt may tell why it has none; the last reason is passed on. */
+export async function insist<T>(
+  what: string,
+  attempt: (onRefused: (why: string) => void) => Promise<T | undefined>,
+): Promise<T> {
+  let reason = ''
   const deadline = performance.now() + prepareDeadlineMs
   for (;;) {
-    const result = await attempt()
+    const result = await attempt((why) => (reason = `: ${why}`))
     if (result !== undefined) return result
     if (performance.now() > deadline)
-      throw new CouldNotRun(`could not ${what} on a healthy cluster`)
+      throw new CouldNotRun(`could not ${what} on a healthy cluster${reason}`)
     await sleep(200)
   }
 }

@@ -22,12 +22,21 @@ export interface Status {
     /** Missing: the server does not tell which of its replicas of the group this is. */
     readonly opened?: number
   }[]
-  readonly members: readonly { readonly index: number; readonly name: string }[]
+  readonly members: readonly {
+    readonly index: number
+    readonly name: string
+    /** `gone`: it was removed. */
+    readonly state?: string
+    /** `edge`: it holds nothing. */
+    readonly role?: string
+  }[]
 }
 
 interface RingReport {
   readonly version: number
   readonly hash: string
+  /** Replicas that a partition should have, if there are so many nodes. Missing: an older server. */
+  readonly copies?: number
   readonly partitions: readonly {
     readonly partition: number
     readonly replicas: readonly string[]

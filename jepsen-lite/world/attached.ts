@@ -1,4 +1,3 @@
-import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { CouldNotRun } from '../could-not-run.ts'
 import type { ClientAddress } from '../client/connection.ts'
@@ -8,8 +7,10 @@ import type { Prng } from '../prng.ts'
 import { LinkProxy } from '../proxy/link-proxy.ts'
 import { sleep } from '../sleep.ts'
 import { AdminView, factsOf } from './admin-view.ts'
+import { holdersOf, statusOf, tryDoor } from './attached-fit.ts'
 import { developmentApiKey } from './cluster-config.ts'
 import { locateBy, rolesOf } from './roles.ts'
+import { runInShell } from './shell-command.ts'
 import type { Lack, Link, Need, NodeClock, NodeDisk, NodeEnd, Roles, World } from './world.ts'
 import type { ImpostorEnd } from './world.ts'
 
@@ -25,7 +26,9 @@ export interface AttachFile {
   readonly apiKey?: string
   /** PEM file of the authority behind the nodes' certificates. With it clients connect by TLS. */
   readonly ca?: string
-  /** Of a partition; missing: 3. */
+  /** The code of `flotilla invite new`, for a cluster that wants one of new accounts. */
+  readonly invitation?: string
+  /** Of a partition, for nodes that are too old to tell; missing: 3. */
   readonly replicas?: number
   /** Run by a shell; `{node}` stands for the node's name. A node may have its own. */
   readonly commands?: Commands
@@ -37,11 +40,12 @@ export interface AttachFile {
   } & Commands)[]
 }
 
-const commandDeadlineMs = 60_000
 const adminDeadlineMs = 2_000
 /** A command may be done when its signal is sent. So often we look whether the node has gone, so many ms apart. */
 const endLooks = 30
-const endLookMs = 100
+const lookMs = 100
+/** A node answers so soon after its remedy, though it need not serve yet. Above: the remedy has failed. */
+const usualBackWithinMs = 30_000
 /** What hostile users send stays on disks that are not ours. The bytes are enough for each attack to prepare. */
 const hostileBound = { turns: 8, bytesPerAttack: 32_000_000 }
 
@@ -64,26 +68,31 @@ interface AttachedNode {
 export class AttachedWorld implements World {
   readonly nodes: readonly string[]
   readonly out: ReadonlySet<string> = new Set()
-  readonly tolerates: number
   readonly hostileBound = hostileBound
   versions: Readonly<Record<string, string>> = {}
   readonly #file: AttachFile
-  readonly #replicas: number
+  readonly #backWithinMs: number
   readonly #prng: Prng
   readonly #byName = new Map<string, AttachedNode>()
+  /** Of a partition; known from the start on. */
+  #replicas = 1
   #stopping: Promise<void> | undefined
 
-  constructor(file: AttachFile, prng: Prng) {
+  constructor(file: AttachFile, prng: Prng, backWithinMs = usualBackWithinMs) {
     this.#file = file
     this.#prng = prng
     this.nodes = file.nodes.map(({ name }) => name)
-    this.#replicas = Math.min(file.replicas ?? 3, this.nodes.length)
-    this.tolerates = Math.floor((this.#replicas - 1) / 2)
+    this.#backWithinMs = backWithinMs
+  }
+
+  get tolerates(): number {
+    return Math.floor((this.#replicas - 1) / 2)
   }
 
   lacks(need: Need): Lack | undefined {
     const wanted: Partial<Record<Need, readonly CommandName[]>> = {
       processes: ['kill', 'restart'],
+      stops: ['terminate', 'restart'],
       pauses: ['pause', 'resume'],
     }
     const commands = wanted[need]
@@ -97,21 +106,17 @@ export class AttachedWorld implements World {
   }
 
   async start(): Promise<void> {
-    if (this.#file.ca !== undefined) trust(readFileSync(this.#file.ca, 'utf8'))
+    if (this.#file.ca !== undefined) trust(readAuthority(this.#file.ca))
     for (const node of this.#file.nodes) {
       const [targetHost, targetPort] = splitAddress(node.client)
       const random = this.#prng.split(`client→${node.name}`)
       const view = new AdminView(node.admin, adminDeadlineMs, process.env['FLOTILLA_ADMIN_TOKEN'])
-      if (!(await view.isReady()))
-        throw new CouldNotRun(
-          `${node.name} does not say that it serves (http://${node.admin}/readyz)`,
-        )
-      // Without it the checkers of leaders, tables and replicas would have nothing to look at, and find nothing wrong.
-      if (!(await view.status()))
-        throw new CouldNotRun(
-          `${node.name} does not tell its status (http://${node.admin}/v1/status). ` +
-            'From another machine, set FLOTILLA_ADMIN_TOKEN to what `flotilla admin token` prints',
-        )
+      const status = await statusOf(node, view)
+      const holders = holdersOf(status, this.nodes)
+      const copies = (await view.ring())?.copies ?? this.#file.replicas ?? 3
+      this.#replicas = Math.min(copies, holders.length)
+      if (this.#byName.size === 0)
+        this.versions = { server: status.node.version, node: process.version }
       const commands = Object.fromEntries(
         commandNames.flatMap((name) => {
           const text = this.#command(node, name)
@@ -127,9 +132,8 @@ export class AttachedWorld implements World {
         owed: new Set(),
         last: Promise.resolve(),
       })
+      await tryDoor(this.directAddress(node.name))
     }
-    const status = await this.#node(this.nodes[0] ?? '').view.status()
-    this.versions = { server: status?.node.version ?? 'unknown', node: process.version }
   }
 
   /** The cluster stays; what we did to it does not. Rejects with CouldNotRun, naming what could not be undone. */
@@ -150,8 +154,9 @@ export class AttachedWorld implements World {
 
   clientAddress(node: string): ClientAddress {
     const { port } = this.#node(node).proxy
-    const { apiKey = developmentApiKey, ca } = this.#file
-    return { node, host: '127.0.0.1', port, apiKey, isTls: ca !== undefined }
+    const { apiKey = developmentApiKey, ca, invitation } = this.#file
+    const address = { node, host: '127.0.0.1', port, apiKey, isTls: ca !== undefined }
+    return { ...address, ...(invitation !== undefined && { invitation }) }
   }
 
   directAddress(node: string): ClientAddress {
@@ -164,10 +169,8 @@ export class AttachedWorld implements World {
     return this.#harm(node, 'kill', 'restart')
   }
 
-  /** Without a command of its own, a polite stop is the other one. */
   terminate(node: string): Promise<void> {
-    const how = this.#node(node).commands.terminate === undefined ? 'kill' : 'terminate'
-    return this.#harm(node, how, 'restart')
+    return this.#harm(node, 'terminate', 'restart')
   }
 
   restart(node: string): Promise<void> {
@@ -263,6 +266,8 @@ export class AttachedWorld implements World {
     return this.#inTurn(name, async (node) => {
       if (!node.owed.has(remedy)) return
       await run(node, remedy)
+      // A node that is owed the other remedy, too, cannot answer yet.
+      if (node.owed.size === 1) await awaitBack(node, remedy, this.#backWithinMs)
       node.owed.delete(remedy)
     })
   }
@@ -291,21 +296,33 @@ async function end(node: AttachedNode, name: CommandName): Promise<void> {
   for (let looks = 1; before !== undefined && (await boot()) === before; looks++) {
     if (looks === endLooks)
       throw new CouldNotRun(`${node.name} still runs after "${node.commands[name]}"`)
-    await sleep(endLookMs)
+    await sleep(lookMs)
   }
 }
 
-function run(node: AttachedNode, name: CommandName): Promise<void> {
+/** A remedy may succeed and bring nobody back; that must not pass for a node that fails to recover. */
+async function awaitBack(node: AttachedNode, remedy: Remedy, withinMs: number): Promise<void> {
+  const deadline = performance.now() + withinMs
+  while (!(await node.view.isAlive())) {
+    if (performance.now() >= deadline)
+      throw new CouldNotRun(`${node.name} does not run after "${node.commands[remedy]}"`)
+    await sleep(lookMs)
+  }
+}
+
+async function run(node: AttachedNode, name: CommandName): Promise<void> {
   const command = node.commands[name]
-  if (command === undefined) return Promise.reject(new Error(`no command to ${name} ${node.name}`))
-  // Signals of the terminal reach the command as well as us, and must not break it off.
-  const script = `trap '' INT HUP\n${command}`
-  return new Promise((resolve, reject) => {
-    execFile('/bin/sh', ['-c', script], { timeout: commandDeadlineMs }, (error, _, complaint) => {
-      if (error) reject(new Error(`"${command}" failed: ${complaint.trim() || error.message}`))
-      else resolve()
-    })
-  })
+  if (command === undefined)
+    throw new CouldNotRun(`the file has no command to ${name} ${node.name}`)
+  await runInShell(command)
+}
+
+function readAuthority(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch (error) {
+    throw new CouldNotRun(`\`ca\` must name a PEM file: ${(error as Error).message}`)
+  }
 }
 
 /** Throws CouldNotRun, saying what is wrong with the file. */

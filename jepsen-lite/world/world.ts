@@ -120,9 +120,11 @@ export type AfterEnd = 'restart' | 'out' | 'again'
 /**
  * What a nemesis or workload cannot do without. `fault-points`: servers that can be told where in their code to die. `hooks`,
  * `push`: nodes that tell `World.receiver` of events, or notices. `folders`: the nodes' data and cluster file, to start a server with.
+ * `processes`: nodes can be killed and started; `stops`: stopped politely and started. `members`: there is a `World.administrator`.
  */
 export type Need =
   | 'processes'
+  | 'stops'
   | 'pauses'
   | 'links'
   | 'disk'

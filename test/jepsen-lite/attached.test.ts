@@ -6,44 +6,76 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import { oneRun } from '../../jepsen-lite/commands/one-run.ts'
+import { againLine, oneRun } from '../../jepsen-lite/commands/one-run.ts'
 import type { RunArguments } from '../../jepsen-lite/commands/one-run.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { Attackers } from '../../jepsen-lite/hostile/attackers.ts'
 import { hostile } from '../../jepsen-lite/nemesis/hostile.ts'
+import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
+import { makeSeats } from '../../jepsen-lite/workload/seats.ts'
+import type { WorkloadContext } from '../../jepsen-lite/workload/workload.ts'
 import { AttachedWorld, readAttachFile } from '../../jepsen-lite/world/attached.ts'
 import type { AttachFile } from '../../jepsen-lite/world/attached.ts'
+import { ToyServer } from './toy-server.ts'
 
 vi.mock('../../jepsen-lite/hostile/attackers.ts')
 
 const folder = mkdtempSync(join(tmpdir(), 'jepsen-lite-'))
 const done = join(folder, 'done')
-let admin: Server
-let address = ''
+const names = ['a', 'b', 'c']
+const members = [
+  ...names.map((name) => ({ name, state: 'voter', role: 'data' })),
+  { name: 'door', state: 'learner', role: 'edge' },
+  { name: 'former', state: 'gone', role: 'data' },
+]
+let admins: Server[] = []
+let toy: ToyServer
+let nodes: AttachFile['nodes'] = []
 /** Missing: the status is told to everybody. */
 let token: string | undefined
+/** Nodes that do not say that they are alive. */
+const down = new Set<string>()
 
-beforeAll(async () => {
-  admin = createServer((request, response) => {
-    const leads = { group: 0, role: 'leader', term: 3, commit: 1, applied: 1 }
+function adminOf(name: string): Server {
+  const admin = createServer((request, response) => {
+    const leads = {
+      group: 0,
+      role: 'leader',
+      term: 3,
+      commit: 1,
+      applied: 1,
+      voters: [],
+      learners: [],
+    }
     response.setHeader('content-type', 'application/json')
+    if (request.url === '/healthz' && down.has(name)) return response.destroy()
+    if (request.url === '/v1/ring') return response.end('{"copies":2,"partitions":[]}')
     if (request.url !== '/v1/status') return response.end('{}')
     if (token !== undefined && request.headers.authorization !== `Bearer ${token}`)
       return response.writeHead(401).end('{}')
-    return response.end(
-      JSON.stringify({
-        node: { index: 1, name: 'a', bootId: bootId(), version: '1.2.3' },
-        groups: [leads],
-      }),
-    )
-  }).listen(0, '127.0.0.1')
-  await once(admin, 'listening')
-  address = `127.0.0.1:${(admin.address() as AddressInfo).port}`
+    const node = { index: 1, name, bootId: bootId(), version: '1.2.3' }
+    return response.end(JSON.stringify({ node, members, groups: [leads] }))
+  })
+  // As a client port answers to a wrong API key.
+  admin.on('upgrade', (_, socket) => socket.end('HTTP/1.1 403 Forbidden\r\n\r\n'))
+  return admin.listen(0, '127.0.0.1')
+}
+
+beforeAll(async () => {
+  toy = await ToyServer.start()
+  admins = names.map(adminOf)
+  await Promise.all(admins.map((admin) => once(admin, 'listening')))
+  nodes = names.map((name, i) => ({
+    name,
+    client: `127.0.0.1:${toy.address.port}`,
+    admin: `127.0.0.1:${(admins[i]!.address() as AddressInfo).port}`,
+  }))
 })
 
 afterAll(() => {
-  admin.close()
+  for (const admin of admins) admin.close()
+  toy.stop()
   rmSync(folder, { recursive: true })
 })
 
@@ -56,9 +88,16 @@ function told(): string[] {
   return readFileSync(done, 'utf8').trim().split('\n')
 }
 
-function cluster(commands: AttachFile['commands']): AttachedWorld {
-  const nodes = ['a', 'b', 'c'].map((name) => ({ name, client: address, admin: address }))
-  return new AttachedWorld({ nodes, ...(commands && { commands }) }, new Prng(1))
+function cluster(commands: AttachFile['commands'], more: Partial<AttachFile> = {}): AttachedWorld {
+  const world = new AttachedWorld({ nodes, ...(commands && { commands }), ...more }, new Prng(1), 0)
+  // What is left broken is the matter of the test that broke it.
+  onTestFinished(() => world.stop().catch(() => undefined))
+  return world
+}
+
+async function expectRefusal(doing: Promise<unknown>, says: string | RegExp): Promise<void> {
+  await expect(doing).rejects.toThrow(says)
+  await expect(doing).rejects.toBeInstanceOf(CouldNotRun)
 }
 
 test('what the file has no command for cannot be done, and it is said before the start', () => {
@@ -72,13 +111,102 @@ test('what the file has no command for cannot be done, and it is said before the
   expect(able.lacks('pauses')?.why).toBe('the file has no command to resume every node')
 })
 
-test('an impostor is refused before the start, though nodes may be killed', async () => {
-  const world = cluster({ kill: 'true', restart: 'true' })
-  const start = vi.spyOn(world, 'start').mockRejectedValue(new Error('started'))
-  const argv = { workload: 'publish', nemesis: 'impostor', seed: '1', store: folder }
-  const run = oneRun(argv as RunArguments, { config: {}, again: '', makeWorld: () => world })
-  await expect(run).rejects.toThrow('the fault impostor is not possible here')
-  expect(start).not.toHaveBeenCalled()
+test.for([
+  ['publish', 'impostor', 'the fault impostor is not possible here'],
+  ['publish', 'drain', 'the file has no command to terminate every node'],
+  ...['admin', 'operator', 'backup', 'hooks', 'push'].map((workload) => [
+    workload,
+    'none',
+    'not possible with attach; use run',
+  ]),
+])(
+  '%s with %s is refused before the start, though nodes may be killed',
+  async ([workload, nemesis, says]) => {
+    const world = cluster({ kill: 'true', restart: 'true' })
+    vi.spyOn(world, 'start').mockRejectedValue(new Error('started'))
+    const argv = { workload, nemesis, seed: '1', store: folder }
+    const run = oneRun(argv as RunArguments, { config: {}, again: '', makeWorld: () => world })
+    await expectRefusal(run, says!)
+  },
+)
+
+test('a rate below the floor is warned of at the start, and the line for another run has all flags', async () => {
+  const said = vi.spyOn(console, 'error').mockReturnValue()
+  onTestFinished(() => said.mockRestore())
+  const argv = {
+    workload: 'publish',
+    nemesis: 'none',
+    time: 9,
+    rate: 40,
+    lanes: 4,
+    topics: 2,
+    seed: '1',
+    'min-throughput': 50,
+    'min-availability': 0.2,
+    store: folder,
+    json: false,
+  }
+  const plan = { config: {}, again: 'attach', makeWorld: () => cluster(undefined, { ca: folder }) }
+  await expect(oneRun(argv, plan)).rejects.toThrow()
+  expect(said.mock.calls.join()).toContain('--rate 40 is below --min-throughput 50')
+  expect(againLine(argv, plan)).toContain(
+    '--lanes 4 --topics 2 --min-throughput 50 --min-availability 0.2',
+  )
+})
+
+test.for<[string, () => Partial<AttachFile>, RegExp]>([
+  [
+    'other names',
+    () => ({ nodes: nodes.map((node) => ({ ...node, name: `host-${node.name}` })) }),
+    /is called a, not host-a/,
+  ],
+  ['a node too few', () => ({ nodes: nodes.slice(0, 2) }), /also has c\. List every node/],
+  [
+    'a wrong key',
+    () => ({ nodes: nodes.map((node) => ({ ...node, client: node.admin })) }),
+    /403\. Set `apiKey`/,
+  ],
+  ['TLS where there is none', () => ({ ca: import.meta.filename }), /lets no client in.*`ca` if/s],
+  ['a `ca` that is not there', () => ({ ca: join(folder, 'nope.pem') }), /`ca` must name.*nope/],
+])('a file that does not fit the cluster is refused at the start: %s', ([, more, says]) =>
+  expectRefusal(cluster(undefined, more()).start(), says),
+)
+
+test('the cluster tells how many replicas are due', async () => {
+  const world = cluster(undefined)
+  await world.start()
+  const ring = (await world.observe(true)).find(({ f }) => f === 'ring')
+  expect([ring?.value, world.tolerates]).toMatchObject([{ replicas: 2 }, 0])
+})
+
+test('accounts are made with the invitation, and without it the reason and the cure are told at once', async () => {
+  toy.invitation = 'come-in'
+  onTestFinished(() => void (toy.invitation = undefined))
+  const seats = async (more: Partial<AttachFile>): Promise<unknown[]> => {
+    const world = cluster(undefined, more)
+    await world.start()
+    return makeSeats({ world, prng: new Prng(1) } as unknown as WorkloadContext, 2)
+  }
+  await expectRefusal(seats({}), /422.*an invitation is needed.*flotilla invite new/)
+  expect(await seats({ invitation: 'come-in' })).toHaveLength(2)
+})
+
+test('`everything` asks for no time for faults that cannot happen here', () => {
+  const everything = nemeses.find(({ name }) => name === 'everything')
+  expect(everything?.lastsMsIn?.(cluster(undefined))).toBe(0)
+})
+
+test('a restart that succeeds and starts nothing ends the run, and the node is named', async () => {
+  const world = cluster({ kill: `echo >> ${done}`, restart: 'true' })
+  onTestFinished(() => {
+    down.clear()
+    rmSync(done)
+  })
+  await world.start()
+  await world.kill('b')
+  down.add('b')
+  await expectRefusal(world.restart('b'), 'b does not run after "true"')
+  await expectRefusal(world.stop(), /^restart b yourself/)
 })
 
 test('hostile users come only so often, and may send only so much', async () => {
@@ -94,6 +222,7 @@ test('commands are run for the node, and what is left broken is mended at the en
   const say = (word: string): string => `echo ${word} {node} >> ${done}`
   const world = cluster({
     kill: say('kill'),
+    terminate: say('terminate'),
     restart: say('restart'),
     pause: say('pause'),
     resume: say('resume'),
@@ -107,16 +236,16 @@ test('commands are run for the node, and what is left broken is mended at the en
   await world.restart('a')
   await world.terminate('b')
   await world.pause('c')
-  expect(world.clientAddress('a').port).not.toBe(Number(address.split(':')[1]))
+  expect(world.clientAddress('a').port).not.toBe(toy.address.port)
   await world.stop()
   await world.stop()
-  expect(told()).toEqual(['kill a', 'restart a', 'kill b', 'pause c', 'resume c', 'restart b'])
+  expect(told()).toEqual(['kill a', 'restart a', 'terminate b', 'pause c', 'resume c', 'restart b'])
 })
 
 test('a command that fails ends the run with what it said', async () => {
   const world = cluster({ kill: 'echo no such node {node} >&2; exit 3', restart: 'true' })
   await world.start()
-  await expect(world.kill('b')).rejects.toThrow('no such node b')
+  await expectRefusal(world.kill('b'), 'no such node b')
   await world.stop()
 })
 
@@ -145,8 +274,8 @@ test('once the end has begun, no node is harmed any more', async () => {
   expect(told()).toEqual(['pause a', 'resume a'])
 })
 
-test('a command is not broken off by the signals of the terminal', async () => {
-  const world = cluster({ pause: 'kill -INT $$; kill -HUP $$', resume: 'true' })
+test('the signals of the terminal reach no command, nor what it starts: it leads a process group', async () => {
+  const world = cluster({ pause: 'kill -0 -$$', resume: 'true' })
   await world.start()
   await expect(world.pause('a')).resolves.toBeUndefined()
   await world.stop()

@@ -40,6 +40,8 @@ export class ToyServer {
   also: ((part: string, body: Body) => readonly string[]) | undefined
   /** Pages begin with their oldest message. */
   isOldestFirst = false
+  /** The code that new accounts must bring. */
+  invitation: string | undefined
 
   static async start(): Promise<ToyServer> {
     const toy = new ToyServer()
@@ -129,6 +131,8 @@ export class ToyServer {
       case 'hi':
         return reply(201, { params: { ver: '0.25' } })
       case 'acc':
+        if (body['cred']?.[0]?.val !== this.invitation)
+          return reply(422, { params: { reason: 'an invitation is needed' } })
         if (body['login'] !== true) return reply(201, { params: { user: `usr${++this.#made}` } })
         this.#logins.add(body['secret'])
         return reply(200, { params: { user: `usr${++this.#made}`, token: body['secret'] } })
