@@ -23,6 +23,7 @@ const versions = [
   '0.3.5',
   '0.3.6',
   '0.3.7',
+  '0.3.8',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
