@@ -50,8 +50,7 @@ test.for([true, false])('edits go with their message (they were shown: %s)', (we
   expect(at(63)).toEqual({ shown: ['old'], stored: [1], preview: 'old' })
 })
 
-test('the edit of a message that stays goes when its own time is over, as on the server', () => {
+test('an edit stays as long as its message, as on the server', () => {
   const at = chatWith([['old'], ['new', ':1']])
-  expect(at(61)).toEqual({ shown: ['new'], stored: [1, 2], preview: 'new' })
-  expect(at(62)).toEqual({ shown: ['old'], stored: [1], preview: 'old' })
+  expect(at(600)).toEqual({ shown: ['new'], stored: [1, 2], preview: 'new' })
 })
