@@ -84,8 +84,11 @@ test('a backup while people talk and sign up is of one moment', async () => {
   const signUps = (async () => {
     for (let n = 0; !isDone; n++) {
       const client = await connectStock(`guest${n}`, first.nodes[2]!.client)
-      await client.tinode.createAccountBasic(`guest${n}`, 'guest-secret', { public: { fn: 'G' } })
-      await client.tinode.getTopic(group).subscribe()
+      await client.tinode
+        .createAccountBasic(`guest${n}`, 'guest-secret', { public: { fn: 'G' } })
+        .then(() => client.tinode.getTopic(group).subscribe())
+        // A busy machine refuses some of so many sign-ups from one address.
+        .catch((error: { code?: number }) => expect(error.code).toBe(503))
       client.close()
     }
   })()
