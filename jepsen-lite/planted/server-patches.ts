@@ -177,6 +177,12 @@ export const serverPatches: readonly Patch[] = [
     replace: "if (isKnown && incarnation !== member.incarnation && !planted('K26'))",
   },
   {
+    plants: 'K26',
+    file: 'src/node/own-log.ts',
+    find: 'if (ceiling <= log.fence) return false',
+    replace: "if (planted('K26')) return false\n $&",
+  },
+  {
     plants: 'K28',
     file: 'src/partition/partition-rows.ts',
     find: 'store.writeLater?.(unwritten, bytes) ?? store.write(withoutBlocks(unwritten.take()))',
