@@ -1,5 +1,6 @@
 import type { FileId } from '../ids/file-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { Row } from './entity.ts'
 import type { Fact } from './fact.ts'
 import { MessagePages } from './message-pages.ts'
@@ -105,4 +106,19 @@ export class Attachments {
  */
 export function fileNamed(file: FileId, by: 1 | -1, shown: boolean): OutboxItem {
   return { to: file, fact: { kind: 'file-named', by, shown } }
+}
+
+/** Tells the files that `result` names when that was, and who did it. A deleted one must know that (file-manifest.ts). */
+export function namedAt<T extends { readonly outbox: readonly OutboxItem[] }>(
+  result: T,
+  at: number,
+  uid?: UserId,
+): T {
+  const sign = ({ to, fact }: OutboxItem) => ({ to, fact: { ...fact, at, ...(uid && { uid }) } })
+  if (!result.outbox.some(isNaming)) return result
+  return { ...result, outbox: result.outbox.map((item) => (isNaming(item) ? sign(item) : item)) }
+}
+
+function isNaming({ fact }: OutboxItem): boolean {
+  return fact.kind === 'file-named' && fact.by > 0
 }

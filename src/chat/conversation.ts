@@ -5,6 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { J, P, channelReaderMode } from './access-mode.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, FoundRow, MeRow, RowTimes } from './ask.ts'
+import { namedAt } from './attachments.ts'
 import { ownColumns, pickColumns, shownColumns } from './columns.ts'
 import {
   bringBackMember,
@@ -70,7 +71,8 @@ export class Conversation implements Entity {
   }
 
   evaluate(actor: Actor, command: Command, env: Env): Outcome {
-    const outcome = this.#tellingFiles(this.#evaluate(actor, command, env))
+    let outcome = this.#tellingFiles(this.#evaluate(actor, command, env))
+    if (outcome.outbox.length > 0) outcome = namedAt(outcome, env.now, actor.uid)
     return actor.realUser === undefined && !('admin' in command)
       ? outcome
       : withAudit(outcome, actor, command, this.name, env)
@@ -158,8 +160,10 @@ export class Conversation implements Entity {
       case 'scheduled-before':
       case 'scheduled':
       case 'unschedule':
-      case 'send-scheduled':
-        return this.#tellingFiles(answerSchedule(this.#state, ask, env))
+      case 'send-scheduled': {
+        const result = this.#tellingFiles(answerSchedule(this.#state, ask, env))
+        return namedAt(result, env.now, 'uid' in ask ? ask.uid : undefined)
+      }
       case 'import-reactions':
         return importReactions(this.#state, ask, env.now)
       case 'published-before':

@@ -72,7 +72,14 @@ export type Fact =
       readonly epoch?: number
     }
   /** To a file: a message or description names it now (by 1), or does so no longer (by -1). */
-  | { readonly kind: 'file-named'; readonly by: 1 | -1; readonly shown: boolean }
+  | {
+      readonly kind: 'file-named'
+      readonly by: 1 | -1
+      readonly shown: boolean
+      /** When it was named, ms, and by whom. No time: by a restore, or at an owner up to 0.3.8. */
+      readonly at?: number
+      readonly uid?: UserId
+    }
   /**
    * From a topic to itself: messages in these spans are gone, and some of their files have not
    * heard of it yet.

@@ -25,7 +25,7 @@ export interface Manifest {
   readonly named: number
   /** How many public descriptions do. */
   readonly shown: number
-  /** Something named it once, and nothing does now. So it was deleted, and readers do not get it any more. */
+  /** All that named it has gone once. So it was deleted, and readers do not get it, unless something {@link bringsBack}. */
   readonly isDeleted?: true
   /** When it was registered, or when the last message or description that named it went, ms. Later, while a restore holds it. */
   readonly since: number
@@ -81,10 +81,10 @@ export class FileManifest implements Entity {
     if (fact.kind !== 'file-named' || manifest === null) return respond(null)
     const named = Math.max(0, manifest.named + fact.by)
     const shown = Math.max(0, manifest.shown + (fact.shown ? fact.by : 0))
-    const { isDeleted: _, ...kept } = manifest
-    const isDeleted = named === 0 ? { isDeleted: true as const } : {}
-    const since = fact.by < 0 ? env.now : manifest.since
-    this.#set({ ...kept, ...isDeleted, named, shown, since })
+    const { isDeleted, ...counted } = { ...manifest, named, shown }
+    if (isDeleted === true && !bringsBack(fact, manifest)) this.#set({ ...counted, isDeleted })
+    else if (named === 0) this.#set({ ...counted, isDeleted: true, since: env.now })
+    else this.#set(fact.by < 0 ? { ...counted, since: env.now } : counted)
     return respond(null)
   }
 
@@ -127,9 +127,22 @@ export class FileManifest implements Entity {
   }
 }
 
-/** True if for too long nothing has named it, or it was never committed. */
-export function isFileDue({ file, named, since }: Manifest, now: number, graceMs: number): boolean {
-  return named === 0 && now - since > (file === undefined ? maxComingMs : graceMs)
+/**
+ * A deleted file is there again for its uploader, for a restore, and if it was named before it went: facts of different
+ * topics overtake each other. It is not enough to know its address.
+ */
+function bringsBack(
+  { by, at = 0, uid }: Extract<Fact, { kind: 'file-named' }>,
+  manifest: Manifest,
+): boolean {
+  return by > 0 && (uid === manifest.uid || at <= manifest.since)
+}
+
+/** True if for too long it has been deleted, or nothing has named it, or it was never committed. */
+export function isFileDue(manifest: Manifest, now: number, graceMs: number): boolean {
+  const { file, named, isDeleted, since } = manifest
+  const isUnused = named === 0 || isDeleted === true
+  return isUnused && now - since > (file === undefined ? maxComingMs : graceMs)
 }
 
 export function decodeManifest(row: Uint8Array): Manifest {

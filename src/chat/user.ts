@@ -6,6 +6,7 @@ import { P, parseMode, selfTopicMode } from './access-mode.ts'
 import { isRequestOf } from './ask.ts'
 import { accountFacts, administer } from './administer.ts'
 import type { EntityRequest, EntityResponse, FoundRow, MeRow } from './ask.ts'
+import { namedAt } from './attachments.ts'
 import { bringBackAccount, lastWrites } from './bring-back.ts'
 import { pickColumns, shownColumns } from './columns.ts'
 import { isOffered } from './verbs.ts'
@@ -67,7 +68,8 @@ export class User implements Entity {
       default:
         unreachable(command)
     }
-    return this.#freeing(withAudit(t.d, actor, command, this.name, env))
+    const outcome = namedAt(t.d, env.now, actor.uid)
+    return this.#freeing(withAudit(outcome, actor, command, this.name, env))
   }
 
   ask(ask: EntityRequest, env: Env): EntityResult {
@@ -222,7 +224,8 @@ export class User implements Entity {
     const { admin, level } = account
     if (admin !== undefined) outbox.push(audited(env, admin, 'create user', this.name, level))
     listFiles(outbox, {}, account.files)
-    return { ...respond('ok', outbox), events: [{ kind: 'account', what: 'created' }] }
+    const result = namedAt(respond('ok', outbox), env.now)
+    return { ...result, events: [{ kind: 'account', what: 'created' }] }
   }
 
   #card(): UserCard | null {

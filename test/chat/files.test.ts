@@ -7,6 +7,7 @@ import { shownFiles } from '../../src/chat/shown-files.ts'
 import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { anna, ben, chat, codes, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
@@ -153,6 +154,81 @@ describe('messages', () => {
     expect(survives(world, file(1))).toBe(true)
     world.run(anna, chat, pub('three'))
     expect(survives(world, file(1))).toBe(false)
+  })
+})
+
+describe('a deleted file', () => {
+  const id = file(1)
+  const files = [id]
+  const desc = { public: { photo: { ref: fileUrl(id, 'png') } } }
+  const isServed = (world: World): boolean =>
+    (world.ask(id, { kind: 'file-find' }) as FoundFile).isDeleted !== true
+  const remove = (world: World, low: number) =>
+    world.run(anna, chat, { kind: 'del', what: 'msg', delseq: [{ low }], hard: true })
+
+  function sent(): World {
+    const world = people()
+    chatting(world)
+    upload(world, id)
+    world.run(anna, chat, pub('one', { files }))
+    return world
+  }
+
+  function deleted(): World {
+    const world = sent()
+    remove(world, 1)
+    world.now++
+    return world
+  }
+
+  const later = { head: null, content: '"x"', idempotencyKey: { key: '1'.repeat(16), request: 1 } }
+  const ways: Record<string, (world: World, uid: UserId) => unknown> = {
+    'a message': (world, uid) => world.run(uid, chat, pub('again', { files })),
+    'a scheduled message'(world, uid) {
+      world.ask(chat, { kind: 'schedule', uid, at: world.now + 1, files, ...later })
+      world.now++
+      world.ask(chat, { kind: 'send-scheduled' })
+    },
+    'a card': (world, uid) => world.run(uid, uid, { kind: 'set', desc }),
+    'a group': (world, uid) => world.run(uid, team, { kind: 'sub', create: 'grp', desc }),
+  }
+
+  test.each(Object.keys(ways))('comes back by %s of its uploader, and of nobody else', (way) => {
+    const fates = [anna, ben].map((uid) => {
+      const world = deleted()
+      ways[way]!(world, uid)
+      return [isServed(world), survives(world, id)]
+    })
+    expect(fates).toEqual([
+      [true, true],
+      [false, false],
+    ])
+  })
+
+  test('does not come back as the picture of a new account', () => {
+    const world = deleted()
+    world.account(userIdFromHalves(0, 55), desc)
+    expect(isServed(world)).toBe(false)
+  })
+
+  test('that its uploader has sent again does not go with the message of another', () => {
+    const world = deleted()
+    for (const uid of [ben, anna]) world.run(uid, chat, pub('again', { files }))
+    remove(world, 2)
+    expect([isServed(world), survives(world, id)]).toEqual([true, true])
+  })
+
+  test('stays if it was forwarded before, however late it hears of that', () => {
+    const world = sent()
+    world.run(ben, team, { kind: 'sub', create: 'grp' })
+    world.late.add(id)
+    world.run(ben, team, pub('look', { files }))
+    world.late.clear()
+    world.now++
+    remove(world, 1)
+    world.now += 60_000
+    world.catchUp()
+    expect([isServed(world), survives(world, id)]).toEqual([true, true])
   })
 })
 
