@@ -4,7 +4,6 @@ import { O, fullMode } from './access-mode.ts'
 import { audited } from './audit.ts'
 import type { EntityResult, Env, Row } from './entity.ts'
 import { leapRows } from './leap.ts'
-import type { Member } from './member.ts'
 import { Members } from './members.ts'
 import { nobody } from './moderate.ts'
 import type { OutboxItem, Write } from './outcome.ts'
@@ -121,12 +120,6 @@ export function bringBackTopic(
   listFiles(outbox, {}, description.files)
   outbox.push(audited(env, admin, 'restore topic', name))
   return { state, writes, result: respond('ok', outbox) }
-}
-
-/** True if the row must outlast the member's account, because a backup could give back what they have lost. */
-export function mattersToRestore({ description }: TopicState, member: Member): boolean {
-  const hasLess = !member.reader && (description.defaults.auth & ~member.given) !== 0
-  return !member.subscribed || member.isRestricted || hasLess
 }
 
 /** A member as a backup has them is in a topic again that others have kept. Neither ownership comes back, nor what they have lost since. */

@@ -7,13 +7,7 @@ import { isRequestOf } from './ask.ts'
 import type { EntityRequest, FoundRow, MeRow, RowTimes } from './ask.ts'
 import { namedAt } from './attachments.ts'
 import { ownColumns, pickColumns, shownColumns } from './columns.ts'
-import {
-  bringBackMember,
-  bringBackTopic,
-  lastWrites,
-  lifeOf,
-  mattersToRestore,
-} from './bring-back.ts'
+import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
 import { isOffered } from './verbs.ts'
 import type { Actor, Command } from './command.ts'
 import { withAudit } from './audit.ts'
@@ -360,8 +354,8 @@ export class Conversation implements Entity {
     if (s.kind === 'p2p' || s.description.owner === uid) closeTopic(t)
     else {
       if (member.subscribed) tellGone(t, member)
-      if (fact.erased !== true && mattersToRestore(s, member)) s.members.keepRights(member, env.now)
-      else s.members.remove(member)
+      if (fact.erased === true) s.members.remove(member)
+      else s.members.keepRights(member, env.now)
       s.deletions.forget(uid)
     }
     return { response: null, events: t.d.events, outbox: t.d.outbox }

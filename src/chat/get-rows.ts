@@ -29,8 +29,7 @@ export function getRows(t: Turn, asker: Member, query: GetQuery): void {
     (user === undefined || member.uid === user) &&
     !asker.reader &&
     !member.reader &&
-    isNews(member) &&
-    (member.subscribed || (ims !== undefined && member.left > ims && !member.hasNoAccount))
+    (member.subscribed ? isNews(member) : ims !== undefined && member.left > ims)
   const isFirst = behind === undefined && (user === undefined || user === asker.uid)
   const rows = isFirst ? [row(t, asker, asker)] : []
   let last: Member | undefined
@@ -100,7 +99,7 @@ function row({ s, env }: Turn, asker: Member, member: Member): Fields {
 }
 
 function goneRow(member: Member): Fields {
-  return { user: member.uid, updated: member.updated, deleted: member.left, acs: {} }
+  return { user: member.uid, updated: member.left, deleted: member.left, acs: {} }
 }
 
 function marks(s: TopicState, value: Fields, member: Member): void {

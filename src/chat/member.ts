@@ -68,11 +68,6 @@ export class Member {
     return this.banned || this.taken !== 0
   }
 
-  /** The row is kept only for a restore, and shown to no other member. */
-  get hasNoAccount(): boolean {
-    return this.left > 0 && this.updated === 0
-  }
-
   /** Was a member until their account was deleted: they have neither left nor been removed. */
   get wentWithAccount(): boolean {
     return this.left > 0 && this.created === 0

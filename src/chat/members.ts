@@ -176,7 +176,7 @@ export class Members {
     if (this.#gone > maxGone) this.#forgetOne(now)
   }
 
-  /** The member's account is deleted. The rights stay on record, and nothing of what they have read. */
+  /** The member's account is deleted. The rights stay on record, and when they went, but nothing of what they have read. */
   keepRights(member: Member, now: number): void {
     if (member.subscribed) {
       member.given &= ~O
@@ -188,7 +188,6 @@ export class Members {
     member.recv = 0
     member.wrote = 0
     member.marked = 0
-    member.updated = 0 // see `hasNoAccount`
     member.own = {}
     this.touchOwn(member)
   }

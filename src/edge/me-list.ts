@@ -82,7 +82,11 @@ export async function inOrder(
     }
   }
   found.sort(ims === undefined ? (a, b) => b.at - a.at : (a, b) => a.at - b.at)
-  return found.slice(0, limit).map(({ item }) => item)
+  // The next page begins behind the time of the last row, so no change of that ms may be left for it.
+  const end = ims === undefined ? undefined : found[limit - 1]?.at
+  return found
+    .filter(({ at }, place) => place < limit || (at === end && at !== last))
+    .map(({ item }) => item)
 }
 
 /** The time that gives the topic its place in the list. Null if the client knows the topic as it is. */

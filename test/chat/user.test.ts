@@ -204,7 +204,7 @@ describe('the account', () => {
   })
 
   test.each([
-    ['deleted: only a group that they had left keeps their rights, and shows nothing', false],
+    ['deleted: groups keep their rights, and say that they have gone', false],
     ['erased: neither groups, also those that were left, nor searches know of the user', true],
   ])('%s', (_, forget) => {
     const w = me()
@@ -220,7 +220,7 @@ describe('the account', () => {
     if (forget) w.ask(anna, { kind: 'close', admin: 'operator', forget })
     else w.run(anna, anna, { kind: 'del', what: 'user', hard: true })
     const shown = w.run(ben, left, { kind: 'get', query: { what: ['sub'], sub: { ims: 1 } } })
-    expect(JSON.stringify(shown.parts)).not.toContain(anna)
+    expect(JSON.stringify(shown.parts).includes(anna)).toBe(!forget)
     const id = Buffer.from(userIdBytes(anna))
     const has = (bytes: Uint8Array): boolean => Buffer.from(bytes).includes(id)
     const kept = [...w.rows].flatMap(([name, rows]) =>
@@ -231,7 +231,7 @@ describe('the account', () => {
         })
         .map(({ key }) => [name, key]),
     )
-    expect(kept).toEqual(forget ? [] : [[left, userIdBytes(anna)]])
+    expect(kept).toEqual(forget ? [] : [team, left].map((name) => [name, userIdBytes(anna)]))
     expect(w.rows.get(fndTopic(anna))?.size).toBe(0)
   })
 

@@ -239,6 +239,40 @@ test('with ims and a limit, chats that are only online leave the page to those w
   expect(await list(2)).toMatchObject([{ topic: ben.uid }, { topic: team, online: true }])
 })
 
+test('with ims and a limit, a page does not end within a millisecond', async () => {
+  const { world, a } = await scene()
+  const groups = [1, 2, 3].map((n) => grpTopic(8, n))
+  for (const group of groups) await a.sub(group, { create: 'grp' })
+  await a.me()
+  const ims = world.time.now()
+  await world.settle()
+  for (const group of groups) a.publish(group, 'at once')
+  await world.settle()
+  a.publish(team, 'later')
+  await world.settle()
+  const page = async (after: number): Promise<any[]> =>
+    (await a.ask(meTopic(anna), get('sub', { sub: { ims: after, limit: 2 } }))).sub
+  const first = await page(ims)
+  const second = await page(Date.parse(first.at(-1).touched))
+  const news = [...first, ...second].filter((row) => row.seq === 1).map((row) => row.topic)
+  expect(new Set(news)).toEqual(new Set([...groups, team]))
+})
+
+test('with ims, a deleted account is named as gone: on `me`, and in its groups', async () => {
+  const { world, a, join } = await scene()
+  const ben = await join(users[1]!)
+  for (const topic of [team, p2pName(anna, ben.uid)]) await ben.sub(topic)
+  await a.me()
+  const ims = world.time.now()
+  await world.settle()
+  await ben.ask(meTopic(ben.uid), { kind: 'del', what: 'user', hard: true })
+  await world.settle()
+  const gone = async (topic: typeof team) =>
+    (await a.ask(topic, get('sub', { sub: { ims } }))).sub.filter((row: any) => row.deleted)
+  expect(await gone(meTopic(anna))).toMatchObject([{ topic: ben.uid }])
+  expect(await gone(team)).toMatchObject([{ user: ben.uid }])
+})
+
 test('with ims, the list says that a deleted message is not unread', async () => {
   const { world, a, join } = await scene()
   const ben = await join(users[1]!)
