@@ -4,6 +4,7 @@ import { O, fullMode } from './access-mode.ts'
 import { audited } from './audit.ts'
 import type { EntityResult, Env, Row } from './entity.ts'
 import { leapRows } from './leap.ts'
+import { decodeMember, encodeMember } from './member.ts'
 import { Members } from './members.ts'
 import { nobody } from './moderate.ts'
 import type { OutboxItem, Write } from './outcome.ts'
@@ -96,6 +97,7 @@ export function bringBackTopic(
     if (value === null) kept.delete(keyOf({ table, key }))
     else kept.set(keyOf({ table, key }), { table, key, value })
   }
+  keepBlocks(kept, before, env.now)
   before.deletions.clear()
   const back = [...kept.values(), ...reactions]
   const writes = [...before.takeWrites(), ...back]
@@ -120,6 +122,18 @@ export function bringBackTopic(
   listFiles(outbox, {}, description.files)
   outbox.push(audited(env, admin, 'restore topic', name))
   return { state, writes, result: respond('ok', outbox) }
+}
+
+/** A deleted p2p knows who had blocked, muted or restricted whom. That is newer than the `rows` that come back. */
+function keepBlocks(rows: Map<string, Row>, { members }: TopicState, now: number): void {
+  for (const last of members.all()) {
+    const { key, want, given, taken } = last
+    const place = { table: tables.member, key }
+    const saved = rows.get(keyOf(place))
+    const member = saved === undefined ? last : decodeMember(key, saved.value)
+    Object.assign(member, { want, given, taken, updated: now })
+    rows.set(keyOf(place), { ...place, value: encodeMember(member, Infinity) })
+  }
 }
 
 /** A member as a backup has them is in a topic again that others have kept. Neither ownership comes back, nor what they have lost since. */

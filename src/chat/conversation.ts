@@ -35,7 +35,7 @@ import { oldestShown } from './oldest-shown.ts'
 import { newcomerMode } from './rights.ts'
 import { dismiss, moderate, nobody, topicFacts } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
-import { bringPeerBack, hasBlockedPeer } from './sub-p2p.ts'
+import { bringPeerBack, hasBlockedPeer, leaveBlocks } from './sub-p2p.ts'
 import { TopicState } from './topic-state.ts'
 import { pres, tellGone } from './turn.ts'
 import type { Turn } from './turn.ts'
@@ -220,15 +220,15 @@ export class Conversation implements Entity {
     }
     if (fact.kind === 'login-level') return dismiss(s, fact.holder, env)
     if (fact.kind !== 'user-state') return respond(null)
-    const member = s.members.get(fact.uid)
-    if (fact.state === 'del') forgetScheduled(s, fact.uid)
-    if (fact.state === 'del' && !s.live && !s.hasHiddenMembers) {
-      // Who is gone neither blocks anybody any more, nor has to be kept out.
-      s.members.keepOnly(() => false)
+    if (fact.state !== 'del') {
+      const isKnown = s.live && s.members.get(fact.uid) !== undefined
+      if (isKnown) noteSuspended(s, fact.uid, fact.state === 'susp')
+      return respond(null)
     }
-    if (fact.state === 'del' && s.live) return this.#userGone(fact, env)
-    if (member !== undefined && s.live) noteSuspended(s, fact.uid, fact.state === 'susp')
-    return respond(null)
+    forgetScheduled(s, fact.uid)
+    const result = s.live ? this.#userGone(fact, env) : respond(null)
+    if (s.kind === 'p2p' && !s.live) leaveBlocks(s, fact, env.now)
+    return result
   }
 
   takeWrites(): readonly Write[] {

@@ -4,6 +4,7 @@ import { J, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { Actor, SubCommand, UserCard } from './command.ts'
 import type { Env } from './entity.ts'
+import type { Fact } from './fact.ts'
 import type { Member } from './member.ts'
 import type { Outcome } from './outcome.ts'
 import { draft, replies, unreadableRights } from './replies.ts'
@@ -105,6 +106,17 @@ function blocks(member: Member | undefined): boolean {
 /** The user has blocked the other one or banned them from the chat, and perhaps left it since. */
 export function hasBlockedPeer({ name, members }: TopicState, uid: UserId): boolean {
   return blocks(members.get(uid)) || members.get(otherUser(name, uid))?.banned === true
+}
+
+/** An account of a deleted chat is gone. Blocks stay for the case that it is restored, which an erased one never is. */
+export function leaveBlocks(
+  { members }: TopicState,
+  { uid, erased }: Extract<Fact, { kind: 'user-state' }>,
+  now: number,
+): void {
+  const member = members.get(uid)
+  if (erased === true) members.keepOnly(() => false)
+  else if (member !== undefined) members.keepRights(member, now)
 }
 
 function openP2p({ s, env }: Turn, cards: readonly UserCard[]): void {

@@ -83,7 +83,7 @@ export function takeOut(t: Turn, member: Member): void {
   s.deletions.forget(member.uid)
   tellGone(t, member)
   unlisted(t, member)
-  if (s.kind === 'p2p' && s.members.count === 0) closeTopic(t, isKept)
+  if (s.kind === 'p2p' && s.members.count === 0) closeTopic(t)
 }
 
 /** Blocked the topic or hides in it, or the other one has taken rights away. */
@@ -92,18 +92,20 @@ function isKept({ want, isRestricted }: Member): boolean {
 }
 
 /**
- * Deletes the topic and everything in it. Its numbers stay, so that none is used twice, and so do the rights of the
- * members who are `kept`.
+ * Deletes the topic and everything in it. Its numbers stay, so that none is used twice, and so do blocks in a p2p:
+ * it may begin again, or come out of a backup.
  */
-export function closeTopic(t: Turn, kept: (member: Member) => boolean = () => false): void {
-  const { s, d } = t
+export function closeTopic(t: Turn): void {
+  const { s, d, env } = t
   breakCall(t)
   const going = unlistSome(t)
   const { tags, epoch } = s.description
   tellShown(d.outbox, s.description.public, undefined)
   listFiles(d.outbox, s.description, [])
   tellTags(d, s.name, { tags: [], added: [], removed: tags }, epoch)
-  s.close((member) => !going.has(member) || kept(member))
+  const kept = s.kind === 'p2p' ? [...going].filter(isKept) : []
+  for (const member of kept) if (member.subscribed) s.members.leave(member, env.now)
+  s.close((member) => !going.has(member) || kept.includes(member))
   d.events.push({ kind: 'closed' })
 }
 

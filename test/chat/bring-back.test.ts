@@ -1,4 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
+import { modeText } from '../../src/chat/access-mode.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import { maxErased } from '../../src/chat/erasing.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
@@ -202,4 +204,37 @@ test('a chat is not read-only for somebody who had left it, and is no longer sus
   w.ask(ben, { kind: 'set-state', state: 'ok', admin })
   expect(restore(chat)).toBe('ok')
   expect(codes(w.run(anna, chat, pub('four'), { attached: true }))).toEqual([202])
+})
+
+test.each([
+  ['blocked the chat', { mode: 'N' }, anna],
+  ['banned the other', { user: ben, mode: 'N' }, ben],
+  ['let the other only read', { user: ben, mode: 'JRPA' }, ben],
+])('who has %s since the backup need not do it again after a restore', (_, sub, whose) => {
+  const rights = () => {
+    const { want, given } = (w.ask(chat, { kind: 'row', uid: whose }) as MeRow).acs
+    return [want, given].map(modeText)
+  }
+  const saved = rights()
+  w.run(anna, chat, { kind: 'set', sub })
+  const latest = rights()
+  expect(latest).not.toEqual(saved)
+  for (const deleted of [[], [ben], [ben, anna]]) {
+    if (deleted.length === 0) w.ask(chat, { kind: 'close-topic', admin })
+    for (const uid of deleted) w.ask(uid, { kind: 'close', admin })
+    for (const uid of deleted) {
+      w.ask(uid, { kind: 'restore-account', rows: backup.get(uid)!, claimed: [], admin })
+    }
+    expect(restore(chat)).toBe('ok')
+    expect(rights()).toEqual(latest)
+  }
+})
+
+test('a block holds in a restored chat that both had left before the account went', () => {
+  w.run(anna, chat, { kind: 'set', sub: { user: ben, mode: 'N' } })
+  for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'leave', unsub: true })
+  w.ask(ben, { kind: 'close', admin })
+  w.ask(ben, { kind: 'restore-account', rows: backup.get(ben)!, claimed: [], admin })
+  expect(restore(chat)).toBe('ok')
+  expect(codes(w.run(ben, chat, pub('I am back'), { attached: true }))).toEqual([403])
 })

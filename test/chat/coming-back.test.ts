@@ -61,7 +61,7 @@ test.each([
   }
 })
 
-test('of a deleted account nothing stays in a chat that both had left', () => {
+test('of an erased account nothing stays in a chat that both had left', () => {
   const w = people()
   enter(w, anna, chat)
   enter(w, ben, chat)
@@ -69,7 +69,7 @@ test('of a deleted account nothing stays in a chat that both had left', () => {
   for (const uid of [ben, anna]) w.run(uid, chat, { kind: 'leave', unsub: true })
   const members = () => [...w.rows.get(chat)!.values()].filter((row) => row.table === tables.member)
   expect(members()).toHaveLength(1)
-  w.run(ben, ben, { kind: 'del', what: 'user', hard: true })
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
   expect(members()).toEqual([])
 })
 
