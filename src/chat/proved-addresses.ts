@@ -1,4 +1,4 @@
-import type { AuthLevel, Json } from './command.ts'
+import type { AuthLevel, Json, SessionId } from './command.ts'
 import type { Row } from './entity.ts'
 import { fromJsonRow } from './row-bytes.ts'
 
@@ -32,6 +32,8 @@ export type CodeRequest =
       readonly purpose: CodePurpose
       readonly meth: string
       readonly hash: string
+      /** The right code is this session's alone for {@link codeHeldMs}. Nodes up to 0.3.8 name none. */
+      readonly by?: SessionId
     }
   /**
    * User: has proved an address whose name was claimed in `epoch`. → 'ok' | 'stale' | 'too-many' | 'denied' | null.
@@ -70,6 +72,8 @@ interface SentCode {
   /** Codes since `since`, which limits how many may be guessed at and how much is sent. */
   readonly sent: number
   readonly since: number
+  /** The session that is using it, and until when it may, ms. */
+  readonly held?: { readonly by: SessionId; readonly until: number }
 }
 
 /** Wrong answers to one code. Above: no answer is right any more. */
@@ -79,6 +83,8 @@ const maxCodes = 5
 const windowMs = 3_600_000
 /** A user who is still asked for a code gets another one after this time. */
 const resendMs = 60_000
+/** So long a session has the right code to itself, ms. By then its reset has ended the code, or has failed. */
+export const codeHeldMs = 10_000
 /** Addresses that a user has proved. Above: refused. */
 export const maxProved = 16
 const lifetimeMs: Readonly<Record<CodePurpose, number>> = { proof: 86_400_000, reset: 900_000 }
@@ -138,16 +144,26 @@ export class ProvedAddresses {
     return code.expiresAt - lifetimeMs.proof + resendMs <= now ? code.val : null
   }
 
-  /** Somebody answers with a code. The right one can be sent again until it is used. */
-  check(purpose: CodePurpose, meth: string, hash: string, now: number): CodeChecked {
+  /** Somebody answers with a code. The right one can be sent again until it is used, but not while another session holds it. */
+  check(
+    { purpose, meth, hash, by }: Extract<CodeRequest, { kind: 'code-check' }>,
+    now: number,
+  ): CodeChecked {
     const key = keyOf(purpose, meth)
     const code = this.#codes.get(key)
     if (code === undefined || code.hash === '') return 'none'
     if (code.tries >= maxTries || code.expiresAt <= now) return 'spent'
-    if (code.hash === hash) return { val: code.val }
-    this.#codes.set(key, { ...code, tries: code.tries + 1 })
-    this.dirty = true
-    return 'wrong'
+    if (code.hash !== hash) {
+      this.#codes.set(key, { ...code, tries: code.tries + 1 })
+      this.dirty = true
+      return 'wrong'
+    }
+    if (code.held !== undefined && code.held.by !== by && now < code.held.until) return 'spent'
+    if (by !== undefined) {
+      this.#codes.set(key, { ...code, held: { by, until: now + codeHeldMs } })
+      this.dirty = true
+    }
+    return { val: code.val }
   }
 
   /** The user has proved an address that belongs to nobody else. False: there are too many. */

@@ -35,7 +35,7 @@ export function answerCode(
     case 'code-pending':
       return respond(credentials.pending(ask.meth, now))
     case 'code-check': {
-      const checked = credentials.check(ask.purpose, ask.meth, ask.hash, now)
+      const checked = credentials.check(ask, now)
       if (typeof checked === 'string') return respond(checked)
       const { login = '', level, epoch = 0 } = account
       return respond({ ...checked, login, level, epoch })

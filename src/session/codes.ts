@@ -2,7 +2,7 @@ import { createHash, randomInt } from 'node:crypto'
 import type { EntityResponse } from '../chat/ask.ts'
 import { maxProved } from '../chat/proved-addresses.ts'
 import type { CodePurpose, Proved, RightCode } from '../chat/proved-addresses.ts'
-import type { AuthLevel } from '../chat/command.ts'
+import type { AuthLevel, SessionId } from '../chat/command.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
@@ -209,9 +209,13 @@ export class Codes {
     await this.#sendRationed(uid as UserId, { ...address, purpose: 'reset', lang })
   }
 
-  /** The user of an address who answers with the code for a new password: `code:method:address`. */
+  /**
+   * The user of an address who answers with the code for a new password: `code:method:address`. Two resets at once would
+   * set their passwords by turns, so other sessions than `by` are refused for a while.
+   */
   async whoResets(
     text: string,
+    by: SessionId,
   ): Promise<{ uid: UserId; login: string; level: AuthLevel } | Refusal> {
     const [code = '', meth = '', ...rest] = text.split(':')
     const isOffered = this.#deps.sender.methods.includes(meth)
@@ -221,7 +225,7 @@ export class Codes {
     if (holder === undefined) return refusal('no-owner')
     // An unknown address takes the same steps, and so the same time, as a wrong code.
     const uid = typeof holder === 'string' ? (holder as UserId) : nobodyAt(address)
-    const right = await this.#check(uid, 'reset', meth, code)
+    const right = await this.#check(uid, 'reset', meth, code, by)
     if (isRefusal(right)) {
       return right.error === 'no-owner' ? right : refusal('auth-failed', { what: 'auth' })
     }
@@ -233,9 +237,10 @@ export class Codes {
     purpose: CodePurpose,
     meth: string,
     code: string,
+    by?: SessionId,
   ): Promise<RightCode | Refusal> {
     const hash = hashOf(uid, purpose, meth, code.trim())
-    const order = { kind: 'code-check', purpose, meth, hash } as const
+    const order = { kind: 'code-check', purpose, meth, hash, ...(by && { by }) } as const
     const checked = await this.#deps.topics.order(uid, order)
     if (checked instanceof Unanswered) return refusal('no-owner')
     if (isRightCode(checked)) return checked

@@ -29,7 +29,7 @@ export async function resetPassword(
   const until = deadlineOf(session.deps)
   const hashed = await passwordToStore(session.deps, parts.password, session.address, until)
   if (hashed === undefined) return refusal('queue-full')
-  const who = await codes.whoResets(text.toString('utf8'))
+  const who = await codes.whoResets(text.toString('utf8'), session.sid)
   if (isRefusal(who)) return who
   if (parts.login !== '' && parts.login !== who.login) return failed
   const order = { kind: 'login-change', uid: who.uid, secret: hashed, by: '' } as const

@@ -104,12 +104,12 @@ export function nodeOf(
       checkSecret(deps as unknown as SessionDeps, 'basic', Buffer.from(secret), ''),
     /** → the new password, or the refusal. */
     resets: {
-      async code() {
+      async code(password = 'hers again', sid = 'phone') {
         const answer = await say(
-          { ...session, state: 'hi' },
-          { ...code, secret: base64(':hers again') },
+          { ...session, sid, state: 'hi' },
+          { ...code, secret: base64(`:${password}`) },
         )
-        return answer === 'ok' ? 'hers again' : answer
+        return answer === 'ok' ? password : answer
       },
       async administrator() {
         const answer = await operator.resetPassword(anna, 'operator')

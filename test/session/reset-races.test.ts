@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
+import { codeHeldMs } from '../../src/chat/proved-addresses.ts'
 import { isRefusal } from '../../src/session/refusal.ts'
 import { anna } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
@@ -95,4 +96,24 @@ test('a reset is in doubt if somebody sets another password each time', async ()
   const theft = { kind: 'login-change', uid: anna, secret: 'of the thief', by: 's' } as const
   const { resets } = nodeOf(w, ({ kind }) => kind === 'revoke' && w.ask('nam:basic:anna', theft))
   expect(await resets.administrator()).toMatchObject({ error: 'no-answer' })
+})
+
+test('of two who use one code at once, one sets the password and the other is refused', async () => {
+  const w = await annasWorld()
+  const answers = await Promise.all(
+    ['phone', 'laptop'].map((sid) => nodeOf(w).resets.code(`of the ${sid}`, sid)),
+  )
+  expect(answers).toMatchObject(['of the phone', { error: 'auth-failed' }])
+  expect(passwordIn(w, 'anna')).toBe('of the phone')
+})
+
+test.each([
+  ['phone', 0],
+  ['laptop', codeHeldMs],
+])('a code whose reset was lost still works: on the %s, after %i ms', async (sid, ms) => {
+  const w = await annasWorld()
+  const { resets } = nodeOf(w, ({ kind }) => kind === 'login-change' && 'lost')
+  expect(await resets.code('lost on the way', 'phone')).toMatchObject({ error: 'no-owner' })
+  w.now += ms
+  expect(await nodeOf(w).resets.code('hers again', sid)).toBe('hers again')
 })
