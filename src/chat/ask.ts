@@ -37,9 +37,14 @@ export type EntityRequest =
   | ({ readonly kind: 'card' } & Read)
   /**
    * p2p, grp, slf: the row for the `me` list of `uid`; user: their rights on `me`. → MeRow | null
-   * (not a member any more). `maxMissed`: asks for {@link MeRow.missedAfter}.
+   * (not a member any more). `maxMissed`: asks for {@link MeRow.missedAfter}. `visitsAs`: the level of a visitor; missing: `auth`.
    */
-  | ({ readonly kind: 'row'; readonly uid: UserId; readonly maxMissed?: number } & Read)
+  | ({
+      readonly kind: 'row'
+      readonly uid: UserId
+      readonly maxMissed?: number
+      readonly visitsAs?: AuthLevel
+    } & Read)
   /** p2p, grp, slf, user: when it last changed, as far as `uid` may see. → RowTimes | null */
   | { readonly kind: 'row-times'; readonly uid: UserId }
   /** p2p: does `uid` want nothing of the other one any more? → boolean */

@@ -119,7 +119,7 @@ export class Conversation implements Entity {
     switch (ask.kind) {
       case 'row':
         return {
-          ...respond(this.#row(ask.uid, env, ask.maxMissed)),
+          ...respond(this.#row(ask, env)),
           events: remindOfCall(this.#state, env),
         }
       case 'row-times':
@@ -286,9 +286,12 @@ export class Conversation implements Entity {
     }
   }
 
-  #row(uid: UserId, env: Env, maxMissed?: number): MeRow | null {
+  #row(
+    { uid, visitsAs, maxMissed }: Extract<EntityRequest, { kind: 'row' }>,
+    env: Env,
+  ): MeRow | null {
     const s = this.#state
-    const member = s.live ? memberOrVisitor(s, uid) : undefined
+    const member = s.live ? memberOrVisitor(s, uid, visitsAs) : undefined
     if (member === undefined) return null
     const { description, head, kind } = s
     return {

@@ -186,5 +186,5 @@ function hasListeners(proxy: ProxyTopic): boolean {
 function sessionsOf({ sessions }: ProxyTopic): Interest[3] {
   return [...sessions.values()]
     .filter((attachment) => attachment.live)
-    .map(({ subscriber }) => [subscriber.sid, subscriber.uid, subscriber.userAgent])
+    .map(({ subscriber: { sid, uid, userAgent, level } }) => [sid, uid, userAgent, level])
 }

@@ -1,5 +1,6 @@
 import { J, selfTopicMode } from '../chat/access-mode.ts'
 import type { MeRow } from '../chat/ask.ts'
+import type { AuthLevel } from '../chat/command.ts'
 import type { EntityResult } from '../chat/entity.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { kindOf } from '../ids/topic-name.ts'
@@ -38,7 +39,8 @@ export class Interests {
     if (partition === null) return
     const [, call, name, sids, watchers] = report
     this.#topics.retell(partition.id, from, report)
-    const users = new Set([...sids.map(([, uid]) => uid), ...watchers.map(([uid]) => uid)])
+    const users = new Map<UserId, AuthLevel>(watchers.map(([uid]) => [uid, 'auth']))
+    for (const [, uid, , level = 'auth'] of sids) users.set(uid, level)
     this.#modesOf(partition, name, users, from, call, (mode, _member, uid) => {
       // The user was removed before the edge heard of it. The answer tells the edge.
       if ((mode & J) !== 0) return
@@ -54,7 +56,7 @@ export class Interests {
     const [uid] = watcher
     // Counts from now on: that they went away again may come before the answer.
     const before = this.#topics.open(partition.id, name).presence.watch(from, watcher)
-    this.#modesOf(partition, name, new Set([uid]), from, call, (_mode, member) => {
+    this.#modesOf(partition, name, new Map([[uid, 'auth']]), from, call, (_mode, member) => {
       const topic = this.#topics.find(name)
       if (member) topic?.watched(from, watcher, before)
       else topic?.unwatch(from, uid)
@@ -65,7 +67,7 @@ export class Interests {
   #modesOf(
     partition: Partition,
     name: TopicName,
-    users: ReadonlySet<UserId>,
+    users: ReadonlyMap<UserId, AuthLevel>,
     from: NodeIndex,
     call: number,
     each: (mode: number, member: boolean, uid: UserId) => void,
@@ -81,7 +83,7 @@ export class Interests {
       if (left > 0 || failed) return
       this.#post(from, [topicKinds.interested, call, partition.term, seq, modes, touched])
     }
-    for (const uid of users) {
+    for (const [uid, visitsAs] of users) {
       const sink: Sink<EntityResult> = {
         released: ({ response, events }) => {
           this.#topics.tell(name, events)
@@ -102,7 +104,7 @@ export class Interests {
           done()
         },
       }
-      partition.ask(name, { kind: 'row', uid }, sink)
+      partition.ask(name, { kind: 'row', uid, visitsAs }, sink)
     }
     if (users.size === 0) this.#post(from, [topicKinds.interested, call, partition.term, 0, []])
   }

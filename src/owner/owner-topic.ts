@@ -7,7 +7,7 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel } from '../ports.ts'
-import type { PageMessage, Watcher } from '../wire/topic-messages.ts'
+import type { Interest, PageMessage, Watcher } from '../wire/topic-messages.ts'
 import { flat } from '../wire/topic-messages.ts'
 import { CallWatch } from './call-watch.ts'
 import type { Grace, GraceDeps } from './grace.ts'
@@ -245,7 +245,7 @@ export class OwnerTopic {
    */
   retell(
     node: NodeIndex,
-    sids: readonly (readonly [SessionId, UserId, string])[],
+    sids: Interest[3],
     watchers: readonly Watcher[],
     isInherited: boolean,
   ): void {

@@ -1,7 +1,7 @@
 import type { SessionId } from '../chat/command.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Watcher } from '../wire/topic-messages.ts'
+import type { Interest, Watcher } from '../wire/topic-messages.ts'
 
 /** What one node has reported about its sessions. */
 interface Edge {
@@ -219,11 +219,7 @@ export class Presence {
   /**
    * Replaces the report of a node. Returns true if it left out some sessions, which are ghosts now.
    */
-  retell(
-    node: NodeIndex,
-    sids: readonly (readonly [SessionId, UserId, string])[],
-    watchers: readonly Watcher[],
-  ): boolean {
+  retell(node: NodeIndex, sids: Interest[3], watchers: readonly Watcher[]): boolean {
     this.orphan(node)
     const edge = this.#edge(node)
     for (const [sid, uid] of sids) this.#enter(edge, node, sid, uid)

@@ -228,13 +228,13 @@ export type Watcher = readonly [uid: UserId, ua: string, visibility?: Visibility
 
 /**
  * edge → owner: everybody who listens on this node. It replaces what this node said before. Each
- * new owner gets it.
+ * new owner gets it. `level`: the rights of visitors depend on it; nodes up to 0.3.8 do not say.
  */
 export type Interest = readonly [
   26,
   call: number,
   topic: TopicName,
-  sids: readonly (readonly [sid: SessionId, uid: UserId, ua: string])[],
+  sids: readonly (readonly [sid: SessionId, uid: UserId, ua: string, level?: AuthLevel])[],
   watchers: readonly Watcher[],
 ]
 /**

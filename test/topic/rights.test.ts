@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { group, Scene } from '../conformance/topic.ts'
-import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { meTopic, nobodyOf, p2pName } from '../../src/ids/topic-name.ts'
 import { parseUserId } from '../../src/ids/user-id.ts'
+import { openGroupTopic } from '../../src/session/open-groups.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { proxyWorld, uid } from './proxy-world.ts'
 import { Client } from './world.ts'
@@ -75,4 +76,22 @@ test('who was banned and let in again hears who came meanwhile, also where all o
   proxy.enter(session('s1'), 0)
   proxy.attached(1, 0, [])
   expect(got.map((m) => m.pres?.what)).toEqual(['off', 'on'])
+})
+
+test('an anonymous visitor has the rights of their level at the next owner, too', async () => {
+  const { world, clients } = await Scene.make(apart, 2)
+  const [a, b] = clients as [Client, Client]
+  const open = 'live://1000'
+  const topic = openGroupTopic(open)!
+  await a.sub(topic, { open })
+  const owner = new Client(world, 2, nobodyOf(topic), 'api')
+  await owner.sub(topic)
+  await owner.ask(topic, { kind: 'set', desc: { defacs: { auth: 'N', anon: 'JR' } } })
+  b.level = 'anon'
+  expect(await b.sub(topic, { open })).toMatchObject({ code: 200 })
+  for (const partition of world.groups.slice(1)) partition.elect(2)
+  await world.settle()
+  owner.publish(topic, 'still there?')
+  await world.settle()
+  expect(b.data(topic)).toEqual([[1, 'still there?']])
 })

@@ -215,7 +215,7 @@ export class WorldNode {
 export class Client implements Principal, Subscriber {
   readonly sid: SessionId
   readonly uid: UserId
-  readonly level = 'auth'
+  level: Subscriber['level'] = 'auth'
   userAgent = 'test'
   readonly got: any[] = []
   isSlow = false
