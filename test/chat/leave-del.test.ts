@@ -102,6 +102,17 @@ describe('leaving', () => {
     expect(hidden(w, carl)).toEqual([])
     expect(w.ask(team, { kind: 'row', uid: carl })).toMatchObject({ read: 0, recv: 0, clear: 0 })
   })
+
+  test('as in Tinode, so is what he hid in a chat of two that he deletes and the other keeps', () => {
+    const w = people()
+    for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'sub' })
+    publish(w, anna, chat, 1)
+    w.run(ben, chat, del({ delseq: [{ low: 1 }] }))
+    expect(hidden(w, ben, chat)).not.toEqual([])
+    w.run(ben, chat, del({ what: 'topic' }))
+    w.run(ben, chat, { kind: 'sub' })
+    expect(hidden(w, ben, chat)).toEqual([])
+  })
 })
 
 describe('deleting a topic', () => {
