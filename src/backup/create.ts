@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import type { FileFacts } from '../chat/ask.ts'
+import { readIntact } from '../files/intact.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -230,13 +230,10 @@ async function copyFile(
   put: (content: Uint8Array) => Promise<string>,
 ): Promise<StoredFile | null> {
   const chunks: string[] = []
-  const seen = createHash('sha256')
-  for await (const part of source.file(id, facts)) {
-    seen.update(part)
-    chunks.push(await put(part))
-  }
+  const keep = async (part: Uint8Array): Promise<number> => chunks.push(await put(part))
+  const isRight = await readIntact(source.file(id, facts), facts, keep)
   const { size, type, hash } = facts
-  return seen.digest('hex') === hash ? { id, size, type, hash, chunks } : null
+  return isRight ? { id, size, type, hash, chunks } : null
 }
 
 /** Does some of them at the same time. Rejects with the first error, when no other is under way any more. */

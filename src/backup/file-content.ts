@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { readIntact } from '../files/intact.ts'
 import type { StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
 
@@ -8,8 +8,6 @@ export async function* partsIn(file: StoredFile, from: Repository): AsyncGenerat
 }
 
 /** Reads all of it. False: it is not what was uploaded, so no cluster takes it. Versions up to 0.3.7 stored whatever a bucket gave them. */
-export async function hasItsHash(file: StoredFile, from: Repository): Promise<boolean> {
-  const seen = createHash('sha256')
-  for await (const part of partsIn(file, from)) seen.update(part)
-  return seen.digest('hex') === file.hash
+export function hasItsHash(file: StoredFile, from: Repository): Promise<boolean> {
+  return readIntact(partsIn(file, from), file)
 }

@@ -123,8 +123,11 @@ export class Rescue implements BackupSource {
       if (!(await isWhole(copies, file, size))) continue
       const reader = await copies.reader(file)
       if (reader === null) continue
-      yield* reader.read(0, size)
-      return reader.close()
+      try {
+        return yield* reader.read(0, size)
+      } finally {
+        await reader.close()
+      }
     }
     if (this.#bucket === null) return
     yield* objectParts(this.#bucket, objectKey(partitionOf(file, this.partitions), file), facts)

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
@@ -9,6 +8,7 @@ import type { BucketPatience, S3Settings } from './bucket.ts'
 import type { CopyReader } from './copy-reader.ts'
 import { FileUnavailable } from './file-store.ts'
 import type { FileStore, Upload } from './file-store.ts'
+import { ifIntact } from './intact.ts'
 import { Places } from './places.ts'
 
 /** Files are sent in parts of this size, bytes; so much of each upload is in memory. S3 wants 5 MiB at least. */
@@ -112,8 +112,10 @@ export class S3Store implements FileStore {
     if (from === to) return
     try {
       const key = this.#keyOf(file)
-      const hash = to - from === facts.size ? facts.hash : ''
-      yield* checked(this.#bucket.read(key, from, to), key, to - from, hash)
+      const size = to - from
+      const hash = size === facts.size && facts.hash !== '' ? facts.hash : null
+      if (yield* ifIntact(this.#bucket.read(key, from, to), { size, hash })) return
+      throw new BucketFailed(`the object ${key} is not what was uploaded. Put the right one back`)
     } catch (error) {
       this.#failed.add()
       throw new FileUnavailable((error as Error).message, { cause: error })
@@ -197,25 +199,6 @@ export class S3Store implements FileStore {
 /** Where a bucket keeps a file of this partition. */
 export function objectKey(partition: GroupId, file: FileId): string {
   return `${partition}/${file.slice(file.indexOf(':') + 1)}`
-}
-
-/** Throws before the last piece unless the pieces have this size and hash, so that no reader takes them for complete. `hash`: empty if it is not known. */
-async function* checked(
-  pieces: AsyncIterable<Uint8Array>,
-  key: string,
-  size: number,
-  hash: string,
-): AsyncGenerator<Uint8Array> {
-  const seen = hash === '' ? null : createHash('sha256')
-  let bytes = 0
-  for await (const piece of pieces) {
-    bytes += piece.length
-    seen?.update(piece)
-    if (bytes < size) yield piece
-    else if (bytes === size && (seen === null || seen.digest('hex') === hash)) return yield piece
-    else break
-  }
-  throw new BucketFailed(`the object ${key} is not what was uploaded. Put the right one back`)
 }
 
 async function wholeOf(reader: CopyReader): Promise<Buffer> {
