@@ -2,6 +2,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import type { TLSSocket } from 'node:tls'
 import type { CertificateSource, Clock } from '../ports.ts'
+import { socketName } from '../tcp/socket-name.ts'
 
 /** How connections between nodes are made. The handshake and all frames are the same over each. */
 export interface Transport {
@@ -45,13 +46,13 @@ export function tlsTransport(tls: PeerTls, handshakeMs: number, clock: Clock): T
   const serve: Transport['serve'] = (accept, room) => {
     const opening = new Set<string>()
     const opened = (socket: Socket): void => {
-      opening.delete(nameOf(socket))
+      opening.delete(socketName(socket))
       accept(socket)
     }
     const inner = encrypted.serve(opened, room)
     const server = createServer((socket) => {
       if (opening.size >= room()) return void socket.destroy()
-      const name = nameOf(socket)
+      const name = socketName(socket)
       opening.add(name)
       socket.once('close', () => opening.delete(name))
       if (tls.isRequired) return void inner.emit('connection', socket)
@@ -90,11 +91,6 @@ export function tlsTransport(tls: PeerTls, handshakeMs: number, clock: Clock): T
     },
     serve,
   }
-}
-
-/** The same for a connection and for the TLS inside it. */
-function nameOf({ localAddress, remoteAddress, remotePort }: Socket): string {
-  return `${localAddress} ${remoteAddress} ${remotePort}`
 }
 
 function encryptedTransport(credentials: CertificateSource, handshakeMs: number): Transport {

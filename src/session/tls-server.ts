@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions } from 'node:tls'
 import type { CertificateSource } from '../ports.ts'
+import { socketName } from '../tcp/socket-name.ts'
 import { cutAtClose } from './cut-at-close.ts'
 
 /**
@@ -24,15 +25,10 @@ export function tlsServer<S extends Server>(
 function cutHandshakesAtClose(server: Server): void {
   const opening = new Map<string, Socket>()
   server.prependListener('connection', (socket: Socket) => {
-    const name = nameOf(socket)
+    const name = socketName(socket)
     opening.set(name, socket)
     socket.once('close', () => opening.delete(name))
   })
-  server.prependListener('secureConnection', (socket) => opening.delete(nameOf(socket)))
+  server.prependListener('secureConnection', (socket) => opening.delete(socketName(socket)))
   cutAtClose(server, opening)
-}
-
-/** The same for a connection and for the TLS inside it. */
-function nameOf({ localAddress, remoteAddress, remotePort }: Socket): string {
-  return `${localAddress} ${remoteAddress} ${remotePort}`
 }
