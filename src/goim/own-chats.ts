@@ -14,6 +14,8 @@ const missedForMs = 15 * 86_400_000
 const chatsAtOnce = 16
 /** What came in this time is marked as received together, ms. */
 const markMs = 100
+/** Chats of which a connection knows how far the user has had them. Above: for the earliest only its received mark counts. */
+export const maxRemembered = 4_096
 
 /** The chats of a goim client's user: it gets what no device of the user has had, and whatever comes. */
 export class OwnChats {
@@ -92,6 +94,7 @@ export class OwnChats {
 
   #hasHad(chat: string, seq: number): void {
     if (seq > (this.#had.get(chat) ?? 0)) this.#had.set(chat, seq)
+    if (this.#had.size > maxRemembered) this.#had.delete(this.#had.keys().next().value ?? '')
   }
 
   /** The owner of the chat does not answer now. */
