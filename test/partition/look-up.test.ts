@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { MessageLookUp } from '../../src/chat/message-look-up.ts'
+import { stepMs } from '../../src/chat/retention.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
-import { lookUpMessages } from '../../src/partition/look-up.ts'
+import { lookUpMarks, lookUpMessages } from '../../src/partition/look-up.ts'
 
 const anna = userIdFromHalves(1, 1)
 
@@ -47,4 +48,17 @@ test('young messages begin behind the last old one that is stored, whatever gaps
 test('one read is enough if the first is young', async () => {
   const stored = Array.from({ length: 100 }, (_, i) => [i + 1, 50] as const)
   expect(await youngFrom(stored, { span: [1, 101], since: 49 })).toEqual({ from: 1, reads: 1 })
+})
+
+test('a message that is dated in the future gets no mark, and neither do those behind it', async () => {
+  const [keepS, now] = [3_600, 1e12]
+  // The clock was set back: the mark behind these messages lies in the future, too.
+  const times = [now - 1e7, now + 1_000, now - 1e7]
+  const ascending = async (_: Uint8Array, low: number) => {
+    const message = { from: anna, ts: times[low - 1]!, head: null, content: '0' }
+    return { messages: [{ seq: low, bytes: 1, message }], cutAt: low, bytes: 1 }
+  }
+  const vague = { span: [1, 4], since: 0, by: now + 2 * stepMs(keepS) } as const
+  const marks = await lookUpMarks({ ascending }, new Uint8Array(17), [vague], { keepS, now })
+  expect(marks).toEqual([[now - keepS * 1_000, 2]])
 })
