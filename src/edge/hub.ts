@@ -193,7 +193,6 @@ export class Hub implements Topics {
     return this.#logins.isSure(sid)
   }
 
-  /** True if this node knows that the login was revoked. `sid`: a session on any node. */
   isRevoked(uid: UserId, serial: number, sid: SessionId): boolean {
     return this.#logins.isVoid(uid, serial, sid)
   }

@@ -104,6 +104,8 @@ export interface Topics {
    * Whoever serves a session by `ask` or `order` must refuse it as `no-owner` then.
    */
   isSure(sid: SessionId): boolean
+  /** True if this node knows that the login was revoked. `sid`: a session on any node. */
+  isRevoked(uid: UserId, serial: number, sid: SessionId): boolean
   /** The session is gone: detaches it everywhere. May be called twice. */
   forget(sid: SessionId): void
   /** True if the session is attached to the topic, as far as this node knows. */

@@ -118,7 +118,7 @@ const requests = {
     ['tags', 'tags', texts],
     ['desc', 'desc', setDesc],
     ['cred', 'cred', listOf(credential)],
-    ['state', 'state'],
+    ['status', 'state'],
     ['authlevel', 'auth_level', level],
     ['tmpscheme', 'tmp_scheme'],
     ['tmpsecret', 'tmp_secret', secret],

@@ -111,6 +111,10 @@ export class AskedTopics implements Topics {
     return this.#topics.loggedIn(principal)
   }
 
+  isRevoked(...login: Parameters<Topics['isRevoked']>): boolean {
+    return this.#topics.isRevoked(...login)
+  }
+
   isSure(sid: SessionId): boolean {
     return this.#topics.isSure(sid)
   }

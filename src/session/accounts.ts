@@ -11,6 +11,7 @@ import { refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { inTime } from './session-deps.ts'
 import type { SessionDeps } from './session-deps.ts'
+import type { Session } from './session.ts'
 import { validatedFeature } from './token.ts'
 
 /**
@@ -92,6 +93,13 @@ export async function endLogins(
  */
 export function mayChangeLogin({ level }: Pick<Person, 'level'>, card: UserCard): boolean {
   return level === card.level
+}
+
+/** For what an administrator does past the owners of topics. This node may not have heard that the login is void, so the account is asked. */
+export async function refuseRevoked({ deps, uid, serial }: Session): Promise<Refusal | null> {
+  const card = await cardOf(deps, uid)
+  if (card === undefined) return refusal('no-owner')
+  return card?.serial === serial ? null : refusal('denied')
 }
 
 /** When a request that begins now must have its answer, monotonic ms. */

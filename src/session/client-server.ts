@@ -3,6 +3,7 @@ import type { SessionId } from '../chat/command.ts'
 import type { CertificateSource, Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Topics } from '../edge/topics.ts'
 import { MemoryShare } from '../limits.ts'
+import { ActedFor } from './acted-for.ts'
 import { AddressGate } from './address-gate.ts'
 import { RequestMemory } from './address-shares.ts'
 import { progressPing } from '../wire/client-frames.ts'
@@ -132,6 +133,7 @@ export class ClientServer {
       }),
       signUp: new SignUpPolicy(options, deps.topics, limits('accounts')),
       contacts: new AddressGate(options.contactsPerUser, 3_600, limits('contacts')),
+      actedFor: new ActedFor(),
       requestMemory: new RequestMemory(
         new MemoryShare(options.allRequestsBytes, metrics.requestBytes),
       ),

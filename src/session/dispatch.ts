@@ -11,8 +11,9 @@ import type {
   JsonObject,
 } from '../wire/client-codec.ts'
 import { readPlainPublish } from '../wire/plain-publish.ts'
+import { askerOf } from './addressing.ts'
 import { cures, misshapen } from './cures.ts'
-import { malformed, refusal } from './refusal.ts'
+import { isRefusal, malformed, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { isExtra } from './schema.ts'
 import type { Check, ExtraBody } from './schema.ts'
@@ -59,8 +60,8 @@ const names = Object.keys(verbs) as readonly Verb[]
 
 /**
  * Reads a message and runs its verb. The checks come in this order: codec and bounds, one known
- * verb, its shape, whether the session may send it now, the user's rate. The first that fails
- * answers the client.
+ * verb, its shape, whether the session may send it now, the user's rate, for whom it acts. The first
+ * that fails answers the client.
  */
 export function dispatch(session: Session, payload: Buffer, codec: ClientCodec): void {
   const mayBePlain = codec === 'json' && payload.length <= session.deps.options.maxMessageBytes
@@ -128,7 +129,7 @@ function run(
     return session.fault()
   }
   const good = body as JsonObject
-  const { states }: VerbRow = verbs[verb]
+  const { states, barrier }: VerbRow = verbs[verb]
   if (!states.includes(session.state)) {
     const why = session.state === 'new' ? 'out-of-sequence' : 'auth-required'
     refuse(session, verb, good, refusal(why))
@@ -136,17 +137,45 @@ function run(
   }
   // The client sends it again elsewhere. A refusal would be final, and what is behind it out of order.
   if (verb === 'pub' && session.isLeaving) return
+  const more = (extra ?? undefined) as Extra
+  const isOnBehalf = Boolean(more?.obo || more?.authlevel)
   const why =
     notNow(session, isStored(verb, good) ? size : 0) ??
-    handler.run(session, good, (extra ?? undefined) as Extra, json)
-  if (why instanceof Promise) whenDone(session, verb, good, why)
+    (isOnBehalf
+      ? runOnBehalf(session, verb, good, more, json)
+      : handler.run(session, good, more, json))
+  if (why instanceof Promise) whenDone(session, verb, good, why, isOnBehalf || barrier === 'always')
   else if (why !== undefined) refuse(session, verb, good, why)
 }
 
+/** Every verb with `extra.obo` or `extra.authlevel` comes through here. While the user is looked up, later requests wait. */
+function runOnBehalf(
+  session: Session,
+  verb: Verb,
+  body: JsonObject,
+  extra: Extra,
+  json: string,
+): Verdict | Promise<Verdict> {
+  const from = askerOf(session, extra)
+  if (isRefusal(from)) return from
+  if (verb === 'hi' || verb === 'login')
+    return malformed(`{${verb}} is about the session itself; leave out extra.obo and authlevel`)
+  const runVerb = () => handlers[verb].run(session, body, extra, json)
+  const why =
+    from.uid === session.uid ? null : session.deps.actedFor.refuses(session, from.uid, verb)
+  if (!(why instanceof Promise)) return why ?? runVerb()
+  return why.then((late) => late ?? (session.hasEnded ? undefined : runVerb()))
+}
+
 /** Answers when the work is done. If it throws, that is a bug here or a broken machine, and the client still gets an answer. */
-function whenDone(session: Session, verb: Verb, body: JsonObject, work: Promise<Verdict>): void {
-  const { barrier }: VerbRow = verbs[verb]
-  const done = session.begin(barrier === 'always')
+function whenDone(
+  session: Session,
+  verb: Verb,
+  body: JsonObject,
+  work: Promise<Verdict>,
+  isBarrier: boolean,
+): void {
+  const done = session.begin(isBarrier)
   work.then(
     (why) => {
       if (why !== undefined) refuse(session, verb, body, why)

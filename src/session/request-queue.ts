@@ -42,7 +42,8 @@ export class RequestQueue {
   #waitingBytes = 0
   /** The size of the message that is being carried out. */
   #bytes = 0
-  #isBarred = false
+  /** Open requests for which later ones wait. One that acts for another user may count twice. */
+  #barriers = 0
   #isPumping = false
   #isPaused = false
   #awaitsPayment = false
@@ -85,13 +86,13 @@ export class RequestQueue {
     let isOpen = true
     this.#open++
     requestMemory.take(address, bytes)
-    if (isBarrier) this.#isBarred = true
+    if (isBarrier) this.#barriers++
     return () => {
       if (!isOpen) return
       isOpen = false
       this.#open--
       requestMemory.leave(address, bytes)
-      if (isBarrier) this.#isBarred = false
+      if (isBarrier) this.#barriers--
       if (isTimed) metrics.latency.observe((clock.monotonic() - began) / 1_000)
       if (this.#owner.isLeaving && this.#open === 0) this.#owner.allAnswered()
       else this.pump()
@@ -124,7 +125,7 @@ export class RequestQueue {
 
   get #mustWait(): boolean {
     if (this.#owner.isLeaving) return false // it is refused at once
-    if (this.#isBarred || this.#open >= limits.maxOutstandingPerSession) return true
+    if (this.#barriers > 0 || this.#open >= limits.maxOutstandingPerSession) return true
     return this.#deps.topics.debts.isInDebt(this.#owner.payer)
   }
 

@@ -3,6 +3,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
 import type { Topics } from '../edge/topics.ts'
+import type { ActedFor } from './acted-for.ts'
 import type { AddressGate } from './address-gate.ts'
 import type { RequestMemory } from './address-shares.ts'
 import type { SessionOptions } from './session-options.ts'
@@ -41,6 +42,7 @@ export interface SessionDeps {
   readonly signUp: SignUpPolicy
   /** How many others each user may approach. */
   readonly contacts: AddressGate
+  readonly actedFor: ActedFor
   /** Requests that have begun or wait. */
   readonly requestMemory: RequestMemory
   /** Null: nothing here can send codes. */

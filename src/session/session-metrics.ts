@@ -91,6 +91,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     ),
     badShape: counter('bad_shape', 'Objects without a known verb, or with fields of a wrong type.'),
     droppedNotes: counter('dropped_notes', 'Notes dropped in silence, as the protocol wants it.'),
+    oboLookUps: counter('obo_look_ups', 'Accounts read because an administrator acts for them.'),
     paused: counter('paused', 'Times a socket was not read because too many requests were open.'),
     handshakeTimeouts: counter(
       'handshake_timeouts',

@@ -85,7 +85,7 @@ const requests = {
     tags: list(text),
     desc: setDesc,
     cred: list(credential),
-    state: text,
+    status: text,
     authlevel: level,
     tmpscheme: text,
     tmpsecret: secret,

@@ -1,4 +1,5 @@
 import { MemoryShare } from '../../src/limits.ts'
+import { ActedFor } from '../../src/session/acted-for.ts'
 import { AddressGate } from '../../src/session/address-gate.ts'
 import { RequestMemory } from '../../src/session/address-shares.ts'
 import type { ClientCodec } from '../../src/wire/client-codec.ts'
@@ -62,6 +63,7 @@ class Bench {
       requestMemory: new RequestMemory(new MemoryShare(Infinity, metrics.requestBytes)),
       signUp: new SignUpPolicy(defaultSessionOptions, this.topics),
       contacts: new AddressGate(0),
+      actedFor: new ActedFor(),
       codes: null,
       providers: null,
     }

@@ -1,4 +1,5 @@
 import type { EntityResponse, EntityRequest, LoginRecord } from '../../src/chat/ask.ts'
+import type { AuditEntry } from '../../src/chat/audit.ts'
 import type { AuthLevel, UserCard } from '../../src/chat/command.ts'
 import type { Env } from '../../src/chat/entity.ts'
 import type { NewAccount } from '../../src/chat/fact.ts'
@@ -40,6 +41,7 @@ export class MemoryTopics implements Topics {
   readonly cards = new Map<string, UserCard>()
   readonly logins = new Map<string, LoginRecord>()
   readonly accounts: NewAccount[] = []
+  readonly audit: AuditEntry[] = []
   readonly invitations = new Invitations(invitationsName, [])
   readonly #principals = new Set<Principal>()
   readonly #conversations = new Map<TopicName, Conversation>()
@@ -87,6 +89,10 @@ export class MemoryTopics implements Topics {
     return this.hasLease
   }
 
+  isRevoked(uid: UserId, serial: number): boolean {
+    return serial < (this.cards.get(uid)?.serial ?? 0)
+  }
+
   loggedIn(principal: Principal): boolean {
     this.#principals.add(principal)
     return true
@@ -125,6 +131,7 @@ export class MemoryTopics implements Topics {
   async ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined> {
     await new Promise((resolve) => setImmediate(resolve))
     if (this.isDown) return undefined
+    if (ask.kind === 'audit-add') return this.audit.push(ask.entry) > 0
     if (entity === invitationsName) {
       return this.invitations.ask(ask, { now: Date.now() } as Env).response
     }

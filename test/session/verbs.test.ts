@@ -1,7 +1,11 @@
 import { crc32 } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Verb } from '../../src/chat/verbs.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import { ActedFor } from '../../src/session/acted-for.ts'
+import type { Session } from '../../src/session/session.ts'
 import { writeKeptNumbers } from '../../src/wire/exact-numbers.ts'
 import { eventually, group, TestClient, TestEdge } from './edge-fixture.ts'
 
@@ -302,6 +306,78 @@ test('on behalf of another: root only', async () => {
   const bad = await boss.ask({ sub: { topic: group(6) }, extra: { obo: 'usr?' } })
   expect(bad.code).toBe(400)
   boss.close()
+})
+
+describe('no verb ignores obo', () => {
+  const topic = group(7)
+  const secret = btoa(':another1')
+  /** What root gets: the code of a refusal, or the request reaches its topic as the user's. */
+  const cases: Record<Verb, [body: object, refusedWith?: number][]> = {
+    hi: [[{ dev: 'phone' }, 400]],
+    login: [[{ scheme: 'reset', secret }, 400]],
+    acc: [
+      [{ scheme: 'basic', secret }, 501],
+      [{ cred: [{ meth: 'email', val: 'a@b.com' }] }, 501],
+    ],
+    sub: [[{ topic }], [{ topic: 'new' }]],
+    leave: [[{ topic }], [{ topic, unsub: true }]],
+    pub: [[{ topic, content: 1 }]],
+    get: [[{ topic, what: 'data' }]],
+    set: [[{ topic, tags: [] }], [{ topic: 'me', cred: { meth: 'email' } }, 403]],
+    del: [[{ topic, what: 'topic' }], [{ what: 'user' }]],
+    note: [[{ topic, what: 'kp' }]],
+  }
+  const rows = Object.entries(cases).flatMap(([verb, all]) =>
+    all.map((it) => [verb, ...it] as const),
+  )
+
+  test.for(rows)('{%s} %j', async ([verb, body, refusedWith]) => {
+    const [admin, eve, ann] = [
+      await edge.user('kim', 'root'),
+      await edge.user('eve'),
+      await edge.user('ann'),
+    ]
+    const { askers, audit } = edge.topics
+    /** → the code of the answer, and for whom topics were asked. A later request must not overtake it. */
+    const say = async (uid: UserId) => {
+      const from = await TestClient.open(edge.url)
+      await from.hi()
+      await from.ask({ login: { scheme: 'token', secret: edge.token(uid, { level: 'root' }) } })
+      const before = askers.length
+      from.send({ [verb]: { id: 'it', ...body }, extra: { obo: ann } })
+      await from.ask({ get: { topic: 'me', what: 'desc' } })
+      from.close()
+      const code = from.heard.find((it) => it.ctrl?.id === 'it')?.ctrl.code
+      return { code, asked: askers.slice(before).map((it) => it.uid) }
+    }
+    expect(await say(eve)).toEqual({ code: verb === 'note' ? undefined : 403, asked: [eve] })
+    expect(await say(admin)).toMatchObject(
+      refusedWith ? { code: refusedWith, asked: [admin] } : { asked: [ann, admin] },
+    )
+    const noted = refusedWith === 400 ? [] : [{ by: admin, what: 'act as user' }]
+    expect(audit.filter(({ whom }) => whom === ann)).toMatchObject(noted)
+  })
+
+  test('the audit log has one entry a day, and nothing is shown without it', async () => {
+    const session = {
+      uid: alice,
+      deps: { topics: edge.topics, metrics: { oboLookUps: { add() {} } } },
+    }
+    let now = 0
+    Object.assign(session.deps, { clock: { now: () => now, monotonic: () => now } })
+    const actedFor = new ActedFor()
+    const read = async () => actedFor.refuses(session as unknown as Session, bob, 'get')
+    for (now of [0, 1, 3_600_000, 86_399_999, 86_400_000]) expect(await read()).toBe(null)
+    const entries = edge.topics.audit.filter(({ by }) => by === alice)
+    expect(entries.map(({ at }) => at)).toEqual([0, 86_400_000])
+    now *= 2
+    const topics = {
+      ask: async () => edge.topics.cards.get(bob),
+      order: async () => new Unanswered('no-answer'),
+    }
+    Object.assign(session.deps, { topics })
+    expect(await read()).toEqual({ error: 'no-owner' })
+  })
 })
 
 test("several verbs in one envelope: the first in the protocol's order", async () => {

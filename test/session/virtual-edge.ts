@@ -1,3 +1,4 @@
+import { ActedFor } from '../../src/session/acted-for.ts'
 import { AddressGate } from '../../src/session/address-gate.ts'
 import { websocketEncodings } from '../../src/session/websocket.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -94,6 +95,7 @@ export class VirtualEdge {
       }),
       signUp: new SignUpPolicy(defaultSessionOptions, node.hub),
       contacts: new AddressGate(0),
+      actedFor: new ActedFor(),
       requestMemory: new RequestMemory(new MemoryShare(Infinity, metrics.requestBytes)),
       codes: null,
       providers: null,

@@ -6,6 +6,7 @@ import { parseUserId } from '../../ids/user-id.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { Unanswered } from '../../edge/topics.ts'
 import { errors } from '../../errors.ts'
+import { administerAccount } from '../account-of-another.ts'
 import {
   admission,
   cardAfter,
@@ -18,8 +19,10 @@ import {
   mayChangeLogin,
   passwordToStore,
   refuseOldPassword,
+  refuseRevoked,
   stillUnproved,
 } from '../accounts.ts'
+import { askerOf } from '../addressing.ts'
 import { cures } from '../cures.ts'
 import type { Extra, VerbHandler } from '../dispatch.ts'
 import { describe, newAccountOf } from '../new-account.ts'
@@ -55,7 +58,7 @@ type MadeAccount = NewAccount & { readonly serial?: number }
 const repeatedWithinMs = 10 * 60_000
 const taken = refusal('taken', { what: 'auth' })
 
-/** Creates an account, or changes the password of one (protocol.md 2.4, 8.4, 8.6). */
+/** Creates an account, or changes one (protocol.md 2.4, 8.4, 8.6). */
 export const acc: VerbHandler = {
   isWellFormed: shape({
     id: text,
@@ -77,7 +80,15 @@ export const acc: VerbHandler = {
     if (against !== null) return against
     if (isNew(body)) return create(session, id, body, extra)
     if (body.tmpscheme) return reset(session, id, body)
-    return body.scheme ? changePassword(session, id, body) : addCredentials(session, id, body)
+    const from = askerOf(session, extra)
+    if (isRefusal(from)) return from
+    const uid = body.user ? parseUserId(body.user) : from.uid
+    if (uid === null) return malformed('user is an id as usr…, or new')
+    const isOwn = uid === session.uid && from.uid === session.uid
+    if (!isOwn || body.status || body.authlevel) return administerAccount(session, uid, body)
+    if (body.scheme?.toLowerCase() === 'basic') return changePassword(session, id, body)
+    if (!body.scheme && body.cred?.length) return addCredentials(session, id, body)
+    return malformed('only the login and password can change: scheme basic') // others have no secret that could change
   },
 }
 
@@ -96,18 +107,7 @@ function refusalOf(session: Session, body: AccBody): Refusal | null {
       return malformed('scheme is basic, with login and password, or anonymous')
     return body.status ? refusal('denied', { what: 'state' }) : null
   }
-  if (!isIn) return refusal('auth-required')
-  const isRoot = session.level === 'root'
-  if (body.user) {
-    const uid = parseUserId(body.user)
-    if (uid === null) return malformed('user is an id as usr…, or new')
-    if (uid !== session.uid) return isRoot ? refusal('not-implemented') : refusal('denied')
-  }
-  if (body.status || body.authlevel) return isRoot ? refusal('not-implemented') : refusal('denied')
-  const adds = scheme === '' && (body.cred ?? []).length > 0
-  return scheme === 'basic' || adds
-    ? null
-    : malformed('only the login and password can change: scheme basic') // others have no secret that could change
+  return isIn ? null : refusal('auth-required')
 }
 
 /** A forgotten password: somebody proves by a code who they are. */
@@ -179,13 +179,6 @@ async function create(
   if (body.login === true) return admitNew(session, id, made, until)
   const params = { user: made.uid, authlvl: level, desc: describe(made) }
   session.reply(id, undefined, 201, 'created', params)
-}
-
-/** No rule of sign-up counts for an administrator. This node may not have heard that the login is void, so the account is asked. */
-async function refuseRevoked({ deps, uid, serial }: Session): Promise<Refusal | null> {
-  const card = await cardOf(deps, uid)
-  if (card === undefined) return refusal('no-owner')
-  return card?.serial === serial ? null : refusal('denied')
 }
 
 /** Makes the account. If this is a repetition, the answer is the account that was made before. */

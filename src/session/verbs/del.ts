@@ -3,8 +3,8 @@ import { meTopic } from '../../ids/topic-name.ts'
 import { parseUserId } from '../../ids/user-id.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { normalAddress } from '../addresses.ts'
-import { addressOf } from '../addressing.ts'
-import type { VerbHandler } from '../dispatch.ts'
+import { addressOf, askerOf } from '../addressing.ts'
+import type { Extra, VerbHandler } from '../dispatch.ts'
 import { rangesOf } from '../get-query.ts'
 import { isRefusal, malformed, refusal } from '../refusal.ts'
 import type { Refusal } from '../refusal.ts'
@@ -42,7 +42,7 @@ export const del: VerbHandler = {
     const user = body.user ? parseUserId(body.user) : undefined
     if (what === null || user === null)
       return malformed('what is msg, topic, sub, user or cred, and user an id as usr…')
-    if (what === 'user') return deleteUser(session, body, user ?? session.uid)
+    if (what === 'user') return deleteUser(session, body, extra, user)
     if (what === 'sub' && user === undefined) return malformed('say in user whose membership ends')
     const address = addressOf(session, body, extra)
     if (isRefusal(address)) return address
@@ -71,11 +71,19 @@ export const del: VerbHandler = {
  * Deletes the account through the user's own topic. When that is committed, its sessions end on
  * every node.
  */
-function deleteUser(session: Session, { id, hard }: DelBody, uid: UserId): Refusal | void {
-  if (uid !== session.uid && session.level !== 'root') return refusal('denied')
+function deleteUser(
+  session: Session,
+  { id, hard }: DelBody,
+  extra: Extra,
+  user: UserId | undefined,
+): Refusal | void {
+  const from = askerOf(session, extra)
+  if (isRefusal(from)) return from
+  const uid = user ?? from.uid
+  if (uid !== from.uid && from.level !== 'root') return refusal('denied')
   const command: DelCommand = { kind: 'del', what: 'user', user: uid, hard: hard === true }
   const topic = meTopic(uid)
-  session.request({ from: session, topic, asChan: false }, { id }, command)
+  session.request({ from, topic, asChan: false }, { id }, command)
 }
 
 /** People write an address as they did when they added it. */
