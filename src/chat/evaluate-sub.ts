@@ -116,10 +116,11 @@ function inSaved(t: Turn): Found | CtrlPart {
   return { member, isNew: true }
 }
 
-/** Only root may read reports (protocol.md 5.10). */
+/** Only root may read reports (protocol.md 5.10). Whom root acts for would stay a member, and hear who reports. */
 function inSystem(t: Turn): Found | CtrlPart {
   const { s, actor, env } = t
-  if (actor.level !== 'root') return replies.denied
+  const isOwn = (actor.realUser ?? actor.uid) === actor.uid
+  if (actor.level !== 'root' || !isOwn) return replies.denied
   const known = s.members.subscribed(actor.uid)
   if (known !== undefined) return { member: known, isNew: false }
   if (!s.live) s.open(env.now)
