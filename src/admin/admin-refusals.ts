@@ -20,6 +20,7 @@ export type AdminRefusal =
   | 'no-such-topic'
   | 'no-member'
   | 'no-login'
+  | 'is-anonymous'
   | 'bad-login'
   | 'login-taken'
   | 'is-there'
@@ -150,6 +151,12 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: false,
     says: (what) => `${what} has no login name, and so no password`,
+  },
+  'is-anonymous': {
+    status: 409,
+    passing: false,
+    says: (what) =>
+      `${what} is anonymous, and would be locked out by another level. To make an administrator: flotilla admin create LOGIN`,
   },
   'bad-login': {
     status: 400,

@@ -169,7 +169,11 @@ export class People {
     return this.#change(who, { kind: 'set-state', state, ...by })
   }
 
-  setLevel(who: string, level: AuthLevel, by: Orderer): Promise<AdminAnswer<Changed>> {
+  /** That ends all tokens, and an anonymous user has no other way in. */
+  async setLevel(who: string, level: AuthLevel, by: Orderer): Promise<AdminAnswer<Changed>> {
+    const found = await this.account(who)
+    if (!found.ok) return found
+    if (found.value.level === 'anon') return refusalOf('is-anonymous', who)
     return this.#change(who, { kind: 'set-level', level, ...by })
   }
 

@@ -25,6 +25,20 @@ test('a tag that anybody may set names no user', async () => {
   for (const who of unique) expect(await promote(who), who).toMatchObject({ ok: true })
 })
 
+test('an anonymous account keeps its level, and so its only token', async () => {
+  const w = fourPeople()
+  const uid = userIdFromBigInt(1_000n)
+  const account = { uid, level: 'anon', at: w.now, defacs: { auth: 0, anon: 0 }, tags: [] } as const
+  w.ask(uid, { kind: 'account-create', account })
+  const order = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const operator = new People({ topics: { order }, deliveries: {} } as unknown as PeopleDeps)
+  for (const level of ['root', 'auth'] as const) {
+    const answer = await operator.setLevel(uid, level, { admin: 'operator' })
+    expect(answer).toMatchObject({ error: 'is-anonymous' })
+  }
+  expect(w.ask(uid, { kind: 'card' })).toMatchObject({ level: 'anon', serial: 1 })
+})
+
 test('an address names who has proved it last, also while its tag still has the one before', async () => {
   const w = fourPeople()
   const tag = 'email:a@b.com'
