@@ -9,7 +9,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { accountOf, isExternalId } from '../session/external-ids.ts'
 import { faultOfLogin, faultOfPassword } from '../session/secret.ts'
 import { maxTagLength, minTagLength } from '../session/session-options.ts'
-import { validatedFeature } from '../session/token.ts'
+import { limitedFeature, validatedFeature } from '../session/token.ts'
 import { anyJson, operation, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { noUser } from './accounts.ts'
@@ -197,7 +197,7 @@ const unread = operation({
   },
 })
 
-const token = operation<{ readonly lifetimeS?: number }>({
+const token = operation<{ readonly lifetimeS?: number; readonly renewable?: boolean }>({
   method: 'POST',
   path: '/v1/users/{user}/tokens',
   scope: 'users',
@@ -212,6 +212,11 @@ const token = operation<{ readonly lifetimeS?: number }>({
         maximum: 31_536_000,
         description: 'default: the option token-lifetime-s',
       },
+      renewable: {
+        type: 'boolean',
+        description:
+          'true: a login gives a new token for token-lifetime-s. false: none that lasts longer than this one. Default: false with lifetimeS, else true',
+      },
     },
   },
   status: 201,
@@ -224,12 +229,13 @@ const token = operation<{ readonly lifetimeS?: number }>({
     // A token with an old serial would be void from the beginning.
     const { uid, serial } = await api.accounts.acting(app, who, true)
     const expires = api.clock.now() + (body.lifetimeS ?? api.tokenLifetimeS) * 1_000
+    const { renewable = body.lifetimeS === undefined } = body
     const facts = {
       uid,
       serial,
       expires,
       level: 'auth',
-      features: validatedFeature,
+      features: validatedFeature | (renewable ? 0 : limitedFeature),
       login: '',
     } as const
     return { user: uid, token: api.tokens.issue(facts), expires: new Date(expires).toISOString() }

@@ -12,7 +12,7 @@ import type { Refusal } from './refusal.ts'
 import { inTime } from './session-deps.ts'
 import type { SessionDeps } from './session-deps.ts'
 import type { Session } from './session.ts'
-import { validatedFeature } from './token.ts'
+import { limitedFeature, validatedFeature } from './token.ts'
 
 /**
  * An account appears a moment after its login name. Pause between attempts to read it, and the time
@@ -88,11 +88,17 @@ export async function endLogins(
 }
 
 /**
- * False for sessions with a lower level than their account, such as those with tokens that programs make for administrators. They
- * could change the password, or prove an address and ask for another one, and then log in with the whole level.
+ * Refuses sessions with a lower level than their account, or a limited token; programs make such tokens. They could change
+ * the password, or prove an address and ask for another one, and then log in with the whole level, and for good.
  */
-export function mayChangeLogin({ level }: Pick<Person, 'level'>, card: UserCard): boolean {
-  return level === card.level
+export function refuseLesserLogin(
+  { level, limit }: Pick<Person, 'level' | 'limit'>,
+  card: UserCard,
+): Refusal | null {
+  if (level === card.level && limit === undefined) return null
+  const reason =
+    'this login has a lower level than the account, or a token that is not renewable; log in with the password'
+  return refusal('denied', { reason })
 }
 
 /** For what an administrator does past the owners of topics. This node may not have heard that the login is void, so the account is asked. */
@@ -128,8 +134,10 @@ export function stillUnproved(
 
 /** The params of a successful login, with a new token (protocol.md 8.2). */
 export function admission(deps: SessionDeps, who: Person): { readonly [key: string]: Json } {
-  const expires = deps.clock.now() + deps.options.tokenLifetimeS * 1_000
-  const token = deps.tokens.issue({ ...who, expires, features: validatedFeature })
+  const { limit = Infinity } = who
+  const expires = Math.min(limit, deps.clock.now() + deps.options.tokenLifetimeS * 1_000)
+  const features = validatedFeature | (limit === Infinity ? 0 : limitedFeature)
+  const token = deps.tokens.issue({ ...who, expires, features })
   return { user: who.uid, authlvl: who.level, token, expires }
 }
 

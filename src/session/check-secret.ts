@@ -14,7 +14,7 @@ import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { loginAndPassword, maxLoginLength } from './secret.ts'
 import type { SessionDeps } from './session-deps.ts'
-import { lowerLevel, noLoginFeature } from './token.ts'
+import { limitedFeature, lowerLevel, noLoginFeature } from './token.ts'
 
 /** A user who has proved who they are. */
 export interface Person {
@@ -24,6 +24,8 @@ export interface Person {
   readonly login: string
   /** The account's serial when it was read. Everything issued under a lower one is void. */
   readonly serial: number
+  /** They came with a token that is not to be renewed, and ends then: wall clock, ms. */
+  readonly limit?: number | undefined
   /** Methods by which the user must prove an address before the login counts. */
   readonly unproved?: readonly string[]
 }
@@ -89,7 +91,9 @@ async function token(deps: SessionDeps, secret: Buffer): Promise<Person | Refusa
   if (facts === null || (facts.features & noLoginFeature) !== 0) return refusal('auth-failed')
   const card = await cardOf(deps, facts.uid)
   if (card && card.serial !== facts.serial) return refusal('auth-failed')
-  return personBehind(card, facts.level, facts.login)
+  const who = personBehind(card, facts.level, facts.login || (card?.login ?? ''))
+  const isLimited = (facts.features & limitedFeature) !== 0
+  return isLimited && !isRefusal(who) ? { ...who, limit: facts.expires } : who
 }
 
 function personBehind(

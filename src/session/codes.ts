@@ -10,7 +10,7 @@ import { userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock, Logger } from '../ports.ts'
 import { AddressGate } from './address-gate.ts'
-import { cardOf, mayChangeLogin } from './accounts.ts'
+import { cardOf, refuseLesserLogin } from './accounts.ts'
 import type { Person } from './check-secret.ts'
 import { normalAddress } from './addresses.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from './refusal.ts'
@@ -124,7 +124,7 @@ export class Codes {
 
   /** `{set cred}`: sends a code to the address, or takes the answer to one. */
   async set(
-    { uid, level, serial }: Pick<Person, 'uid' | 'level' | 'serial'>,
+    { uid, level, serial, limit }: Pick<Person, 'uid' | 'level' | 'serial' | 'limit'>,
     cred: CredBody,
     lang: string,
   ): Promise<Refusal | null> {
@@ -134,7 +134,9 @@ export class Codes {
     const card = await cardOf(this.#deps, uid)
     if (card === undefined) return refusal('no-owner')
     // A session that was revoked, and does not know it yet, could set a password by its address.
-    if (card?.serial !== serial || !mayChangeLogin({ level }, card)) return refusal('denied')
+    if (card?.serial !== serial) return refusal('denied')
+    const lesser = refuseLesserLogin({ level, limit }, card)
+    if (lesser !== null) return lesser
     if (cred.resp) return this.confirm({ uid, serial }, meth, cred.resp)
     const address = normalAddress(meth, cred.val ?? '')
     if (address === null) return malformed(`val is no address for ${meth}`)

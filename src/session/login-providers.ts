@@ -49,7 +49,7 @@ export async function personOf(deps: SessionDeps, proved: ProvedLogin): Promise<
     if (answer instanceof Unanswered) return refusal(answer.why)
   }
   if (proved.isDisabled || card.state !== 'ok') return refusal('denied')
-  return { uid, level: 'auth', login: '', serial: card.serial }
+  return { uid, level: 'auth', login: card.login ?? '', serial: card.serial }
 }
 
 async function userOf(deps: SessionDeps, proved: ProvedLogin): Promise<UserId | Refusal> {

@@ -58,6 +58,7 @@ export class Session
   platform = ''
   /** The login name, if known. A change of password needs it. */
   login = ''
+  limit: Person['limit']
   /** Until then the session is in the background, monotonic ms: others do not hear of it (protocol.md 6.4). */
   foregroundAt = 0
   /** The client has said that it understands our notices. */
@@ -168,8 +169,7 @@ export class Session
 
   /** `topic`: by the name that the client used. Undefined if the answer is about none. */
   refuse(id: string | undefined, topic: string | undefined, why: Refusal): void {
-    const { error, params } = why
-    this.deliver(errorMessage({ id, topic }, error, this.deps.clock.now(), params))
+    this.deliver(errorMessage({ id, topic }, why.error, this.deps.clock.now(), why.params))
   }
 
   reply(
@@ -195,8 +195,7 @@ export class Session
   }
 
   mayApproach(): boolean {
-    const { contacts, clock } = this.deps
-    return this.level === 'root' || contacts.admits(this.uid, clock.monotonic())
+    return this.level === 'root' || this.deps.contacts.admits(this.uid, this.deps.clock.monotonic())
   }
 
   greeted(version: number): void {
@@ -211,7 +210,7 @@ export class Session
   }
 
   /** Returns false, and changes nothing, if the login was revoked while it was checked. */
-  identified({ uid, level, login, serial }: Person): boolean {
+  identified({ uid, level, login, serial, limit }: Person): boolean {
     assert(this.state === 'hello', 'SESSION-3', { state: this.state, sid: this.sid })
     const { topics, heartbeat, table } = this.deps
     this.uid = uid
@@ -222,6 +221,7 @@ export class Session
     }
     this.level = level
     this.login = login
+    this.limit = limit
     this.state = 'auth'
     if (this.#hasEnded) return true
     heartbeat.expect(this.#pulse, Infinity)

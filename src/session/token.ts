@@ -11,14 +11,15 @@ export interface TokenFacts {
   readonly level: AuthLevel
   /** Must equal the serial in the user's card. Raising that one revokes all tokens. */
   readonly serial: number
-  /** Bit 1: the credentials are validated. Bit 2: not for logging in. */
+  /** Bit 1: the credentials are validated. Bit 2: not for logging in. Bit 4: a login gives no token that lasts longer. */
   readonly features: number
-  /** The login name, or empty. A change of password needs it and cannot look it up. */
+  /** The login name, or empty. A change of password needs it. */
   readonly login: string
 }
 
 export const validatedFeature = 1
 export const noLoginFeature = 2
+export const limitedFeature = 4
 
 /** The fixed part, then the login name in UTF-8, then an HMAC-SHA256 over both. */
 const version = 1

@@ -113,3 +113,29 @@ test('a message with a time that is refused begins no chat', async () => {
   expect(await send('2999-01-01T00:00:00Z')).toBe(422)
   expect((await api.get(`${path}?as=${from}`)).status).toBe(404)
 })
+
+test.for([
+  [{}, true],
+  [{ lifetimeS: 600 }, false],
+  [{ lifetimeS: 600, renewable: true }, true],
+] as const)('a token of %j is renewed, and changes the login: %s', async ([body, isRenewed]) => {
+  const login = `user${++users}`
+  await api.post('/v1/users', { login, password: 'secret12' })
+  const first = (await api.post(`/v1/users/${login}/tokens`, body)).body
+  let { token } = first
+  const lasts: number[] = []
+  for (const secret of [':another1', `${login}x:another2`]) {
+    const client = await RawClient.connect(node.client)
+    const { params } = await client.must({ login: { scheme: 'token', secret: token } })
+    lasts.push(Date.parse(params.expires) - Date.parse(first.expires))
+    const changed = await client.ask({ acc: { scheme: 'basic', secret: btoa(secret) } })
+    expect(changed).toMatchObject(
+      isRenewed
+        ? { code: 200 }
+        : { code: 403, params: { reason: expect.stringContaining('renewable') } },
+    )
+    token = changed.params.token ?? params.token
+    client.close()
+  }
+  for (const longer of lasts) expect(longer > 0).toBe(isRenewed)
+})

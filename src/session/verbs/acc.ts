@@ -16,8 +16,8 @@ import {
   hasOtherLogin,
   isLoginRecord,
   loginKey,
-  mayChangeLogin,
   passwordToStore,
+  refuseLesserLogin,
   refuseOldPassword,
   refuseRevoked,
   stillUnproved,
@@ -57,6 +57,11 @@ type MadeAccount = NewAccount & { readonly serial?: number }
 /** A sign-up may be repeated for so long, and leads to the same account, ms. */
 const repeatedWithinMs = 10 * 60_000
 const taken = refusal('taken', { what: 'auth' })
+const noLogin = refusal('denied', {
+  what: 'auth',
+  reason:
+    'this account has no login name, and cannot get one; make a new account with scheme basic',
+})
 
 /** Creates an account, or changes one (protocol.md 2.4, 8.4, 8.6). */
 export const acc: VerbHandler = {
@@ -316,10 +321,11 @@ async function changePassword(
 ): Promise<Refusal | void> {
   const { deps, uid, level, serial } = session
   const parts = secretParts(body)
-  const login = parts?.login ? parts.login : session.login
-  if (parts === null || login === '') return cures.notBasic
+  if (parts === null) return cures.notBasic
+  if (session.login === '') return noLogin
+  const login = parts.login || session.login
   const { minLoginLength, minPasswordLength } = deps.options
-  const isMove = session.login !== '' && login !== session.login
+  const isMove = login !== session.login
   const fault =
     (isMove ? faultOfLogin(login, minLoginLength) : null) ??
     faultOfPassword(parts.password, minPasswordLength)
@@ -331,8 +337,9 @@ async function changePassword(
   const card = await cardOf(deps, uid)
   if (card === undefined) return refusal('no-owner')
   if (card?.serial !== serial || card.state !== 'ok') return refusal('denied')
-  if (!mayChangeLogin(session, card)) return refusal('denied')
-  if (session.login !== '' && hasOtherLogin(card, session.login)) {
+  const lesser = refuseLesserLogin(session, card)
+  if (lesser !== null) return lesser
+  if (hasOtherLogin(card, session.login)) {
     // An earlier change of this session got no answer in time, and has happened since.
     session.login = card.login ?? ''
     return changePassword(session, id, body)
