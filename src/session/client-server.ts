@@ -108,7 +108,7 @@ export class ClientServer {
   #isDraining = false
 
   constructor(deps: ClientServerDeps) {
-    const { options, clock, timers, sender, limits = ownLimits } = deps
+    const { options, clock, timers, sender, certificate, protocols = [], limits = ownLimits } = deps
     const metrics = sessionMetrics(deps.metrics)
     const times = { idleMs: options.idleMs, deadlineMs: options.handshakeMs }
     const { requiredCredentials: required, fixedCode } = options
@@ -166,7 +166,7 @@ export class ClientServer {
       logger: deps.logger,
       debts: deps.topics.debts,
       limits,
-      certificate: deps.certificate,
+      certificate,
       routes: [this.#polls.route, ...(deps.routes ?? [])],
       places: this.#deps.table.places,
       polled: () => this.#polls.size + this.#translated,
@@ -175,7 +175,6 @@ export class ClientServer {
       sessionId: () => minted(() => deps.mint.session(), deps.logger),
       opened: (socket, network, sid, address) => this.#opened(socket, network, sid, address),
     })
-    const { certificate, protocols = [] } = deps
     this.#others = protocols.map((protocol) => this.#serverFor(protocol, certificate, memory))
   }
 

@@ -32,6 +32,7 @@ export interface SessionMetrics extends MemoryMetrics {
   readonly tooManyKeys: Counter
   readonly badShape: Counter
   readonly droppedNotes: Counter
+  readonly oboLookUps: Counter
   readonly paused: Counter
   readonly handshakeTimeouts: Counter
   readonly idleTimeouts: Counter
@@ -107,10 +108,7 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     loginRefused: counter('login_refused', 'Logins refused for good.'),
     loginUnavailable: counter('login_unavailable', 'Logins that could not be decided now.'),
     accounts: counter('accounts', 'Accounts created.'),
-    passwordsRefused: counter(
-      'passwords_refused',
-      'Password checks refused because too many wait.',
-    ),
+    passwordsRefused: counter('passwords_refused', 'Password checks refused: too many wait.'),
     latency: from.histogram(
       'session_request_seconds',
       'From a request to its last answer. Typing and receipts are left out.',
