@@ -201,7 +201,7 @@ export class Restorations {
   ): Promise<AdminAnswer<string[]>> {
     const claimed: string[] = []
     for (const tag of tags.filter(isUnique)) {
-      const claim = { kind: 'name-claim', holder, epoch: epoch + 1 } as const
+      const claim = { kind: 'name-claim', holder, epoch: epoch + 1, restores: true } as const
       const answer = await orderFrom(this.#topics, `nam:${tag}`, claim)
       if (!answer.ok) return answer
       if (answer.value === 'ok') claimed.push(tag)

@@ -63,3 +63,19 @@ export function tellTags(
   }
   return given.length === 0 ? epoch : epoch + 1
 }
+
+/**
+ * Answers `alias-or-end`. A request that has claimed the alias and is still on its way finds a new epoch, and has to
+ * claim again. `row` null: the holder is deleted, and uses no claim any more.
+ */
+export function aliasOrEnd(
+  tag: string,
+  row: { readonly tags: readonly string[]; epoch?: number } | null,
+  touch: () => void,
+): true | number {
+  if (row === null) return Number.MAX_SAFE_INTEGER
+  if (row.tags.includes(tag)) return true
+  row.epoch = (row.epoch ?? 0) + 1
+  touch()
+  return row.epoch
+}

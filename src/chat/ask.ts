@@ -2,6 +2,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AccountOrder, Forcible } from './account-order.ts'
 import type { AccountFacts, TopicFacts } from './admin-views.ts'
+import type { ClaimRequest } from './claim-request.ts'
 import type { CodeRequest, RightCode } from './proved-addresses.ts'
 import type { OwnColumns, ShownColumns } from './columns.ts'
 import type { AuthLevel, SessionId, UserCard } from './command.ts'
@@ -112,17 +113,7 @@ export type EntityRequest =
       /** An administrator gives name and password. */
       readonly admin?: string
     }
-  /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' */
-  | {
-      readonly kind: 'name-claim'
-      readonly holder: UserId | TopicName
-      /** The epoch of the holder (Claims). */
-      readonly epoch: number
-      /** Whoever had it has it no longer: the name of a device. */
-      readonly takesOver?: true
-    }
-  /** Unique name: → its holder | null */
-  | { readonly kind: 'name-find' }
+  | ClaimRequest
   /** Topic: removes rows of deleted messages, as many as one batch may. `marks`: those that it lacks. → true while some are left */
   | { readonly kind: 'sweep'; readonly marks?: readonly TimeMark[] }
   /** Conversation: was this publish stored? → CtrlPart: the answer for a repetition | null (no; or an owner up to 0.3.6) */
@@ -224,6 +215,7 @@ export const entityRequests = {
   'login-move': { of: ['name'], repeat: 'once' },
   'name-claim': { of: ['name'], repeat: 'again' },
   'name-find': { of: ['name'], repeat: 'again' },
+  'alias-or-end': { of: ['conversation', 'user'], repeat: 'again' },
   blocks: { of: ['conversation'], repeat: 'again' },
   sweep: { of: ['conversation'], repeat: 'again' },
   'published-before': { of: ['conversation'], repeat: 'again' },

@@ -128,7 +128,7 @@ export interface UserCard extends Readonly<ShownColumns> {
 /** Null: there is no such user. */
 export type UserCards = Readonly<Record<UserId, UserCard | null>>
 
-/** Unique tags, and the epoch of their holder in which they are claimed. It ends when the holder gives a tag up. */
+/** Unique tags, and the epoch of their holder in which they are claimed. It ends when the holder gives a tag or a claim up. */
 export interface Claims {
   readonly tags: readonly string[]
   readonly epoch: number

@@ -3,6 +3,7 @@ import { isP2pUser, otherUser, soleUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { J, P, channelReaderMode } from './access-mode.ts'
+import { aliasOrEnd } from './aliases.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, FoundRow, MeRow, RowTimes } from './ask.ts'
 import { namedAt } from './attachments.ts'
@@ -126,6 +127,11 @@ export class Conversation implements Entity {
         return respond(this.#rowTimes(ask.uid, env))
       case 'found-row':
         return respond(this.#foundRow(ask))
+      case 'alias-or-end': {
+        const s = this.#state
+        const row = s.head.state === 'gone' ? null : s.description
+        return respond(aliasOrEnd(ask.tag, row, () => s.touchDescription()))
+      }
       case 'topic':
         return respond(topicFacts(this.#state, ask))
       case 'blocks':

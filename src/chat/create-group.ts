@@ -22,7 +22,7 @@ export function createGroup(t: Turn, command: SubCommand): Member | CtrlPart {
   const written = changeColumns({}, desc ?? {}, { owner: true, member: true, root: isRoot })
   if ('code' in written) return written
   if (tags.some(isImmutable)) return replies.denied
-  const refusal = refuseAliases(t, aliasesOf(tags), command.claimed)
+  const refusal = refuseAliases(t, aliasesOf(tags), command.claimed, s.description.epoch)
   if (refusal !== null) return refusal
 
   const { description } = s

@@ -23,6 +23,8 @@ interface Held {
    * What was asked for under a lower one changes nothing, however late it arrives.
    */
   readonly epoch?: number
+  /** As in `name-claim`. */
+  readonly restores?: true
 }
 
 /** The entity of a login name. */
@@ -145,16 +147,22 @@ export class Name implements Entity {
     return respond('ok', [{ to: uid, fact: { kind: 'secret-changed', ...asker, ...name } }])
   }
 
-  #claim({
-    holder,
-    epoch,
-    takesOver,
-  }: Extract<EntityRequest, { kind: 'name-claim' }>): EntityResponse {
+  #claim(ask: Extract<EntityRequest, { kind: 'name-claim' }>): EntityResponse {
+    const { holder, epoch, takesOver, takesFrom, restores } = ask
     const held = this.#held
-    const isOther = held !== null && held.holder !== holder
-    if (isOther && takesOver !== true) return 'taken'
-    const isNews = held === null || isOther || epoch > (held.epoch ?? 0)
-    if (isNews) this.#set({ ...held, holder, epoch })
+    const claimed = held?.epoch ?? 0
+    if (held?.holder === holder) {
+      if (epoch > claimed || restores)
+        this.#set({ holder, epoch: Math.max(epoch, claimed), ...(restores && { restores }) })
+      return 'ok'
+    }
+    const isVoid =
+      takesFrom !== undefined &&
+      takesFrom.holder === held?.holder &&
+      claimed < takesFrom.before &&
+      !held.restores
+    if (held !== null && !takesOver && !isVoid) return 'taken'
+    this.#set({ holder, epoch, ...(restores && { restores }) })
     return 'ok'
   }
 

@@ -5,6 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { P, parseMode, selfTopicMode } from './access-mode.ts'
 import { isRequestOf } from './ask.ts'
 import { accountFacts, administer } from './administer.ts'
+import { aliasOrEnd } from './aliases.ts'
 import type { EntityRequest, EntityResponse, FoundRow, MeRow } from './ask.ts'
 import { namedAt } from './attachments.ts'
 import { bringBackAccount, lastWrites } from './bring-back.ts'
@@ -100,6 +101,10 @@ export class User implements Entity {
       }
       case 'found-row':
         return respond(this.#foundRow(ask))
+      case 'alias-or-end': {
+        const row = account?.state === 'del' ? null : account
+        return respond(aliasOrEnd(ask.tag, row, () => this.#record.touchAccount()))
+      }
       case 'set-state':
       case 'set-level':
       case 'revoke':

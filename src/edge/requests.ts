@@ -1,3 +1,4 @@
+import type { EntityRequest } from '../chat/ask.ts'
 import { verbs } from '../chat/verbs.ts'
 import type { Claims, Command, GetQuery, UserCards, SessionId } from '../chat/command.ts'
 import type { ReplyPart } from '../chat/outcome.ts'
@@ -16,6 +17,7 @@ import { Cards } from './cards.ts'
 import type { AskEntity } from './cards.ts'
 import type { AnswerMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
+import { claimAlias } from './claim-alias.ts'
 import type { Proxies } from './proxies.ts'
 import { AwaitedPage, pageOf } from './reads.ts'
 import { errorMessage, replyMessage } from './render.ts'
@@ -201,12 +203,10 @@ export class Requests {
     doubt: boolean,
   ): void {
     const { tags, epoch } = claims
-    const holder = request.topic
-    const claim = (tag: string) =>
-      this.#ask(`nam:${tag}`, { kind: 'name-claim', holder, epoch }, until, payerOf(from))
-    Promise.all(tags.map(claim)).then(
+    const ask = (entity: string, it: EntityRequest) => this.#ask(entity, it, until, payerOf(from))
+    Promise.all(tags.map((tag) => claimAlias(ask, tag, request.topic, epoch))).then(
       (answers) => {
-        const claimed: Claims = { tags: tags.filter((_, i) => answers[i] === 'ok'), epoch }
+        const claimed: Claims = { tags: tags.filter((_, i) => answers[i]), epoch }
         if (!answers.includes(undefined)) {
           const completed = { ...command, claimed } as Command
           return this.command(from, request, completed, place, done, until, doubt)

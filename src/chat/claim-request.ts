@@ -1,0 +1,25 @@
+import type { TopicName } from '../ids/topic-name.ts'
+import type { UserId } from '../ids/user-id.ts'
+
+/** What decides who holds a unique name. A part of the requests to entities. */
+export type ClaimRequest =
+  /** Unique name (`nam:alias:alice`): claims it for `holder`. → 'ok' (also if it is theirs) | 'taken' */
+  | {
+      readonly kind: 'name-claim'
+      readonly holder: UserId | TopicName
+      /** The epoch of the holder (Claims). */
+      readonly epoch: number
+      /** Whoever had it has it no longer: the name of a device. */
+      readonly takesOver?: true
+      /** That holder has answered `alias-or-end`: what it claimed before this epoch is void. Owners up to 0.3.8 ignore it. */
+      readonly takesFrom?: { readonly holder: UserId | TopicName; readonly before: number }
+      /** For a restore. The holder is still deleted and knows nothing of it, so nobody takes the name from it. */
+      readonly restores?: true
+    }
+  /**
+   * User or group, also a deleted one: does it carry this alias? If not, its epoch ends. → true | number (its claims
+   * before this epoch are void) | null (an owner up to 0.3.8)
+   */
+  | { readonly kind: 'alias-or-end'; readonly tag: string }
+  /** Unique name: → its holder | null */
+  | { readonly kind: 'name-find' }
