@@ -149,8 +149,8 @@ export type EntityRequest =
   | { readonly kind: 'account-create'; readonly account: NewAccount }
   /** `fnd` of a user: the stored search text. → string | null */
   | { readonly kind: 'search-text' }
-  /** Tag: who has it, at most `limit`. → TopicName[] */
-  | { readonly kind: 'tag-find'; readonly limit: number }
+  /** Tag: who has it, at most `limit`. → TopicName[]. `among`: only of these. Owners up to 0.3.8 ignore that. */
+  | { readonly kind: 'tag-find'; readonly limit: number; readonly among?: readonly TopicName[] }
   /**
    * Topic or user: how it appears in a search. → FoundRow | null. `brief`: without what it shows of
    * itself, which may hold a picture. Owners of version 0.1.0 ignore that.

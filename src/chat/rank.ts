@@ -1,8 +1,9 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { SearchQuery, SearchTerm } from './search-query.ts'
+import { isImmutable, isUnique } from './tag-list.ts'
 
-/** A matching alias counts as much as so many other tags (protocol.md 8.8). */
-const aliasWeight = 20
+/** An alias, login or address counts as much as so many other tags, which anybody can set (protocol.md 8.8). */
+const nameWeight = 20
 
 /** A user or group that a search has found, with the tags that matched. */
 export interface Hit {
@@ -41,20 +42,36 @@ export function findHits(
   return hits
 }
 
+/** At most `most` of those who may be hits, the carriers of the rarest tags first. */
+export function candidates(
+  { and, or }: SearchQuery,
+  carriers: ReadonlyMap<string, readonly TopicName[]>,
+  most: number,
+): TopicName[] {
+  const lists = (and.length > 0 ? and : or).flat().map((tag) => carriers.get(tag) ?? [])
+  const found = new Set<TopicName>()
+  for (const list of lists.sort((a, b) => a.length - b.length)) {
+    for (const topic of list) if (found.add(topic).size >= most) return [...found]
+  }
+  return [...found]
+}
+
 /** Sorts the best first: by the tags that matched, then by the number of members, then by name. */
 export function rankHits<T extends Hit & { readonly subcnt?: number | undefined }>(
   hits: readonly T[],
 ): T[] {
-  return [...hits].sort(
-    (a, b) =>
-      weight(b) - weight(a) ||
+  const weighed = hits.map((hit) => [hit, weight(hit)] as const)
+  weighed.sort(
+    ([a, weightOfA], [b, weightOfB]) =>
+      weightOfB - weightOfA ||
       (b.subcnt ?? 0) - (a.subcnt ?? 0) ||
       (a.topic < b.topic ? -1 : a.topic > b.topic ? 1 : 0),
   )
+  return weighed.map(([hit]) => hit)
 }
 
 function weight({ matched }: Hit): number {
   let sum = 0
-  for (const tag of matched) sum += tag.startsWith('alias:') ? aliasWeight : 1
+  for (const tag of matched) sum += isUnique(tag) || isImmutable(tag) ? nameWeight : 1
   return sum
 }

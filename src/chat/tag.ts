@@ -36,9 +36,9 @@ export class Tag implements Entity {
     if (!isRequestOf('tag', ask)) return respond(null)
     ask.kind satisfies 'tag-find'
     const found: TopicName[] = []
-    for (const topic of this.#carriers) {
+    for (const topic of ask.among ?? this.#carriers) {
       if (found.length >= ask.limit) break
-      found.push(topic)
+      if (this.#carriers.has(topic)) found.push(topic)
     }
     return respond(found)
   }

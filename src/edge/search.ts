@@ -3,9 +3,10 @@ import type { AccountFacts } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse, FoundRow } from '../chat/ask.ts'
 import { pickColumns, shownColumns } from '../chat/columns.ts'
 import type { Command, GetQuery, Json, SessionId } from '../chat/command.ts'
-import { findHits, rankHits } from '../chat/rank.ts'
+import { candidates, findHits, rankHits } from '../chat/rank.ts'
 import type { Hit } from '../chat/rank.ts'
 import { parseSearch, tagsInQuery, uniqueTag } from '../chat/search-query.ts'
+import type { SearchQuery } from '../chat/search-query.ts'
 import { isImmutable, isUnique } from '../chat/tag-list.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -112,19 +113,41 @@ export class Searches {
     if (text === undefined) return this.#unreachable(from, to)
     const query = typeof text === 'string' ? parseSearch(text) : null
     if (query === null) return this.#nothing(from, to, 'sub')
-    const tags = tagsInQuery(query)
-    const find = { kind: 'tag-find', limit: limits.maxListRows } as const
-    const carriers = await this.#each(from, tags, questionsAtOnce, (tag) =>
-      this.#ask(`tag:${tag}`, find, until, from.uid),
-    )
+    const carriers = await this.#carriers(from, query, until)
     if (carriers === undefined) return this.#unreachable(from, to)
-    const byTag = new Map(tags.map((tag, i) => [tag, (carriers[i] ?? []) as TopicName[]]))
-    const hits = findHits(query, byTag).filter(({ topic }) => topic !== (from.uid as string))
-    const ranked = await this.#ranked(from, hits.slice(0, limits.maxListRows), until)
+    const hits = findHits(query, carriers).filter(({ topic }) => topic !== (from.uid as string))
+    const ranked = await this.#ranked(from, rankHits(hits).slice(0, limits.maxListRows), until)
     const answer = ranked && (await this.#answer(from, ranked, to, until))
     if (answer === undefined) return this.#unreachable(from, to)
     if (answer === null) return this.#nothing(from, to, 'sub')
     from.deliver(answer)
+  }
+
+  /**
+   * Who has the tags of a query. A common tag names only some of its carriers, so it is also asked about those of the
+   * rarer ones. Undefined if an answer is missing.
+   */
+  async #carriers(
+    from: Subscriber,
+    query: SearchQuery,
+    until: number,
+  ): Promise<Map<string, TopicName[]> | undefined> {
+    const find = { kind: 'tag-find', limit: limits.maxListRows } as const
+    const carriers = new Map<string, TopicName[]>()
+    const collect = async (tags: readonly string[], request: EntityRequest): Promise<boolean> => {
+      const found = await this.#each(from, tags, questionsAtOnce, (tag) =>
+        this.#ask(`tag:${tag}`, request, until, from.uid),
+      )
+      for (const [i, tag] of tags.entries())
+        carriers.set(tag, (carriers.get(tag) ?? []).concat((found?.[i] ?? []) as TopicName[]))
+      return found !== undefined
+    }
+    const tags = tagsInQuery(query)
+    if (!(await collect(tags, find))) return undefined
+    const common = tags.filter((tag) => carriers.get(tag)?.length === find.limit)
+    if (common.length === 0) return carriers
+    const among = candidates(query, carriers, find.limit)
+    return (await collect(common, { ...find, among })) ? carriers : undefined
   }
 
   /** Finds who holds one complete tag. Of those who share one, the first. */

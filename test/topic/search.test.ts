@@ -135,3 +135,29 @@ test('every part of a request to `fnd` is carried out, whether the node or the o
   ])
   expect(await answers(new Client(world, 2, ben, 'sb'), sub)).toMatchObject([{ code: 404 }])
 })
+
+test('a crowd with a tag hides neither who has it as a login, nor who has a rare tag too', async () => {
+  const world = await new World(1).start(1)
+  await account(world, 1, anna, 'anna')
+  await account(world, 1, ben, 'benny', 'auth', {}, ['basic:benny'])
+  const [a, b] = [new Client(world, 1, anna, 'sa'), new Client(world, 1, ben, 'sb')]
+  for (let n = 1; n <= limits.maxListRows; n++) {
+    a.send(grpTopic(9, n), { kind: 'sub', create: 'grp', tags: ['benny', 'common'] })
+    if (n % 64 === 0) await world.settle(1_000)
+  }
+  await b.sub(meTopic(ben))
+  await b.ask(meTopic(ben), { kind: 'set', tags: ['basic:benny', 'common', 'rare'] })
+  const fnd = fndTopic(anna)
+  await a.sub(fnd)
+  for (const [text, count] of [
+    ['benny', limits.maxListRows],
+    ['rare common', 1],
+    ['benny common', limits.maxListRows],
+  ] as const) {
+    await a.ask(fnd, { kind: 'set', desc: { public: text } })
+    const id = a.send(fnd, { kind: 'get', query: { what: ['sub'] } })
+    await world.settle(3_000)
+    const rows = a.got.find(({ meta }) => meta?.id === id)?.meta.sub
+    expect([rows?.[0].topic, rows?.length], text).toEqual([ben, count])
+  }
+})

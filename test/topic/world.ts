@@ -343,6 +343,7 @@ export async function account(
   login: string,
   level: AuthLevel = 'auth',
   card: { readonly [key: string]: Json } = {},
+  tags: readonly string[] = [],
 ): Promise<void> {
   const done = world.node(node).hub.ask(`nam:basic:${login}`, {
     kind: 'login-create',
@@ -353,7 +354,7 @@ export async function account(
       login,
       public: { fn: login, ...card },
       defacs: newUserDefaults,
-      tags: [],
+      tags,
     },
     secret: 'hash',
     key: login,
