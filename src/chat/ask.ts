@@ -160,6 +160,8 @@ export type EntityRequest =
       readonly uid: UserId
       readonly level: AuthLevel
       readonly brief?: true
+      /** Null unless it carries this tag. Owners up to 0.3.8 ignore it. */
+      readonly tag?: string
     }
   | FileRequest
   | InvitationRequest

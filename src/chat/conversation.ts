@@ -328,9 +328,15 @@ export class Conversation implements Entity {
     return kind === 'p2p' ? env.online(otherUser(this.name, uid)) : kind === 'grp' && env.active()
   }
 
-  #foundRow({ uid, level, brief }: Extract<EntityRequest, { kind: 'found-row' }>): FoundRow | null {
+  #foundRow({
+    uid,
+    level,
+    brief,
+    tag,
+  }: Extract<EntityRequest, { kind: 'found-row' }>): FoundRow | null {
     const { live, kind, description, members, readOnly } = this.#state
     if (!live || kind !== 'grp' || (readOnly && level !== 'root')) return null
+    if (tag !== undefined && !description.tags.includes(tag)) return null
     const { channel, defaults } = description
     const own = members.subscribed(uid)?.mode
     const offered = channel ? channelReaderMode : newcomerMode(level, defaults, channel)

@@ -253,14 +253,20 @@ export class User implements Entity {
     }
   }
 
-  #foundRow({ uid, level }: Extract<EntityRequest, { kind: 'found-row' }>): FoundRow | null {
+  #foundRow({
+    uid,
+    level,
+    brief,
+    tag,
+  }: Extract<EntityRequest, { kind: 'found-row' }>): FoundRow | null {
     const { account } = this.#record
     if (account === null || uid === this.name) return null
     if (account.state !== 'ok' && level !== 'root') return null
+    if (tag !== undefined && !account.tags.includes(tag)) return null
     return {
       updated: account.updated,
       mode: level === 'anon' ? account.defaults.anon : account.defaults.auth,
-      ...pickColumns(account, shownColumns),
+      ...(brief === true ? {} : pickColumns(account, shownColumns)),
     }
   }
 

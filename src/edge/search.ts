@@ -29,6 +29,8 @@ const clear = '\u2421'
 const questionsAtOnce = 64
 /** Rows of one search that are fetched at the same time. Each may hold a picture. */
 const rowsAtOnce = 16
+/** Carriers of a shared tag among which its holder is looked for. If all of them are hidden, there is none. */
+const maxTriedCarriers = 16
 /**
  * Characters of the rows in one answer. Above: further hits are left out. They cannot come in a second
  * message, because stock clients then forget those of the first.
@@ -154,30 +156,48 @@ export class Searches {
   async #holder(from: Subscriber, to: Addressee): Promise<void> {
     const tag = uniqueTag(this.#texts.get(from.sid) ?? '')
     if (tag === null) return this.#nothing(from, to, 'tags')
-    const holder = await this.#holderOf(tag, from.uid)
+    const holder = await this.#holderOf(tag, from)
     if (holder === undefined) return this.#unreachable(from, to)
     if (holder === null) return this.#nothing(from, to, 'tags')
     from.deliver(metaMessage(to, 'tags', [holder], this.#clock.now()))
   }
 
-  /** Null: nobody. Undefined if an answer is missing. */
-  async #holderOf(tag: string, payer: UserId): Promise<string | null | undefined> {
+  /** Null: nobody whom a search would show. Undefined if an answer is missing. */
+  async #holderOf(tag: string, { uid, level }: Subscriber): Promise<string | null | undefined> {
     const until = this.#clock.monotonic() + limits.requestDeadlineMs
-    const ask = (entity: string, request: EntityRequest) => this.#ask(entity, request, until, payer)
+    const ask = (entity: string, request: EntityRequest) => {
+      this.#debts.charge(uid, work.question)
+      return this.#ask(entity, request, until, uid)
+    }
+    const firstShown = async (carriers: readonly string[]) => {
+      for (const carrier of carriers) {
+        if (carrier === uid) return carrier
+        const row = await ask(carrier, { kind: 'found-row', uid, level, brief: true, tag })
+        if (row !== null) return row === undefined ? undefined : carrier
+      }
+      return null
+    }
     // External ids and devices are unique names too, but no tags: users may not look them up.
     const hasName = isUnique(tag) || isImmutable(tag)
     const holder = hasName ? await ask(`nam:${tag}`, { kind: 'name-find' }) : null
-    if (holder !== null) return holder as string | undefined
-    const carriers = await ask(`tag:${tag}`, { kind: 'tag-find', limit: 1 })
-    if (carriers === undefined) return undefined
-    const carrier = (carriers as TopicName[] | null)?.[0] ?? null
-    if (carrier === null || !hasName) return carrier
+    if (holder === undefined) return undefined
+    if (typeof holder === 'string') {
+      if (!tag.startsWith('basic:')) return firstShown([holder])
+      // An account hears late of its login name, so it is only asked whether it may log in.
+      const serial = level === 'root' ? null : await ask(holder, { kind: 'serial' })
+      return serial === undefined ? undefined : serial === 0 ? null : holder
+    }
+    const found = await ask(`tag:${tag}`, { kind: 'tag-find', limit: maxTriedCarriers })
+    if (found === undefined) return undefined
+    const carriers = (found ?? []) as TopicName[]
+    if (!hasName) return firstShown(carriers)
     // The index hears late that a tag was given up. But a user may have one from a login provider, without its name.
-    if (kindOf(carrier) !== 'me') return null
-    const account = await ask(carrier, { kind: 'account' })
+    const [user] = carriers
+    if (user === undefined || kindOf(user) !== 'me') return null
+    const account = await ask(user, { kind: 'account' })
     if (account === undefined) return undefined
-    this.#debts.charge(payer, JSON.stringify(account).length * work.byteOut)
-    return (account as AccountFacts | null)?.tags.includes(tag) === true ? carrier : null
+    this.#debts.charge(uid, JSON.stringify(account).length * work.byteOut)
+    return (account as AccountFacts | null)?.tags.includes(tag) === true ? firstShown([user]) : null
   }
 
   /** The best hits first. Only groups must be asked for that: they are ranked by their size, too. */

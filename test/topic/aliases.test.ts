@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
-import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
+import { fndTopic, grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -64,11 +64,17 @@ test('an alias that was claimed and never used goes to the next one who asks, un
   for (const uid of [user, closed]) await account(world, 1, uid, uid)
   await a.ask(deleted, { kind: 'del', what: 'topic', hard: true })
   await ask(closed, { kind: 'close', admin: 'test' })
+  const fnd = fndTopic(a.uid)
+  await a.sub(fnd)
   const take = async (
     tag: string,
     claim: { holder: TopicName; epoch: number; restores?: true },
   ) => {
     expect(await ask(`nam:${tag}`, { kind: 'name-claim', ...claim })).toBe('ok')
+    await a.ask(fnd, { kind: 'set', desc: { public: tag } })
+    expect(await a.ask(fnd, { kind: 'get', query: { what: ['tags'] } })).toMatchObject({
+      code: 204,
+    })
     return (await a.ask(group, { kind: 'set', tags: [tag] })).code
   }
   for (const [i, holder] of [living, unmade, meTopic(user)].entries())

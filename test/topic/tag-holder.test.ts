@@ -16,13 +16,16 @@ interface Known {
   readonly name?: string
   readonly index?: string
   readonly isInAccount?: true
+  readonly isSuspended?: true
 }
 
-function entities(tag: string, { name, index, isInAccount }: Known) {
+function entities(tag: string, { name, index, isInAccount, isSuspended }: Known) {
   const answers: Record<string, unknown> = {
     [`name-find nam:${tag}`]: name,
     [`tag-find tag:${tag}`]: index && [index],
     [`account ${ben}`]: { uid: ben, tags: isInAccount ? [tag] : [] },
+    [`serial ${ben}`]: isSuspended ? 0 : 1,
+    [`found-row ${ben}`]: isSuspended ? null : {},
   }
   return async (entity: string, { kind }: EntityRequest) =>
     (answers[`${kind} ${entity}`] ?? null) as EntityResponse
@@ -66,6 +69,12 @@ test.each(unique)(
 
 test.each(unique)('%s from a login provider has no name, and is found', async (tag) => {
   expect(await holderOf(tag, { index: ben, isInAccount: true })).toBe(ben)
+})
+
+test.each([...unique, 'city:rome'])('%s does not lead to a suspended user', async (tag) => {
+  const known = { index: ben, isInAccount: true, isSuspended: true } as const
+  expect(await holderOf(tag, known)).toBe(204)
+  expect(await holderOf(tag, { ...known, name: ben })).toBe(204)
 })
 
 test.each(['shop:42', 'device:abc'])(
