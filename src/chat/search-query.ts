@@ -119,8 +119,9 @@ function rewrite(term: string, callingCode: string): SearchTerm {
   }
   if (email.test(term)) return [term, `email:${withAsciiHost(term)}`]
   const number = phone.test(term) ? e164(term, callingCode) : null
-  if (number !== null) return [term, `tel:${number}`]
-  return term.includes(' ') ? [term] : [term, `basic:${term}`, `alias:${term}`]
+  const mayBeName = !term.includes(' ') && !term.startsWith('+')
+  const names = mayBeName ? [`basic:${term}`, `alias:${term}`] : []
+  return [term, ...names, ...(number === null ? [] : [`tel:${number}`])]
 }
 
 /** Proved addresses are stored so: `müller.de` as `xn--mller-kva.de`. No tag has a longer host, and those take long. */

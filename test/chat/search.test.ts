@@ -60,7 +60,11 @@ describe('what a term may stand for', () => {
     ['alice', ['alice', 'basic:alice', 'alias:alice']],
     ['Alice@Example.com', ['alice@example.com', 'email:alice@example.com']],
     ['email:a@b.com', ['email:a@b.com']],
-    ['415-555-0123', ['415-555-0123', 'tel:+14155550123']],
+    [
+      '415-555-0123',
+      ['415-555-0123', 'basic:415-555-0123', 'alias:415-555-0123', 'tel:+14155550123'],
+    ],
+    ['20481234', ['20481234', 'basic:20481234', 'alias:20481234', 'tel:+120481234']],
     ['+49(30)123456', ['+49(30)123456', 'tel:+4930123456']],
     ['"two words"', ['two words']],
     ['12345', ['12345', 'basic:12345', 'alias:12345']],
