@@ -7,6 +7,7 @@ import type { AuthLevel, UserCard } from '../chat/command.ts'
 import { seenScheduled } from '../chat/scheduled.ts'
 import type { SeenScheduled } from '../chat/scheduled.ts'
 import { newUserDefaults } from '../chat/rights.ts'
+import { normalName } from '../chat/spelling.ts'
 import { isImmutable, isUnique } from '../chat/tag-list.ts'
 import { hasText } from '../edge/inspection.ts'
 import { scheduledOf } from '../edge/scheduled.ts'
@@ -115,7 +116,7 @@ export class People {
     said: string,
     { admin, key }: Orderer,
   ): Promise<AdminAnswer<NewPassword>> {
-    const login = said.toLowerCase()
+    const login = normalName(said)
     if (faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
     const uid = this.#deps.newUser()
     const password = newPassword()
@@ -197,7 +198,7 @@ export class People {
     if (!found.ok) return found
     const { uid, login: before } = found.value
     if (before === '') return refusalOf('no-login', who)
-    const login = (said ?? before).toLowerCase()
+    const login = normalName(said ?? before)
     if (login !== before && faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
     const password = newPassword()
     const secret = await this.#deps.hash(password)
@@ -356,7 +357,7 @@ export class People {
       if (known instanceof Unanswered) return known
       if (typeof known === 'string') return parseUserId(known)
     }
-    const said = who.toLowerCase()
+    const said = normalName(who)
     // Anybody may set `shop:42` as a tag, and would get what is meant for that user.
     if (said.includes(':') && !isUnique(said) && !isImmutable(said)) return null
     const isTag = said.includes(':')

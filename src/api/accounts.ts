@@ -2,6 +2,7 @@ import type { AccountFacts } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { AppKey } from '../chat/app-keys.ts'
 import type { UserCard } from '../chat/command.ts'
+import { normalName } from '../chat/spelling.ts'
 import type { Hub } from '../edge/hub.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { Unanswered } from '../edge/topics.ts'
@@ -47,7 +48,7 @@ export class Accounts {
   async find(who: string): Promise<UserId> {
     const uid = parseUserId(who)
     if (uid !== null) return uid
-    const name = uniqueNameKey(hasExternalSource(who) ? who : `basic:${who.toLowerCase()}`)
+    const name = uniqueNameKey(hasExternalSource(who) ? who : `basic:${normalName(who)}`)
     const found = await this.order(name, { kind: 'name-find' })
     const holder = typeof found === 'string' ? parseUserId(found) : null
     if (holder === null) throw noUser(who)

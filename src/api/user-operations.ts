@@ -3,6 +3,7 @@ import type { EntityRequest, MeRow } from '../chat/ask.ts'
 import type { Json } from '../chat/command.ts'
 import type { NewAccount } from '../chat/fact.ts'
 import { newUserDefaults } from '../chat/rights.ts'
+import { normalName } from '../chat/spelling.ts'
 import { isImmutable, isUnique, normalTags } from '../chat/tag-list.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -47,7 +48,7 @@ const create = operation<CreateBody>({
   mints: 'user',
   async run(api, call) {
     const { externalId, password = '' } = call.body
-    const login = call.body.login?.toLowerCase() ?? ''
+    const login = normalName(call.body.login ?? '')
     const uid = call.id as UserId
     const isOurs = externalId === undefined
     if (isOurs ? login === '' : login !== '' || password !== '') {

@@ -1,3 +1,5 @@
+import { normalName } from './spelling.ts'
+
 /** Length of a query, in UTF-16 units, and its terms. More: nothing is found, unless it is an address book. */
 export const maxQueryLength = 1_024
 export const maxTerms = 32
@@ -30,7 +32,7 @@ interface Token {
  */
 export function parseSearch(text: string, callingCode = '1'): SearchQuery | null {
   if (text.length > maxBookLength) return null
-  const tokens = tokenize(text.toLowerCase())
+  const tokens = tokenize(normalName(text))
   if (tokens === null || tokens.length === 0) return null
   if (tokens.length > maxTerms || text.length > maxQueryLength) {
     return addressBook(tokens, callingCode)
@@ -63,7 +65,7 @@ export function tagsInQuery(query: SearchQuery): string[] {
  * queries.
  */
 export function uniqueTag(text: string): string | null {
-  const tag = text.trim().toLowerCase()
+  const tag = normalName(text.trim())
   return prefixed.test(tag) && tag.length <= maxQueryLength ? tag : null
 }
 

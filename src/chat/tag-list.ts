@@ -1,11 +1,12 @@
 import type { ChatLimits } from './entity.ts'
 import { clearMark } from './json-merge.ts'
+import { isOddlySpelled, normalName } from './spelling.ts'
 
 /** Namespaces that only the server writes (protocol.md 8.7). */
 const immutable = ['basic:', 'email:', 'tel:'] as const
 const aliasPrefix = 'alias:'
 const firstCharacter = /^[\p{L}\p{N}]/u
-const wholeTag = /^(?:[a-z][a-z0-9_]{1,15}:)?[\p{L}\p{N}\-_+.!?#@]{1,96}$/u
+const wholeTag = /^(?:[a-z][a-z0-9_]{1,15}:)?[\p{L}\p{M}\p{N}\-_+.!?#@ ]{1,96}$/u
 const aliasValue = /^[a-z0-9][a-z0-9\-_]{3,23}$/
 
 type TagLimits = Pick<ChatLimits, 'maxTagCount' | 'minTagLength' | 'maxTagLength'>
@@ -21,7 +22,7 @@ export function normalTags(said: readonly string[], limits: TagLimits): string[]
   for (const raw of said.slice(0, limits.maxTagCount)) {
     const tag = folded(raw)
     if (tag.length < limits.minTagLength || tag.length > limits.maxTagLength) continue
-    if (firstCharacter.test(tag) && wholeTag.test(tag)) kept.add(tag)
+    if (firstCharacter.test(tag) && wholeTag.test(tag) && !isOddlySpelled(tag)) kept.add(tag)
   }
   return [...kept].sort()
 }
@@ -39,7 +40,7 @@ export function providedTags(said: readonly string[], limits: TagLimits): string
 }
 
 function folded(tag: string): string {
-  return tag.trim().toLowerCase()
+  return normalName(tag.trim())
 }
 
 export function isImmutable(tag: string): boolean {

@@ -1,3 +1,4 @@
+import { isOddlySpelled, normalName } from '../chat/spelling.ts'
 import type { ApiCalls } from './api-calls.ts'
 import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { Archive, OldPerson } from './archive.ts'
@@ -275,10 +276,16 @@ const scripts = [/\p{Script=Latin}/gu, /\p{Script=Cyrillic}/gu, /\p{Script=Greek
 
 /** Login names here have letters of one script and digits, with `_` and `.` inside. */
 export function loginFrom(name: string): string {
-  let plain = name.normalize('NFKC').toLowerCase()
+  let plain = normalName(name.normalize('NFKC'))
   const [, ...others] = scripts.filter((script) => plain.search(script) >= 0)
   for (const script of others) plain = plain.replaceAll(script, '')
-  const characters = Array.from(plain.replaceAll(/[^\p{L}\p{N}_.]+/gu, '_').replace(/^[_.]+/, ''))
+  if (isOddlySpelled(plain))
+    plain = plain.replaceAll(/[\p{M}\p{Default_Ignorable_Code_Point}]/gu, '')
+  const characters = Array.from(
+    normalName(plain)
+      .replaceAll(/[^\p{L}\p{M}\p{N}_.]+/gu, '_')
+      .replace(/^[_.]+/, ''),
+  )
   const login = characters
     .slice(0, 28)
     .join('')

@@ -7,7 +7,7 @@ import type { Style } from './rich-text.ts'
  * The parts of Slack's own markup that are more than text: code, what stands between < and >, and styles around words.
  */
 const parts =
-  /```\n?([\s\S]+?)```|`([^`\n]+)`|<([^<>\n]+)>|(?<![\p{L}\p{N}*_~])([*_~])(?=\S)((?:(?!\4)[^\n])*?[^\s])\4(?![\p{L}\p{N}*_~])/gu
+  /```\n?([\s\S]+?)```|`([^`\n]+)`|<([^<>\n]+)>|(?<![\p{L}\p{N}*_~]|\p{L}\p{M}{1,6})([*_~])(?=\S)((?:(?!\4)[^\n])*?[^\s])\4(?![\p{L}\p{N}*_~])/gu
 
 const styles: Readonly<Record<string, Style>> = { '*': 'ST', _: 'EM', '~': 'DL' }
 

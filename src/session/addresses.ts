@@ -1,11 +1,13 @@
 import { domainToASCII } from 'node:url'
 import type { Proved } from '../chat/proved-addresses.ts'
+import { isOddlySpelled, normalName } from '../chat/spelling.ts'
 
 /** The longest address that still fits into a tag with its method in front, characters. */
 const maxLength = 90
 /** Characters of an address as it was typed. To normalise a very long text can take many seconds. */
 const maxTyped = 4 * maxLength
-const localPart = /^[\p{L}\p{N}!#$%&'*+\-/=?^_`{|}~]+(\.[\p{L}\p{N}!#$%&'*+\-/=?^_`{|}~]+)*$/u
+const localPart =
+  /^[\p{L}\p{M}\p{N}!#$%&'*+\-/=?^_`{|}~]+(\.[\p{L}\p{M}\p{N}!#$%&'*+\-/=?^_`{|}~]+)*$/u
 /** E.164: the calling code and the number, without anything in between. */
 const phoneNumber = /^\+[1-9]\d{6,14}$/
 
@@ -24,7 +26,7 @@ export function normalAddress(meth: string, val: string): Proved | null {
   const at = text.lastIndexOf('@')
   const host = domainToASCII(text.slice(at + 1))
   const isHost = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)+$/.test(host)
-  return at > 0 && isHost && localPart.test(text.slice(0, at))
-    ? { meth, val: `${text.slice(0, at)}@${host}` }
-    : null
+  const name = normalName(text.slice(0, at))
+  const isName = at > 0 && localPart.test(name) && !isOddlySpelled(name)
+  return isName && isHost ? { meth, val: `${name}@${host}` } : null
 }

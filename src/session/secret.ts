@@ -1,3 +1,4 @@
+import { isOddlySpelled, normalName } from '../chat/spelling.ts'
 import { parseUserId } from '../ids/user-id.ts'
 
 /**
@@ -13,26 +14,26 @@ export function secretOf(text: string | null | undefined): Buffer | null {
 const base64Pattern = /^[A-Za-z0-9+/_-]+={0,2}$/
 
 /**
- * Splits `login:password` in UTF-8 at the first colon. The login is returned in lower case. Null if
+ * Splits `login:password` in UTF-8 at the first colon. The login is returned in its normal spelling. Null if
  * there is no colon.
  */
 export function loginAndPassword(secret: Buffer): { login: string; password: string } | null {
   const text = secret.toString('utf8')
   const cut = text.indexOf(':')
   if (cut < 0) return null
-  return { login: text.slice(0, cut).toLowerCase(), password: text.slice(cut + 1) }
+  return { login: normalName(text.slice(0, cut)), password: text.slice(cut + 1) }
 }
 
 /** Longest login name, in code points, also for searches. */
 export const maxLoginLength = 32
 
-/** True for letters and digits of any script, with `_` and `.` inside. */
+/** True for letters and digits of any script, with their marks, and `_` and `.` inside. */
 function isLoginName(login: string, minLength: number): boolean {
   const length = codePoints(login)
   return length >= minLength && length <= maxLoginLength && loginPattern.test(login)
 }
 
-const loginPattern = /^[\p{L}\p{N}](?:[\p{L}\p{N}_.]*[\p{L}\p{N}])?$/u
+const loginPattern = /^[\p{L}\p{N}](?:[\p{L}\p{M}\p{N}_.]*[\p{L}\p{M}\p{N}])?$/u
 
 /** The rule that a new login name breaks. Null: none. */
 export function faultOfLogin(login: string, minLength: number): string | null {
@@ -43,7 +44,8 @@ export function faultOfLogin(login: string, minLength: number): string | null {
   if (parseUserId(login) !== null) return 'a login does not look like the id of a user'
   const scripts = alikeScripts.filter((script) => script.test(login))
   // With a Cyrillic а somebody would look like anna, and with a wide ａ as well.
-  const isPlain = scripts.length < 2 && login === login.normalize('NFKC')
+  const isPlain =
+    scripts.length < 2 && login === normalName(login.normalize('NFKC')) && !isOddlySpelled(login)
   return isPlain ? null : 'a login has letters of one script, in their usual form'
 }
 
