@@ -2,10 +2,10 @@ import { unreachable } from '../assert.ts'
 import { isP2pUser, otherUser, soleUser } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { J, P, channelReaderMode } from './access-mode.ts'
+import { J, P } from './access-mode.ts'
 import { aliasOrEnd } from './aliases.ts'
 import { isRequestOf } from './ask.ts'
-import type { EntityRequest, FoundRow, MeRow, RowTimes } from './ask.ts'
+import type { EntityRequest, MeRow, RowTimes } from './ask.ts'
 import { namedAt } from './attachments.ts'
 import { ownColumns, pickColumns, shownColumns } from './columns.ts'
 import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
@@ -21,6 +21,7 @@ import { earlierAnswer, evaluatePub } from './evaluate-pub.ts'
 import { evaluateSet, followLimit } from './evaluate-set.ts'
 import { evaluateSub } from './evaluate-sub.ts'
 import type { Fact } from './fact.ts'
+import { foundGroup } from './found-group.ts'
 import { noteDone, wasDone } from './keyed.ts'
 import { endCall, ownTurn, remindOfCall } from './media-call.ts'
 import { importReactions } from './imported-reactions.ts'
@@ -33,7 +34,6 @@ import { sweepTime } from './retention.ts'
 import type { TimeMark } from './retention.ts'
 import { noticeReaders } from './notice-readers.ts'
 import { oldestShown } from './oldest-shown.ts'
-import { newcomerMode } from './rights.ts'
 import { dismiss, moderate, nobody, topicFacts } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
 import { bringPeerBack, hasBlockedPeer, leaveBlocks } from './sub-p2p.ts'
@@ -126,7 +126,7 @@ export class Conversation implements Entity {
       case 'row-times':
         return respond(this.#rowTimes(ask.uid, env))
       case 'found-row':
-        return respond(this.#foundRow(ask))
+        return respond(foundGroup(this.#state, ask))
       case 'alias-or-end': {
         const s = this.#state
         const row = s.head.state === 'gone' ? null : s.description
@@ -326,27 +326,6 @@ export class Conversation implements Entity {
     const { kind } = this.#state
     if ((mode & P) === 0) return false
     return kind === 'p2p' ? env.online(otherUser(this.name, uid)) : kind === 'grp' && env.active()
-  }
-
-  #foundRow({
-    uid,
-    level,
-    brief,
-    tag,
-  }: Extract<EntityRequest, { kind: 'found-row' }>): FoundRow | null {
-    const { live, kind, description, members, readOnly } = this.#state
-    if (!live || kind !== 'grp' || (readOnly && level !== 'root')) return null
-    if (tag !== undefined && !description.tags.includes(tag)) return null
-    const { channel, defaults } = description
-    const own = members.subscribed(uid)?.mode
-    const offered = channel ? channelReaderMode : newcomerMode(level, defaults, channel)
-    return {
-      updated: description.updated,
-      mode: own ?? offered,
-      ...(brief === true ? {} : pickColumns(description, shownColumns)),
-      subcnt: shownCount(this.#state),
-      ...(channel ? { chan: true } : {}),
-    }
   }
 
   /**

@@ -99,5 +99,5 @@ test('of those who ask for an alias at the same moment, one gets it', async () =
     a.send(grpTopic(77, n), { kind: 'sub', create: 'grp', tags: [alias] }),
   )
   await scene.world.settle(1_000)
-  expect(ids.map((id) => a.answer(id).code).sort()).toEqual([200, 409, 409, 409])
+  expect(ids.map((id) => a.answer(id).code).sort((x, y) => x - y)).toEqual([200, 409, 409, 409])
 })
