@@ -18,7 +18,8 @@ export function passOwnership(t: Turn, to: Member): void {
     if (member === to || (member.given & O) === 0) continue
     const before = { want: member.want, given: member.given }
     setRights(t, member, { want: member.want & ~O, given: member.given & ~O })
-    if (!isNobody(s, member)) tellModes(t, member, before)
+    // The answer to the new owner has only their own rights, so no session is left out.
+    if (!isNobody(s, member)) tellModes(t, member, before, '')
   }
   sometimes(true, 'chat: an ownership passed')
 }

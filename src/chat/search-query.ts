@@ -1,4 +1,5 @@
 import { normalName } from './spelling.ts'
+import { isAlias } from './tag-list.ts'
 
 /** Length of a query, in UTF-16 units, and its terms. More: nothing is found, unless it is an address book. */
 export const maxQueryLength = 1_024
@@ -61,11 +62,12 @@ export function tagsInQuery(query: SearchQuery): string[] {
 }
 
 /**
- * A query for one complete tag, which asks whether the tag is free: `prefix:value`. Null for other
- * queries.
+ * A query for one complete tag, which asks whether the tag is free: `prefix:value`, or an alias without its prefix, as
+ * the Android app sends it. Null for other queries.
  */
 export function uniqueTag(text: string): string | null {
   const tag = normalName(text.trim())
+  if (isAlias(`alias:${tag}`)) return `alias:${tag}`
   return prefixed.test(tag) && tag.length <= maxQueryLength ? tag : null
 }
 

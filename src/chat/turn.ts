@@ -46,15 +46,20 @@ export function setRights(t: Turn, member: Member, rights: Rights): void {
 /**
  * Tells everybody concerned that `target` has other rights (protocol.md 4.4). If `before` is
  * undefined, `target` is a new member, whose own sessions hear of it through their list ({@link
- * listed}) and not from the topic.
+ * listed}) and not from the topic. `skipSid` is the session whose answer tells it already.
  */
-export function tellModes(t: Turn, target: Member, before: Rights | undefined): void {
+export function tellModes(
+  t: Turn,
+  target: Member,
+  before: Rights | undefined,
+  skipSid: string = t.actor.sid,
+): void {
   const { actor, d } = t
   const dacs = dacsOf(before, target)
   if (dacs.want === undefined && dacs.given === undefined) return
   const { uid } = target
   d.events.push(modesOf(target))
-  const common = { act: actor.uid, dacs, skipSid: actor.sid }
+  const common = { act: actor.uid, dacs, skipSid }
   if (!target.reader) tellOthers(t, target, before === undefined, common)
   if (before === undefined) return
   d.events.push(pres('attached', 'acs', { ...common, onlyUser: uid }))

@@ -112,7 +112,8 @@ export function deleteCredential(t: MeTurn, cred: Credential | undefined): CtrlP
   account.tags = account.tags.filter((tag) => !removed.includes(tag))
   account.epoch = tellTags(d, uid, { tags: account.tags, added: [], removed }, account.epoch)
   record.touchAccount()
-  d.events.push(pres('attached', 'tags', { skipSid: actor.sid }))
+  // Also for the session that asked: apps send their old tags back with the next change, which would be refused.
+  d.events.push(pres('attached', 'tags', {}))
   return replies.ok
 }
 

@@ -76,7 +76,8 @@ describe('what a term may stand for', () => {
 
   test.each([
     ['alias:Alice', 'alias:alice'],
-    ['alice', null],
+    ['Alice', 'alias:alice'],
+    ['al', null],
     ['a:b c', null],
     ['basic:x', 'basic:x'],
   ])('a tag looked up by itself: %s', (text, tag) => expect(uniqueTag(text)).toBe(tag))
