@@ -86,24 +86,30 @@ export function isOnlyVoter(conf: ConfState, self: RaftId): boolean {
 
 /**
  * After a loss, the rows of a group may stand at an entry that its log no longer reaches, or that
- * the log now has in an older version. Or the rows were removed and the log is back. Groups whose
- * rows and log do not belong together are forgotten, and their leaders send a snapshot. Call this
- * after finishInstalls, and before any machine reads its rows.
+ * the log now has in an older version. They came of committed entries, so they stay, and those
+ * entries are applied once more. Other nodes may have the same loss, so these may be the last rows.
+ *
+ * A group is forgotten, and its leader sends a snapshot, only if that cannot be done: it has no log,
+ * its rows end before its log begins, or its entries must not be applied twice. Call this after
+ * finishInstalls, and before any machine reads its rows.
  *
  * A group without another voter keeps what it has: `open` refuses it with TailLost. `isAlone`: the
  * cluster is this node. It answers for groups whose members were lost with their log.
  */
-export async function dropUnproven(deps: {
+export async function repairUnproven(deps: {
   readonly log: Log
   readonly store: Store
   readonly self: RaftId
   readonly isAlone: boolean
   /** The index that the rows of a group stand for. */
   readonly applied: (id: GroupId) => Promise<Index>
+  /** Sets that index back, and leaves the rows. False: the group's entries must not be applied twice. */
+  readonly rewind: (id: GroupId, index: Index) => Promise<boolean>
   readonly logger: Logger
 }): Promise<void> {
   const { log, store, self, logger } = deps
   if (log.fence === 0) return
+  let isRewound = false
   for (const id of new Set([...log.groups(), ...(await groupsWithRows(store))])) {
     const here = log.group(id)
     if (!isBehindFence(here, log.fence)) continue
@@ -111,10 +117,17 @@ export async function dropUnproven(deps: {
     if (conf === null ? deps.isAlone : isOnlyVoter(conf.conf, self)) continue
     const applied = await deps.applied(id)
     const { index: proven } = here.proven
-    const isJoined = applied >= here.marker.index || here.isFromStart
-    if (!here.isNew && applied <= proven && isJoined) continue
+    const isJoined = !here.isNew && (applied >= here.marker.index || here.isFromStart)
+    if (isJoined && applied <= proven) continue
+    // Not just to `proven`: the records of changes of members before it may be lost.
+    if (isJoined && (await deps.rewind(id, here.marker.index))) {
+      sometimes(true, 'group: rows that a shortened log does not prove were kept')
+      isRewound = true
+      continue
+    }
     sometimes(true, 'group: rows that a shortened log does not prove were dropped')
     logger.error({ group: id, applied, proven }, 'rows without their log: waiting for a snapshot')
     await forgetGroup(log, store, id)
   }
+  if (isRewound) await store.sync()
 }

@@ -1,6 +1,6 @@
 import { acceptLoss } from '../group/accept-loss.ts'
 import type { AcceptedLoss } from '../group/accept-loss.ts'
-import { dropUnproven } from '../group/lost-tail.ts'
+import { repairUnproven } from '../group/lost-tail.ts'
 import { finishInstalls } from '../group/staging.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { metaGroup } from '../ids/group-id.ts'
@@ -15,7 +15,7 @@ import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { readKnownMembers } from './known-members.ts'
-import { openStoppedNode } from './stopped-node.ts'
+import { notePartitions, openStoppedNode } from './stopped-node.ts'
 
 /**
  * Repairs the rows of groups after a crash, or after the end of the log was lost. Call it before
@@ -27,9 +27,16 @@ export async function prepareGroups(
 ): Promise<void> {
   const { log, store, self, logger } = opened
   await finishInstalls(log, store)
-  const isAlone = isOnlyMember(config, (await readSaved(store)).state)
+  const { state } = await readSaved(store)
+  if (log.lostTail && state !== null) await notePartitions(store, state.partitions)
+  const isAlone = isOnlyMember(config, state)
   const applied = (id: GroupId): Promise<Index> => appliedOf(id, store)
-  await dropUnproven({ log, store, self, isAlone, applied, logger })
+  // The entries of a partition only put and remove rows. Those of meta are commands.
+  const rewind = async (id: GroupId, index: Index): Promise<boolean> => {
+    if (id !== metaGroup) await PartitionRows.writeApplied(id, store, index)
+    return id !== metaGroup
+  }
+  await repairUnproven({ log, store, self, isAlone, applied, rewind, logger })
 }
 
 /**

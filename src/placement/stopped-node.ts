@@ -3,6 +3,7 @@ import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
 import { noMetrics } from '../ports.ts'
 import { logFolder, storeFolder } from '../store/folders.ts'
+import { KeyWriter } from '../store/keys.ts'
 import { LevelStore } from '../store/level-store.ts'
 import type { Log } from '../store/log.ts'
 import { SegmentedLog } from '../store/segmented-log.ts'
@@ -16,7 +17,22 @@ export interface StoppedNode {
   readonly store: Store
   /** Null: the store does not know the cluster. */
   readonly state: MetaState | null
+  /** How many the cluster has. Null: the store does not know. */
+  readonly partitions: number | null
   readonly close: () => Promise<void>
+}
+
+/** A key that no group has. It is on disk: never change it. */
+const partitionsKey = new KeyWriter(2).u16(0xfffb).key()
+
+/** For a rescue, which cannot do without the number: after a lost tail every node may have to forget the state of meta. */
+export function notePartitions(store: Store, partitions: number): Promise<void> {
+  return store.write([{ key: partitionsKey, value: Buffer.from(String(partitions)) }])
+}
+
+async function notedPartitions(store: Store): Promise<number | null> {
+  const value = await store.get(partitionsKey)
+  return value === undefined ? null : Number(Buffer.from(value).toString())
 }
 
 /** Rejects if a process uses the folder, or if log or store are damaged. */
@@ -33,7 +49,8 @@ export async function openStoppedNode(data: string): Promise<StoppedNode> {
     try {
       await finishInstalls(log, store)
       const { state } = await readSaved(store)
-      return { data, log, store, state, close }
+      const partitions = state?.partitions ?? (await notedPartitions(store))
+      return { data, log, store, state, partitions, close }
     } catch (error) {
       await store.close()
       throw error

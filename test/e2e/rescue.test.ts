@@ -2,8 +2,28 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { runProgram, TestCluster } from './cluster.ts'
+import { openStoppedNode } from '../../src/placement/stopped-node.ts'
+import { runProgram, TestCluster, until } from './cluster.ts'
 import { RawClient } from './raw-client.ts'
+
+/** The log of a stopped node knows of a loss, and no longer proves that anything in it was committed. */
+async function loseCommits(data: string): Promise<void> {
+  const { log, close } = await openStoppedNode(data)
+  for (const id of log.groups()) {
+    const here = log.group(id)
+    const hardState = { ...here.initialState().hardState, commit: here.marker.index }
+    const step = { hardState, entries: [], snapshot: null, conf: null }
+    await new Promise<void>((resolve) => log.append(id, step, true, resolve))
+  }
+  await log.noteLoss(0)
+  await close()
+}
+
+const readiness = (admin: string): Promise<string> =>
+  fetch(`http://${admin}/readyz`).then(
+    (answer) => answer.text(),
+    () => '',
+  )
 
 /** Two of three machines are gone for ever, in the middle of a conversation. What the third has is brought into a new cluster. */
 test('what one node has of a lost cluster is restored into a new one', async () => {
@@ -27,6 +47,13 @@ test('what one node has of a lost cluster is restored into a new one', async () 
     const running = await runProgram(...rescue)
     expect(running).toMatchObject({ code: 9, error: expect.stringContaining('must be stopped') })
     await Promise.all([0, 1, 2].map((at) => lost.stop(at, 'SIGKILL')))
+    await loseCommits(data)
+    // A start that finds nobody to refill it must not remove what may be the last copy.
+    lost.launch(2)
+    await until('n3 waits', async () =>
+      /were damaged here/.test(await readiness(lost.nodes[2]!.admin)),
+    )
+    await lost.stop(2, 'SIGKILL')
     const made = await runProgram(...rescue)
     expect(made, made.error).toMatchObject({ code: 0 })
     expect(JSON.parse(made.out)).toMatchObject({ users: 1, missingPartitions: [] })

@@ -1,7 +1,7 @@
 import type { Group } from '../../src/group/group.ts'
 import { GroupHost } from '../../src/group/group-host.ts'
 import type { GroupOptions } from '../../src/group/group-options.ts'
-import { dropUnproven } from '../../src/group/lost-tail.ts'
+import { repairUnproven } from '../../src/group/lost-tail.ts'
 import type { PeerPort } from '../../src/group/peer-port.ts'
 import type { BulkSink } from '../../src/peer/bulk-port.ts'
 import { finishInstalls } from '../../src/group/staging.ts'
@@ -140,12 +140,13 @@ export class Cluster {
 
   async #prepare(self: RaftId, log: Log, store: MemoryStore): Promise<void> {
     await finishInstalls(log, store)
-    await dropUnproven({
+    await repairUnproven({
       log,
       store,
       self,
       isAlone: this.#options.nodes === 1,
       applied: (group) => ListMachine.appliedOf(group, store),
+      rewind: (group, index) => ListMachine.rewind(group, store, index),
       logger: silentLogger,
     })
   }

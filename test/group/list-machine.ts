@@ -32,6 +32,11 @@ export class ListMachine implements StateMachine {
     return readApplied(id, store)
   }
 
+  static async rewind(id: number, store: Store, index: Index): Promise<boolean> {
+    await store.write([{ key: appliedKey(id), value: new KeyWriter(8).u64(index).key() }])
+    return true
+  }
+
   committed(entries: readonly Entry[]): void {
     const ops: Op[] = []
     for (const entry of entries) {

@@ -66,7 +66,18 @@ describe('a node that lost acknowledged records', () => {
     await cluster.write('without the third')
     expect(await texts(other)).toEqual(await texts(forgetful))
     expect(await texts(other)).toContain('acknowledged')
-    expect(marks.get('group: rows that a shortened log does not prove were dropped')).toBeDefined()
+  })
+
+  test('rows that are ahead of the log stay: all nodes may have the same loss', async () => {
+    await start()
+    for (let n = 0; n < 5; n++) await cluster.write(`entry ${n}`)
+    const before = await texts(1)
+    const left = [1, 2, 3].map((id) => cluster.kill(id, 'kill', 0, 3))
+    for (const [at, it] of left.entries()) await cluster.boot(at + 1, it)
+    await cluster.time.advance(8_000)
+    expect(cluster.leader()).toBeNull()
+    for (const id of [1, 2, 3]) expect(await texts(id)).toEqual(before)
+    expect(marks.get('group: rows that a shortened log does not prove were kept')).toBeDefined()
   })
 
   test('a loss that left no trace ends the node once, and then it is refilled', async () => {

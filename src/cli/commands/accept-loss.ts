@@ -5,7 +5,7 @@ import { storedIdentity } from '../../config/identity.ts'
 import { memberConfig } from '../../config/membership.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { overridesOf } from '../option-flags.ts'
-import { print, printJson, printTable } from '../output.ts'
+import { print, printJson, printTable, say } from '../output.ts'
 
 interface LossArguments {
   readonly config: string | undefined
@@ -58,12 +58,15 @@ export const acceptLossCommand: CommandModule<object, LossArguments> = {
     const accepted = await acceptNodeLoss(config, identity.index)
     if (argv.json) return printJson({ accepted })
     if (accepted.length === 0) {
-      return print('nothing to accept: nothing is lost here, or other nodes have it')
+      return print(
+        'nothing to accept: nothing is lost here, or other nodes must refill it. If they cannot: docs/operating/lost-majority.md',
+      )
     }
     printTable(
       ['group', 'kept to entry'],
       accepted.map(({ group, keptTo }) => [group, keptTo]),
     )
+    say('If the cluster has edges: remove them and let new ones join. They know of what is lost.')
   },
 }
 

@@ -102,7 +102,7 @@ function partitionsOf(nodes: readonly StoppedNode[]): number {
       'Name only the folders of one cluster with --data, and rescue the others into another place'
     throw new CommandFailed('refused', `${why}. ${cure}`)
   }
-  const partitions = nodes.find(({ state }) => state !== null)?.state?.partitions
+  const [partitions] = nodes.flatMap((node) => node.partitions ?? [])
   if (partitions !== undefined) return partitions
   throw new CommandFailed('refused', 'none of these nodes has ever been in a cluster')
 }
