@@ -204,7 +204,12 @@ export class FlotillaNode implements RunningNode {
       logger: logger.child({ room: 'peer' }),
       metrics,
       times: this.#time,
-      log: new OwnLog(this.identity.bootId, { log: this.#log, logger, timers, onFatal }),
+      log: new OwnLog(this.identity.bootId, this.#config.self.data, {
+        log: this.#log,
+        logger,
+        timers,
+        onFatal,
+      }),
       settings: { maxUnproven: this.#deps.shares.unprovenPeers },
       handlers: {
         message: this.#router.receive,

@@ -1,18 +1,20 @@
 import { stopAfterLoss, type StopDeps } from '../group/lost-tail.ts'
 import type { BootId } from '../peer/identity.ts'
 import type { LogReach, WitnessedLog } from '../peer/witness.ts'
+import { rememberStart, type LogStart } from './log-starts.ts'
 
 /** Compares the log of this node with what other nodes have heard of it. Make it before they can hear of this start. */
 export class OwnLog implements WitnessedLog {
   readonly #bootId: BootId
   readonly #deps: StopDeps
-  readonly #framesAtStart: number
+  readonly #starts: readonly LogStart[]
   #isLost = false
 
-  constructor(bootId: BootId, deps: StopDeps) {
+  /** `data`: the node's folder, where this start is noted. */
+  constructor(bootId: BootId, data: string, deps: StopDeps) {
     this.#bootId = bootId
     this.#deps = deps
-    this.#framesAtStart = deps.log.stats().syncedFrames
+    this.#starts = rememberStart(data, [bootId, deps.log.stats().syncedFrames], deps.logger)
   }
 
   reach(): LogReach {
@@ -26,7 +28,10 @@ export class OwnLog implements WitnessedLog {
     if (this.#isLost) return true
     if (ceiling <= log.fence) return false
     // Within one start the log goes back if a machine is put back together with its memory.
-    return frames > (bootId === this.#bootId ? log.stats().syncedFrames : this.#framesAtStart)
+    if (bootId === this.#bootId) return frames > log.stats().syncedFrames
+    // Each later start has added frames, which would hide the lost ones.
+    const [, framesThen] = this.#starts.find(([start]) => start > bootId) ?? this.#starts.at(-1)!
+    return frames > framesThen
   }
 
   lost([, frames, ceiling]: LogReach, witness: string): void {

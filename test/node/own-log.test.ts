@@ -1,16 +1,25 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { OwnLog } from '../../src/node/own-log.ts'
 import { silentLogger } from '../../src/ports.ts'
 import type { Log } from '../../src/store/log.ts'
 import { allUp, introduce, realTimers, startNode, until } from '../peer/surroundings.ts'
 
-function ownLog(bootId: number, syncedFrames: number, fence = 0) {
+function folder(): string {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-starts-'))
+  onTestFinished(() => rmSync(data, { recursive: true }))
+  return data
+}
+
+function ownLog(bootId: number, syncedFrames: number, fence = 0, data = folder()) {
   const stats = { syncedFrames, ceiling: 16 }
   const [noted, ends]: [number[], string[]] = [[], []]
   const noteLoss = async (term: number) => void noted.push(term)
   const log = { fence, stats: () => stats, noteLoss } as unknown as Log
   const onFatal = (error: Error) => void ends.push(error.message)
-  const own = new OwnLog(bootId, { log, logger: silentLogger, timers: realTimers, onFatal })
+  const own = new OwnLog(bootId, data, { log, logger: silentLogger, timers: realTimers, onFatal })
   return { own, stats, noted, ends }
 }
 
@@ -25,6 +34,17 @@ test.for([
   const { own, stats } = ownLog(2, 100, fence)
   stats.syncedFrames = 150
   expect(own.lacks(had)).toBe(isLacking)
+})
+
+test('what was heard of a start is compared with the next one, however many have followed', () => {
+  const data = folder()
+  writeFileSync(join(data, 'starts.json'), '[[1, ')
+  ownLog(2, 100, 0, data)
+  ownLog(3, 110, 0, data)
+  const { own } = ownLog(4, 120, 0, data)
+  const heard = (bootId: number, frames: number): boolean => own.lacks([bootId, frames, 16])
+  expect([heard(1, 100), heard(2, 110), heard(3, 120)]).toEqual([false, false, false])
+  expect([heard(1, 101), heard(2, 111), heard(3, 121)]).toEqual([true, true, true])
 })
 
 test.for([
