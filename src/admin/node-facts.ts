@@ -160,9 +160,9 @@ export class NodeFactsReader implements NodeFacts {
     if (behind.length > 0) reasons.push(`${behind.length} groups are catching up`)
     if (this.#awaitsSnapshots()) reasons.push('groups are catching up by snapshots')
     const { refilling } = groups
-    if (refilling > 0) {
-      reasons.push(`other nodes are refilling ${refilling} groups, which were damaged here`)
-    }
+    const damaged = `${refilling} groups were damaged here, and wait for others to refill them`
+    const cure = 'if a majority says so, none can: docs/operating/lost-majority.md'
+    if (refilling > 0) reasons.push(leaderless.length > 0 ? `${damaged} (${cure})` : damaged)
     const stuck = statuses.flatMap((it) => it.stuck ?? [])
     if (stuck.length > 0) {
       reasons.push(`this node leads ${stuck.length} groups that commit nothing: ${stuck[0]}`)

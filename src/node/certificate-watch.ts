@@ -149,7 +149,9 @@ export class CertificateWatch implements CertificateSource {
     const state = await this.#state()
     const isStill = state === this.#seen
     this.#seen = state
-    if (isStill && state !== this.#read) await this.#take(state)
+    // A refused file may have been replaced by the very one that is in use.
+    const isDue = state !== this.#read || this.#fault !== undefined
+    if (isStill && isDue) await this.#take(state)
     this.#isLooking = false
   }
 
@@ -164,6 +166,7 @@ export class CertificateWatch implements CertificateSource {
       if (isNew) this.#replace(fresh)
       this.#read = state
       this.#fault = undefined
+      this.#refusal = ''
     } catch (error) {
       this.#fault = faultOf(error)
       const refusal = `${state} ${this.#fault}`

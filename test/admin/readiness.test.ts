@@ -154,7 +154,7 @@ test.each<[string, Partial<ClusterMember> | null, Partial<NodeFactsDeps>, RegExp
     'groups that others refill',
     {},
     { groups: { ...well, refilling: 2 } as unknown as NodeFactsDeps['groups'] },
-    /are refilling 2 groups/,
+    /2 groups were damaged here/,
   ],
   [
     'a group that commits nothing',

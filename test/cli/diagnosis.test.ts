@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { diagnose } from '../../src/cli/cluster/diagnosis.ts'
-import type { Examined, Finding } from '../../src/cli/cluster/diagnosis.ts'
+import type { Finding } from '../../src/cli/cluster/diagnosis.ts'
+import type { Examined } from '../../src/cli/cluster/examined.ts'
 
 const now = Date.UTC(2026, 11, 17)
 const dayMs = 24 * 3_600_000
@@ -220,6 +221,15 @@ test('for a node that was shut out, neither the network nor the partitions are b
     { says: 'n1: it has secret 1, and 2 counts', cure: expect.stringContaining('secrets.json') },
     { what: 'links', cure: expect.stringContaining('"secret"') },
   ])
+})
+
+test('what an edge remembers of leaders does not count against what the data nodes say', () => {
+  const muted = node('n1', {
+    readiness: { ready: false, reasons: ['1 group has no leader'] },
+    ring: { partitions: [{ actual: null }] } as unknown as Said['ring'],
+  })
+  const found = diagnose([{ ...node('e1'), role: 'edge' }, muted], now)
+  expect(found.find(({ what }) => what === 'partitions')?.grade).toBe('bad')
 })
 
 test.for([now + 99 * dayMs, null])('the cure for links names TLS where it is used: %s', (ends) => {

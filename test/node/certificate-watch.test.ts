@@ -1,5 +1,12 @@
 import { X509Certificate } from 'node:crypto'
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
@@ -54,6 +61,27 @@ test('new files are taken when both are there, and a broken one leaves the old',
   expect(errors[0]).toContain('the old one stays')
   expect(errors[0]).toContain('client-tls-cert')
   expect(told).toHaveLength(1)
+})
+
+test('a fault ends when a link leads to the file in use again', async () => {
+  const own = join(dir, 'linked')
+  await makeOwnCertificates(own, Date.now())
+  const link = join(own, 'current.pem')
+  const point = (to: string): void => (rmSync(link, { force: true }), symlinkSync(to, link))
+  point(join(own, 'tls/node.pem'))
+  const options = { ...defaultOptions(), ...ownTlsOptions(own), 'client-tls-cert': link }
+  const watch = new CertificateWatch(options, clientCertificate, {
+    clock: { now: () => Date.now(), monotonic: () => 0 },
+    timers: { after: () => () => {}, every: () => () => {}, soon: () => {} },
+    logger: new Seen().logger,
+  })
+  const faults: boolean[] = []
+  for (const file of ['tls/node.pem', 'tls/node-key.pem', 'tls/node.pem']) {
+    point(join(own, file))
+    for (let look = 0; look < 2; look++) await watch.look()
+    faults.push(watch.fault !== undefined)
+  }
+  expect(faults).toEqual([false, true, false])
 })
 
 test('files that are replaced before the first look are taken', async () => {

@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { splitAddress } from '../../config/address.ts'
-import type { ClientPort } from './diagnosis.ts'
+import type { ClientPort } from './examined.ts'
 
 const timeoutMs = 2_000
 

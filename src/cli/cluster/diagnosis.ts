@@ -1,44 +1,11 @@
-import type {
-  ClockFacts,
-  MemberReport,
-  NodeStatus,
-  Readiness,
-  RingReport,
-} from '../../admin/facts.ts'
+import type { NodeStatus, RingReport } from '../../admin/facts.ts'
 import { percentile } from '../../admin/figures.ts'
 import type { Vitals } from '../../admin/vitals.ts'
 import { restoreCure } from '../../backup/restorer.ts'
 import { aheadText } from '../duration.ts'
 import { harmless } from '../harmless.ts'
-
-/** What a node said, and how its client address answered. */
-export interface Examined {
-  readonly name: string
-  readonly role: NonNullable<MemberReport['role']>
-  /** Null: it did not answer at all. */
-  readonly said: {
-    readonly readiness: Readiness
-    readonly status: NodeStatus
-    readonly clock: ClockFacts
-    readonly ring: RingReport
-    readonly vitals: Vitals | null
-    /** Of the newest secret that it has. */
-    readonly secretVersion: number
-  } | null
-  /** True: it has said nothing, because it does not take the admin token that others take. */
-  readonly refusesToken?: boolean
-  /** What it tells the other nodes. It counts if it cannot be asked from here. Missing: nothing. */
-  readonly heard?: Vitals
-  readonly clientPort: ClientPort
-}
-
-/** The client address, as seen from where the command runs. */
-export interface ClientPort {
-  readonly address: string
-  readonly isOpen: boolean
-  /** When its certificate ends, ms since 1970. Null: it has none. */
-  readonly certificateEnds: number | null
-}
+import { answerOf, bestInformed, factsOf } from './examined.ts'
+import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
 
 /** `bad`: something does not work, or will not when the next node dies. `care`: it works, look at it. */
 export type Grade = 'good' | 'care' | 'bad'
@@ -66,8 +33,7 @@ const tlsPage = 'docs/operating/tls-and-proxies.md'
 export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
   const found = nodes.flatMap(answerOf)
   const heard = nodes.flatMap(factsOf)
-  // A node that is cut off knows of no leaders, so one that is ready tells about the partitions.
-  const witness = [...found.filter(({ readiness }) => readiness.ready), ...found].slice(0, 1)
+  const witness = bestInformed(found)
   const secret = oldSecrets(nodes)
   const peerTls = peerCertificates(found, now)
   const restore = unfinishedRestore(found)
@@ -254,38 +220,6 @@ function finding<T extends { readonly name: string }>(
 function edgesAmong(nodes: readonly Examined[]): string {
   const edges = nodes.filter(({ role }) => role === 'edge').length
   return edges === 0 ? '' : `; ${edges} of them ${edges === 1 ? 'is an edge' : 'are edges'}`
-}
-
-type Said = NonNullable<Examined['said']>
-type Found = Said & { readonly name: string }
-
-function answerOf({ name, role, said }: Examined) {
-  return said === null ? [] : [{ name, role, ...said }]
-}
-
-/** What is known of a node, whoever it said it to. */
-interface Facts {
-  readonly name: string
-  readonly role: Examined['role']
-  readonly readiness: Readiness
-  readonly version: string
-  /** False: it does not follow the clock of its machine. */
-  readonly followsClock: boolean
-  readonly aheadMs: number
-  readonly vitals: Vitals | null
-}
-
-/** Empty if it answers nobody. */
-function factsOf({ name, role, said, heard }: Examined): Facts[] {
-  if (said !== null) {
-    const { readiness, status, clock, vitals } = said
-    const { version } = status.node
-    const followsClock = clock.source === 'machine'
-    return [{ name, role, readiness, version, followsClock, aheadMs: clock.aheadMs, vitals }]
-  }
-  if (heard === undefined) return []
-  const { version, clockAheadMs: aheadMs } = heard
-  return [{ name, role, readiness: heard, version, followsClock: true, aheadMs, vitals: heard }]
 }
 
 function versionOf(heard: readonly Facts[]): (node: Facts) => string {
