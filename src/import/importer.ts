@@ -1,18 +1,9 @@
-import { buffer } from 'node:stream/consumers'
-import { Readable } from 'node:stream'
-import { imageSize } from 'image-size'
-import type { Json } from '../chat/command.ts'
 import { ApiRefused, isLocalRefusal } from './api-calls.ts'
-import type { ApiBody, ApiCalls } from './api-calls.ts'
-import { FileMissing } from './archive.ts'
-import type { Archive, Chat, Mentions, OldFile, OldMessage } from './archive.ts'
-import type {
-  ImportProgress,
-  KnownFile,
-  KnownMessage,
-  KnownPerson,
-  KnownRoot,
-} from './import-progress.ts'
+import type { ApiCalls } from './api-calls.ts'
+import type { Archive, Chat, Mentions, OldMessage } from './archive.ts'
+import type { ImportProgress, KnownMessage, KnownPerson, KnownRoot } from './import-progress.ts'
+import { ImportedFiles } from './imported-files.ts'
+import type { FileOptions } from './imported-files.ts'
 import { ImportedGroups } from './imported-groups.ts'
 import { ImportedPeople } from './imported-people.ts'
 import { ImportedReactions } from './imported-reactions.ts'
@@ -31,10 +22,7 @@ export interface ImportDeps {
   shown(report: ImportReport): void
 }
 
-export interface ImportOptions extends PeopleOptions {
-  readonly withFiles: boolean
-  /** A file that keeps failing is left out. Otherwise the import ends there. */
-  readonly skipFailingFiles?: boolean
+export interface ImportOptions extends PeopleOptions, FileOptions {
   /** `max-subscriber-count` of the cluster, if that is known. */
   readonly maxMembers?: number | undefined
 }
@@ -57,10 +45,6 @@ const chatsAtOnce = 32
 const maxReasons = 100
 /** Characters of a message that an answer shows. */
 const quotedLength = 80
-/** A file that the cluster may remove so soon is sent again, ms. */
-const fileMarginMs = 180_000
-/** Pictures of which only the bytes are known are read as a whole, to find their size. */
-const pictures = /^image\/(png|jpe?g|gif|webp)$/
 
 /**
  * Brings an archive into a cluster, through the server's API. Everything that was done is remembered, so the same call goes on after
@@ -81,6 +65,7 @@ export class Importer {
   }
   readonly #people: ImportedPeople
   readonly #groups: ImportedGroups
+  readonly #files: ImportedFiles
   readonly #reactions: ImportedReactions
 
   constructor(deps: ImportDeps) {
@@ -95,6 +80,11 @@ export class Importer {
     this.#groups = new ImportedGroups({
       ...deps,
       people: this.#people,
+      leaveOut: (why) => this.#leaveOut(why),
+    })
+    this.#files = new ImportedFiles({
+      ...deps,
+      brought: () => void this.#report.files++,
       leaveOut: (why) => this.#leaveOut(why),
     })
     this.#reactions = new ImportedReactions({
@@ -246,7 +236,7 @@ export class Importer {
     const attachments: string[] = []
     for (const [i, file] of message.files.entries()) {
       const place = `${chat.id}\0${message.id}\0${i}`
-      await this.#bringFile(file, place, by, to, attachments)
+      await this.#files.bring(file, place, by, to, attachments)
     }
     if (to.isEmpty) {
       this.#leaveOut('messages without text')
@@ -291,50 +281,6 @@ export class Importer {
 
   readonly #mentions: Mentions = (id) => this.#people.find(id)
 
-  /** If the file can never be had or is refused, its name stays. No later run can add it, so other failures end this one. */
-  async #bringFile(
-    file: OldFile,
-    place: string,
-    { uid }: KnownPerson,
-    to: RichTextWriter,
-    attachments: string[],
-  ): Promise<void> {
-    const { name, type } = file
-    const missing = (why: string): void => {
-      this.#leaveOut(`files: ${why}`)
-      if (!to.isEmpty) to.text('\n')
-      to.text(`📎 ${name}`)
-    }
-    if (!this.#deps.options.withFiles) return missing('not asked for')
-    try {
-      const { size, ...source } = await measured(file)
-      const { url } = await this.#upload(place, `/v1/users/${uid}/files`, { type, ...source })
-      attachments.push(url)
-      const data: { [key: string]: Json } = { mime: type, name, ref: url }
-      if (size === undefined) to.file('EX', data)
-      else to.file('IM', { ...data, ...size })
-      this.#report.files++
-    } catch (error) {
-      const { message: why } = error as Error
-      const isFinal = error instanceof FileMissing || error instanceof ApiRefused
-      if (isFinal || this.#deps.options.skipFailingFiles === true) return missing(why)
-      const cure = 'Try again later, or go on without such files: --skip-failing-files'
-      throw new Error(`the file ${JSON.stringify(name)} did not come: ${why}. ${cure}`, {
-        cause: error,
-      })
-    }
-  }
-
-  /** The cluster knows a message again only if it names the same file. */
-  async #upload(place: string, path: string, file: ApiBody['file'] & {}): Promise<KnownFile> {
-    const { progress } = this.#deps
-    const known = await progress.file(place)
-    if (known !== undefined && Date.parse(known.expires) > Date.now() + fileMarginMs) return known
-    const stored = await this.#api.call<KnownFile>('POST', path, { file })
-    await progress.knowFile(place, stored)
-    return stored
-  }
-
   // --- what people see ---
 
   #leaveOut(reason: string, count = 1): void {
@@ -364,27 +310,5 @@ export class GroupTooLarge extends Error {
     super(
       `${name} has ${size} members, and a group here at most ${most}. Set max-subscriber-count to ${size + 100} for the cluster, restart its nodes, and try again`,
     )
-  }
-}
-
-interface Measured {
-  open(): Promise<Readable>
-  /** Of a picture. */
-  readonly size?: { readonly width: number; readonly height: number }
-}
-
-/** Apps show a picture in the text only if they know its size. */
-async function measured(file: OldFile): Promise<Measured> {
-  const { type, width, height } = file
-  const open = (): Promise<Readable> => file.open()
-  if (!pictures.test(type)) return { open }
-  if (width !== undefined && height !== undefined) return { open, size: { width, height } }
-  const bytes = await buffer(await file.open())
-  const again = async (): Promise<Readable> => Readable.from([bytes])
-  try {
-    const found = imageSize(bytes)
-    return { open: again, size: { width: found.width, height: found.height } }
-  } catch {
-    return { open: again } // no picture, whatever its name says: it goes as a file
   }
 }
