@@ -214,7 +214,7 @@ async function lastBackup(
   const earlier = before.cluster
   if (cluster !== undefined && earlier !== undefined && earlier.id !== cluster.id) {
     throw new BackupUnusable(
-      `${at.storage.name} has backups of another cluster (${earlier.name}). Give each a place of its own, or --keep would remove those of the other`,
+      `${at.storage.name} has backups of another cluster (${earlier.name}). Give each a place of its own, or --keep would remove those of the other. To take erased users out of these: flotilla backup erase PLACE`,
     )
   }
   at.knows(before)

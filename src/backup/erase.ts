@@ -30,9 +30,10 @@ import { withMail } from './added-mail.ts'
 import { ChangedRows } from './changed-rows.ts'
 import { chunksOf } from './chunks.ts'
 import type { Pages } from './chunks.ts'
+import type { BackupSource } from './create.ts'
 import type { BackupManifest } from './manifest.ts'
 import type { Repository } from './repository.ts'
-import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
+import { erasedUserIn, nameOf, rowsIn, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
 
 const userKeyBytes = 8
@@ -51,12 +52,14 @@ export async function eraseFromBackup(
   const partitions = [...manifest.partitions]
   const files = new Set<FileId>()
   const released = new Map<FileId, number>()
+  let { messages } = manifest.counts
   const clean = async (partition: number): Promise<void> => {
     const chunks = partitions[partition] ?? []
     const erasure = new Erasure(users, released)
     for (const chunk of chunks) for (const row of rowsIn(await at.get(chunk))) erasure.look(row)
     if (!erasure.isNeeded) return
     partitions[partition] = await rewrite(chunks, at, erasure, partitions.length)
+    messages -= erasure.messageCount
     for (const file of erasure.files) files.add(file)
     for (const { to, fact } of erasure.outbox) {
       if (fact.kind === 'file-named')
@@ -73,6 +76,7 @@ export async function eraseFromBackup(
   }
   return {
     ...manifest,
+    counts: { ...manifest.counts, messages },
     partitions,
     files: manifest.files.filter(({ id }) => !files.has(id)),
     missingFiles: manifest.missingFiles.filter((id) => !files.has(id)),
@@ -80,17 +84,27 @@ export async function eraseFromBackup(
   }
 }
 
+/** The users whom a cluster knows as erased. It reads all rows. */
+export async function erasedIn(cut: Pick<BackupSource, 'partitions' | 'rows'>): Promise<UserId[]> {
+  const erased: UserId[] = []
+  for (let partition = 1; partition <= cut.partitions; partition++) {
+    for await (const rows of cut.rows(partition)) {
+      erased.push(...rows.flatMap((row) => erasedUserIn(row) ?? []))
+    }
+  }
+  return erased
+}
+
 /**
- * Takes users whom the newest backup knows as erased out of all older ones in the same place. Returns the ids of those that had something of
- * them. What nothing needs any more is removed by `prune`. A damaged backup stays as it is, and `at.unusable` names it.
+ * Takes the users out of all backups in a place that do not know them as erased yet. Returns the ids of those. What nothing
+ * needs any more is removed by `prune`. A damaged backup stays as it is, and `at.unusable` names it.
  */
-export async function eraseFromOlder(newest: BackupManifest, at: Repository): Promise<string[]> {
+export async function eraseFromAll(erased: readonly UserId[], at: Repository): Promise<string[]> {
   const changed: string[] = []
   for (const id of await at.ids()) {
-    if (id === newest.id) continue
     const cleaned = await at.ifUsable(id, (manifest) => {
       const done = new Set(manifest.erased)
-      const users = new Set((newest.erased ?? []).filter((user) => !done.has(user)))
+      const users = new Set(erased.filter((user) => !done.has(user)))
       return users.size === 0 ? null : eraseFromBackup(manifest, at, users)
     })
     if (cleaned === null) continue
@@ -174,6 +188,7 @@ class Erasure {
   readonly files: FileId[] = []
   /** What files and quotas must hear of it after a restore. */
   readonly outbox: OutboxItem[] = []
+  messageCount = 0
   isNeeded = false
 
   constructor(users: ReadonlySet<UserId>, released: ReadonlyMap<FileId, number> = new Map()) {
@@ -186,6 +201,7 @@ class Erasure {
     this.isNeeded = true
     const found = topicRowOf(row)
     if (found?.table === tables.messages) {
+      this.messageCount++
       const seq = numberFromKey(found.key)
       const spans = this.#messages.get(nameOf(found))
       if (spans === undefined) this.#messages.set(nameOf(found), [[seq, seq + 1]])

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createBackup } from '../../src/backup/create.ts'
-import { eraseFromOlder } from '../../src/backup/erase.ts'
+import { erasedIn, eraseFromAll } from '../../src/backup/erase.ts'
 import { NewPlaces } from '../../src/backup/new-places.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { fileIn, rowsIn } from '../../src/backup/row-facts.ts'
@@ -90,7 +90,7 @@ test('who was erased is taken out of older backups, and nobody else', async () =
   w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
   const newest = await backup(w)
   expect(newest.erased).toEqual([ben])
-  expect(await eraseFromOlder(newest, at)).toEqual([old])
+  expect(await eraseFromAll([ben], at)).toEqual([old])
   await at.prune(Infinity)
   const left = await textOf(old)
   expect(left).not.toMatch(/a word of Ben|hash of a password|"fn":"Ben"|scheduled by Ben/)
@@ -102,14 +102,26 @@ test('who was erased is taken out of older backups, and nobody else', async () =
   const { faults, counts } = await verifyBackup(await at.manifest(old), at, quiet)
   expect(faults).toEqual([])
   expect(counts.messages).toBe(4)
+  expect((await at.manifest(old)).counts.messages).toBe(4)
   // It is done once: the next backup has nothing left to do.
-  expect(await eraseFromOlder(await backup(w), at)).toEqual([])
+  await backup(w)
+  expect(await eraseFromAll([ben], at)).toEqual([])
 })
 
 test('a place has the backups of one cluster', async () => {
   await backup(people())
   const other = backup(people(), { id: '2', name: 'other' })
   await expect(other).rejects.toThrow('has backups of another cluster (chat)')
+})
+
+test('a cluster that was restored from a place erases users there', async () => {
+  const w = people()
+  const { id } = await backup(w)
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
+  await expect(backup(w, { id: '2', name: 'chat' })).rejects.toThrow('flotilla backup erase')
+  expect(await eraseFromAll(await erasedIn(cutOf(w, time.now())), at)).toEqual([id])
+  expect(await textOf(id)).not.toContain('"fn":"Ben"')
+  expect(await textOf(id)).toContain('"fn":"Anna"')
 })
 
 function upload(w: World, n: number, uid: UserId | ''): FileId {
@@ -164,7 +176,7 @@ test('what an erased user has named and stored is released, with the picture of 
   expect(w.ask(face, { kind: 'file-find' })).toMatchObject({ shown: true })
   const old = await backup(w)
   w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
-  await eraseFromOlder(await backup(w), at)
+  await eraseFromAll((await backup(w)).erased ?? [], at)
 
   expect((await at.manifest(old.id)).files.map(({ id }) => id)).toEqual([
     annasFace,

@@ -85,8 +85,13 @@ export function refuseMissingFiles(manifest: BackupManifest): void {
 /** Empty: there are none. `unusable`: reasons, by backup. */
 export function unusableText(unusable: ReadonlyMap<string, string>): string {
   if (unusable.size === 0) return ''
+  return `the new backup is saved, but older ones ${stillThereText(unusable)}`
+}
+
+/** What is said of backups from which nobody could be erased. */
+export function stillThereText(unusable: ReadonlyMap<string, string>): string {
   const backups = [...unusable].map(([id, why]) => `${id}: ${why}`)
-  return `the new backup is saved, but older ones cannot be used, so erased users may still be in this place. Repair them, or remove them from its folder backups, and back up again:\n${firstFaults(backups)}`
+  return `cannot be used, so erased users may still be in this place. Repair them, or remove them from its folder backups, and run this again:\n${firstFaults(backups)}`
 }
 
 /** Of a rescued backup nobody can expect that it fits together: then people only hear of it. */

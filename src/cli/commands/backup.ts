@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import type { CommandModule } from 'yargs'
 import { createBackup } from '../../backup/create.ts'
-import { eraseFromOlder } from '../../backup/erase.ts'
+import { eraseFromAll } from '../../backup/erase.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { BackupUnusable } from '../../backup/seal.ts'
 import { exportBackup, showFromBackup } from '../../backup/show.ts'
@@ -18,6 +18,7 @@ import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { takeLowPriority } from '../low-priority.ts'
 import { printJson, printOneOfMany, printTable, ProgressLine, say } from '../output.ts'
+import { eraseCommand } from './backup-erase.ts'
 import { explained, nodeOf, oneOf, openRepository, withPlace } from './backup-place.ts'
 import type { OneBackup, PlaceArguments } from './backup-place.ts'
 import { rescueCommand } from './backup-rescue.ts'
@@ -62,7 +63,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           const { cluster } = await admin.status()
           const about = { version: packageVersion(), cluster, clock: realClock }
           const manifest = await createBackup(cut, to, about, shownOn(line))
-          const erasedFrom = await eraseFromOlder(manifest, to)
+          const erasedFrom = await eraseFromAll(manifest.erased ?? [], to)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
           const isCleaned = keep !== undefined || (manifest.erased ?? []).length > 0
           const removed = isCleaned ? await to.prune(keep ?? Infinity) : []
@@ -222,12 +223,13 @@ export const backupCommand: CommandModule = {
       .command(verifyCommand)
       .command(showCommand)
       .command(exportCommand)
+      .command(eraseCommand)
       .command(restoreCommand)
       .command(drillCommand)
       .command(rescueCommand)
       .demandCommand(
         1,
-        'Say what to do: create, list, verify, show, export, restore, drill or rescue.',
+        'Say what to do: create, list, verify, show, export, erase, restore, drill or rescue.',
       ),
   handler: () => {},
 }

@@ -58,7 +58,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       )
     }
     say(
-      'Other places with backups: run flotilla backup create PLACE for each, which erases them from all backups there',
+      'Other places with backups: run flotilla backup erase PLACE for each, also for those of a cluster from which this one was restored',
     )
     say('Not reached: copies of backups elsewhere, and what other people have saved or quoted')
   },
