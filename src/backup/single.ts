@@ -262,7 +262,7 @@ export class SingleRestore {
 
   /** The row of a login name, or of an external id such as `shop:42`. */
   async #login(login: string): Promise<Effect | undefined> {
-    const name = login.includes(':') ? uniqueNameKey(login) : loginNameOf(login)
+    const name = login.includes(':') ? uniqueNameKey(login) : loginNameOf(login.toLowerCase())
     const key = Buffer.from(entityKey(name))
     for await (const row of this.#partition(partitionOf(name, this.#manifest.partitions.length))) {
       if (isEntityRow(row.key) && key.equals(entityOf(row.key))) return row

@@ -319,3 +319,7 @@ test('a chat with somebody who is still deleted does not count as restored', asy
   const result = { topics: [otherChat], withDeleted: [chat], missing: [team], messages: 1 }
   expect(await restore().user('ben')).toMatchObject(result)
 })
+
+test('a login name is found in a backup whatever its case', async () => {
+  expect(await withoutBen().restore().user('Ben')).toMatchObject({ joined: [team] })
+})

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeStatus } from '../../src/admin/facts.ts'
-import { tellOrigin } from '../../src/cli/commands/backup-place.ts'
+import { openRepository, tellOrigin } from '../../src/cli/commands/backup-place.ts'
 import { program } from '../../src/cli/program.ts'
 
 afterEach(() => vi.restoreAllMocks())
@@ -35,4 +35,8 @@ test('a list fails if there are backups and none can be read', async () => {
   mkdirSync(join(place, 'backups'))
   writeFileSync(join(place, 'backups', '2026-01-01T00-00-00.000Z'), 'something else')
   await expect(list()).rejects.toMatchObject({ exit: 'failed' })
+})
+
+test('a key that cannot be read is named with its option', () => {
+  expect(() => openRepository('nowhere', tmpdir())).toThrow('--key-file takes the file')
 })

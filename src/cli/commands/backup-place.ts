@@ -44,14 +44,25 @@ export function oneOf(y: Argv) {
 }
 
 export function openRepository(place: string, keyFile: string | undefined): Repository {
-  const secret = keyFile === undefined ? null : readFileSync(keyFile)
-  if (secret !== null && secret.length < minKeyBytes) {
+  return new Repository(openStorage(place), new Seal(keyFile === undefined ? null : keyIn(keyFile)))
+}
+
+function keyIn(file: string): Buffer {
+  let secret: Buffer
+  try {
+    secret = readFileSync(file)
+  } catch (error) {
+    const why = (error as Error).message
     throw new CommandFailed(
       'usage',
-      `${keyFile} is too short for a key. Make one: flotilla key new --secret-file ${keyFile}`,
+      `${file} cannot be read (${why}). --key-file takes the file with the key of these backups`,
     )
   }
-  return new Repository(openStorage(place), new Seal(secret))
+  if (secret.length >= minKeyBytes) return secret
+  throw new CommandFailed(
+    'usage',
+    `${file} is too short for a key. Make one: flotilla key new --secret-file ${file}`,
+  )
 }
 
 /** The first node that answers. */
