@@ -181,13 +181,14 @@ const list = operation({
     messages: { type: 'array', items: withReactions },
     next: { ...seqNumber, description: 'the cursor behind these messages' },
     last: { ...seqNumber, description: 'the number of the latest message' },
+    lost: { type: 'boolean', description: 'of an empty page: a restore has left out `after` + 1' },
   },
   mints: 'session',
   async run(api, { app, params, query, id }) {
     const said = query['as'] === undefined ? app.as : String(query['as'])
     const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
     const user = await api.accounts.actingIn(topic, app, reader)
-    const { seq: last } = await topicFactsOf(api, topic)
+    const { seq: last, gaps = [] } = await topicFactsOf(api, topic)
     const time = query['since'] === undefined ? undefined : Date.parse(String(query['since']))
     const view = { user, id, topic, last }
     const after = time === undefined ? Number(query['after']) : await cursorAt(api, view, time, 0)
@@ -205,8 +206,10 @@ const list = operation({
     const { messages } = await actAs(api.topics, user, id, topic, command)
     if (next <= after) return nothingNew
     // Millions may be gone in a row: by retention, or by the leap of a restore.
-    if (messages.length === 0)
-      return { messages: [], next: await cursorAt(api, view, 0, next), last }
+    if (messages.length === 0) {
+      const lost = gaps.some(([low, high]) => low <= after + 1 && after + 1 < high)
+      return { messages: [], next: await cursorAt(api, view, 0, next), last, ...(lost && { lost }) }
+    }
     const rising = messages.toSorted((a, b) => Number(a.get('seq')) - Number(b.get('seq')))
     return new JsonText(`{"messages":${shown(rising)},"next":${next},"last":${last}}`)
   },

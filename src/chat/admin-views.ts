@@ -1,6 +1,7 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AuthLevel, Json } from './command.ts'
+import type { Span } from './seq-ranges.ts'
 
 /** An account as administrators see it. */
 export interface AccountFacts {
@@ -62,4 +63,6 @@ export interface TopicFacts {
   readonly members: readonly UserId[]
   /** Members and former ones whom an admin has banned, or forbidden to write. Missing: none, or the owner is of 0.3.6. */
   readonly restricted?: readonly UserId[]
+  /** The numbers that restores have left out. Missing: none, or the owner is of 0.3.8. */
+  readonly gaps?: readonly Span[]
 }

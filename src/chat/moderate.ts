@@ -112,5 +112,6 @@ export function topicFacts(
       .filter((it) => it.subscribed && !(withoutReaders && it.reader))
       .map(({ uid }) => uid),
     ...(restricted.length > 0 && { restricted }),
+    ...(s.times.gaps.length > 0 && { gaps: s.times.gaps }),
   }
 }

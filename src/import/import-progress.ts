@@ -196,6 +196,18 @@ export class ImportProgress {
     return (await this.#level.get(messageKey(chat, message))) as KnownMessage | undefined
   }
 
+  /** The highest number that a message of the chat has got. 0: none was brought. */
+  async lastSeq(chat: string): Promise<number> {
+    let last = 0
+    for await (const known of this.#level.values({
+      gte: messageKey(chat, ''),
+      lt: `message:${chat}\x01`,
+    })) {
+      last = Math.max(last, (known as KnownMessage).seq)
+    }
+    return last
+  }
+
   /** `end`: the chat is done up to this message. */
   async knowMessage(
     chat: string,

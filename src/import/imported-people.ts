@@ -4,6 +4,8 @@ import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { Archive, OldPerson } from './archive.ts'
 import type { ImportProgress, KnownPerson } from './import-progress.ts'
 import type { EarlierPeople } from './recognize.ts'
+import { RolledBack } from './rolled-back.ts'
+import { someAtOnce } from './some-at-once.ts'
 
 export interface PeopleOptions {
   /** Whoever has the same login name here is the same person. */
@@ -21,6 +23,7 @@ export interface ImportedPeopleDeps {
   made(): void
 }
 
+const accountsAtOnce = 16
 const placeholders = /\{(id|login|email)\}/g
 
 /** Whom the reader should know again. If people log in elsewhere, only what they log in with says whose an account is. */
@@ -55,21 +58,25 @@ export class ImportedPeople {
     }
   }
 
-  /** What was done in another cluster says nothing of this one. */
+  /** What was done in another cluster, or behind a backup that was restored, says nothing of this one. */
   async begin(): Promise<void> {
     const { externalId: pattern } = this.#deps.options
     if (pattern !== undefined && pattern.search(placeholders) < 0) throw new SameExternalId()
     await this.#checkSource()
     this.#known = await this.#deps.progress.people()
     this.#earlierUids = new Set([...this.#known.values()].map(({ uid }) => uid))
-    const [known] = this.#known.values()
-    if (known === undefined) return
-    try {
-      await this.#deps.calls.call('GET', `/v1/users/${known.uid}`)
-    } catch (error) {
-      if (!(error instanceof ApiRefused) || error.status !== 404) throw error
-      throw new OtherCluster()
-    }
+    const missing: string[] = []
+    await someAtOnce(accountsAtOnce, [...this.#known.values()], async ({ uid, name }) => {
+      try {
+        await this.#deps.calls.call('GET', `/v1/users/${uid}`)
+      } catch (error) {
+        if (!(error instanceof ApiRefused) || error.status !== 404) throw error
+        missing.push(name) // an account that was deleted is still found
+      }
+    })
+    if (missing.length === 0) return
+    if (missing.length === this.#known.size) throw new OtherCluster()
+    throw new RolledBack(`the account of ${JSON.stringify(missing[0])}`)
   }
 
   /** With the export of another server, namesakes would share accounts, and everybody else be suspended. */

@@ -11,6 +11,7 @@ import type { MessagePlace } from './imported-reactions.ts'
 import type { PeopleOptions } from './imported-people.ts'
 import { mayQuote } from './quotes.ts'
 import { RichTextWriter } from './rich-text.ts'
+import { fateOf, RolledBack } from './rolled-back.ts'
 import { someAtOnce } from './some-at-once.ts'
 
 export interface ImportDeps {
@@ -100,6 +101,7 @@ export class Importer {
     const { people, chats, unread } = this.#archive
     this.#checkSizes()
     await this.#people.begin()
+    await someAtOnce(chatsAtOnce, chats, (chat) => this.#checkKept(chat))
     for (const [why, count] of unread) this.#report.leftOut.set(why, count)
     await this.#deps.progress.knowSource(this.#archive)
     await someAtOnce(peopleAtOnce, people, (person) => this.#people.bring(person))
@@ -145,6 +147,25 @@ export class Importer {
       const numbered = number === 1 ? id : `${id} #${number}`
       const { upTo } = await this.#deps.progress.chat(numbered)
       if (upTo === undefined || upTo.at >= since) return numbered
+    }
+  }
+
+  /** What the progress knows is not brought again, so it must not be ahead of the cluster. */
+  async #checkKept(chat: Chat): Promise<void> {
+    const { progress } = this.#deps
+    const id = await this.#idOf(chat)
+    const { topic } = await progress.chat(id)
+    const seq = await progress.lastSeq(id)
+    if (topic === undefined || seq === 0) return
+    const reader = chat.kind === 'two' ? this.#people.find(chat.members[0] ?? '') : undefined
+    const fate = await fateOf(this.#api, topic, seq, reader?.uid)
+    const name = JSON.stringify(chat.name)
+    if (fate === 'lost') throw new RolledBack(`the latest messages of ${name}`)
+    // Of a group that is told when its turn comes.
+    if (fate === 'no-topic' && chat.kind === 'two') {
+      this.#leaveOut(
+        `chat ${name} of an earlier run: it was deleted here, or a restore has lost it`,
+      )
     }
   }
 

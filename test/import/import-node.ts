@@ -62,6 +62,9 @@ export async function bring(
   }
 }
 
+/** What tells a command where the node is. */
+export const adminWords = (): string[] => ['--admin', node.admin]
+
 export const people = (...ids: string[]): object[] => ids.map((id) => ({ id, name: id }))
 
 /** Lets the user do something in an app. */

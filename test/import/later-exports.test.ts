@@ -1,6 +1,18 @@
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { program } from '../../src/cli/program.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
-import { api, bring, enters, people, reads, report, say } from './import-node.ts'
+import {
+  adminWords,
+  api,
+  bring,
+  enters,
+  folder,
+  people,
+  reads,
+  report,
+  say,
+} from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
 const groupOf = async (topic: string | undefined) => (await api.get(`/v1/groups/${topic}`)).body
@@ -243,4 +255,26 @@ test('a suspension follows the latest export, also if an answer was lost', async
   expect([await stateAfter(true), await stateAfter(false)]).toEqual(['susp', 'susp'])
   await api.call('DELETE', `/v1/users/${user}`)
   expect(await stateAfter(true)).toBe('del')
+})
+
+test('a progress that is ahead of a restored cluster is refused', async () => {
+  const exported = (...day: object[]): ExportFiles => ({
+    'users.json': people('R1', 'R2'),
+    'channels.json': [{ id: 'C1', name: 'rolled', members: ['R1'] }],
+    'rolled/2021-01-01.json': day,
+  })
+  const place = join(folder, 'backups')
+  const flotilla = (...words: string[]) => program([...words, ...adminWords()]).parseAsync()
+  const here = await bring('rolled', exported(say(1, 'R1')))
+  await flotilla('backup', 'create', place)
+  const later = exported(say(1, 'R1'), say(2, 'R1'))
+  await bring('rolled', later)
+  const hasNoR2 = (calls: ApiCalls): Pick<ApiCalls, 'call'> => ({
+    call: (method, path, body) =>
+      calls.call(method, path.replace(here['R2']!, 'usrAAAAAAAAAAE'), body),
+  })
+  await expect(bring('rolled', later, {}, hasNoR2)).rejects.toThrow('lacks the account of "R2"')
+  await api.call('DELETE', `/v1/groups/${here['C1']}`)
+  await flotilla('backup', 'restore', place, '--topic', here['C1']!)
+  await expect(bring('rolled', later)).rejects.toThrow('lacks the latest messages of "rolled"')
 })

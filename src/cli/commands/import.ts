@@ -150,12 +150,14 @@ async function bring(said: Bringing): Promise<void> {
     { Importer, GroupTooLarge },
     { earlierPeople, OtherCluster, OtherSource, SameExternalId },
     { ImportProgress },
+    { RolledBack },
   ] = await Promise.all([
     import('../../import/read-archive.ts'),
     import('../../import/api-calls.ts'),
     import('../../import/importer.ts'),
     import('../../import/imported-people.ts'),
     import('../../import/import-progress.ts'),
+    import('../../import/rolled-back.ts'),
   ])
   const { maxMembers, ...place } = await apiOf(said)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
@@ -197,7 +199,7 @@ async function bring(said: Bringing): Promise<void> {
   } catch (error) {
     line.end()
     const isOther = error instanceof OtherCluster || error instanceof OtherSource
-    if (isOther || error instanceof GroupTooLarge || error instanceof SameExternalId) {
+    if (isOther || [GroupTooLarge, SameExternalId, RolledBack].some((it) => error instanceof it)) {
       // Only by its key does the cluster know what an interrupted run had under way.
       if (app.id !== interrupted?.id) await endKey(said, progress, app)
       if (interrupted !== undefined) await progress.knowApp(interrupted) // it may be of another cluster
