@@ -43,7 +43,10 @@ async function tryOnce(url: string, type: string): Promise<Readable | Failure> {
   }
   await body?.cancel().catch(() => undefined)
   const why = ok ? 'Slack asks for a login' : `Slack answered ${status}`
-  if (status !== 408 && status !== 429 && status < 500) throw new FileMissing(why)
+  if (status === 404 || status === 410) throw new FileMissing(why)
+  if (status !== 408 && status !== 429 && status < 500) {
+    throw new Error(`${why}; if the token of the export was revoked, a new export has another`)
+  }
   const after = headers.get('retry-after') ?? ''
   const pauseMs = /^\d+$/.test(after) ? Number(after) * 1_000 : Date.parse(after) - Date.now()
   return pauseMs >= 0 ? { why, pauseMs } : { why }

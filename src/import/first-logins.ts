@@ -13,7 +13,7 @@ export async function firstLogins(
   const rows = new Map<string, string[]>()
   for (const { uid, name, login, password, isSuspended } of (await progress.people()).values()) {
     if (login === undefined || password === undefined || isSuspended === true) continue
-    rows.set(uid, [login, password, name])
+    rows.set(uid, [login, password, withoutFormulas(name)])
   }
   await someAtOnce(accountsAtOnce, [...rows.keys()], async (uid) => {
     try {
@@ -25,4 +25,9 @@ export async function firstLogins(
     }
   })
   return [...rows.values()]
+}
+
+/** People choose their names, and a spreadsheet would run one beside all passwords. Some begin a cell at `;` or a tab, too. */
+function withoutFormulas(name: string): string {
+  return name.replaceAll(/(?<=^|[;\t\r\n])(?=[\s"]*[=+@-])/g, "'")
 }

@@ -108,7 +108,8 @@ export class ImportProgress {
     const key = `password:${person}`
     const known = (await this.#level.get(key)) as string | undefined
     if (known !== undefined) return known
-    const made = randomBytes(9).toString('base64url')
+    // With a minus in front, a spreadsheet would show an error instead.
+    const made = randomBytes(9).toString('base64url').replace(/^-/, '_')
     await this.#level.put(key, made)
     return made
   }

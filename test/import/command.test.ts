@@ -129,3 +129,19 @@ test('a run lists no login of a deleted account, and tells what to remove', asyn
   await run('deleted').done
   expect(existsSync(file)).toBe(false)
 })
+
+test('no name in the list of logins is a formula for a spreadsheet', async () => {
+  const users = ['=1+1', '@a', 'b;-1', 'Ann-Lee'].map((name, i) => ({
+    id: `U${i}`,
+    name: `u${i}`,
+    real_name: name,
+  }))
+  const files = { 'users.json': users, 'channels.json': [] }
+  let count = 0
+  vi.spyOn(ApiCalls.prototype, 'call').mockImplementation(async () => ({ user: `usr${count++}` }))
+  await run('formulas', { archive: writeFolder(join(folder, 'names'), files) }).done
+  const lines = readFileSync(join(folder, 'formulas', 'logins.csv'), 'utf8')
+    .trim()
+    .split('\n')
+  expect(lines.map((it) => it.split(',')[2])).toEqual(['name', "'=1+1", "'@a", "b;'-1", 'Ann-Lee'])
+})

@@ -327,7 +327,7 @@ async function writeLogins(
 }
 
 function quoted(cell: string): string {
-  return /[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell
+  return /[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell
 }
 
 function explain(report: ImportReport, logins: string | null, folder: string) {
