@@ -3,11 +3,13 @@ import { withEmojis } from './emoji.ts'
 import { RichTextWriter } from './rich-text.ts'
 import type { Style } from './rich-text.ts'
 
-/**
- * The parts of Slack's own markup that are more than text: code, what stands between < and >, and styles around words.
- */
-const parts =
-  /```\n?([\s\S]+?)```|`([^`\n]+)`|<([^<>\n]+)>|(?<![\p{L}\p{N}*_~]|\p{L}\p{M}{1,6})([*_~])(?=\S)((?:(?!\4)[^\n])*?[^\s])\4(?![\p{L}\p{N}*_~])/gu
+/** Code, and what stands between < and >. No sign in them ends a style. */
+const sealed = /`[^`\n]+`|<[^<>\n]+>/.source
+const styled = String.raw`(?<![\p{L}\p{N}*_~]|\p{L}\p{M}{1,6})([*_~])(?=\S)((?:${sealed}|(?!\4|${sealed})[^\n])+)(?<=\S)\4(?![\p{L}\p{N}*_~])`
+/** The parts of Slack's own markup that are more than text: code, what stands between < and >, and styles around words. */
+const parts = new RegExp(`${/```\n?([\s\S]+?)```|`([^`\n]+)`|<([^<>\n]+)>/.source}|${styled}`, 'gu')
+/** Slack marks addresses and mentions in code, too. What a program writes there as `List<T>` is none. */
+const referencesInCode = /<((?:[@#]\w|![a-z]|\w+:\/\/|mailto:|tel:)[^<>\n]*)>/
 
 const styles: Readonly<Record<string, Style>> = { '*': 'ST', _: 'EM', '~': 'DL' }
 
@@ -25,7 +27,7 @@ function append(written: string, mentions: Mentions, to: RichTextWriter): void {
     to.text(plain(written.slice(end, found.index)))
     end = found.index + all.length
     const verbatim = block ?? code
-    if (verbatim !== undefined) to.styled('CO', () => to.text(unescaped(trimmedEnd(verbatim))))
+    if (verbatim !== undefined) to.styled('CO', () => to.text(typed(verbatim, mentions)))
     else if (reference !== undefined) refer(reference, mentions, to)
     else to.styled(styles[sign] as Style, () => append(inner, mentions, to))
   }
@@ -59,6 +61,12 @@ function unescaped(text: string): string {
   return text.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&amp;', '&')
 }
 
-function trimmedEnd(code: string): string {
-  return code.replace(/\n$/, '')
+/** Code as its author has typed it. */
+function typed(code: string, mentions: Mentions): string {
+  const to = new RichTextWriter()
+  for (const [i, part] of code.replace(/\n$/, '').split(referencesInCode).entries()) {
+    if (i % 2 === 0) to.text(unescaped(part))
+    else refer(part, mentions, to)
+  }
+  return to.plain
 }

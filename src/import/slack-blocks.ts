@@ -4,7 +4,9 @@ export interface SlackBlock {
   readonly text?: string | SlackBlock
   readonly elements?: readonly SlackBlock[]
   readonly fields?: readonly SlackBlock[]
-  readonly rows?: readonly (readonly SlackBlock[])[]
+  readonly rows?: readonly (readonly (SlackBlock | null)[])[]
+  /** Of a cell with a number. */
+  readonly value?: number
   readonly style?: string | Readonly<Record<string, boolean>>
   /** Of a list: how deep it is nested, and how many items came before it. */
   readonly indent?: number
@@ -37,7 +39,10 @@ function blockText(block: SlackBlock): string {
     case 'video':
       return link(block.image_url ?? block.title_url, block.alt_text)
     case 'table':
-      return lines(rows.map((cells) => cells.map(blockText).join(' | ')))
+      return lines(rows.map((cells) => cells.map((it) => blockText(it ?? {})).join(' | ')))
+    case 'raw_text':
+    case 'raw_number':
+      return escaped(partText(text ?? block.value?.toString()))
     case 'rich_text':
       return lines(elements.map(richText))
     default:

@@ -89,12 +89,14 @@ export class SlackMessages {
 
   read(message: SlackMessage): OldMessage {
     const { ts, thread_ts: thread, user_profile: profile, bot_id: bot = '', comment } = message
-    const files = message.files ?? (message.file === undefined ? [] : [message.file])
+    const files = filesOf(message)
     const { username, bot_profile: program } = message
+    // One webhook may post under several names.
+    const webhook = ['bot', bot, username].filter(Boolean).join('-')
     const fromName = profile?.display_name || profile?.real_name || username || program?.name
     return {
       id: ts,
-      from: message.user ?? comment?.user ?? this.#names.bots.get(bot) ?? `bot-${bot || username}`,
+      from: message.user ?? comment?.user ?? this.#names.bots.get(bot) ?? webhook,
       ...(fromName ? { fromName } : {}),
       at: Math.floor(Number(ts) * 1_000),
       text: (people) => this.#text(message, files, people),
@@ -147,6 +149,12 @@ export class SlackMessages {
       },
     }
   }
+}
+
+/** Its own, and those of messages that it passes on. */
+function filesOf({ files, file, attachments }: SlackMessage): SlackFile[] {
+  const shared = objectsIn(attachments).filter((it) => it['is_share'] === true)
+  return [...objectsIn(files ?? [file]), ...shared.flatMap((it) => objectsIn(it['files']))]
 }
 
 function reactionsOf({

@@ -89,7 +89,7 @@ export async function readSlack(
     const known = chats.get(id) // several workspaces may share it
     const members = [...new Set([...(known?.members ?? []), ...(channel.members ?? [])])]
     const others = members.map((it) => names.get(it) ?? it).join(', ')
-    const purpose = channel.purpose?.value || channel.topic?.value || ''
+    const purpose = purposeOf(channel)
     const about = messages.text(purpose, (it) => ({ name: names.get(it) ?? it, uid: it })).plain
     chats.set(id, {
       id,
@@ -126,6 +126,12 @@ export async function readSlack(
       await sorter.close()
     },
   }
+}
+
+/** Not what Slack itself writes of a direct chat of several: their login names would outlast an erasure. */
+function purposeOf({ purpose, topic }: SlackChannel): string {
+  const written = [purpose?.value, topic?.value]
+  return written.find((it) => it && !/^Group messaging(?: with:|$)/.test(it)) ?? ''
 }
 
 /** Those about a file, a canvas or a list are among them. */

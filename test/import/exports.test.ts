@@ -86,6 +86,8 @@ test('all kinds of messages that people see in Slack', async () => {
       blocks: [{ type: 'header', text: { text: 'long' } }],
     },
     { subtype: 'bot_message', username: 'cron', text: 'old' },
+    { subtype: 'bot_message', bot_id: 'B1', username: 'Nagios', text: 'full' },
+    { subtype: 'bot_message', bot_id: 'B1', username: 'Jenkins', text: 'built' },
     { subtype: 'file_comment', comment: { user: 'U2', comment: 'nice' }, text: '<@U2> commented' },
     { subtype: 'huddle_thread', user: 'U1', text: '' },
     { subtype: 'slackbot_response', user: 'USLACKBOT', text: 'ha' },
@@ -107,6 +109,7 @@ test('all kinds of messages that people see in Slack', async () => {
           is_share: true,
           author_name: 'Ben',
           text: 'passed on',
+          files: [{ id: 'F3', name: 'b.pdf' }],
         },
       ],
     },
@@ -122,13 +125,15 @@ test('all kinds of messages that people see in Slack', async () => {
     'U1: see #lunch and #lunch',
     'U7: long',
     'bot-cron: old',
+    'bot-B1-Nagios: full',
+    'bot-B1-Jenkins: built',
     'U2: nice',
     'U1: 📞 Huddle',
     'USLACKBOT: ha',
     'U1:  [file]',
     'U1: Plan',
     'U1:  [a.txt]',
-    'U1: look\nBen\npassed on',
+    'U1: look\nBen\npassed on [b.pdf]',
   ])
 })
 
@@ -365,4 +370,10 @@ test('no copy of the messages stays on the disk, also if the export is broken', 
   const broken = writeFolder(join(folder, 'broken'), { 'import.jsonl': '{' })
   await expect(readArchive(broken, sorted)).rejects.toThrow('not JSON')
   expect(existsSync(join(sorted, 'messages'))).toBe(false)
+})
+
+test('a direct chat of several has no note that lists their login names', async () => {
+  const purpose = { value: 'Group messaging with: @ann @ben' }
+  const archive = await read({ 'users.json': [], 'mpims.json': [{ id: 'G1', purpose }] })
+  expect(archive.chats[0]).not.toHaveProperty('about')
 })

@@ -49,6 +49,17 @@ test('the markup of Slack becomes that of our apps', () => {
   )
 })
 
+test.for([
+  ['`curl <https://a/v1?a=1&amp;b=2>`', 'curl https://a/v1?a=1&b=2', 'CO'],
+  ['```ping <http://db|db>; <mailto:git@x|git@x>:a.git```', 'ping db; git@x:a.git', 'CO'],
+  ['`<@U1> List<T> &lt;@U1&gt;`', '@Ann List<T> <@U1>', 'CO'],
+  ['_see <https://example.com/_next/x> now_', 'see https://example.com/_next/x now', 'EM'],
+  ['*`a*b` c*', 'a*b c', 'ST'],
+] as const)('%s of Slack reads as it was typed', ([written, txt, tp]) => {
+  const fmt = expect.arrayContaining([{ at: 0, len: txt.length, tp }])
+  expect(fromMrkdwn(written, people).done().content).toMatchObject({ txt, fmt })
+})
+
 test('Markdown becomes what our apps show', () => {
   const said = (text: string) => fromMarkdown(text, people).done()
   expect(said('one < two & three\nnext\n\nlast')).toEqual({
@@ -122,11 +133,13 @@ test('what programs have said in Slack with blocks alone is there', async () => 
   ]
   const item = { elements: [{ type: 'text', text: 'third' }] }
   const list = { type: 'rich_text_list', style: 'ordered', indent: 1, offset: 2, elements: [item] }
+  const cells = [{ type: 'raw_text', text: '<Pen>' }, null, { type: 'raw_number', value: 0 }]
   const said = [
     { text: "This content can't be displayed.", blocks },
     { text: '', attachments: [{ fallback: '[no preview available]', blocks: [section('Done')] }] },
     { text: 'Hello', blocks: [section('Hello')] },
     { blocks: [{ type: 'rich_text', elements: [list] }] },
+    { blocks: [{ type: 'table', rows: [cells] }] },
   ].map((message, i) => ({ type: 'message', bot_id: 'B1', ts: `${i + 1}.0`, ...message }))
   const files = {
     'users.json': [],
@@ -141,7 +154,13 @@ test('what programs have said in Slack with blocks alone is there', async () => 
   }
   await archive.close()
   rmSync(folder, { recursive: true })
-  expect(texts).toEqual(['Build 7\nIt <failed>\nmain', 'Done', 'Hello', '  3. third'])
+  expect(texts).toEqual([
+    'Build 7\nIt <failed>\nmain',
+    'Done',
+    'Hello',
+    '  3. third',
+    '<Pen> |  | 0',
+  ])
 })
 
 test.each([
