@@ -26,6 +26,8 @@ interface Group {
 
 const membersAtOnce = 16
 const maxTags = 16
+/** What may be a tag begins with a letter or digit (protocol.md 8.7). */
+const tagsInName = /[\p{L}\p{N}][\p{L}\p{M}\p{N}\-_+.!?#@]*/gu
 /** Owns the groups that have no members. Nobody can log in to this account, and no archive has such an id. */
 const nobody = '(nobody)'
 /** The rights of guests in a private group. */
@@ -49,9 +51,16 @@ export class ImportedGroups {
   async bring(chat: Chat): Promise<{ readonly topic: string; readonly guests: Guests }> {
     const { progress, calls, people } = this.#deps
     const { staying, unsettled } = await this.#noteChanges(chat)
-    const topic = (await progress.chat(chat.id)).topic ?? (await this.#make(chat))
+    const { topic: earlier } = await progress.chat(chat.id)
+    const topic = earlier ?? (await this.#make(chat))
     const read = (): Promise<Group> => calls.call<Group>('GET', `/v1/groups/${topic}`)
     let group = await read()
+    if (earlier === undefined && chat.isOpen && group.tags.length === 0) {
+      const name = JSON.stringify(chat.name)
+      this.#deps.leaveOut(
+        `tag: ${name} makes none, so nobody finds ${topic} until its owner gives it one`,
+      )
+    }
     const members = new GroupMembers(calls, topic, group.restricted)
     const noted = await progress.isPrivate(chat.id)
     const isOpen = chat.isOpen && noted !== true
@@ -142,7 +151,7 @@ export class ImportedGroups {
     const { archive, calls, progress } = this.#deps
     const about = chat.about === undefined ? {} : { note: chat.about }
     // People find open groups by their tags.
-    const tags = chat.isOpen ? chat.name.split(/[\s:]+/).filter((it) => it !== '') : []
+    const tags = chat.isOpen ? (chat.name.match(tagsInName) ?? []) : []
     const json = {
       owner: await this.#ownerOf(chat),
       public: { fn: chat.name, ...about },

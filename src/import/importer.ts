@@ -40,10 +40,17 @@ export interface ImportReport {
   readonly leftOut: Map<string, number>
 }
 
+interface StoredMessage {
+  readonly topic: string
+  readonly seq: number
+}
+
 const peopleAtOnce = 16
 const chatsAtOnce = 32
 /** Reasons for what was left out. Above: counted together. */
 const maxReasons = 100
+/** Messages whose chat and time are told. Above: only the reason is. */
+const maxNamed = 30
 /** Characters of a message that an answer shows. */
 const quotedLength = 80
 
@@ -68,6 +75,7 @@ export class Importer {
   readonly #groups: ImportedGroups
   readonly #files: ImportedFiles
   readonly #reactions: ImportedReactions
+  #named = 0
 
   constructor(deps: ImportDeps) {
     this.#deps = deps
@@ -240,7 +248,7 @@ export class Importer {
     message: OldMessage,
     author: KnownPerson,
     firstNew: number,
-  ): Promise<{ readonly topic: string; readonly seq: number } | undefined> {
+  ): Promise<StoredMessage | undefined> {
     const { by, topic, isStranger } = this.#placeOf(chat, group, author, message)
     const text = message.text(this.#mentions)
     const root =
@@ -263,15 +271,21 @@ export class Importer {
       this.#leaveOut('messages without text')
       return undefined
     }
-    const { content, head } = to.done()
     const reply = root === undefined ? {} : { reply: `:${root.seq}` }
     const ts = new Date(message.at).toISOString()
-    const json = { from: by.uid, content, head: { ...head, ...reply }, attachments, ts }
+    const send = (written: RichTextWriter, attempt = ''): Promise<StoredMessage> => {
+      const { content, head } = written.done()
+      const json = { from: by.uid, content, head: { ...head, ...reply }, attachments, ts }
+      const key = this.#key(`${chat.id} ${message.id}${attempt}`)
+      return this.#api.call('POST', `/v1/topics/${topic}/messages`, { json, key })
+    }
     try {
-      const key = this.#key(`${chat.id} ${message.id}`)
-      const path = `/v1/topics/${topic}/messages`
-      type Answer = { readonly topic: string; readonly seq: number }
-      const stored = await this.#api.call<Answer>('POST', path, { json, key })
+      const stored = await send(to).catch(async (error: unknown) => {
+        if (!(error instanceof ApiRefused) || error.status !== 413) throw error
+        const plain = await send(to.withoutFormats(), ' plain')
+        this.#leaveOutOf(chat, message, 'formats and links of large messages')
+        return plain
+      })
       this.#report.messages++
       if (message.hasReplies) {
         const { seq } = stored
@@ -280,7 +294,7 @@ export class Importer {
       return stored
     } catch (error) {
       if (!(error instanceof ApiRefused)) throw error
-      this.#leaveOut(`messages: ${error.message}`)
+      this.#leaveOutOf(chat, message, `messages: ${error.message}`)
       return undefined
     }
   }
@@ -308,6 +322,11 @@ export class Importer {
     const { leftOut } = this.#report
     const why = leftOut.has(reason) || leftOut.size < maxReasons ? reason : 'for other reasons'
     leftOut.set(why, (leftOut.get(why) ?? 0) + count)
+  }
+
+  #leaveOutOf({ name }: Chat, { at }: OldMessage, reason: string): void {
+    const place = ` (${new Date(at).toISOString()} in ${JSON.stringify(name)})`
+    this.#leaveOut(this.#named++ < maxNamed ? reason + place : reason)
   }
 
   #shown(): void {

@@ -106,6 +106,16 @@ export class RichTextWriter {
     return { content: { txt: this.#text, fmt, ...ent }, head: { mime: 'text/x-drafty' } }
   }
 
+  /** The same words and files, in far fewer bytes: each format and each line break has an entry of its own. */
+  withoutFormats(): RichTextWriter {
+    const to = new RichTextWriter()
+    const { plain } = this
+    const end = this.#spans.find(({ tp }) => tp === 'QQ')?.to
+    to.#text = end === undefined ? plain : `${plain.slice(0, end)}\n${plain.slice(end)}`
+    for (const { tp, data } of this.#things) if (tp === 'IM' || tp === 'EX') to.file('EX', data)
+    return to
+  }
+
   /** The text without formats. */
   get plain(): string {
     const characters = this.#text.split('')

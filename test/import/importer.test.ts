@@ -377,3 +377,20 @@ test('a file that keeps failing ends the import, and comes with the next run', a
   const report = await bring(withFlakyFile('skipped'), 'skipped-done', { skipFailingFiles: true })
   expect(report).toMatchObject({ messages: 1, files: 0 })
 })
+
+test('a message that is too large comes without formats, or is named', async () => {
+  const lines = 'a line\n'.repeat(5_000)
+  const files = [{ id: 'F1', name: 'a.txt', mimetype: 'text/plain' }]
+  const day = [
+    say('1609500000.0', 'W1', `*log*\n${lines}end`, { files }),
+    say('1609500001.0', 'W1', 'x'.repeat(500_000)),
+  ]
+  const all = { ...oneChannel('logs'), 'logs/2021-01-01.json': day, '__uploads/F1/a.txt': 'a' }
+  const { leftOut } = await bring(writeFolder(join(folder, 'logs'), all), 'logs-done')
+  expect([...leftOut.keys()]).toEqual([
+    'formats and links of large messages (2021-01-01T11:20:00.000Z in "logs")',
+    expect.stringMatching(/^messages: .* \(2021-01-01T11:20:01.000Z in "logs"\)$/),
+  ])
+  const { messages } = (await api.get(`/v1/topics/${await groupNamed('logs')}/messages`)).body
+  expect(messages).toMatchObject([{ content: { txt: `log\n${lines}end`, ent: [{ tp: 'EX' }] } }])
+})

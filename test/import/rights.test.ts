@@ -284,3 +284,11 @@ test('what a webhook wrote into a chat of two is from the one whose webhook it i
   const { body } = await api.get(`/v1/topics/${here['zoe']}/messages?as=${here['abe']}`)
   expect(body.messages).toMatchObject([{ from: here['zoe'], content: { txt: 'CI built' } }])
 })
+
+test('an open channel gets the tags that its name allows, and one without any is told', async () => {
+  const channels = ['_ops', '🎉party', 'x'].map((name) => ({ id: name, name, members: ['T1'] }))
+  const here = await bring('tags', { 'users.json': people('T1'), 'channels.json': channels })
+  const groups = await Promise.all(channels.map(({ id }) => api.get(`/v1/groups/${here[id]}`)))
+  expect(groups.map(({ body }) => body.tags)).toEqual([['ops'], ['party'], []])
+  expect([...report.leftOut.keys()]).toEqual([expect.stringContaining('"x" makes none')])
+})
