@@ -169,6 +169,8 @@ test.each([
   ['thinking_face', '🤔'],
   ['male-technologist', '👨‍💻'],
   ['female-farmer', '👩‍🌾'],
+  ['large_red_square', '🟥'],
+  ['satellite', '🛰️'],
   ['flag-de', '🇩🇪'],
   ['constructor', undefined],
   ['party-parrot', undefined],
