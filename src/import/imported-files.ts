@@ -15,7 +15,7 @@ export interface FileOptions {
   readonly skipFailingFiles?: boolean
 }
 
-export interface FilesDeps {
+export interface ImportedFilesDeps {
   readonly calls: Pick<ApiCalls, 'call'>
   readonly progress: ImportProgress
   readonly options: FileOptions
@@ -30,9 +30,9 @@ const pictures = /^image\/(png|jpe?g|gif|webp)$/
 
 /** Uploads the files of messages. */
 export class ImportedFiles {
-  readonly #deps: FilesDeps
+  readonly #deps: ImportedFilesDeps
 
-  constructor(deps: FilesDeps) {
+  constructor(deps: ImportedFilesDeps) {
     this.#deps = deps
   }
 

@@ -3,6 +3,7 @@ import type { ApiCalls } from './api-calls.ts'
 import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { Archive, OldPerson } from './archive.ts'
 import type { ImportProgress, KnownPerson } from './import-progress.ts'
+import { ImportRefused } from './import-refused.ts'
 import type { EarlierPeople } from './recognize.ts'
 import { RolledBack } from './rolled-back.ts'
 import { someAtOnce } from './some-at-once.ts'
@@ -265,15 +266,15 @@ export function isDeleted(error: unknown): boolean {
 }
 
 /** The folder with the progress is of another cluster. */
-export class OtherCluster extends Error {
+export class OtherCluster extends ImportRefused {
   override readonly message = 'the progress is of an import into another cluster'
 }
 
 /** The folder with the progress is of exports from somewhere else. The message says why. */
-export class OtherSource extends Error {}
+export class OtherSource extends ImportRefused {}
 
 /** The pattern for external ids says nothing of the person. */
-export class SameExternalId extends Error {
+export class SameExternalId extends ImportRefused {
   override readonly message =
     'everybody would get the same account: --external-id needs {email}, {login} or {id}'
 }

@@ -2,6 +2,7 @@ import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 import type { Archive, Chat, Mentions, OldMessage } from './archive.ts'
 import type { ImportProgress, KnownMessage, KnownPerson, KnownRoot } from './import-progress.ts'
+import { ImportRefused } from './import-refused.ts'
 import { ImportedFiles } from './imported-files.ts'
 import type { FileOptions } from './imported-files.ts'
 import { ImportedGroups } from './imported-groups.ts'
@@ -345,7 +346,7 @@ function quoted({ uid, name }: KnownPerson, text: RichTextWriter): Omit<KnownRoo
 }
 
 /** A group of the archive has more members than one may have here. */
-export class GroupTooLarge extends Error {
+export class GroupTooLarge extends ImportRefused {
   constructor({ name, size }: { readonly name: string; readonly size: number }, most: number) {
     super(
       `${name} has ${size} members, and a group here at most ${most}. Set max-subscriber-count to ${size + 100} for the cluster, restart its nodes, and try again`,

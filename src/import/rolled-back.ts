@@ -1,8 +1,9 @@
 import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
+import { ImportRefused } from './import-refused.ts'
 
 /** The cluster lacks something that the progress knows as brought. */
-export class RolledBack extends Error {
+export class RolledBack extends ImportRefused {
   constructor(what: string) {
     super(
       `the cluster lacks ${what}: it was restored from a backup that is older than the last import. Restore a later one, or say --progress with a copy of the folder from the time of that backup, or import into an empty cluster with a new folder`,

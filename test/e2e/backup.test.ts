@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import {
+  cpSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -9,7 +10,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { FlotillaClient } from '../../src/client/client.ts'
 import { runProgram, TestCluster, until } from './cluster.ts'
 import { connectStock, stockApiKey } from './stock-client.ts'
@@ -243,10 +244,17 @@ test('a user is erased here and in older backups', async () => {
   const { id: old } = await json(first, 'backup', 'create', place)
   const show = async (id: string) => (await runProgram('backup', 'show', place, group, id)).out
   expect(await show(old)).toContain('we are back')
+  const copy = mkdtempSync(join(tmpdir(), 'flotilla-backups-'))
+  onTestFinished(() => rmSync(copy, { recursive: true }))
+  cpSync(place, copy, { recursive: true })
   const erased = await json(first, 'users', 'erase', uid, '--yes')
   expect(erased).toMatchObject({ user: uid, changed: true, messages: 1, ownBackupsBy: null })
   const next = await json(first, 'backup', 'create', place)
   expect(next.erasedFrom).toContain(old)
+  expect(await json(first, 'backup', 'erase', copy)).toEqual({
+    erased: [uid],
+    erasedFrom: next.erasedFrom,
+  })
   for (const id of [old, next.id]) {
     expect(await show(id)).toContain('message 1')
     expect(await show(id)).not.toContain('we are back')

@@ -25,7 +25,7 @@ export let report: ImportReport
 export const folder = mkdtempSync(join(tmpdir(), 'import-rights-'))
 
 beforeAll(async () => {
-  node = await startNode()
+  node = await startNode({ data: join(folder, 'node') })
   key = await node.newAppKey()
   api = new ApiClient(node.api, key)
 }, 60_000)
@@ -63,7 +63,12 @@ export async function bring(
 }
 
 /** What tells a command where the node is. */
-export const adminWords = (): string[] => ['--admin', node.admin]
+export const adminWords = (): string[] => [
+  '--admin',
+  node.admin,
+  '--secret-file',
+  join(folder, 'node', 'secret'),
+]
 
 export const people = (...ids: string[]): object[] => ids.map((id) => ({ id, name: id }))
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { program } from '../../src/cli/program.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
 import {
@@ -14,6 +14,9 @@ import {
   say,
 } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
+
+// The node is in the same process as the commands.
+vi.mock('../../src/cli/low-priority.ts', () => ({ takeLowPriority: () => undefined }))
 
 const groupOf = async (topic: string | undefined) => (await api.get(`/v1/groups/${topic}`)).body
 

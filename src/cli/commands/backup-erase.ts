@@ -13,7 +13,7 @@ import type { PlaceArguments } from './backup-place.ts'
 import { stillThereText } from './backup-texts.ts'
 
 /** For a place that gets no new backups, such as that of the cluster from which this one was restored. */
-export const eraseCommand: CommandModule<object, PlaceArguments & Whereabouts> = {
+export const backupEraseCommand: CommandModule<object, PlaceArguments & Whereabouts> = {
   command: 'erase <place>',
   describe: 'take the users whom the cluster has erased out of all backups in a place',
   builder: (y) => withPlace(y).options(whereaboutsOptions) as never,

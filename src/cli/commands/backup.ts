@@ -18,7 +18,7 @@ import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { takeLowPriority } from '../low-priority.ts'
 import { printJson, printOneOfMany, printTable, ProgressLine, say } from '../output.ts'
-import { eraseCommand } from './backup-erase.ts'
+import { backupEraseCommand } from './backup-erase.ts'
 import { explained, nodeOf, oneOf, openRepository, withPlace } from './backup-place.ts'
 import type { OneBackup, PlaceArguments } from './backup-place.ts'
 import { rescueCommand } from './backup-rescue.ts'
@@ -223,7 +223,7 @@ export const backupCommand: CommandModule = {
       .command(verifyCommand)
       .command(showCommand)
       .command(exportCommand)
-      .command(eraseCommand)
+      .command(backupEraseCommand)
       .command(restoreCommand)
       .command(drillCommand)
       .command(rescueCommand)

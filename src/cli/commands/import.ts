@@ -9,6 +9,7 @@ import { loadCluster, noOverrides } from '../../config/config.ts'
 import type { ApiCalls, ApiPlace } from '../../import/api-calls.ts'
 import type { ImportReport } from '../../import/importer.ts'
 import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
+import { ImportRefused } from '../../import/import-refused.ts'
 import { examinePort } from '../cluster/client-port.ts'
 import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
 import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -147,17 +148,15 @@ async function bring(said: Bringing): Promise<void> {
   const [
     { readArchive },
     { ApiCalls },
-    { Importer, GroupTooLarge },
-    { earlierPeople, OtherCluster, OtherSource, SameExternalId },
+    { Importer },
+    { earlierPeople, OtherCluster, OtherSource },
     { ImportProgress },
-    { RolledBack },
   ] = await Promise.all([
     import('../../import/read-archive.ts'),
     import('../../import/api-calls.ts'),
     import('../../import/importer.ts'),
     import('../../import/imported-people.ts'),
     import('../../import/import-progress.ts'),
-    import('../../import/rolled-back.ts'),
   ])
   const { maxMembers, ...place } = await apiOf(said)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
@@ -198,13 +197,13 @@ async function bring(said: Bringing): Promise<void> {
     explain(report, logins, folder)
   } catch (error) {
     line.end()
-    const isOther = error instanceof OtherCluster || error instanceof OtherSource
-    if (isOther || [GroupTooLarge, SameExternalId, RolledBack].some((it) => error instanceof it)) {
+    if (error instanceof ImportRefused) {
       // Only by its key does the cluster know what an interrupted run had under way.
       if (app.id !== interrupted?.id) await endKey(said, progress, app)
       if (interrupted !== undefined) await progress.knowApp(interrupted) // it may be of another cluster
+      const isOther = error instanceof OtherCluster || error instanceof OtherSource
       const cure = isOther ? `: say --progress with another folder than ${folder}` : ''
-      throw new CommandFailed('refused', (error as Error).message + cure)
+      throw new CommandFailed('refused', error.message + cure)
     }
     say('The same command goes on from here.')
     throw error
