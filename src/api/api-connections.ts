@@ -14,8 +14,6 @@ const headersTimeoutMs = 30_000
 const requestTimeoutMs = 600_000
 /** An idle connection is kept for the next call, ms: longer than the proxies before it usually do. */
 const keepAliveMs = 65_000
-/** How long a stop waits for calls under way, ms: a little more than an owner may take. Above: cut. */
-const lastAnswersMs = 5_000
 
 export interface ApiConnectionsDeps {
   /** Above: closed at once. */
@@ -71,14 +69,14 @@ export class ApiConnections {
     return server
   }
 
-  /** Resolves when the calls that are under way now have their answers, or their time is over. */
-  lastAnswers(): Promise<void> {
+  /** Resolves when the calls that are under way now have their answers, or after `withinMs`. */
+  lastAnswers(withinMs: number): Promise<void> {
     const answers = [...this.#underWay].map((response) => {
       if (!response.headersSent) response.setHeader('connection', 'close')
       return new Promise((resolve) => response.once('close', resolve))
     })
     return new Promise((resolve) => {
-      const cancel = this.#deps.timers.after(lastAnswersMs, resolve)
+      const cancel = this.#deps.timers.after(withinMs, resolve)
       void Promise.all(answers).then(cancel).then(resolve)
     })
   }

@@ -9,6 +9,7 @@ import { errors } from '../errors.ts'
 import type { Clock, Logger } from '../ports.ts'
 import { timeOf } from '../session/get-query.ts'
 import { compiledLater } from '../session/late-schema.ts'
+import { hasBody } from '../session/request-body.ts'
 import { misfit } from '../session/schema.ts'
 import { minted } from '../session/session-deps.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
@@ -69,30 +70,35 @@ export interface ApiTools {
 /** Storing thousands of levels would overflow the stack. Messages and descriptions have lower bounds of their own. */
 const bodyLimits = { ...clientObjectLimits, maxDepth: 64, maxKeys: Infinity }
 
+/** How long a close without a drain waits for calls under way, ms: a little more than an owner may take. Above: cut. */
+const lastAnswersMs = 5_000
+
 /** The server's API: what programs of the operator call, on an address of its own. */
 export class ApiServer {
   readonly #app: FastifyInstance
   readonly #deps: ApiServerDeps
   readonly #access: AppAccess
   readonly #once: OnceOnly
+  readonly #connections: ApiConnections
+  #drained: Promise<void> | undefined
 
   constructor(deps: ApiServerDeps) {
     this.#deps = deps
     const { hub: topics } = deps.api
     this.#access = new AppAccess({ ...deps, topics })
     this.#once = new OnceOnly({ ...deps, topics })
-    const connections = new ApiConnections(deps)
+    this.#connections = new ApiConnections(deps)
     this.#app = fastify({
       logger: false,
       bodyLimit: deps.maxBodyBytes,
       routerOptions: { maxParamLength: 512 },
       forceCloseConnections: true, // after `preClose`
       return503OnClosing: false, // `draining` says that in our own words
-      serverFactory: (handler) => connections.serverFor(handler),
+      serverFactory: (handler) => this.#connections.serverFor(handler),
       schemaErrorFormatter: (faults, where) =>
         new Error(misfit(places[where] ?? where, faults as Parameters<typeof misfit>[1])),
     })
-    this.#app.addHook('preClose', () => connections.lastAnswers())
+    this.#app.addHook('preClose', () => this.drain(lastAnswersMs))
     this.#app.setValidatorCompiler(({ schema, httpPart }) =>
       compiledLater(httpPart === 'body' ? strict : fromText, schema as object),
     )
@@ -123,6 +129,11 @@ export class ApiServer {
   async listen(host: string, port: number): Promise<{ port: number }> {
     await this.#app.listen({ host, port })
     return { port: (this.#app.server.address() as AddressInfo).port }
+  }
+
+  /** Waits for the calls that are under way, `withinMs` at most. A second call waits for the first. */
+  drain(withinMs: number): Promise<void> {
+    return (this.#drained ??= this.#connections.lastAnswers(withinMs))
   }
 
   /** Lets calls under way end, then cuts all connections. */
@@ -260,6 +271,10 @@ export class ApiServer {
       refused.add()
       const body = bodyOf(problem)
       if (errors[problem.error].retry === 'later') reply.header('retry-after', '1')
+      // A program that is still sending would not see the answer.
+      if (problem.error === 'draining' && !hasBody(reply.request.raw)) {
+        reply.header('connection', 'close')
+      }
       if (body.status === 401) reply.header('www-authenticate', 'Bearer')
       return reply.code(body.status).type('application/problem+json').send(JSON.stringify(body))
     }

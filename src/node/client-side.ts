@@ -130,9 +130,13 @@ export class ClientSide {
     this.#places.leave()
   }
 
-  /** Sends all sessions away over `windowMs`. */
-  async drain(windowMs: number): Promise<void> {
-    await Promise.all([this.#edges.stop(this.isRemoved), this.#clients.drain(windowMs)])
+  /** Sends all sessions away over `windowMs`. Meanwhile files and calls of the API that are under way have `transfersMs` to end. */
+  async drain(windowMs: number, transfersMs: number): Promise<void> {
+    await Promise.all([
+      this.#edges.stop({ isRemoved: this.isRemoved, transfersMs }),
+      this.#clients.drain(windowMs, transfersMs),
+      this.#api?.drain(transfersMs),
+    ])
   }
 
   up(node: NodeIndex): void {

@@ -15,8 +15,16 @@ export type BesideMessage =
     }
   /** From the data node, and at once back from the edge: it runs. */
   | { readonly kind: 'ping' }
-  /** From the data node. `isRemoved`: it is no member any more, and so the edge shall be none. */
-  | { readonly kind: 'stop'; readonly isRemoved: boolean }
+  /** From the data node. */
+  | ({ readonly kind: 'stop' } & EdgeStop)
+
+/** What an edge must know when its data node stops. */
+export interface EdgeStop {
+  /** The data node is no member any more, and so the edge shall be none. */
+  readonly isRemoved: boolean
+  /** How long files under way may still take, ms. The data node has used some of the time for its handover. */
+  readonly transfersMs: number
+}
 
 /** The end of the channel between two processes. */
 type Send = (message: BesideMessage, sent: () => void) => boolean | undefined
@@ -40,11 +48,11 @@ export class DataNodeBeside {
   )
 
   /** `data`: the folder of this edge, in that of the data node. `onStop`: called when the data node stops. */
-  constructor(data: string, onStop: (isRemoved: boolean) => void) {
+  constructor(data: string, onStop: (how: EdgeStop) => void) {
     closeInherited(dirname(dirname(data)))
     process.on('message', (message: BesideMessage) => {
       if (message.kind === 'ping') process.send?.(message, undefined, undefined, () => {})
-      else if (message.kind === 'stop') onStop(message.isRemoved)
+      else if (message.kind === 'stop') onStop(message)
       else if (message.kind === 'used') {
         const ageMs = Math.max(0, machineMs() - (message.at ?? Infinity))
         this.#listeners.get(message.limit)?.(message.by, message.count, performance.now() - ageMs)

@@ -14,7 +14,7 @@ import type { Options } from '../config/options.ts'
 import { Backoff } from '../peer/backoff.ts'
 import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { limitNews } from './data-node-beside.ts'
-import type { BesideMessage } from './data-node-beside.ts'
+import type { BesideMessage, EdgeStop } from './data-node-beside.ts'
 import { edgeName } from './edge-name.ts'
 import { freePorts, isFreePort } from './free-ports.ts'
 import { exitExpelled } from './lifecycle.ts'
@@ -127,12 +127,12 @@ export class EdgeProcesses {
     for (const { cancelStart } of this.#edges) cancelStart()
   }
 
-  /** Resolves when all edges have sent their clients away and ended. `isRemoved`: see BesideMessage. */
-  async stop(isRemoved: boolean): Promise<void> {
+  /** Resolves when all edges have sent their clients away and ended. */
+  async stop(how: EdgeStop): Promise<void> {
     this.leave()
     const tell = (edges: readonly Edge[]): void => {
       for (const { worker } of edges) {
-        worker?.send({ kind: 'stop', isRemoved } satisfies BesideMessage, () => {}) // it may be gone
+        worker?.send({ kind: 'stop', ...how } satisfies BesideMessage, () => {}) // it may be gone
       }
     }
     tell(this.#edges)

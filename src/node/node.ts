@@ -45,6 +45,9 @@ import { Replicas } from '../placement/replicas.ts'
 import type { NodeDeps, RunningNode } from './running-node.ts'
 import { chatLimits, raftOptions } from './room-options.ts'
 
+/** The part of `drain-timeout-ms` after which transfers are cut. In the rest, edges beside the node end. */
+const transfersPart = 0.8
+
 /**
  * One server with all its parts. Only this file and opened.ts build parts of several rooms. It opens them from
  * the disk upwards and closes them in the opposite order.
@@ -178,8 +181,8 @@ export class FlotillaNode implements RunningNode {
   }
 
   /** The node is no longer ready, passes on its leaderships, and tells its sessions to move. */
-  drain(): Promise<void> {
-    this.#draining ??= this.#drain()
+  drain(transfersMs = this.#config.options['drain-timeout-ms'] * transfersPart): Promise<void> {
+    this.#draining ??= this.#drain(this.#deps.clock.monotonic() + transfersMs)
     return this.#draining
   }
 
@@ -356,13 +359,14 @@ export class FlotillaNode implements RunningNode {
     this.#clients.down(node)
   }
 
-  async #drain(): Promise<void> {
+  async #drain(transfersEnd: number): Promise<void> {
     this.#clients.leave()
     for (const node of this.#others()) this.#peers.post(node, [peerKinds.draining])
     const withinMs = this.#config.options['drain-timeout-ms'] / 2
     await this.#replicas.drain()
     await this.#cluster.handover.drain(withinMs)
-    await this.#clients.drain(Math.min(1_000, withinMs))
+    const transfersMs = Math.max(0, transfersEnd - this.#deps.clock.monotonic())
+    await this.#clients.drain(Math.min(1_000, withinMs), transfersMs)
   }
 
   async #close(): Promise<void> {

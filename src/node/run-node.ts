@@ -7,6 +7,7 @@ import { takeDataFormat } from '../config/data-format.ts'
 import { certificatesOf } from './certificate-watch.ts'
 import type { NodeCertificates } from './certificate-watch.ts'
 import { DataNodeBeside } from './data-node-beside.ts'
+import type { EdgeStop } from './data-node-beside.ts'
 import { Lifecycle, runStartPlan, runStopPlan } from './lifecycle.ts'
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
 import { IdleMemory, processCpuMs, shrinker, tuneHeap } from './idle-memory.ts'
@@ -61,6 +62,8 @@ export class NodeRun {
   #spans: PublishSpans | null = null
   #memory: IdleMemory | undefined
   #beside: DataNodeBeside | undefined
+  /** As the data node of this edge has said. */
+  #transfersMs: number | undefined
   #isClosed = false
 
   /** `isBeside`: a data node on this machine has started this edge, and stops it. */
@@ -79,10 +82,7 @@ export class NodeRun {
     // A terminal and systemd signal all processes of a node, and then the data node stops this one as well.
     this.lifecycle = new Lifecycle(deps, this.#log, !isBeside)
     if (isBeside)
-      this.#beside = new DataNodeBeside(
-        config.self.data,
-        (isRemoved) => void this.#stopBeside(isRemoved),
-      )
+      this.#beside = new DataNodeBeside(config.self.data, (how) => void this.#stopBeside(how))
   }
 
   /**
@@ -169,9 +169,9 @@ export class NodeRun {
     return [
       {
         name: 'drain',
-        says: 'not ready any more; leaderships handed over, sessions told to move',
+        says: 'not ready any more; leaderships handed over, sessions told to move, transfers ended',
         deadlineMs: this.config.options['drain-timeout-ms'],
-        run: () => this.#node?.drain(),
+        run: () => this.#node?.drain(this.#transfersMs),
       },
       {
         name: 'node',
@@ -205,7 +205,8 @@ export class NodeRun {
   }
 
   /** If the edge shall be no member any more, the cluster ends it as soon as it is none. */
-  async #stopBeside(isRemoved: boolean): Promise<void> {
+  async #stopBeside({ isRemoved, transfersMs }: EdgeStop): Promise<void> {
+    this.#transfersMs = transfersMs
     const { name } = this.config.self
     const left = isRemoved ? await this.#node?.administration.remove(name, false) : undefined
     if (left?.ok !== true) this.lifecycle.signal('its data node stops')

@@ -45,8 +45,11 @@ export interface RunningNode {
    * Resolves with the bytes of the entities that are left.
    */
   dropUnused(): Promise<number>
-  /** Passes on leaderships and tells clients to move. A second call waits for the first. */
-  drain(): Promise<void>
+  /**
+   * Passes on leaderships, tells clients to move, and waits for files and calls of the API that are under way: for
+   * `transfersMs` from now, by default most of `drain-timeout-ms`. A second call waits for the first.
+   */
+  drain(transfersMs?: number): Promise<void>
   /** Closes everything, drained or not. You may call it twice. */
   close(): Promise<void>
 }

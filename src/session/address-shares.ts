@@ -45,6 +45,8 @@ export class ConnectionShares {
   readonly #deps: ConnectionSharesDeps
   readonly #places = new Shares()
   #open = 0
+  #files = 0
+  #takesFiles = true
 
   constructor(deps: ConnectionSharesDeps) {
     this.#deps = deps
@@ -60,19 +62,31 @@ export class ConnectionShares {
     })
   }
 
+  /** How many files are on their way to or from clients. */
+  get files(): number {
+    return this.#files
+  }
+
+  /** The node stops: from now on there is no place for a file. */
+  refuseFiles(): void {
+    this.#takesFiles = false
+  }
+
   /** Counts a file for the address while `use` runs. Null: there is no place for it, and `use` is not called. */
   async withFile<T>(address: string, use: () => T | Promise<T>): Promise<T | null> {
     const { most, spareFiles } = this.#deps
-    if (!this.#places.admits(address, most + spareFiles - this.#open)) {
+    if (!this.#takesFiles || !this.#places.admits(address, most + spareFiles - this.#open)) {
       this.#deps.refused()
       return null
     }
     this.#open++
+    this.#files++
     this.#places.take(address)
     try {
       return await use()
     } finally {
       this.#open--
+      this.#files--
       this.#places.leave(address)
     }
   }

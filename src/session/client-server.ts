@@ -82,7 +82,7 @@ export interface ClientServerDeps {
  * connection is closed with 1009.
  */
 const maxSkippedBytes = 16 * 1024 * 1024
-/** How often to check whether the last sessions have closed, ms. */
+/** How often to check whether the last sessions and transfers have ended, ms. */
 const lookMs = 20
 
 function tableFor(
@@ -237,15 +237,28 @@ export class ClientServer {
   }
 
   /**
-   * Refuses new upgrades, and sends all sessions away over `windowMs`. Resolves when all are gone,
-   * or after another `windowMs`.
+   * Refuses new upgrades and transfers of files, and sends all sessions away over `windowMs`. Waits
+   * another `windowMs` at most until they are gone, and `transfersMs` from now for files under way.
    */
-  async drain(windowMs: number): Promise<void> {
+  async drain(windowMs: number, transfersMs = 0): Promise<void> {
     this.#isDraining = true
-    const { clock, timers } = this.#deps
+    const { shares } = this.#http
+    shares.refuseFiles()
+    const transfers = this.#waitWhile(() => shares.files > 0, transfersMs)
     await this.sendAway(windowMs)
-    const until = clock.monotonic() + Math.max(windowMs, 1_000)
-    while (this.#connections > 0 && clock.monotonic() < until) {
+    await this.#waitWhile(() => this.#connections > 0, Math.max(windowMs, 1_000))
+    await transfers
+    if (shares.files === 0) return
+    this.#deps.logger.warn(
+      { files: shares.files },
+      'transfers of files are cut by the stop: a longer drain-timeout-ms gives them more time',
+    )
+  }
+
+  async #waitWhile(holds: () => boolean, withinMs: number): Promise<void> {
+    const { clock, timers } = this.#deps
+    const until = clock.monotonic() + withinMs
+    while (holds() && clock.monotonic() < until) {
       await new Promise<void>((resolve) => timers.after(lookMs, resolve))
     }
   }

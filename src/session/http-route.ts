@@ -37,7 +37,10 @@ export interface HttpRoute {
   readonly methods: readonly string[]
   /** Requests without a valid API key get 403. */
   readonly needsKey: boolean
-  /** True: a request may hold a file open until `handle` has resolved. If the node has no descriptor for that, it gets 503. */
+  /**
+   * True: a request may hold a file open until `handle` has resolved, and a drain waits for that. If the node has no
+   * descriptor for it, or drains already, it gets 503.
+   */
   readonly holdsFile?: boolean
   /**
    * Answers now or later. If it throws, that is a bug here, and the client gets 500. Body and

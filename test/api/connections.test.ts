@@ -12,7 +12,7 @@ import { RawClient } from '../session/raw-client.ts'
 const call = 'GET /call HTTP/1.1\r\nHost: x\r\n\r\n'
 
 /** An API with one more call. Its time passes only if the test calls what is `due`. */
-async function apiWith(family: ApiFamily, stallMs = 3_600_000) {
+async function apiWith(family: ApiFamily, stallMs = 3_600_000, ready = () => true) {
   const due: (() => void)[] = []
   const after: Timers['after'] = (_ms, run) => {
     due.push(run)
@@ -28,7 +28,7 @@ async function apiWith(family: ApiFamily, stallMs = 3_600_000) {
     timers: { after } as Timers,
     logger: silentLogger,
     metrics: noMetrics,
-    ready: () => true,
+    ready,
     families: [family],
   })
   return { server, due, ...(await server.listen('127.0.0.1', 0)) }
@@ -42,12 +42,20 @@ test.for(['answered', 'cut'])('at a stop a call is %s, and all connections end',
   const [silent, busy] = [await RawClient.open(port), await RawClient.open(port)]
   busy.socket.write(call)
   await eventually(() => answer !== undefined)
-  const closed = server.close()
+  const closed = server.drain(1).then(() => server.close())
   await eventually(() => due.length > 0)
   if (end === 'answered') answer?.('done')
   else due[0]?.()
   await Promise.all([closed, silent.ended, busy.ended])
   expect(String(busy.received)).toMatch(end === 'cut' ? /^$/ : /connection: close.*done$/is)
+})
+
+test('a node that stops ends the connection of a new call, so that the next goes elsewhere', async () => {
+  const family: ApiFamily = (app, tools) => app.get('/call', () => tools.admit('', 'read'))
+  const { server, port } = await apiWith(family, undefined, () => false)
+  const { status, headers } = await fetch(`http://127.0.0.1:${port}/call`)
+  await server.close()
+  expect([status, headers.get('connection')]).toEqual([503, 'close'])
 })
 
 test('a program that takes nothing of its answer is cut, but not while it waits for it', async () => {

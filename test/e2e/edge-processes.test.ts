@@ -1,10 +1,13 @@
+import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
+import { request } from 'node:http'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { NodesReport } from '../../src/admin/facts.ts'
 import type { VitalsReport } from '../../src/admin/vitals.ts'
 import { TestCluster, until } from './cluster.ts'
 import { RawClient } from './raw-client.ts'
+import { stockApiKey } from './stock-client.ts'
 
 test('two edges beside a node take its clients at one address', async () => {
   // Of three accounts two are told to the other edge, so that both together admit 24 or a few more.
@@ -44,9 +47,10 @@ test('two edges beside a node take its clients at one address', async () => {
 
   // Both count the accounts of one address.
   const anonymous = { acc: { user: 'new', scheme: 'anonymous', login: false } }
-  let made = 0
+  const { params } = await people[0]!.ask({ acc: { ...anonymous.acc, login: true } })
+  let made = 1
   for (let i = 0; i < 48; i++) {
-    const { code } = await people[i % 20]!.ask(anonymous)
+    const { code } = await people[1 + (i % 19)]!.ask(anonymous)
     if (code < 300) made++
     else expect(code).toBe(429)
   }
@@ -64,9 +68,16 @@ test('two edges beside a node take its clients at one address', async () => {
   const stayed = people.filter(isOpen)
   expect([first, second]).toContain(stayed.length)
 
-  // All end with the node, in order. With one edge less the other is no member any more.
-  expect(await cluster.stop(0, 'SIGTERM')).toBe(0)
+  // All end with the node, in order: sessions first, then an upload that was under way.
+  const finishUpload = await beginUpload(client, params.token)
+  const pid = node!.process!.pid!
+  const stopped = cluster.stop(0, 'SIGTERM')
   for (const it of stayed) expect(await it.closed).toBe(1012)
+  await until('the end of the other edge', () => pidsBelow(pid).length < 2)
+  expect(await finishUpload()).toBe(200)
+  expect(await stopped).toBe(0)
+
+  // With one edge less the other is no member any more.
   ;(node as { serve: readonly string[] }).serve = [...node!.serve, '--edges', '1']
   await cluster.restart(0)
   await until('no folder of the second', () => !existsSync(join(data, 'edges/2')), 60_000)
@@ -103,4 +114,22 @@ test('a node stops in order while one of its edges is joining', async () => {
 function pidsBelow(pid: number): number[] {
   const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')
   return text.trim().split(' ').map(Number)
+}
+
+/** Resolves when the node has the headers. What it returns sends the file, and gives the status. */
+async function beginUpload(address: string, token: string): Promise<() => Promise<number>> {
+  const headers = {
+    'x-tinode-apikey': stockApiKey,
+    'x-tinode-auth': `Token ${token}`,
+    'content-type': 'multipart/form-data; boundary=b',
+    expect: '100-continue',
+  }
+  const upload = request(`http://${address}/v0/file/u/`, { method: 'POST', headers, agent: false })
+  const answered = once(upload, 'response')
+  await once(upload, 'continue')
+  return async () => {
+    const part = 'Content-Disposition: form-data; name="file"; filename="a"\r\n\r\nhello'
+    upload.end(`--b\r\n${part}\r\n--b--\r\n`)
+    return (await answered)[0].resume().statusCode
+  }
 }

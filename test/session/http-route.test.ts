@@ -130,6 +130,32 @@ describe('a transfer', () => {
     expect(client.received.toString()).toContain(String(30 * part.length))
   })
 
+  test('a drain sends sessions away, refuses new transfers, and waits for those under way', async () => {
+    let hasBegun = false
+    const handle: HttpRoute['handle'] = (call) => ((hasBegun = true), counting().handle(call))
+    await using edge = await TestEdge.open({}, [{ ...counting(), holdsFile: true, handle }])
+    const session = await TestClient.open(edge.url)
+    const upload = await post(edge, '/count', 2)
+    await eventually(() => hasBegun)
+    const stopped = edge.edge.drain(0, 3_600_000).then(() => edge.edge.close())
+    await session.closed
+    const late = await fetch(`http://127.0.0.1:${edge.port}/count`)
+    expect([late.status, late.headers.get('connection')]).toEqual([503, 'close'])
+    upload.socket.write('ok')
+    expect(await upload.status()).toBe(200)
+    await stopped
+  })
+
+  test('one that stalls holds up a drain no longer than it may', async () => {
+    let hasBegun = false
+    const handle = (): Promise<void> => new Promise(() => (hasBegun = true))
+    await using edge = await TestEdge.open({}, [{ ...counting(), holdsFile: true, handle }])
+    const upload = await post(edge, '/count', 2)
+    await eventually(() => hasBegun)
+    await edge.edge.drain(0, 1)
+    await Promise.all([edge.edge.close(), upload.ended])
+  })
+
   test('a body that drips ends with 408', async () => {
     const edge = await TestEdge.open({ handshakeMs: 200, stallMs: 200 }, [counting()])
     open.push(edge)
