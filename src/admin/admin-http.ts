@@ -203,12 +203,15 @@ function refuse(reply: FastifyReply, { clusterName }: AdminOptions): FastifyRepl
 /**
  * True if the request comes from this machine and names this machine as host. A web page that
  * points its own name at 127.0.0.1 (DNS rebinding) sends that name as host, and gets no facts. Nor
- * does a request that a proxy on this machine passes on for somebody else.
+ * does a request that a proxy on this machine passes on for somebody else. A plain nginx writes
+ * its own host and adds no header: only its HTTP/1.0 gives it away.
  */
 function isLocal(request: FastifyRequest): boolean {
   const from = request.socket.remoteAddress ?? ''
   const loopback = from === '::1' || from.startsWith('127.') || from.startsWith('::ffff:127.')
-  const isPassedOn = proxyHeaders.some((name) => request.headers[name] !== undefined)
+  const isPassedOn =
+    request.raw.httpVersion !== '1.1' ||
+    proxyHeaders.some((name) => request.headers[name] !== undefined)
   return loopback && !isPassedOn && /^(localhost|127(\.\d+){3}|\[::1\])$/.test(request.hostname)
 }
 

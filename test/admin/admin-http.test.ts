@@ -121,6 +121,13 @@ test.for([
   if (code >= 400) expect(JSON.parse(answer.body)).toMatchObject({ error: expect.any(String) })
 })
 
+test('HTTP/1.0 needs the token: so a plain nginx passes requests on, with no other sign', async () => {
+  const { host, port } = splitAddress(admin.address)
+  const socket = connect(port, host)
+  socket.write(`GET /v1/status HTTP/1.0\r\nHost: ${admin.address}\r\n\r\n`)
+  expect((await socket.toArray()).join('')).toMatch(/^HTTP\/1.1 401/)
+})
+
 test('drain with the token', async () => {
   expect(await call('POST', '/v1/drain', bearer)).toMatchObject({
     code: 200,
