@@ -21,11 +21,11 @@ const patienceS = 600
 const answerS = 10
 
 /** Keeps the login where the chat page looks for it, and opens the page. Chats of an unknown user are not this one's (web/one-user.js). */
-const script = `const { login } = document.body.dataset
+const script = (base: string): string => `const { login } = document.body.dataset
 localStorage.setItem('kept-for', localStorage.getItem('kept-for') ?? 'unknown')
 localStorage.setItem('auth-token', login)
 localStorage.setItem('keep-logged-in', 'true')
-location.replace('/')
+location.replace('${base}/')
 `
 
 /** What only the browser knows that began. */
@@ -46,6 +46,8 @@ export class OpenIdLogin {
   readonly routes: readonly HttpRoute[]
   readonly #settings: OpenIdSettings
   readonly #deps: OpenIdDeps
+  /** The path below which browsers see this node, or ''. A proxy takes it off their requests. */
+  readonly #base: string
   /** Loaded at the start: a package that Node once could not open, for lack of descriptors, stays missing. */
   readonly #library = import('openid-client')
   #found: Promise<Configuration> | undefined
@@ -53,6 +55,7 @@ export class OpenIdLogin {
   constructor(settings: OpenIdSettings, deps: OpenIdDeps) {
     this.#settings = settings
     this.#deps = deps
+    this.#base = new URL(settings.page).pathname.replace(/\/$/, '')
     const route = (path: string, handle: HttpRoute['handle']): HttpRoute => {
       return { path, methods: ['GET'], needsKey: false, handle }
     }
@@ -60,7 +63,9 @@ export class OpenIdLogin {
       route(openIdPath, (call) => this.#guarded(call, () => this.#begin(call))),
       route(backPath, (call) => this.#guarded(call, () => this.#end(call))),
       route(scriptPath, ({ response }) => {
-        response.writeHead(200, { 'content-type': 'text/javascript; charset=utf-8' }).end(script)
+        response
+          .writeHead(200, { 'content-type': 'text/javascript; charset=utf-8' })
+          .end(script(this.#base))
       }),
     ]
   }
@@ -92,9 +97,9 @@ export class OpenIdLogin {
   async #end({ request, response }: HttpCall): Promise<void> {
     const begun = begunIn(request)
     if (begun === null)
-      return refuse(response, 400, 'This login was not begun here, or took too long.')
+      return this.#refuse(response, 400, 'This login was not begun here, or took too long.')
     const openid = await this.#library
-    const here = new URL(request.url ?? '', this.#settings.page)
+    const here = new URL(this.#settings.page + (request.url ?? ''))
     const tokens = await openid.authorizationCodeGrant(await this.#configuration(), here, {
       pkceCodeVerifier: begun.verifier,
       expectedState: begun.state,
@@ -105,15 +110,15 @@ export class OpenIdLogin {
     const login = await this.#deps.admit(provedBy(this.#settings.source, claims))
     if (isRefusal(login)) {
       return errors[login.error].ctrl < 500
-        ? refuse(response, 403, 'You may not use this chat.')
-        : refuse(response, 503, 'The chat cannot let you in at the moment.')
+        ? this.#refuse(response, 403, 'You may not use this chat.')
+        : this.#refuse(response, 503, 'The chat cannot let you in at the moment.')
     }
     const { token, expires } = login
     const kept = JSON.stringify({ token, expires: new Date(Number(expires)).toISOString() })
     response.writeHead(200, { ...headers, 'set-cookie': this.#cookie('', 0) })
     response.end(
       page(
-        `<body data-login="${kept.replaceAll('"', '&quot;')}"><script src="${scriptPath}"></script>`,
+        `<body data-login="${kept.replaceAll('"', '&quot;')}"><script src="${this.#base}${scriptPath}"></script>`,
       ),
     )
   }
@@ -151,10 +156,10 @@ export class OpenIdLogin {
       const { AuthorizationResponseError } = await this.#library
       if (error instanceof AuthorizationResponseError && error.error === 'access_denied') {
         this.#deps.logger.info(faultOf(error), 'a login by OpenID Connect was cancelled or refused')
-        return refuse(response, 403, 'The login was cancelled or refused.')
+        return this.#refuse(response, 403, 'The login was cancelled or refused.')
       }
       this.#deps.logger.warn(faultOf(error), 'a login by OpenID Connect failed')
-      refuse(response, 502, 'The login did not succeed.')
+      this.#refuse(response, 502, 'The login did not succeed.')
     }
   }
 
@@ -173,9 +178,14 @@ export class OpenIdLogin {
     return this.#found
   }
 
+  #refuse(response: ServerResponse, status: number, says: string): void {
+    const again = `<a href="${this.#base}${openIdPath}">Try again</a>`
+    response.writeHead(status, headers).end(page(`<p>${says} ${again}</p>`))
+  }
+
   #cookie(value: string, maxAgeS: number): string {
     const secure = this.#settings.page.startsWith('https:') ? '; Secure' : ''
-    return `${cookie}=${value}; Path=${openIdPath}; Max-Age=${maxAgeS}; HttpOnly; SameSite=Lax${secure}`
+    return `${cookie}=${value}; Path=${this.#base}${openIdPath}; Max-Age=${maxAgeS}; HttpOnly; SameSite=Lax${secure}`
   }
 }
 
@@ -215,12 +225,6 @@ const headers = {
 
 function page(body: string): string {
   return `<!doctype html><html lang="en"><meta charset="utf-8"><title>Login</title>${body}</html>`
-}
-
-function refuse(response: ServerResponse, status: number, says: string): void {
-  response
-    .writeHead(status, headers)
-    .end(page(`<p>${says} <a href="${openIdPath}">Try again</a></p>`))
 }
 
 function begunIn({ headers: { cookie: all = '' } }: IncomingMessage): Begun | null {

@@ -35,7 +35,7 @@ export interface OpenIdSettings {
   readonly issuer: string
   readonly clientId: string
   readonly clientSecret?: string
-  /** The address of the chat page, as browsers see it: `https://chat.example.org`. */
+  /** The address of the chat page, as browsers see it, without a slash at its end: `https://example.org/team/chat`. */
   readonly page: string
   /** Default: openid profile. */
   readonly scope?: string
@@ -89,7 +89,7 @@ const schema = {
         issuer: url,
         clientId: text,
         clientSecret: text,
-        page: { type: 'string', pattern: '^https?://[^/]+$' },
+        page: text,
         scope: text,
       },
     },
@@ -111,5 +111,18 @@ export function readProviderSettings(path: string): ProviderSettings {
     throw new Error(`${path}: two entries have one issuer`)
   const located = (keys: string): string =>
     keys.includes('://') ? keys : resolve(dirname(path), keys)
-  return { ...rest, jwt: jwt.map((one) => ({ ...one, keys: located(one.keys) })) }
+  return {
+    ...rest,
+    ...(rest.openid && { openid: { ...rest.openid, page: pageOf(rest.openid, path) } }),
+    jwt: jwt.map((one) => ({ ...one, keys: located(one.keys) })),
+  }
+}
+
+/** Its path is written into a cookie, a page and a script, so it has only characters that mean nothing there. */
+function pageOf({ page }: OpenIdSettings, file: string): string {
+  const isPlain = /^https?:\/\/[^/\\?#]+(\/[\w.~%-]+)*\/?$/.test(page) && URL.canParse(page)
+  if (isPlain) return page.replace(/\/$/, '')
+  throw new Error(
+    `${file}: openid.page is not the address of a chat page. Write it like https://chat.example.org or https://example.org/team/chat`,
+  )
 }

@@ -1,15 +1,19 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { createServer, request as passOn } from 'node:http'
+import { connect } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream'
 import Provider from 'oidc-provider'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { FlotillaClient } from '../../src/client/client.ts'
+import { splitAddress } from '../../src/config/address.ts'
 import { hasBrowser, openBrowser } from '../e2e/browser.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { OpenIdLogin } from '../../src/providers/openid-login.ts'
+import { readProviderSettings } from '../../src/providers/settings.ts'
 import type { HttpCall } from '../../src/session/http-route.ts'
 import type { ProvedLogin } from '../../src/session/login-providers.ts'
 import type { Refusal } from '../../src/session/refusal.ts'
@@ -29,6 +33,28 @@ class Browser {
     const to = response.headers.get('location')
     return to === null ? Object.assign(response, { at: url }) : this.open(new URL(to, url).href)
   }
+}
+
+/** Serves a node below a path, and nothing else. Returns the address of its page. */
+async function behindProxy(node: string, path: string): Promise<string> {
+  const proxy = createServer((request, response) => {
+    const { url = '', headers } = request
+    if (!url.startsWith(`${path}/`)) return void response.writeHead(404).end()
+    passOn(`http://${node}${url.slice(path.length)}`, { headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
+    )
+      .on('error', () => response.destroy())
+      .end()
+  })
+  proxy.on('upgrade', ({ url = '', headers }, socket) => {
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`)
+    const onward = connect(splitAddress(node))
+    onward.write(`GET ${url.slice(path.length)} HTTP/1.1\r\n${lines.join('')}\r\n`)
+    pipeline(socket, onward, socket, () => {}) // either side may hang up
+  })
+  await new Promise<void>((listening) => proxy.listen(0, '127.0.0.1', listening))
+  onTestFinished(() => proxy.close().closeAllConnections())
+  return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${path}`
 }
 
 /** The chat page opens, and does not ask who it is. */
@@ -75,7 +101,7 @@ test(
     await new Promise<void>((listening) => free.listen(0, '127.0.0.1', listening))
     const client = `127.0.0.1:${(free.address() as AddressInfo).port}`
     await new Promise((closed) => free.close(closed))
-    const page = `http://${client}`
+    const page = await behindProxy(client, '/team/chat')
     const known = { clientId: 'chat', clientSecret: 'a-secret-of-the-chat' }
     const provider = new Provider(issuer, {
       clients: [
@@ -92,7 +118,9 @@ test(
     const providers = join(folder, 'logins.json')
     writeFileSync(
       providers,
-      JSON.stringify({ openid: { source: 'corp', name: 'Corp Ltd', issuer, page, ...known } }),
+      JSON.stringify({
+        openid: { source: 'corp', name: 'Corp Ltd', issuer, page: `${page}/`, ...known },
+      }),
     )
     const node = await startNode({ client, options: { 'login-providers': providers } })
     try {
@@ -103,6 +131,7 @@ test(
       const consent = await browser.open(login.at, name)
       const back = await browser.open(consent.at, new URLSearchParams({ prompt: 'consent' }))
       expect(back.at).toMatch(`${page}/login/openid/back?code=`)
+      expect(back.headers.get('set-cookie')).toContain('Path=/team/chat/login/openid;')
       const kept = /data-login="([^"]*)"/.exec(await back.text())?.[1] ?? ''
       const { token } = JSON.parse(kept.replaceAll('&quot;', '"')) as { token: string }
       const chat = new FlotillaClient({ addresses: [client], apiKey: node.apiKey })
@@ -110,16 +139,30 @@ test(
       expect(await chat.loginToken(token)).toMatchObject({ kind: 'ok' })
       chat.close()
 
-      if (hasBrowser) await logInWithBrowser(page)
+      if (hasBrowser) await logInWithBrowser(`${page}/`)
 
       // The same answer again, and one that was begun elsewhere.
       expect((await browser.open(back.at)).status).toBe(400)
-      expect((await new Browser().open(back.at)).status).toBe(400)
+      const stranger = await new Browser().open(back.at)
+      expect(stranger.status).toBe(400)
+      expect(await stranger.text()).toContain('href="/team/chat/login/openid"')
     } finally {
       await node.close()
       await new Promise((closed) => server.close(closed).closeAllConnections())
       rmSync(folder, { recursive: true })
     }
+  },
+)
+
+test.for(['chat.example.org', 'https://chat.example.org/?a', 'https://chat.example.org/a;b'])(
+  '%s is no address of a page, and the error shows one',
+  (page) => {
+    const folder = mkdtempSync(join(tmpdir(), 'flotilla-openid-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const file = join(folder, 'logins.json')
+    const openid = { source: 'corp', issuer: 'https://login.example', clientId: 'chat', page }
+    writeFileSync(file, JSON.stringify({ openid }))
+    expect(() => readProviderSettings(file)).toThrow('https://example.org/team/chat')
   },
 )
 
