@@ -11,7 +11,7 @@ import type { Data } from '../../src/client/protocol.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { root } from '../tidy-scan.ts'
-import { TestCluster, until } from './cluster.ts'
+import { runProgram, TestCluster, until } from './cluster.ts'
 import { RawClient } from './raw-client.ts'
 import { stockApiKey } from './stock-client.ts'
 
@@ -82,6 +82,17 @@ describe.runIf(existsSync(nginx))('behind nginx', () => {
     expect(sessions.reduce((sum, count) => sum + count)).toBe(clients)
     expect(Math.min(...sessions)).toBeGreaterThan(clients / 5)
     for (const client of open) client.close()
+
+    // A node that is not ready gets none of them.
+    const { out } = await runProgram(
+      'admin',
+      'token',
+      '--config',
+      join(cluster.dir, 'cluster.json'),
+    )
+    const headers = { authorization: `Bearer ${out.trim()}` }
+    await fetch(`http://${cluster.nodes[0]!.admin}/v1/drain`, { method: 'POST', headers })
+    for (const _ of cluster.nodes) (await RawClient.connect(proxy.address)).close()
   })
 
   test(
@@ -144,9 +155,8 @@ async function signUp(proxy: Proxy, login: string): Promise<FlotillaClient> {
 function configuration(port: number, folder: string, { nodes }: TestCluster): string {
   const page = readFileSync(join(root, 'docs/operating/tls-and-proxies.md'), 'utf8')
   const [main, http] = [...page.matchAll(/```nginx\n(.*?)```/gs)].map(([, lines]) => lines!)
-  const servers = nodes.map(({ client }) => `server ${client};`).join(' ')
   const local = http!
-    .replace(/upstream flotilla .*/, `upstream flotilla { ${servers} }`)
+    .replaceAll(/10\.0\.0\.(\d):6060/g, (_, n: string) => nodes[Number(n) - 1]!.client)
     .replace('listen 443 ssl', `listen 127.0.0.1:${port}`)
     .replaceAll(/ssl_certificate.*/g, '')
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
