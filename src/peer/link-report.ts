@@ -10,6 +10,10 @@ export interface RefusedHandshake {
   readonly peer: string
 }
 
+/** Without a secret in common nobody can prove to a node that it was removed, so it does not stop by itself. */
+const otherSecretCure =
+  'run flotilla nodes on a node that is ready. If it does not list the node with the other secret, it was removed: stop it, and give it no secret. If it does: docs/operating/changing-the-secret.md'
+
 /**
  * Metrics and log lines of all links. A refusal is logged at once. The same reason is then logged
  * at most once in `quietMs`, because a wrong node tries again every second.
@@ -54,8 +58,9 @@ export class LinkReport {
     if (!this.#mayTell(`${handshake.by} ${handshake.reason}`)) return
     // Nodes that join at the same time may not have heard of each other yet.
     const level = handshake.reason === 'unknown-member' ? 'warn' : 'error'
+    const cure = handshake.reason === 'bad-proof' ? { cure: otherSecretCure } : {}
     this.#logger[level](
-      { ...handshake, says: handshakeRefusals[handshake.reason] },
+      { ...handshake, says: handshakeRefusals[handshake.reason], ...cure },
       handshake.by === 'us' ? 'peer: refused a node' : 'peer: a node refused us',
     )
   }

@@ -273,6 +273,7 @@ describe('over sockets', () => {
     await until(() => (one.seen.values.get('peer_refused_bad_proof_total') ?? 0) > 1, 'refusals')
     await until(() => (two.seen.values.get('peer_refused_bad_proof_total') ?? 0) > 1, 'refusals')
     expect(one.seen.lines.join()).toContain('the cluster secrets differ')
+    expect(two.seen.lines.join()).toContain('it was removed: stop it, and give it no secret')
     expect(one.seen.lines.filter((line) => line.startsWith('error')).length).toBeLessThan(4)
     expect([...one.events, ...two.events]).toEqual([])
     one.close()

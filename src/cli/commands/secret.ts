@@ -148,7 +148,7 @@ function refuseUnfinished({ missing, acceptsOlder }: SecretReport): void {
   if (!acceptsOlder) {
     throw new CommandFailed(
       'unhealthy',
-      `no sign that ${names} ${missing.length === 1 ? 'has' : 'have'} this secret. Start a node that is down. For one that says "the cluster secrets differ": ${copySecrets}`,
+      `no sign that ${names} ${missing.length === 1 ? 'has' : 'have'} this secret. Start a node that is down. For one of these that says "the cluster secrets differ": ${copySecrets}`,
     )
   }
   throw new CommandFailed(
