@@ -66,6 +66,13 @@ test('the image has the sources that the package has', () => {
   for (const path of sources) expect(read('docker/Dockerfile')).toContain(`/build/${path} `)
 })
 
+test('the image has the program on its PATH, for commands in a container that runs', () => {
+  const { bin } = JSON.parse(read('../package.json'))
+  expect(read('docker/Dockerfile')).toContain(
+    `ln -s /opt/flotilla/${bin.flotilla} /usr/local/bin/flotilla`,
+  )
+})
+
 test('a new pod leaves the modes of the files in its volume as they are', () => {
   const { securityContext } = ofKind('StatefulSet').spec.template.spec
   expect(securityContext.fsGroupChangePolicy).toBe('OnRootMismatch')

@@ -1,5 +1,6 @@
 # Three nodes on one machine, to try it in containers. On machines of your own run one node on each.
 #   npx flotilla key new --secret-file deploy/docker/secret && docker compose -f deploy/docker/compose.yaml up
+# People need an invitation. See Let people in, in docs/operating/deploying.md.
 # It takes no backups: cluster.json names no place for them. See Backups in docs/operating/deploying.md.
 x-node: &node
   image: flotilla

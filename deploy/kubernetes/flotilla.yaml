@@ -2,6 +2,7 @@
 #   kubectl create namespace chat
 #   npx flotilla key new --secret-file secret && kubectl -n chat create secret generic flotilla --from-file=secret
 #   kubectl -n chat apply -f deploy/kubernetes/flotilla.yaml
+# People need an invitation. See Let people in, in docs/operating/deploying.md.
 # It takes no backups: cluster.json names no place for them. See Backups in docs/operating/deploying.md.
 apiVersion: v1
 kind: ConfigMap
