@@ -1,4 +1,5 @@
 import type { AccountFacts } from '../chat/admin-views.ts'
+import { normalName } from '../chat/spelling.ts'
 import type { MemberBack } from '../chat/bring-back.ts'
 import { loginNameOf, loginOf } from '../chat/name.ts'
 import { shownFiles } from '../chat/shown-files.ts'
@@ -262,7 +263,7 @@ export class SingleRestore {
 
   /** The row of a login name, or of an external id such as `shop:42`. */
   async #login(login: string): Promise<Effect | undefined> {
-    const name = login.includes(':') ? uniqueNameKey(login) : loginNameOf(login.toLowerCase())
+    const name = login.includes(':') ? uniqueNameKey(login) : loginNameOf(normalName(login))
     const key = Buffer.from(entityKey(name))
     for await (const row of this.#partition(partitionOf(name, this.#manifest.partitions.length))) {
       if (isEntityRow(row.key) && key.equals(entityOf(row.key))) return row

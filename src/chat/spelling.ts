@@ -9,7 +9,9 @@ const odd = [
   /\p{Me}/u, // circles and frames around a letter
   /(?<![\p{L}\p{M}])\p{M}/u, // a mark without a letter
   /(\p{M})\1/u, // drawn in one place
-  /[\p{Soft_Dotted}ıȷ]\u0307/u, // a dot where i and j have theirs
+  /\p{Soft_Dotted}\u0307|[ıȷ]\p{M}/u, // drawn as i and j are, with that mark
+  /[\p{sc=Latn}\p{sc=Grek}\p{sc=Cyrl}]\p{M}*?(?!\p{sc=Inherited})\p{M}/u, // the mark of another script
+  /\u0905[\u093e\u0945\u0946\u0949-\u094c]|\u0985\u09be/u, // a vowel of Devanagari or Bengali in two pieces
 ]
 
 /**

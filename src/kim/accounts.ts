@@ -1,5 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import type { AccountFacts } from '../chat/admin-views.ts'
+import { normalName } from '../chat/spelling.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { ProtocolServices } from '../session/client-protocol.ts'
@@ -47,7 +48,7 @@ export class KimAccounts {
   async userOf(name: string): Promise<UserId | null | undefined> {
     const uid = parseUserId(name)
     if (uid !== null) return uid
-    const found = await this.#services.vouching.userOf(name.toLowerCase())
+    const found = await this.#services.vouching.userOf(normalName(name))
     return isRefusal(found) ? undefined : found.uid
   }
 }

@@ -32,6 +32,9 @@ test.each([
   ['a mark without a letter', 'an_\u0301na'],
   ['a mark twice', 'ก\u0e31\u0e31น'],
   ['a dot on a dotless i', 'l\u0131\u0307sa'],
+  ['an accent on a dotless i', 'mart\u0131\u0301n'],
+  ['a Thai dot under a Latin letter', 'admin\u0e3a'],
+  ['a vowel in two pieces', '\u0905\u093e\u092e'],
   ['a heap of marks', 'ax\u0300\u0301\u0302\u0303\u0304\u0305\u0306'],
 ])('no login or tag has %s, and an import leaves it out', (_, said) => {
   expect(faultOfLogin(loginOf(said), 2)).not.toBeNull()
