@@ -11,7 +11,7 @@ import type { TopicTrace } from './topic-trace.ts'
 import type { NodeDeps } from './running-node.ts'
 
 /** Builds what answers questions of operators about this node and its cluster. */
-export function factsOf(
+export function nodeFactsOf(
   deps: Omit<
     NodeFactsDeps,
     | 'clock'

@@ -22,7 +22,7 @@ import { registerMessages } from './message-table.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { checkClusterFormat } from '../config/data-format.ts'
 import type { ClusterQuestions } from './cluster-questions.ts'
-import { factsOf } from './admin-side.ts'
+import { nodeFactsOf } from './admin-side.ts'
 import { deliverySideOf, type DeliverySide } from './delivery-side.ts'
 import { Expelled } from './expelled.ts'
 import type { NodeFactsReader } from '../admin/node-facts.ts'
@@ -288,8 +288,8 @@ export class FlotillaNode implements RunningNode {
     })
   }
 
-  #makeFacts(): ReturnType<typeof factsOf> {
-    return factsOf({
+  #makeFacts(): ReturnType<typeof nodeFactsOf> {
+    return nodeFactsOf({
       node: this.#deps,
       config: this.#config,
       identity: this.identity,
