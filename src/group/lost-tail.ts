@@ -119,8 +119,8 @@ export async function repairUnproven(deps: {
     const { index: proven } = here.proven
     const isJoined = !here.isNew && (applied >= here.marker.index || here.isFromStart)
     if (isJoined && applied <= proven) continue
-    // Not just to `proven`: the records of changes of members before it may be lost.
-    if (isJoined && (await deps.rewind(id, here.marker.index))) {
+    // Not just to `proven`: the records of later changes of members than the last known one may be lost.
+    if (isJoined && (await deps.rewind(id, Math.min(proven, here.snapshotFrom)))) {
       sometimes(true, 'group: rows that a shortened log does not prove were kept')
       isRewound = true
       continue
