@@ -1,5 +1,6 @@
+import { J, parseMode } from '../chat/access-mode.ts'
 import type { EntityResponse, EntityRequest } from '../chat/ask.ts'
-import type { UserCards, UserCard } from '../chat/command.ts'
+import type { Command, UserCards, UserCard } from '../chat/command.ts'
 import { p2pName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 
@@ -82,4 +83,13 @@ export class Cards {
     this.#underWay.set(uid, question)
     return answer
   }
+}
+
+/**
+ * True if a command that needs cards begins a chat or adds somebody to a group. Descriptions, blocks and bans need them,
+ * too, and reach nobody.
+ */
+export function approaches(command: Command): boolean {
+  if (command.kind === 'sub') return parseMode(command.mode ?? '') !== 0
+  return command.kind === 'set' && ((parseMode(command.sub?.mode ?? '') ?? J) & J) !== 0
 }

@@ -13,7 +13,7 @@ import { addressee, madeAddressee, payerOf, principalOf, resumed } from './addre
 import { Answering } from './answering.ts'
 import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
-import { Cards } from './cards.ts'
+import { approaches, Cards } from './cards.ts'
 import type { AskEntity } from './cards.ts'
 import type { AnswerMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
@@ -171,8 +171,7 @@ export class Requests {
     until: number,
     doubt: boolean,
   ): void {
-    // The rules ask for cards when a chat begins, when somebody is added to a group, and for descriptions.
-    if (command.kind !== 'get' && from.mayApproach?.() === false) {
+    if (approaches(command) && from.mayApproach?.() === false) {
       return this.#unanswered(from, request, place, 'rate-limited', done)
     }
     const cards =

@@ -18,6 +18,14 @@ test('nobody writes to any number of strangers, or adds them to groups; chats th
     code: 429,
   })
 
+  // Bans and blocks approach nobody.
+  await others[2]!.subscribe(group)
+  await others[2]!.leave(group, true)
+  const ban = await ann!.set(group, { sub: { user: others[2]!.user, mode: 'N' } })
+  expect(ban.outcome.kind).toBe('ok')
+  const block = await ann!.subscribe(others[1]!.user!, { set: { sub: { mode: 'N' } } })
+  expect(block.outcome.kind).toBe('ok')
+
   expect((await ann!.publish(ben!.user!, 'one more thing')).kind).toBe('ok')
   await ann!.leave(ben!.user!)
   expect(await code(ben!.user)).toBe('ok')
