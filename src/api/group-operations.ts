@@ -115,7 +115,8 @@ async function isRefusedBy(
   user: UserId,
 ): Promise<boolean> {
   try {
-    await actAs(api.topics, owner, api.mint.session(), topic, { kind: 'set', sub: { user } })
+    const command = { kind: 'set', sub: { user }, byProgram: true } as const
+    await actAs(api.topics, owner, api.mint.session(), topic, command)
     return false
   } catch (error) {
     if (error instanceof Problem && [403, 404, 422].includes(error.status)) return true
@@ -214,6 +215,7 @@ const invite = operation<{ readonly rights?: string }>({
     const { params } = await actAs(api.topics, user, call.id, topic, {
       kind: 'set',
       sub,
+      byProgram: true,
       key: call.id,
     })
     const rights = (params['acs'] as { readonly mode?: string } | undefined)?.mode

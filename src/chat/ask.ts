@@ -18,7 +18,7 @@ import type { IdempotencyRequest, KeyedRequest } from './idempotency-keys.ts'
 import type { ReactionsRequest } from './imported-reactions.ts'
 import type { Invitation, InvitationRequest } from './invitations.ts'
 import type { Shown, ShownRequest } from './oldest-shown.ts'
-import type { TopicPart } from './moderate.ts'
+import type { EraseTraces, TopicPart } from './moderate.ts'
 import type { TimeMark } from './retention.ts'
 import type { ScheduleRequest, ScheduleResponse } from './scheduled.ts'
 
@@ -138,6 +138,7 @@ export type EntityRequest =
       readonly more?: readonly number[]
       readonly admin: string
     }
+  | EraseTraces
   | ({ readonly kind: 'close-topic'; readonly admin: string } & Forcible)
   /** Group: an administrator makes a member its owner. → boolean | 'no-member' */
   | { readonly kind: 'give-topic'; readonly to: UserId; readonly admin: string }
@@ -246,6 +247,7 @@ export const entityRequests = {
   'notice-readers': { of: ['conversation'], repeat: 'again' },
   shown: { of: ['conversation'], repeat: 'again' },
   erase: { of: ['conversation'], repeat: 'once' },
+  'erase-traces': { of: ['conversation'], repeat: 'again' },
   'close-topic': { of: ['conversation'], repeat: 'once' },
   'give-topic': { of: ['conversation'], repeat: 'again' },
   'restore-messages': { of: ['conversation'], repeat: 'again', grows: true },

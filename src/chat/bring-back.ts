@@ -151,6 +151,7 @@ export function bringBackMember(
   member.want = saved.want & ~O
   member.given = saved.given & ceiling & ~O
   member.taken |= saved.taken
+  member.isOnlyInvited = saved.isOnlyInvited
   member.read = Math.max(member.read, Math.min(saved.read, s.head.seq))
   member.recv = Math.max(member.recv, member.read)
   member.own = saved.own

@@ -238,6 +238,8 @@ export interface SetCommand extends Keyed, Ordered {
   /** Files that the request lists beside `desc`. They replace those that were listed before. */
   readonly files?: readonly FileId[]
   readonly sub?: SetSub
+  /** With `sub`: a program of the operator adds the user, and is no stranger to them. No client can set it. */
+  readonly byProgram?: true
   readonly tags?: readonly string[]
   readonly cred?: Credential
   readonly aux?: Json

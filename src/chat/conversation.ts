@@ -139,6 +139,7 @@ export class Conversation implements Entity {
       case 'sessions':
         return respond(env.sessions())
       case 'erase':
+      case 'erase-traces':
       case 'close-topic':
       case 'give-topic':
         return this.#tellingFiles(moderate(this.#state, ask, env))

@@ -141,6 +141,10 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
   if (keep && keep !== clearMark && chosenLimit(said) === 0) {
     return policy('aux.keep is a number of seconds, from 60 to 315360000, or 0 for no limit')
   }
+  const isNewLimit = ![0, chosenLimit(description.aux)].includes(chosenLimit(said))
+  if (isNewLimit && s.kind === 'p2p' && !env.limits.p2pDelete) {
+    return policy('messages in a chat of two stay on this server (p2p-delete); leave aux.keep out')
+  }
   const write = isObject(said) ? said['write'] : undefined
   if (write && write !== clearMark && write !== onlyAdmins) {
     return policy(`aux.write is ${onlyAdmins}, or ${clearMark} to let all members write`)

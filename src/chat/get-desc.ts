@@ -6,7 +6,7 @@ import { put } from './json-merge.ts'
 import type { Member } from './member.ts'
 import { shownCount } from './open-group.ts'
 import { acs, replies } from './replies.ts'
-import { asPeer, newcomerMode } from './rights.ts'
+import { asPeer, newcomerMode, offerTo } from './rights.ts'
 import type { TopicState } from './topic-state.ts'
 import type { Turn } from './turn.ts'
 import { ownReadOf, ownRecvOf } from './read-marks.ts'
@@ -106,7 +106,7 @@ function getPeersDesc(
     d.parts.push(replies.userNotFound)
     return undefined
   }
-  const offer = actor.level === 'anon' ? card.defacs.anon : card.defacs.auth
+  const offer = offerTo(actor.level, card.defacs)
   const value: Fields = {
     created: member === undefined ? card.created : s.description.created,
     updated: Math.max(card.updated, member?.updated ?? 0),

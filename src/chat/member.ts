@@ -21,6 +21,8 @@ export class Member {
   reader = false
   /** Has joined without all others being told, or has another name, and has not written since (large-group.ts). */
   isUnknown = false
+  /** Another user has added them, and they have neither opened the group since nor written in it. */
+  isOnlyInvited = false
   read = 0
   recv = 0
   /** The member's own last message, if others that came before it were still unread. */
@@ -97,13 +99,18 @@ export function ownKey(key: Uint8Array): Uint8Array {
 /** Of the first byte. Earlier versions take it for a reader's only if it is 1. */
 const readerBit = 1
 const unknownBit = 2
+const invitedBit = 4
 
 /** `wrote` and `taken` stand last, and only if they say something: rows of earlier versions end before them. */
 export function encodeMember(member: Member, seq: number): Uint8Array {
   assert(member.read <= member.recv, 'CHAT-2', { read: member.read, recv: member.recv })
   assert(member.recv <= seq, 'CHAT-2', { recv: member.recv, seq })
   const row = new RowWriter()
-    .byte((member.reader ? readerBit : 0) | (member.isUnknown ? unknownBit : 0))
+    .byte(
+      (member.reader ? readerBit : 0) |
+        (member.isUnknown ? unknownBit : 0) |
+        (member.isOnlyInvited ? invitedBit : 0),
+    )
     .byte(member.want)
     .byte(member.given)
     .varint(member.read)
@@ -125,6 +132,7 @@ export function decodeMember(key: Uint8Array, value: Uint8Array): Member {
   const bits = row.byte()
   member.reader = (bits & readerBit) !== 0
   member.isUnknown = (bits & unknownBit) !== 0
+  member.isOnlyInvited = (bits & invitedBit) !== 0
   member.want = row.byte()
   member.given = row.byte()
   member.read = row.varint()

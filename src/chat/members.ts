@@ -153,11 +153,19 @@ export class Members {
     member.created = now
     member.updated = now
     member.reader = reader
+    member.isOnlyInvited = false
     this.#enterOrder(member)
     this.#count(member)
     this.rose(member)
     this.touch(member)
     return member
+  }
+
+  /** The member takes part, whoever has added them. */
+  accept(member: Member): void {
+    if (!member.isOnlyInvited) return
+    member.isOnlyInvited = false
+    this.touch(member)
   }
 
   /** Ends a subscription. The rights stay on record, the member's own columns are emptied. */

@@ -9,10 +9,11 @@ import type { EntityResult, Env } from './entity.ts'
 import { isNobody } from './open-group.ts'
 import { appoint } from './ownership.ts'
 import { draft, respond } from './replies.ts'
+import { forgetScheduled } from './schedule.ts'
 import { joinSpans, wireRanges } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
 import { pres } from './turn.ts'
-import { closeTopic, takeOut } from './unsubscribe.ts'
+import { closeByOrder, takeOut } from './unsubscribe.ts'
 
 /** What is left out of TopicFacts. */
 export interface TopicPart {
@@ -21,18 +22,27 @@ export interface TopicPart {
   readonly withoutReaders?: boolean
 }
 
+/** Removes a user's scheduled messages, and their reactions to messages under `below`. → boolean, or `below` for the next step */
+export interface EraseTraces {
+  readonly kind: 'erase-traces'
+  readonly uid: UserId
+  readonly below: number
+  readonly admin: string
+}
+
 type TopicOrder = Extract<EntityRequest, { kind: 'erase' | 'close-topic' | 'give-topic' }>
 
 /** What administrators do to a topic, whatever its members may. False: there was nothing to do. */
-export function moderate(s: TopicState, order: TopicOrder, env: Env): EntityResult {
+export function moderate(s: TopicState, order: TopicOrder | EraseTraces, env: Env): EntityResult {
   if (!s.live) return respond(false)
   if (order.kind === 'close-topic') {
     const d = draft()
-    closeTopic({ s, actor: nobody, env, d })
+    closeByOrder({ s, actor: nobody, env, d })
     const note = audited(env, order.admin, 'delete topic', s.name)
     return { response: true, events: d.events, outbox: [...d.outbox, note] }
   }
   if (order.kind === 'give-topic') return give(s, order, env)
+  if (order.kind === 'erase-traces') return eraseTraces(s, order, env)
   const { seq, more = [], admin } = order
   const seqs = [seq, ...more]
   const isThere = (it: number) => Number.isSafeInteger(it) && it >= 1 && it <= s.head.seq
@@ -52,6 +62,13 @@ export function moderate(s: TopicState, order: TopicOrder, env: Env): EntityResu
     ],
     outbox: [audited(env, admin, 'delete message', s.name, seqs.join())],
   }
+}
+
+function eraseTraces(s: TopicState, { uid, below, admin }: EraseTraces, env: Env): EntityResult {
+  forgetScheduled(s, uid)
+  const next = s.rare.reactions.forgetUser(uid, below)
+  if (next !== null) return respond(next)
+  return respond(true, [audited(env, admin, 'delete reactions and scheduled', s.name, uid)])
 }
 
 /** A member becomes the owner, whoever was it before. */

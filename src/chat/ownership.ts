@@ -43,8 +43,8 @@ export function heirOf(s: TopicState): Member | undefined {
   let heir: Member | undefined
   let nobody: Member | undefined
   for (const member of members.all()) {
-    const { uid, mode, given, created } = member
-    if (uid === description.owner || !isAdmin(given) || (mode & J) === 0) continue
+    const { uid, given, created } = member
+    if (uid === description.owner || !isAdmin(given) || !takesPart(member)) continue
     if (description.suspended.includes(uid)) continue
     const isEarlier = heir === undefined || created < heir.created
     if (isNobody(s, member)) nobody = member
@@ -57,8 +57,13 @@ export function heirOf(s: TopicState): Member | undefined {
 export function heirsInBackup({ members, description }: TopicState): Member[] {
   const rank = ({ given }: Member): number => (isAdmin(given) ? 0 : 1)
   return [...members.all()]
-    .filter(({ uid, mode, reader }) => uid !== description.owner && !reader && (mode & J) !== 0)
+    .filter((member) => member.uid !== description.owner && takesPart(member))
     .sort((a, b) => rank(a) - rank(b) || a.created - b.created || (a.uid < b.uid ? -1 : 1))
+}
+
+/** Anybody can make a stranger the admin of a group with any name. That must not make them its owner. */
+function takesPart({ mode, reader, isOnlyInvited }: Member): boolean {
+  return (mode & J) !== 0 && !reader && !isOnlyInvited
 }
 
 /** As {@link appoint}, in the rows of a backup, where nobody has to be told. */

@@ -16,6 +16,7 @@ import { atMost, isIn, joinSpans } from './seq-ranges.ts'
 import type { Span } from './seq-ranges.ts'
 import { pres } from './turn.ts'
 import type { Turn } from './turn.ts'
+import { isSilenced } from './writers.ts'
 import { limits } from '../limits.ts'
 
 /** `{set react}`: a member reacts to a message, or takes that back (protocol.md 13.3). */
@@ -36,6 +37,8 @@ export function setReaction(
   const isThere = seq <= s.head.seq && s.goneFor(actor.uid, seq, seq + 1, env.now).length === 0
   if (!isThere) return replies.notFound
   const isGone = val === clearMark
+  const takesBack = (): boolean => isGone && s.rare.reactions.users(seq).has(actor.uid)
+  if (isSilenced(s, member) && !takesBack()) return replies.denied
   const allowed = allowedReactions(s.description.aux, env.limits.reactions)
   if (!isGone && allowed.length === 0) return replies.denied
   if (!isGone && !allowed.includes(val) && !votes.includes(val)) {

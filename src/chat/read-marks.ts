@@ -17,6 +17,7 @@ export function wroteLast(s: TopicState, member: Member, isAway = false): void {
     members.rose(member)
   } else if (isAway && ownReadOf(s, member) < seq - 1) return
   else member.wrote = seq
+  member.isOnlyInvited = false
   members.touch(member)
 }
 

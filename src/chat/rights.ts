@@ -41,6 +41,11 @@ export function newcomerMode(level: AuthLevel, defaults: Defaults, channel: bool
   return level === 'anon' ? defaults.anon : defaults.auth
 }
 
+/** What a user grants to somebody of this level who begins a chat with them, or adds them to a group. */
+export function offerTo(level: AuthLevel, defaults: Defaults): AccessMode {
+  return level === 'anon' ? defaults.anon : defaults.auth
+}
+
 /** Rights for a p2p topic. They always include A, because each of the two may manage the chat. */
 export function asPeer(mode: AccessMode, limits: ChatLimits): AccessMode {
   return (mode & p2pMask(limits)) | A

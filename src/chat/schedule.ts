@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { W } from './access-mode.ts'
 import type { Actor, PubCommand } from './command.ts'
 import { editedBy } from './edits.ts'
 import type { EntityResult, Env } from './entity.ts'
@@ -73,6 +74,7 @@ function schedule(s: TopicState, ask: NewMessage, env: Env): CtrlPart {
   if (bytes + size > maxScheduledBytes) {
     return policy(`messages of yours that wait in a chat have ${maxScheduledBytes} bytes at most`)
   }
+  if (s.rare.scheduled.weight + size > maxTopicBytes) forgetHopeless(s)
   if (s.rare.scheduled.weight + size > maxTopicBytes) {
     return policy('too many messages wait in this chat; try again when some were sent')
   }
@@ -145,7 +147,15 @@ function isSuspended({ description }: TopicState, uid: UserId): boolean {
   return description.suspended.includes(uid)
 }
 
-/** The account is gone. */
+/** Who may not write any more does not keep the room from those who may. */
+function forgetHopeless(s: TopicState): void {
+  for (const uid of s.rare.scheduled.authors()) {
+    const mode = s.members.subscribed(uid)?.mode ?? 0
+    if ((mode & W) === 0 || isSuspended(s, uid)) forgetScheduled(s, uid)
+  }
+}
+
+/** Removes all that waits of a user. */
 export function forgetScheduled(s: TopicState, uid: UserId): void {
   for (const it of s.rare.scheduled.take(uid)) forgetFiles(s, it)
 }

@@ -136,8 +136,11 @@ export class Scheduled {
 
   /** All of them, with their authors. */
   everyone(): (ScheduledMessage & { readonly from: UserId })[] {
-    const authors = new Set(this.#all().map(({ uid }) => uid))
-    return [...authors].flatMap((from) => this.of(from).map((it) => ({ ...it, from })))
+    return this.authors().flatMap((from) => this.of(from).map((it) => ({ ...it, from })))
+  }
+
+  authors(): UserId[] {
+    return [...new Set(this.#all().map(({ uid }) => uid))]
   }
 
   /** Messages of a user are sent in the order of their times; those for the same time in the order of the calls, 1 ms apart. */

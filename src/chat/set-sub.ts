@@ -1,14 +1,14 @@
 import { otherUser } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { D, J, O, R, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
+import { D, J, O, R, W, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
-import type { SetCommand } from './command.ts'
+import type { SetCommand, UserCard } from './command.ts'
 import { breakCallIfCutOff } from './media-call.ts'
 import type { Member } from './member.ts'
 import { changeOwnMode } from './own-mode.ts'
 import { acs, groupIsFull, ok, policy, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
-import { asPeer } from './rights.ts'
+import { asPeer, offerTo } from './rights.ts'
 import { listed, setRights, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
 import { takeOut } from './unsubscribe.ts'
@@ -22,8 +22,18 @@ export function needsCard(t: Turn, command: SetCommand): UserId | null {
   const { s, actor } = t
   const user = command.sub?.user
   if (user === undefined || user === actor.uid || command.facts !== undefined) return null
-  if (s.kind !== 'grp' || !s.live || s.members.subscribed(user) !== undefined) return null
+  if (s.kind !== 'grp' || !s.live || targetOf(t, user, command) !== undefined) return null
   return refuseManaging(t, s.members.subscribed(actor.uid)) === null ? user : null
+}
+
+/**
+ * The subscriber whom the command is about. For a plain invitation a reader of the channel is none: another answer
+ * than for other people would tell who reads it.
+ */
+function targetOf({ s }: Turn, user: UserId, { sub, byProgram }: SetCommand): Member | undefined {
+  const member = s.members.subscribed(user)
+  const isPlain = (sub?.mode ?? '') === '' && byProgram !== true
+  return isPlain && member?.reader === true ? undefined : member
 }
 
 /** `{set sub}`: the user's own rights, or those of another user (protocol.md 4.3). */
@@ -52,7 +62,7 @@ function setOther(
   if (refusal !== null) return refusal
   if (asked !== undefined && !isAdmin(caller.mode)) return replies.denied
   if (s.kind === 'p2p') return setPeer(t, user, asked)
-  const target = s.members.subscribed(user)
+  const target = targetOf(t, user, command)
   const isOwner = s.description.owner === caller.uid
   if (!isOwner && isBeyond(caller, asked, target?.given ?? 0)) return replies.denied
   if (target === undefined) {
@@ -60,7 +70,7 @@ function setOther(
     if (bans && s.description.open === true) return banVisitor(t, user, asked, command)
     const answer = invite(t, caller, user, asked, command)
     if (s.members.subscribed(user) !== undefined) return answer
-    return setAbsent(t, user, asked, answer === replies.rejected) ?? answer
+    return setAbsent(t, user, asked, command, answer === replies.rejected) ?? answer
   }
   if (target.reader) return setReader(t, target, asked)
   if (asked === undefined || asked === target.given) return replies.notModified
@@ -86,10 +96,17 @@ function refuseManaging({ s, actor }: Turn, caller: Member | undefined): CtrlPar
 function setPeer(t: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart {
   const { s, actor, env } = t
   if (user !== otherUser(s.name, actor.uid)) return replies.denied
-  const target = s.members.subscribed(user)
+  const target = s.members.get(user)
   if (target === undefined) return replies.noAction
-  const given = asked === undefined ? target.given : asPeer(asked, env.limits)
-  return given === target.given ? replies.notModified : give(t, target, given)
+  if (asked === undefined) return replies.notModified
+  // Without `p2p-delete` nobody takes away what they have written, not by shutting the other one out either.
+  const stays = env.limits.p2pDelete ? 0 : target.given & (J | R)
+  const silenced = (stays & ~asked & J) === 0 ? 0 : W // what is left of a ban then
+  const given = (asPeer(asked, env.limits) | stays) & ~silenced
+  if (given === target.given) return replies.notModified
+  if (target.subscribed) return give(t, target, given)
+  s.members.giveFormer(target, given)
+  return ok({ acs: acs(0, given), user })
 }
 
 function give(t: Turn, target: Member, given: AccessMode): CtrlPart {
@@ -109,9 +126,13 @@ function setReader(t: Turn, reader: Member, asked: AccessMode | undefined): Ctrl
   if (asked === undefined) return replies.notModified
   if ((asked & J) !== 0) return replies.denied
   reader.given = 0
+  dismissReader(t, reader)
+  return ok({ acs: acs(reader.want, 0), user: reader.uid })
+}
+
+function dismissReader(t: Turn, reader: Member): void {
   takeOut(t, reader)
   t.d.events.push({ kind: 'evict', uid: reader.uid, unsub: true })
-  return ok({ acs: acs(reader.want, 0), user: reader.uid })
 }
 
 /** Anybody may visit an open group, so anybody can be banned there. It goes on record as for a member who has left. */
@@ -132,13 +153,15 @@ function banVisitor(t: Turn, user: UserId, asked: AccessMode, { facts }: SetComm
 }
 
 /**
- * Bans a former member whom nobody can invite, or lifts the ban. Otherwise they could block the group whenever they leave, and
- * never be banned. One who `rejects` invitations also gets back what an admin took. They hear nothing of it. Null: that is not what is asked for.
+ * Bans or restricts a former member who was not invited, or lifts the ban. Otherwise they could block the group whenever they
+ * leave, and never lose a right. One who `rejects` invitations also gets back what an admin took. They hear nothing of it.
+ * Null: that is not what is asked for.
  */
 function setAbsent(
   { s }: Turn,
   user: UserId,
   asked: AccessMode | undefined,
+  { byProgram }: SetCommand,
   rejects: boolean,
 ): CtrlPart | null {
   const former = s.members.get(user)
@@ -146,7 +169,9 @@ function setAbsent(
   const bans = (asked & J) === 0
   if (bans && former.banned) return replies.notModified
   const givesBack = rejects && (asked & former.taken) !== 0
-  if (bans === former.banned && !givesBack) return null
+  // An import adds guests with few rights, and must learn that they are not in.
+  const takes = !former.reader && (former.given & ~asked & (byProgram === true ? W : ~0)) !== 0
+  if (bans === former.banned && !givesBack && !takes) return null
   s.members.giveFormer(former, asked & ~O)
   return ok({ acs: acs(0, former.given), user })
 }
@@ -176,12 +201,12 @@ function invite(
   const isBound = before !== undefined && !isAdmin(caller.mode)
   const given = asked ?? (s.description.defaults.auth | J) & (isBound ? before.ceiling : ~0)
   const wasMember = before !== undefined && !before.reader
-  // Who was there only to write, as the guests of an import are, would otherwise never read.
-  const missed = wasMember && (before.want & R) === 0 ? s.description.defaults.auth & ~J : 0
-  const want = wasMember ? before.want | (card.defacs.auth & missed) : card.defacs.auth & given & ~O
-  if ((want & J) === 0) return replies.rejected
+  const want = wantOf(t, card, given, command)
+  if ((want & given & J) === 0) return replies.rejected
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
+  if (before?.subscribed === true) dismissReader(t, before)
   const member = s.enter(user, env.now, false)
+  member.isOnlyInvited = command.byProgram !== true
   if (asked !== undefined && wasMember) member.give(given)
   // In a channel `given` is lost by a time as a reader, so what the admin holds back counts as taken.
   if (asked !== undefined && s.description.channel)
@@ -190,4 +215,20 @@ function invite(
   tellModes(t, member, undefined)
   listed(t, member)
   return ok({ acs: acs(want, given), user })
+}
+
+/** What somebody who is invited wants. Without J they reject the invitation. */
+function wantOf(
+  { s, actor }: Turn,
+  card: UserCard,
+  given: AccessMode,
+  { byProgram }: SetCommand,
+): AccessMode {
+  const offer = offerTo(actor.level, card.defacs)
+  const before = s.members.get(card.uid)
+  if (before === undefined || before.reader) return offer & given & ~O
+  if ((offer & J) === 0 && byProgram !== true) return 0
+  // Who was there only to write, as the guests of an import are, would otherwise never read.
+  const missed = (before.want & R) === 0 ? s.description.defaults.auth & ~J : 0
+  return before.want | (offer & missed)
 }

@@ -1,6 +1,6 @@
 import { otherUser } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { J, parseMode } from './access-mode.ts'
+import { J, W, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { Actor, SubCommand, UserCard } from './command.ts'
 import type { Env } from './entity.ts'
@@ -9,9 +9,9 @@ import type { Member } from './member.ts'
 import type { Outcome } from './outcome.ts'
 import { draft, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
-import { asPeer, newUserDefaults } from './rights.ts'
+import { asPeer, newUserDefaults, offerTo } from './rights.ts'
 import type { TopicState } from './topic-state.ts'
-import { listed, tellModes } from './turn.ts'
+import { listed, setRights, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
 
 /** The rights of both users when a chat begins, or begins again. */
@@ -46,8 +46,13 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   const sides = begin(t, command, mine, theirs, peer)
   if ('code' in sides) return sides
   const isBlocking = me === undefined && (sides.mine.want & J) === 0
-  if (me === undefined && !isBlocking && (sides.mine.given & J) === 0) return replies.denied
+  if (!isBlocking && (sides.mine.given & J) === 0) return replies.denied
   openP2p(t, [mine, theirs])
+  if (me !== undefined && me.given !== sides.mine.given) {
+    const before = { want: me.want, given: me.given }
+    setRights(t, me, { want: me.want, given: sides.mine.given })
+    tellModes(t, me, before)
+  }
   if (other === undefined && !hasBlocked && !isBlocking) enter(t, peer, sides.theirs)
   return me ?? enter(t, actor.uid, sides.mine)
 }
@@ -63,12 +68,13 @@ function begin(
   const asked = parseMode(command.mode ?? '')
   if (granted === null) return unreadableRights('desc.defacs')
   if (asked === null) return unreadableRights('mode')
-  const offer = actor.level === 'anon' ? theirs.defacs.anon : theirs.defacs.auth
+  const offer = offerTo(actor.level, theirs.defacs)
   // What was given and what was wanted survive leaving, and so does a ban.
   const before = s.members.get(actor.uid)
   const theirsBefore = s.members.get(peer)
-  // When both have left, only a restriction does: muting the chat is no way past an offer that has changed since.
-  const kept = s.live || before?.isRestricted === true ? before?.given : undefined
+  // Where the other one has not been, only a restriction does: to mute or block is no way past an offer that has changed since.
+  const kept =
+    hasBeenIn(s, theirsBefore) || before?.isRestricted === true ? before?.given : undefined
   const given = kept ?? (offer === 0 ? 0 : asPeer(offer, env.limits))
   const myOffer = asPeer(granted ?? usual(mine.defacs.auth), env.limits)
   // Whoever comes back by themselves lifts their own block.
@@ -92,10 +98,16 @@ export function bringPeerBack(s: TopicState, actor: Actor, outcome: Outcome, env
   if (s.kind !== 'p2p' || s.members.count !== 1 || outcome.events.length === 0) return outcome
   const peer = s.members.get(otherUser(s.name, actor.uid))
   if (peer === undefined || peer.subscribed || peer.banned || blocks(peer)) return outcome
+  if (!hasBeenIn(s, peer)) return outcome
   const t: Turn = { s, actor, env, d: draft() }
   enter(t, peer.uid, peer)
   const { events, outbox } = outcome
   return { ...outcome, events: [...events, ...t.d.events], outbox: [...outbox, ...t.d.outbox] }
+}
+
+/** The user is or was in the chat that is there now, and not only in one that both have left. */
+function hasBeenIn({ live, description }: TopicState, member: Member | undefined): boolean {
+  return live && member !== undefined && (member.subscribed || member.left >= description.created)
 }
 
 /** The user wants nothing of the topic any more. */
@@ -103,9 +115,10 @@ function blocks(member: Member | undefined): boolean {
   return member !== undefined && (member.want & J) === 0
 }
 
-/** The user has blocked the other one or banned them from the chat, and perhaps left it since. */
+/** The user has blocked the other one, banned them from the chat or forbidden them to write, and perhaps left it since. */
 export function hasBlockedPeer({ name, members }: TopicState, uid: UserId): boolean {
-  return blocks(members.get(uid)) || members.get(otherUser(name, uid))?.banned === true
+  const peer = members.get(otherUser(name, uid))
+  return blocks(members.get(uid)) || peer?.banned === true || ((peer?.taken ?? 0) & W) !== 0
 }
 
 /** An account of a deleted chat is gone. Blocks stay for the case that it is restored, which an erased one never is. */

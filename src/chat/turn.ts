@@ -1,5 +1,5 @@
 import type { UserId } from '../ids/user-id.ts'
-import { modeChange } from './access-mode.ts'
+import { J, modeChange } from './access-mode.ts'
 import type { Actor } from './command.ts'
 import type { Env } from './entity.ts'
 import type { ModesEvent, PresEvent } from './event.ts'
@@ -61,7 +61,8 @@ export function tellModes(
   d.events.push(modesOf(target))
   const common = { act: actor.uid, dacs, skipSid }
   if (!target.reader) tellOthers(t, target, before === undefined, common)
-  if (before === undefined) return
+  // Who blocks a topic hears nothing of what others do there.
+  if (before === undefined || (uid !== actor.uid && (target.want & J) === 0)) return
   d.events.push(pres('attached', 'acs', { ...common, onlyUser: uid }))
   d.events.push(pres('watchers', 'acs', { ...common, onlyUser: uid }))
 }

@@ -1,6 +1,7 @@
 import { isAdmin, J, W } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import { isObject } from './json-merge.ts'
+import type { Member } from './member.ts'
 import type { TopicState } from './topic-state.ts'
 
 /** The value of `aux.write` by which admins keep a group to themselves for a while (protocol.md 9.4). */
@@ -9,6 +10,11 @@ export const onlyAdmins = 'admins'
 /** True if a member with these rights may show something to the others now: a message, a signal, or that they type. */
 export function mayWrite(s: TopicState, mode: AccessMode): boolean {
   return (mode & (J | W)) === (J | W) && !s.readOnly && !isClosedTo(s, mode)
+}
+
+/** True if an admin has silenced this member, alone or with all others. Who never had W, such as a reader of a channel, is not. */
+export function isSilenced(s: TopicState, { reader, taken, mode }: Member): boolean {
+  return !reader && ((taken & W) !== 0 || isClosedTo(s, mode))
 }
 
 /** True if the group is closed to this member, although they have W. */

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { J } from '../../src/chat/access-mode.ts'
 import type { MeRow } from '../../src/chat/ask.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
+import type { World } from './world.ts'
 import { anna, ben, carl, chat, codes, people, pub, team } from './world.ts'
 
 const give = (user: UserId, mode: string) => ({ kind: 'set', sub: { user, mode } }) as const
@@ -75,4 +76,139 @@ test('who blocks a group and leaves can get a right back', () => {
   expect(codes(w.run(anna, team, give(ben, 'JRWP')))).toEqual([403])
   w.run(ben, team, join)
   expect(codes(w.run(ben, team, pub('again')))).toEqual([202])
+})
+
+const want = (mode: string) => ({ kind: 'set', sub: { mode } }) as const
+const invite = (user: UserId) => ({ kind: 'set', sub: { user } }) as const
+const close = { kind: 'set', desc: { defacs: { auth: 'N' } } } as const
+const rowOf = (w: World, topic: string, uid: UserId) => w.ask(topic, { kind: 'row', uid })
+
+/** Anna and Ben are in her group, and in their chat. */
+function together(): World {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, join)
+  for (const uid of [anna, ben]) w.run(uid, chat, join)
+  return w
+}
+
+function shutOut(w: World, uid: UserId): void {
+  w.run(uid, uid, join)
+  expect(codes(w.run(uid, uid, close))).toEqual([200])
+}
+
+test('a block outlasts the deletion of the chat by an administrator', () => {
+  const w = together()
+  w.run(anna, chat, want('N'))
+  w.ask(chat, { kind: 'close-topic', admin: 'operator kim' })
+  expect([anna, ben].map((uid) => w.ask(uid, { kind: 'list' }))).toEqual([[team], [team]])
+  w.run(ben, chat, join)
+  w.run(ben, chat, pub('I am back'))
+  expect(rowOf(w, chat, anna)).toBeNull()
+  expect(w.ask(chat, { kind: 'blocks', uid: anna })).toBe(true)
+})
+
+test('who has left a group is banned without becoming a member', () => {
+  const w = together()
+  w.run(ben, team, leave)
+  const banned = w.run(anna, team, give(ben, 'N'))
+  expect([codes(banned), banned.events, banned.outbox]).toEqual([[200], [], []])
+  expect(codes(w.run(ben, team, join))).toEqual([403])
+})
+
+test.for([
+  ['chat', chat, 'N'],
+  ['chat', chat, 'JRPA'],
+  ['group', team, 'JRP'],
+] as const)('to block and leave a %s is no way around a restriction', ([, topic, mode]) => {
+  const w = together()
+  w.run(ben, topic, want('N'))
+  w.run(ben, topic, leave)
+  expect(codes(w.run(anna, topic, give(ben, mode)))).toEqual([200])
+  w.run(ben, topic, join)
+  expect(codes(w.run(ben, topic, pub('again'), { attached: true }))).toEqual([403])
+})
+
+test('a program that adds a guest who has blocked the group is told that they are not in', () => {
+  const w = together()
+  w.run(ben, team, want('N'))
+  w.run(ben, team, leave)
+  expect(codes(w.run(anna, team, { ...give(ben, 'JW'), byProgram: true }))).toEqual([403])
+})
+
+test('who lets nobody new in is not added to a group that they have left, except by a program', () => {
+  const w = together()
+  w.run(ben, team, leave)
+  shutOut(w, ben)
+  expect(codes(w.run(anna, team, invite(ben)))).toEqual([403])
+  expect(codes(w.run(anna, team, { ...invite(ben), byProgram: true }))).toEqual([200])
+})
+
+test.each(['never was', 'was muted and left'])(
+  'a block keeps no door open to a chat that %s',
+  (past) => {
+    const w = people()
+    if (past !== 'never was') {
+      w.run(anna, chat, { kind: 'sub', mode: 'JRWA' })
+      for (const uid of [anna, ben]) w.run(uid, chat, leave)
+      w.now += 1_000
+    }
+    w.run(ben, chat, { kind: 'sub', mode: 'N' })
+    shutOut(w, anna)
+    expect(codes(w.run(ben, chat, join))).toEqual([403])
+    w.run(ben, chat, want('JRWPA'))
+    w.run(ben, chat, pub('hello'), { attached: true })
+    expect(rowOf(w, chat, anna)).toBeNull()
+  },
+)
+
+test('an anonymous account adds only those to a group who let it write to them', () => {
+  const w = together()
+  expect(codes(w.run(anna, team, invite(carl), { level: 'anon' }))).toEqual([403])
+  w.run(carl, carl, join)
+  w.run(carl, carl, { kind: 'set', desc: { defacs: { anon: 'JRWP' } } })
+  expect(codes(w.run(anna, team, invite(carl), { level: 'anon' }))).toEqual([200])
+})
+
+test.each([chat, team])('who blocks a topic hears nothing of their rights there: %#', (topic) => {
+  const w = together()
+  w.run(ben, topic, want('N'))
+  const { events } = w.run(anna, topic, give(ben, 'JRA'))
+  expect(events.filter((it) => it.kind === 'pres' && it.onlyUser === ben)).toEqual([])
+})
+
+test('an invitation does not tell who reads a channel', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'chn' })
+  w.run(ben, team, join, { asChan: true })
+  const [reader, other] = [ben, carl].map((user) => w.run(anna, team, invite(user)).parts[0])
+  expect(other).toMatchObject({ code: 200 })
+  expect(JSON.stringify(reader).replace(ben, carl)).toBe(JSON.stringify(other))
+  expect(rowOf(w, team, ben)).toEqual(rowOf(w, team, carl))
+  expect(w.ask(ben, { kind: 'list' })).toEqual([team])
+})
+
+test.each(['N', 'JWPA', 'RWPA'])(
+  'without p2p-delete, given %s leaves the other one what was written',
+  (mode) => {
+    const w = together()
+    w.limits = { ...w.limits, p2pDelete: false }
+    w.run(ben, chat, pub('a threat'))
+    w.run(ben, chat, give(anna, mode))
+    expect(codes(w.run(anna, chat, { kind: 'get', query: { what: ['data'] } }))).toContain(
+      'history',
+    )
+    const isBan = !mode.includes('J')
+    expect(codes(w.run(anna, chat, pub('stop')))).toEqual([isBan ? 403 : 202])
+    expect(w.ask(chat, { kind: 'blocks', uid: ben })).toBe(isBan)
+  },
+)
+
+test('without p2p-delete, messages of a chat get no time to go', () => {
+  const w = together()
+  const keep = (topic: string, seconds: number) =>
+    codes(w.run(anna, topic, { kind: 'set', aux: { keep: seconds } }))
+  keep(chat, 3_600)
+  w.limits = { ...w.limits, p2pDelete: false }
+  expect([keep(chat, 60), keep(chat, 0), keep(team, 60)]).toEqual([[422], [200], [200]])
 })

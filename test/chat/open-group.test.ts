@@ -85,6 +85,7 @@ test.for([
   const world = given()
   world.now++
   world.run(anna, topic, { kind: 'set', sub: { user: carl, mode } })
+  world.run(carl, topic, { kind: 'sub' })
   world.fact(topic, { kind: 'user-state', uid: anna, state: 'del' })
   expect(world.ask(topic, { kind: 'topic' })).toMatchObject({ owner })
 })

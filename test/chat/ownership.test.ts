@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
 import type { TopicFacts } from '../../src/chat/admin-views.ts'
+import type { Command } from '../../src/chat/command.ts'
+import { heirsInBackup } from '../../src/chat/ownership.ts'
+import { TopicState } from '../../src/chat/topic-state.ts'
+import { tables } from '../../src/chat/tables.ts'
 import { anna, ben, carl, codes, dora, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
@@ -76,4 +80,23 @@ test('who unblocks a group does not get the O that was offered, and can still ac
   expect(back).toMatchObject({ params: { acs: { mode: 'JRWPASD' } } })
   expect(codes(w.run(ben, team, { kind: 'set', sub: { mode: 'JRWPASDO' } }))).toEqual([200])
   expect(ownerOf(w)).toBe(ben)
+})
+
+test.each<[string, { byProgram?: true }, Command | null, boolean]>([
+  ['has done nothing', {}, null, false],
+  ['has only received a message', {}, { kind: 'note', what: 'recv', seq: 1 }, false],
+  ['has opened the group', {}, { kind: 'sub' }, true],
+  ['has written there', {}, pub('hello'), true],
+  ['came by a program', { byProgram: true }, null, true],
+])('does an invited admin who %s inherit a group?', (_, by, deed, inherits) => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(anna, team, { kind: 'set', sub: { user: ben, mode: 'JRWPA' }, ...by })
+  w.run(anna, team, pub('welcome'))
+  if (deed !== null) w.run(ben, team, deed, { attached: deed.kind === 'pub' })
+  const rows = [...w.rows.get(team)!.values()].filter(({ table }) => table < tables.messages)
+  expect(heirsInBackup(new TopicState(team, rows))).toHaveLength(inherits ? 1 : 0)
+  w.ask(anna, { kind: 'close', admin })
+  expect(ownerOf(w)).toBe(inherits ? ben : undefined)
+  expect(w.ask(ben, { kind: 'list' })).toEqual(inherits ? [team] : [])
 })

@@ -181,3 +181,20 @@ test('a list of reactions ends when it is large enough, and a client can go on b
   const all = [...first, ...list({ before: first.at(-1)!.reacts[0]!.mrrid })]
   expect(all.map(({ seq }) => seq)).toEqual(rows.map((_, i) => 100 - i))
 })
+
+test.each<[string, Command]>([
+  ['alone', { kind: 'set', sub: { user: ben, mode: 'JRP' } }],
+  ['with all members', { kind: 'set', aux: { write: 'admins' } }],
+])('who is silenced %s can only take a reaction back; readers of a channel react', (_, silence) => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'chn', desc: { defacs: { auth: 'JRWP' } } })
+  w.run(ben, team, { kind: 'sub' })
+  w.run(carl, team, { kind: 'sub' }, { asChan: true })
+  w.run(anna, team, pub('x'))
+  const say = (uid: UserId, val: string) =>
+    codes(w.run(uid, team, { kind: 'set', react: { seq: 1, val } }, { asChan: uid === carl }))[0]
+  say(ben, '👍')
+  w.run(anna, team, silence)
+  expect(['👎', '\u2421', '\u2421'].map((val) => say(ben, val))).toEqual([403, 200, 403])
+  expect([say(anna, '👍'), say(carl, '👍')]).toEqual([200, 200])
+})

@@ -243,7 +243,28 @@ describe('refused', () => {
     })
     expect(answers.at(-1)).toBe(422)
     expect(answers.filter((code) => code === 202).length).toBeGreaterThan(4)
+
+    expect(later(w, anna, large, 5).code).toBe(422)
+    w.run(anna, team, {
+      kind: 'set',
+      sub: { user: `usr${'0'.padStart(10, 'A')}A` as UserId, mode: 'N' },
+    })
+    expect(later(w, anna, large, 5).code).toBe(202)
   })
+})
+
+test('an administrator removes what a user has scheduled, and their reactions', () => {
+  const w = group()
+  w.run(anna, team, pub('first'))
+  for (const uid of [anna, ben]) {
+    later(w, uid, 'later', 5)
+    w.run(uid, team, { kind: 'set', react: { seq: 1, val: '👍' } })
+  }
+  expect(w.ask(team, { kind: 'erase-traces', uid: ben, below: 2, admin: 'kim' })).toBe(true)
+  expect([anna, ben].map((uid) => listed(w, uid).length)).toEqual([1, 0])
+  expect(w.run(anna, team, { kind: 'get', query: { what: ['react'] } }).parts).toMatchObject([
+    { value: [{ reacts: [{ users: [anna] }] }] },
+  ])
 })
 
 test('in a channel no edit waits, and one that an earlier version has taken is not sent', () => {
