@@ -128,6 +128,14 @@ const routes: readonly Route[] = [
       return to.deleteMessages(params['topic'] ?? '', seqs, by)
     },
   ],
+  [
+    'DELETE',
+    '/v1/topics/:topic/traces/:who',
+    (to, { params, query, by }) => {
+      const below = whole(query['below'], Number.MAX_SAFE_INTEGER)
+      return to.deleteTraces(params['topic'] ?? '', who(params), below, by)
+    },
+  ],
   ['GET', '/v1/audit', (to, { query }) => to.audit(query['month'] ?? '', whole(query['skip'], 0))],
 ]
 

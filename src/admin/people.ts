@@ -260,6 +260,12 @@ export class People {
     return this.#toTopic(name, { kind: 'erase', seq, more, admin: by })
   }
 
+  async deleteTraces(name: string, who: string, below: number, admin: string) {
+    const uid = parseUserId(who)
+    if (uid === null) return refusalOf('no-such-user', who)
+    return this.#toTopic(name, { kind: 'erase-traces', uid, below, admin })
+  }
+
   /**
    * A page of messages from number `since` on. `from`: of this user only. Whoever reads what was not
    * written to administrators stands in the audit log first.

@@ -219,6 +219,7 @@ test('deleting wants a confirmation, and all of it is in the audit log', async (
     'set password',
     'read messages',
     'delete message',
+    'delete reactions and scheduled',
     'read messages',
     'delete topic',
     'set password',

@@ -1,3 +1,4 @@
+import { AdminRefused } from '../cluster/admin-client.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { askPeople } from './people-call.ts'
 import { writtenBy } from './written-in.ts'
@@ -18,4 +19,22 @@ export async function removeWritten(
     await askPeople(where, (it) => it.people('DELETE', ['topics', topic, 'messages', seqs]))
   }
   return written.length
+}
+
+/** Removes a user's reactions and scheduled messages from a topic that is there. */
+export async function removeTraces(uid: string, topic: string, where: Whereabouts): Promise<void> {
+  const path = ['topics', topic, 'traces', uid]
+  await askPeople(where, async (admin) => {
+    try {
+      let below = await admin.people<number | true>('DELETE', path)
+      while (below !== true)
+        below = await admin.people('DELETE', path, { query: { below: String(below) } })
+    } catch (error) {
+      // So answers an owner of 0.3.8, which does not know the request.
+      if (!(error instanceof AdminRefused && error.code === 'no-such-topic')) throw error
+      const says =
+        'reactions and scheduled messages are still there. Upgrade all nodes, and repeat this'
+      throw new AdminRefused(error.code, says)
+    }
+  })
 }

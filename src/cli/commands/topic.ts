@@ -9,7 +9,7 @@ import { CommandFailed } from '../exit-codes.ts'
 import { harmlessJson } from '../harmless.ts'
 import { print, printJson, printList, printTable, say } from '../output.ts'
 import { askPeople, jsonOption, lookAt } from './people-call.ts'
-import { removeWritten } from './remove-written.ts'
+import { removeTraces, removeWritten } from './remove-written.ts'
 import { day, findAll } from './users.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
@@ -133,6 +133,7 @@ const removeAllCommand: CommandModule<object, OneTopic & { user: string }> = {
       admin.people<AccountFacts>('GET', ['users', user]),
     )
     const removed = await removeWritten(uid, name, where)
+    await removeTraces(uid, name, where)
     if (json) printJson({ topic: name, user: uid, removed })
     else say(`${removed} messages of ${user} in ${name} are deleted for everybody`)
   },
