@@ -13,7 +13,7 @@ import { forgetScheduled } from './schedule.ts'
 import { joinSpans, wireRanges } from './seq-ranges.ts'
 import type { TopicState } from './topic-state.ts'
 import { pres } from './turn.ts'
-import { closeByOrder, takeOut } from './unsubscribe.ts'
+import { closeTopic, takeOut } from './unsubscribe.ts'
 
 /** What is left out of TopicFacts. */
 export interface TopicPart {
@@ -37,7 +37,7 @@ export function moderate(s: TopicState, order: TopicOrder | EraseTraces, env: En
   if (!s.live) return respond(false)
   if (order.kind === 'close-topic') {
     const d = draft()
-    closeByOrder({ s, actor: nobody, env, d })
+    closeTopic({ s, actor: nobody, env, d })
     const note = audited(env, order.admin, 'delete topic', s.name)
     return { response: true, events: d.events, outbox: [...d.outbox, note] }
   }

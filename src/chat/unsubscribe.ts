@@ -86,19 +86,6 @@ export function takeOut(t: Turn, member: Member): void {
   if (s.kind === 'p2p' && s.members.count === 0) closeTopic(t)
 }
 
-/** An administrator deletes the topic. A chat of two ends as if both had left it, so that no block is lifted. */
-export function closeByOrder(t: Turn): void {
-  const { s, env } = t
-  if (s.kind !== 'p2p') return closeTopic(t)
-  breakCall(t)
-  for (const member of s.members.all()) {
-    if (!member.subscribed) continue
-    s.members.leave(member, env.now)
-    unlisted(t, member)
-  }
-  closeTopic(t, isKept)
-}
-
 /** Blocked the topic or hides in it, or the other one has taken rights away. */
 function isKept({ want, isRestricted }: Member): boolean {
   return (want & J) === 0 || (want & P) === 0 || isRestricted
