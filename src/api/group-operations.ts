@@ -72,7 +72,7 @@ const create = operation<CreateBody>({
     },
   },
   mints: 'group',
-  async run(api, { app, body, id }) {
+  async run(api, { app, by, body, id }) {
     if (body.owner === undefined && app.as === undefined) {
       throw new Problem('malformed', 'say in "owner" who owns the group')
     }
@@ -95,7 +95,7 @@ const create = operation<CreateBody>({
       ...(tags === undefined ? {} : { tags }),
     } as const
     try {
-      await actAs(api.topics, user, api.mint.session(), topic, command)
+      await actAs(api.topics, { ...user, admin: by }, api.mint.session(), topic, command)
     } catch (error) {
       const [alias] = aliasesOf((tags ?? []).map((tag) => tag.trim().toLowerCase()))
       const isTaken = error instanceof Problem && error.error === 'taken' && alias !== undefined

@@ -364,7 +364,7 @@ export interface FoundFile {
   readonly file: FileFacts
   /** Everything that named it is gone. The nodes still have it for a while, but give it to nobody. */
   readonly isDeleted?: true
-  /** True if a public description shows it, so that everybody may see it. */
+  /** True if a public description shows it, and everybody may see it for that. */
   readonly shown: boolean
 }
 

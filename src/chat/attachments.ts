@@ -108,14 +108,16 @@ export function fileNamed(file: FileId, by: 1 | -1, shown: boolean): OutboxItem 
   return { to: file, fact: { kind: 'file-named', by, shown } }
 }
 
-/** Tells the files that `result` names when that was, and who did it. A deleted one must know that (file-manifest.ts). */
+/** Tells the files that `result` names when that was, and who did it. Not everybody brings one back, or makes it public (file-manifest.ts). */
 export function namedAt<T extends { readonly outbox: readonly OutboxItem[] }>(
   result: T,
   at: number,
-  uid?: UserId,
+  uid: UserId | undefined,
+  byAdmin = false,
 ): T {
-  const sign = ({ to, fact }: OutboxItem) => ({ to, fact: { ...fact, at, ...(uid && { uid }) } })
   if (!result.outbox.some(isNaming)) return result
+  const who = { ...(uid && { uid }), ...(byAdmin && { byAdmin }) }
+  const sign = ({ to, fact }: OutboxItem) => ({ to, fact: { ...fact, at, ...who } })
   return { ...result, outbox: result.outbox.map((item) => (isNaming(item) ? sign(item) : item)) }
 }
 

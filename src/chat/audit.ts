@@ -38,6 +38,15 @@ export function audited(
   return { to: auditName(now), fact: { kind: 'audit', entry } }
 }
 
+/** True if root or a program is behind a command, in whoever's name. */
+export function isByAdmin(actor: Actor, command: Command): boolean {
+  return (
+    actor.level === 'root' ||
+    actor.realUser !== undefined ||
+    ('admin' in command && command.admin !== undefined)
+  )
+}
+
 /** Adds what root or a program did to something of somebody else, if it was done. Reading and talking are left out. */
 export function withAudit(
   outcome: Outcome,

@@ -11,7 +11,7 @@ import { ownColumns, pickColumns, shownColumns } from './columns.ts'
 import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
 import { isOffered } from './verbs.ts'
 import type { Actor, Command } from './command.ts'
-import { withAudit } from './audit.ts'
+import { isByAdmin, withAudit } from './audit.ts'
 import { deleteMessages } from './delete-messages.ts'
 import type { ChatLimits, Entity, Env, Row, EntityResult } from './entity.ts'
 import { evaluateGet } from './evaluate-get.ts'
@@ -67,7 +67,8 @@ export class Conversation implements Entity {
 
   evaluate(actor: Actor, command: Command, env: Env): Outcome {
     let outcome = this.#tellingFiles(this.#evaluate(actor, command, env))
-    if (outcome.outbox.length > 0) outcome = namedAt(outcome, env.now, actor.uid)
+    if (outcome.outbox.length > 0)
+      outcome = namedAt(outcome, env.now, actor.uid, isByAdmin(actor, command))
     return actor.realUser === undefined && !('admin' in command)
       ? outcome
       : withAudit(outcome, actor, command, this.name, env)

@@ -79,6 +79,8 @@ export type Fact =
       /** When it was named, ms, and by whom. No time: by a restore, or at an owner up to 0.3.8. */
       readonly at?: number
       readonly uid?: UserId
+      /** An administrator or a program of the operator did it. */
+      readonly byAdmin?: true
     }
   /**
    * From a topic to itself: messages in these spans are gone, and some of their files have not

@@ -25,6 +25,8 @@ export interface Manifest {
   readonly named: number
   /** How many public descriptions do. */
   readonly shown: number
+  /** Since the first of them came, none was made by somebody who {@link mayShow} it. So readers need a login all the same. */
+  readonly needsLogin?: true
   /** All that named it has gone once. So it was deleted, and readers do not get it, unless something {@link bringsBack}. */
   readonly isDeleted?: true
   /** When it was registered, or when the last message or description that named it went, ms. Later, while a restore holds it. */
@@ -80,8 +82,7 @@ export class FileManifest implements Entity {
     const manifest = this.#manifest
     if (fact.kind !== 'file-named' || manifest === null) return respond(null)
     const named = Math.max(0, manifest.named + fact.by)
-    const shown = Math.max(0, manifest.shown + (fact.shown ? fact.by : 0))
-    const { isDeleted, ...counted } = { ...manifest, named, shown }
+    const { isDeleted, ...counted } = { ...withShown(manifest, fact), named }
     if (isDeleted === true && !bringsBack(fact, manifest)) this.#set({ ...counted, isDeleted })
     else if (named === 0) this.#set({ ...counted, isDeleted: true, since: env.now })
     else this.#set(fact.by < 0 ? { ...counted, since: env.now } : counted)
@@ -99,9 +100,10 @@ export class FileManifest implements Entity {
     return 600
   }
 
-  #found({ file, shown, isDeleted }: Manifest): EntityResponse {
+  #found(manifest: Manifest): EntityResponse {
+    const { file, isDeleted } = manifest
     if (file === undefined) return 'coming'
-    return { file, shown: shown > 0, ...(isDeleted === true ? { isDeleted } : {}) }
+    return { file, shown: isPublic(manifest), ...(isDeleted === true ? { isDeleted } : {}) }
   }
 
   #commit(file: FileFacts): EntityResult {
@@ -127,14 +129,32 @@ export class FileManifest implements Entity {
   }
 }
 
+type Naming = Extract<Fact, { kind: 'file-named' }>
+
+/** True if people without a login get the file. */
+export function isPublic({ shown, needsLogin }: Manifest): boolean {
+  return shown > 0 && needsLogin !== true
+}
+
+/** Counts a public description that comes or goes. */
+function withShown(manifest: Manifest, fact: Naming): Manifest {
+  if (!fact.shown) return manifest
+  const { needsLogin: _, ...rest } = manifest
+  const shown = Math.max(0, manifest.shown + fact.by)
+  const isAllowed = isPublic(manifest) || (fact.by > 0 && mayShow(fact, manifest))
+  return shown === 0 || isAllowed ? { ...rest, shown } : { ...rest, shown, needsLogin: true }
+}
+
+/** Its uploader, an administrator and a restore make a file public. The picture of a sign-up is made for that, and has no uploader. */
+function mayShow({ at, uid, byAdmin }: Naming, manifest: Manifest): boolean {
+  return uid === manifest.uid || byAdmin === true || at === undefined || manifest.uid === ''
+}
+
 /**
  * A deleted file is there again for its uploader, for a restore, and if it was named before it went: facts of different
  * topics overtake each other. It is not enough to know its address.
  */
-function bringsBack(
-  { by, at = 0, uid }: Extract<Fact, { kind: 'file-named' }>,
-  manifest: Manifest,
-): boolean {
+function bringsBack({ by, at = 0, uid }: Naming, manifest: Manifest): boolean {
   return by > 0 && (uid === manifest.uid || at <= manifest.since)
 }
 

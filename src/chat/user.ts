@@ -22,7 +22,7 @@ import { listFiles, tellShown } from './shown-files.ts'
 import { pres } from './turn.ts'
 import { answerCode, deleteCredential, unproved } from './user-credentials.ts'
 import { getMe, getMeAfterSub } from './user-get.ts'
-import { audited, withAudit } from './audit.ts'
+import { audited, isByAdmin, withAudit } from './audit.ts'
 import { maxInvited, UserRecord } from './user-record.ts'
 import type { Account } from './user-record.ts'
 import { deleteUser, nameFree, revoke, setMe, setOwnWant } from './user-set.ts'
@@ -69,7 +69,7 @@ export class User implements Entity {
       default:
         unreachable(command)
     }
-    const outcome = namedAt(t.d, env.now, actor.uid)
+    const outcome = namedAt(t.d, env.now, actor.uid, isByAdmin(actor, command))
     return this.#freeing(withAudit(outcome, actor, command, this.name, env))
   }
 
@@ -229,7 +229,7 @@ export class User implements Entity {
     const { admin, level } = account
     if (admin !== undefined) outbox.push(audited(env, admin, 'create user', this.name, level))
     listFiles(outbox, {}, account.files)
-    const result = namedAt(respond('ok', outbox), env.now)
+    const result = namedAt(respond('ok', outbox), env.now, this.name, admin !== undefined)
     return { ...result, events: [{ kind: 'account', what: 'created' }] }
   }
 

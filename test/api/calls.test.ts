@@ -180,6 +180,12 @@ describe('a file that a program sends', () => {
     expect([found.status, found.bytes.equals(bytes)]).toEqual([200, true])
   })
 
+  test('is a picture for everybody, whoever owns the new group that shows it', async () => {
+    const { url } = (await (await upload('shop:9', Buffer.from('x'))).json()) as { url: string }
+    await api.post('/v1/groups', { owner: 'shop:7', public: { photo: { ref: url } } })
+    await expect.poll(async () => (await fetch(`http://${node.client}${url}`)).text()).toBe('x')
+  })
+
   test('may be of any type, and need not say its size', async () => {
     const stream = new Blob(['{"a":', '1}']).stream()
     const answer = await upload('shop:9', stream, 'application/json')

@@ -16,7 +16,7 @@ const facts: FileFacts = { size: 1_000, type: 'image/png', hash: 'ff', at: 1 }
 const graceMs = 3_600_000
 
 /** Uploads it, as `uid`. */
-function upload(world: World, id: FileId, uid = anna): void {
+function upload(world: World, id: FileId, uid: UserId | '' = anna): void {
   expect(world.ask(id, { kind: 'file-begin', uid })).toBe('ok')
   expect(world.ask(id, { kind: 'file-commit', file: facts })).toBe('ok')
 }
@@ -255,14 +255,71 @@ describe('descriptions', () => {
     expect(survives(world, file(2))).toBe(false)
   })
 
-  test('of a new account and of a group count as well', () => {
+  const desc = { public: photo(file(1)) }
+  const admin = 'app shop'
+  const newcomer = userIdFromHalves(0, 55)
+  const account = { uid: newcomer, level: 'auth', at: 1, defacs: { auth: 0, anon: 0 } } as const
+  const create = (world: World, more = {}) =>
+    world.ask(newcomer, {
+      kind: 'account-create',
+      account: { ...account, tags: [], ...desc, ...more },
+    })
+
+  test.for<[string, boolean, (world: World) => unknown]>([
+    ['another user', false, (it) => it.run(ben, ben, { kind: 'set', desc })],
+    ['their group', false, (it) => it.run(ben, team, { kind: 'sub', create: 'grp', desc })],
+    ['a new account', false, (it) => create(it)],
+    ['a program for a user', true, (it) => it.run(ben, ben, { kind: 'set', desc, admin })],
+    [
+      'one for a group',
+      true,
+      (it) => it.run(ben, team, { kind: 'sub', create: 'grp', desc, admin }),
+    ],
+    ['one for a new account', true, (it) => create(it, { admin })],
+  ])('of %s make the file of somebody else public: %s', ([, isPublic, show]) => {
     const world = people()
     upload(world, file(1))
-    upload(world, file(2))
-    const newcomer = userIdFromHalves(0, 55)
-    world.account(newcomer, { public: photo(file(1)) })
-    const desc = { public: photo(file(2)) }
+    show(world)
+    expect([isShown(world, file(1)), survives(world, file(1))]).toEqual([isPublic, true])
+    world.run(anna, anna, { kind: 'set', desc })
+    expect(isShown(world, file(1))).toBe(true)
+  })
+
+  test('of others neither hide what its uploader shows, nor show it again later', () => {
+    const world = people()
+    upload(world, file(1))
+    const show = (uid: UserId, n: number) =>
+      world.run(uid, uid, { kind: 'set', desc: { public: photo(file(n)) } })
+    world.run(anna, team, { kind: 'sub', create: 'grp' })
+    world.run(anna, team, pub('keeps it', { files: [file(1)] }))
+    const steps = [
+      [anna, 1],
+      [ben, 1],
+      [ben, 2],
+      [anna, 2],
+      [ben, 1],
+    ] as const
+    const seen = steps.map(([uid, n]) => show(uid, n) && isShown(world, file(1)))
+    expect(seen).toEqual([true, true, true, false, false])
+  })
+
+  test('of a group keep their picture under its next owner', () => {
+    const world = people()
+    upload(world, file(1))
     world.run(anna, team, { kind: 'sub', create: 'grp', desc })
+    world.run(ben, team, { kind: 'sub' })
+    world.ask(team, { kind: 'give-topic', to: ben, admin })
+    const renamed = { public: { ...desc.public, fn: 'Lunch' } }
+    expect(codes(world.run(ben, team, { kind: 'set', desc: renamed }))).toEqual([200])
+    expect(isShown(world, file(1))).toBe(true)
+  })
+
+  test('of a new account and of a group count as well', () => {
+    const world = people()
+    upload(world, file(1), '')
+    upload(world, file(2))
+    world.account(newcomer, desc)
+    world.run(anna, team, { kind: 'sub', create: 'grp', desc: { public: photo(file(2)) } })
     expect([isShown(world, file(1)), isShown(world, file(2))]).toEqual([true, true])
     world.run(anna, team, { kind: 'del', what: 'topic', hard: true })
     expect(isShown(world, file(2))).toBe(false)
