@@ -18,6 +18,8 @@ export type AdminRefusal =
   | 'no-such-app'
   | 'no-such-user'
   | 'no-such-topic'
+  | 'no-such-file'
+  | 'files-unanswered'
   | 'no-member'
   | 'no-login'
   | 'is-anonymous'
@@ -140,6 +142,18 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     passing: false,
     says: (what) =>
       `there is no topic ${what}, or not this message in it. Look with flotilla topic find`,
+  },
+  'no-such-file': {
+    status: 404,
+    passing: false,
+    says: (what) =>
+      `there is no file ${what}, or it is removed already. Look with flotilla file list USER`,
+  },
+  'files-unanswered': {
+    status: 503,
+    passing: true,
+    says: () =>
+      'a partition has no leader, or one of 0.3.8 or before, which cannot list or delete files. See flotilla doctor, or upgrade all nodes',
   },
   'no-member': {
     status: 409,

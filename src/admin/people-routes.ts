@@ -76,6 +76,11 @@ const routes: readonly Route[] = [
   ['GET', '/v1/users', (to, it) => find(to, 'users', it)],
   ['GET', '/v1/users/:who', (to, { params }) => to.account(who(params))],
   ['GET', '/v1/users/:who/scheduled', (to, { params, by }) => to.scheduled(who(params), by)],
+  [
+    'GET',
+    '/v1/users/:who/files',
+    (to, it) => to.files.list(who(it.params), it.query['after'] ?? ''),
+  ],
   ['POST', '/v1/users/:who/suspend', (to, it) => to.setState(who(it.params), 'susp', it.orderer)],
   ['POST', '/v1/users/:who/resume', (to, it) => to.setState(who(it.params), 'ok', it.orderer)],
   ['POST', '/v1/users/:who/log-out', (to, it) => to.logOut(who(it.params), it.orderer)],
@@ -136,6 +141,7 @@ const routes: readonly Route[] = [
       return to.deleteTraces(params['topic'] ?? '', who(params), below, by)
     },
   ],
+  ['DELETE', '/v1/files/:file', (to, { params, by }) => to.files.delete(params['file'] ?? '', by)],
   ['GET', '/v1/audit', (to, { query }) => to.audit(query['month'] ?? '', whole(query['skip'], 0))],
 ]
 

@@ -30,6 +30,7 @@ import { orderFrom } from './order-from.ts'
 import { Restorations } from './restorations.ts'
 import { Apps } from './apps.ts'
 import { SignUpInvitations } from './sign-up-invitations.ts'
+import { UploadedFiles } from './uploaded-files.ts'
 import { WaitingDeliveries } from './waiting-deliveries.ts'
 import type { WaitingDeliveriesDeps } from './waiting-deliveries.ts'
 
@@ -98,6 +99,7 @@ export class People {
   readonly invitations: SignUpInvitations
   readonly restorations: Restorations
   readonly apps: Apps
+  readonly files: UploadedFiles
   readonly deliveries: WaitingDeliveries
   readonly #deps: PeopleDeps
 
@@ -105,6 +107,7 @@ export class People {
     this.invitations = new SignUpInvitations(deps)
     this.restorations = new Restorations(deps.topics)
     this.apps = new Apps({ ...deps, find: (who) => this.#find(who) })
+    this.files = new UploadedFiles({ ...deps, find: (who) => this.#find(who) })
     this.deliveries = new WaitingDeliveries({ ...deps, ...deps.deliveries })
     this.#deps = deps
   }

@@ -148,12 +148,13 @@ export class Restorations {
   }
 
   /**
-   * → true: the cluster has the file, so its bytes need not be sent. Either way no round removes it, or the bytes that
-   * come, before its topic is back. `uid`: who has uploaded it.
+   * → true: the cluster has the file, or an administrator has deleted it, so its bytes need not be sent. No round removes it, or the bytes
+   * that come, before its topic is back. `uid`: who has uploaded it.
    */
   async hasFile(file: FileId, uid: UserId | ''): Promise<AdminAnswer<boolean>> {
     const held = await orderFrom(this.#topics, file, { kind: 'file-begin', uid, holdMs })
     if (!held.ok) return held
+    if (held.value === 'gone') return { ok: true, value: true }
     const found = await orderFrom(this.#topics, file, { kind: 'file-find' })
     return found.ok
       ? { ok: true, value: typeof found.value === 'object' && found.value !== null }

@@ -1,3 +1,4 @@
+import type { FileId } from '../ids/file-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AuthLevel, Json } from './command.ts'
@@ -65,4 +66,27 @@ export interface TopicFacts {
   readonly restricted?: readonly UserId[]
   /** The numbers that restores have left out. Missing: none, or the owner is of 0.3.8. */
   readonly gaps?: readonly Span[]
+}
+
+/** A file in a list for administrators. */
+export interface ListedFile {
+  readonly file: FileId
+  /** Who has uploaded it. Empty for an upload at sign-up. */
+  readonly uid: UserId | ''
+  /** Bytes. */
+  readonly size: number
+  readonly type: string
+  /** When it was uploaded, ms. */
+  readonly at: number
+  /** How many messages and descriptions keep it, whoever's. */
+  readonly named: number
+  /** People without a login get it. */
+  readonly isPublic: boolean
+}
+
+/** What lists for administrators consist of. */
+export interface Listed {
+  readonly users: FoundAccount
+  readonly groups: FoundGroup
+  readonly files: ListedFile
 }

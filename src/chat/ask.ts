@@ -13,7 +13,7 @@ import type { RestoreRequest } from './bring-back.ts'
 import type { NoticeRequest, NoticeResponse } from './devices.ts'
 import type { PublishKeys } from './evaluate-pub.ts'
 import type { NewAccount } from './fact.ts'
-import type { FileRequest, FileUsage } from './file-request.ts'
+import type { DeletedFile, FileRequest, FileUsage } from './file-request.ts'
 import type { IdempotencyRequest, KeyedRequest } from './idempotency-keys.ts'
 import type { ReactionsRequest } from './imported-reactions.ts'
 import type { Invitation, InvitationRequest } from './invitations.ts'
@@ -270,6 +270,7 @@ export const entityRequests = {
   'file-commit': { of: ['file'], repeat: 'again' },
   'file-give-up': { of: ['file'], repeat: 'again' },
   'file-find': { of: ['file'], repeat: 'again' },
+  'file-delete': { of: ['file'], repeat: 'again' },
   'file-sweep': { of: ['file'], repeat: 'again' },
   'file-usage': { of: ['usage'], repeat: 'again' },
 } as const satisfies Record<EntityRequest['kind'], EntityRequestRow>
@@ -372,6 +373,7 @@ export type EntityResponse =
   | NoticeResponse
   | RightCode
   | FoundFile
+  | DeletedFile
   | FileUsage
   | Shown
   | UserCard

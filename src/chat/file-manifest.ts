@@ -3,8 +3,10 @@ import type { FileId } from '../ids/file-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, EntityResponse, FileFacts } from './ask.ts'
+import { audited } from './audit.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'
 import type { Fact } from './fact.ts'
+import type { FileRequest } from './file-request.ts'
 import type { Outcome, OutboxItem, Write } from './outcome.ts'
 import { draft, replies, respond } from './replies.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
@@ -18,7 +20,7 @@ export const maxComingMs = 3_600_000
 
 /** What is stored about a file. */
 export interface Manifest {
-  /** Missing while the file is being uploaded. */
+  /** Missing while the file is being uploaded, and once it is taken down. */
   readonly file?: FileFacts
   readonly uid: UserId | ''
   /** How many messages and descriptions name it. */
@@ -29,6 +31,11 @@ export interface Manifest {
   readonly needsLogin?: true
   /** All that named it has gone once. So it was deleted, and readers do not get it, unless something {@link bringsBack}. */
   readonly isDeleted?: true
+  /**
+   * An administrator has deleted it. This much stays for ever, so that no restore brings it back. Owners up to 0.3.8 take it
+   * for an upload that never ended.
+   */
+  readonly isTakenDown?: true
   /** When it was registered, or when the last message or description that named it went, ms. Later, while a restore holds it. */
   readonly since: number
 }
@@ -55,6 +62,7 @@ export class FileManifest implements Entity {
   ask(ask: EntityRequest, env: Env): EntityResult {
     if (!isRequestOf('file', ask)) return respond(null)
     const manifest = this.#manifest
+    if (manifest?.isTakenDown === true) return respond(answerOfTakenDown(ask, manifest))
     switch (ask.kind) {
       case 'file-begin': {
         // The same request again is a retry.
@@ -70,6 +78,8 @@ export class FileManifest implements Entity {
       case 'file-give-up':
         if (manifest !== null && manifest.file === undefined) this.#set(null)
         return respond(true)
+      case 'file-delete':
+        return this.#takeDown(ask.admin, env)
       case 'file-sweep':
         return this.#sweep(env.now, ask.graceMs)
       default:
@@ -80,7 +90,8 @@ export class FileManifest implements Entity {
   /** A message that names a missing file has a dead link. It is not counted. */
   fact(fact: Fact, env: Env): EntityResult {
     const manifest = this.#manifest
-    if (fact.kind !== 'file-named' || manifest === null) return respond(null)
+    if (fact.kind !== 'file-named' || manifest === null || manifest.isTakenDown === true)
+      return respond(null)
     const named = Math.max(0, manifest.named + fact.by)
     const { isDeleted, ...counted } = { ...withShown(manifest, fact), named }
     if (isDeleted === true && !bringsBack(fact, manifest)) this.#set({ ...counted, isDeleted })
@@ -123,10 +134,25 @@ export class FileManifest implements Entity {
     return respond(true, file === undefined ? [] : usage(uid, -1, -file.size))
   }
 
+  #takeDown(admin: string, env: Env): EntityResult {
+    if (this.#manifest?.file === undefined) return respond(false)
+    const { file, uid } = this.#manifest
+    this.#set({ uid, named: 0, shown: 0, since: env.now, isTakenDown: true })
+    const detail = `uploaded ${uid === '' ? 'at a sign-up' : `by ${uid}`}`
+    const entry = audited(env, admin, 'delete file', this.name, detail)
+    return respond({ uid, changed: true }, [...usage(uid, -1, -file.size), entry])
+  }
+
   #set(manifest: Manifest | null): void {
     this.#manifest = manifest
     this.#dirty = true
   }
+}
+
+/** Nothing changes such a manifest. Whoever looks for the file is told that there is none, so its copies go. */
+function answerOfTakenDown({ kind }: FileRequest, { uid }: Manifest): EntityResponse {
+  if (kind === 'file-delete') return { uid, changed: false }
+  return kind === 'file-begin' || kind === 'file-commit' ? 'gone' : null
 }
 
 type Naming = Extract<Fact, { kind: 'file-named' }>

@@ -5,7 +5,8 @@ import type { FileFacts } from './ask.ts'
 export type FileRequest =
   /**
    * File: it is about to be sent to the nodes that store it. `uid` is empty for an upload at
-   * sign-up. `holdMs`: it stays so much longer while nothing names it, also if it is there already. → 'ok'
+   * sign-up. `holdMs`: it stays so much longer while nothing names it, also if it is there already.
+   * → 'ok' | 'gone' (an administrator has deleted it)
    */
   | { readonly kind: 'file-begin'; readonly uid: UserId | ''; readonly holdMs?: number }
   /**
@@ -17,8 +18,20 @@ export type FileRequest =
   | { readonly kind: 'file-give-up' }
   /** File: finds it. → FoundFile | 'coming' | null */
   | { readonly kind: 'file-find' }
+  /**
+   * File: ends it for good, whatever names it. Owners up to 0.3.8 answer null. → DeletedFile | false (there
+   * is no such file)
+   */
+  | { readonly kind: 'file-delete'; readonly admin: string }
   /** File: removes it if nothing has named it for so long. → true if it was removed */
   | { readonly kind: 'file-sweep'; readonly graceMs: number }
+
+export interface DeletedFile {
+  /** Who had uploaded it. Empty for an upload at sign-up. */
+  readonly uid: UserId | ''
+  /** False: it was deleted already. */
+  readonly changed: boolean
+}
 
 export interface FileUsage {
   readonly files: number

@@ -11,6 +11,7 @@ import { importCommand } from './commands/import.ts'
 import { hooksCommand } from './commands/hooks.ts'
 import { inviteCommand } from './commands/invite.ts'
 import { doctorCommand } from './commands/doctor.ts'
+import { fileCommand } from './commands/file.ts'
 import { keyCommand } from './commands/key.ts'
 import { nodesCommand } from './commands/nodes.ts'
 import { profileCommand } from './commands/profile.ts'
@@ -46,6 +47,7 @@ export const commands = [
   clockCommand,
   ringCommand,
   topicCommand,
+  fileCommand,
   chatCommand,
   configCommand,
   keyCommand,

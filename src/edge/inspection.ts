@@ -1,4 +1,4 @@
-import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
+import type { FoundAccount, FoundGroup, Listed } from '../chat/admin-views.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -8,12 +8,7 @@ import { topicKinds } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
 import { Unanswered } from './topics.ts'
 
-interface Found {
-  readonly users: FoundAccount
-  readonly groups: FoundGroup
-}
-
-/** A place in a list of all users, or of all groups: behind `name` in a partition. '': at its beginning. */
+/** A place in a list of all users, groups or files: behind `name` in a partition. '': at its beginning. */
 export interface ListPlace {
   readonly partition: GroupId
   readonly name: string
@@ -27,7 +22,7 @@ export interface ListPage<T> {
   readonly next: ListPlace | null
 }
 
-/** Users or groups that one page looks at when few of them are wanted. */
+/** Users, groups or files that one page looks at when few of them are wanted. */
 const maxLookedAt = 2_000
 
 /** What administrators may read without being anybody's session: nobody is told, nothing is marked as read. */
@@ -59,28 +54,29 @@ export class Inspection {
   }
 
   /**
-   * At most `most` users or groups behind a place, in the order of partitions and ids: so whoever is there all the time is
-   * listed once, whatever comes and goes meanwhile. A page may have fewer, or none, and yet not be the last. Undefined: no answer in time.
+   * At most `most` users, groups or files behind a place, in the order of partitions and ids: so whoever is there all the time is
+   * listed once, whatever comes and goes meanwhile. A page may have fewer, or none, and yet not be the last. Undefined: no answer in time,
+   * or an owner does not know this list.
    */
-  async list<W extends keyof Found>(
+  async list<W extends keyof Listed>(
     what: W,
     { partition, name }: ListPlace,
-    isWanted: (one: Found[W]) => boolean,
+    isWanted: (one: Listed[W]) => boolean,
     most: number,
-  ): Promise<ListPage<Found[W]> | undefined> {
-    const found: Found[W][] = []
+  ): Promise<ListPage<Listed[W]> | undefined> {
+    const found: Listed[W][] = []
     let lookedAt = 0
     while (partition <= this.partitions) {
       if (lookedAt >= maxLookedAt) return { found, next: { partition, name } }
       const page = await this.#entities(partition, what, name)
       if (page === undefined) return undefined
       const [some, last] = page
-      for (const one of some as readonly Found[W][]) {
+      for (const one of some as readonly Listed[W][]) {
         if (!isWanted(one)) continue
         found.push(one)
         if (found.length === most) return { found, next: { partition, name: nameOf(one) } }
       }
-      lookedAt += last === null ? some.length : limits.maxHistoryPage
+      lookedAt += Math.max(some.length, last === null ? 0 : limits.maxHistoryPage)
       if (last === null) partition++
       name = last ?? ''
     }
@@ -90,19 +86,19 @@ export class Inspection {
   /** Some of one partition behind `after`, and the last that was looked at; null: there are no more. */
   async #entities(
     partition: GroupId,
-    what: keyof Found,
+    what: keyof Listed,
     after: string,
-  ): Promise<[readonly (FoundAccount | FoundGroup)[], string | null] | undefined> {
+  ): Promise<[readonly Listed[keyof Listed][], string | null] | undefined> {
     const answer = await this.#call(partition, (call) => [
       topicKinds.list,
       call,
       partition,
       what,
       after,
-      limits.maxHistoryPage,
+      what === 'files' ? 0 : limits.maxHistoryPage,
     ])
     if (answer instanceof Unanswered) return undefined
-    return answer[0] === topicKinds.listed ? [answer[2], answer[3]] : undefined
+    return answer[0] === topicKinds.listed && answer[3] !== '' ? [answer[2], answer[3]] : undefined
   }
 
   #call(
@@ -121,7 +117,8 @@ export class Inspection {
   }
 }
 
-function nameOf(one: FoundAccount | FoundGroup): string {
+function nameOf(one: Listed[keyof Listed]): string {
+  if ('file' in one) return one.file
   return 'uid' in one ? one.uid : one.topic
 }
 

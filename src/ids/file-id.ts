@@ -46,6 +46,11 @@ export function parseFileUrl(url: string): FileId | null {
   return goesOn || canonicalEnd(id, 4) !== id ? null : ((prefix + id) as FileId)
 }
 
+/** Reads the file that an operator names: by its id, its path, or any URL that has the path. */
+export function parseFileName(name: string): FileId | null {
+  return filesInText(name, 1)[0] ?? parseFileUrl(isFileId(name) ? name.slice(prefix.length) : name)
+}
+
 /** `extension`: without a dot, may be empty. */
 export function fileUrl(file: FileId, extension: string): string {
   return filePath + file.slice(prefix.length) + (extension === '' ? '' : `.${extension}`)

@@ -14,6 +14,7 @@ const pageRows = 1_000
 /**
  * The manifests of a partition's files as this replica has applied them, in the order of their ids.
  * One that cannot be parsed is left out. Its file stays: nothing is removed unless the owner says that it is gone.
+ * What is taken down is no file any more.
  */
 export async function* fileManifests(
   partition: GroupId,
@@ -26,7 +27,8 @@ export async function* fileManifests(
     const rows = await store.range({ gte, lt, limit: pageRows })
     for (const [key, value] of rows) {
       const manifest = ifReadable(() => decodeManifest(value))
-      if (manifest !== undefined) yield [fileIdFromBytes(key, prefix.length + 2), manifest]
+      if (manifest === undefined || manifest.isTakenDown === true) continue
+      yield [fileIdFromBytes(key, prefix.length + 2), manifest]
     }
     const last = rows.at(-1)
     if (last === undefined || rows.length < pageRows) return

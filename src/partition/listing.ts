@@ -1,11 +1,13 @@
-import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
+import type { FoundAccount, FoundGroup, Listed, ListedFile } from '../chat/admin-views.ts'
 import type { Json } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
+import { decodeManifest, isPublic } from '../chat/file-manifest.ts'
 import { isObject } from '../chat/json-merge.ts'
 import { fromJsonRow, ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { decodeDescription, decodeHead } from '../chat/topic-rows.ts'
 import type { Account } from '../chat/user-record.ts'
+import { fileIdFromBytes } from '../ids/file-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -15,12 +17,13 @@ import {
   behindEntity,
   entityKey,
   entityOf,
+  fileRange,
   groupTopicsRange,
   rowKeyOffset,
 } from './rows.ts'
 
 export interface Listing {
-  readonly found: readonly (FoundAccount | FoundGroup)[]
+  readonly found: readonly Listed[keyof Listed][]
   /** The last entity that was looked at. Null: there are no more. */
   readonly last: string | null
 }
@@ -53,6 +56,34 @@ export async function listEntities(
     from = behindEntity(entity)
   }
   return { found, last }
+}
+
+/** Manifests that one page looks at. Each is one short row, and they are read together. */
+const maxListedFiles = 500
+
+/** Lists the files of a partition behind `after`. What is still coming, is taken down or cannot be parsed is left out. */
+export async function listFiles(rows: PartitionRows, after: string): Promise<Listing> {
+  const from = after === '' ? fileRange.gte : behindEntity(entityKey(after))
+  const page = await rows.between(from, fileRange.lt, { limit: maxListedFiles })
+  const found: ListedFile[] = []
+  let last = null
+  for (const [key, value] of page) {
+    last = fileIdFromBytes(entityOf(key), 1)
+    const manifest = ifReadable(() => decodeManifest(value))
+    if (manifest?.file === undefined) continue
+    const { size, type, at } = manifest.file
+    const named = manifest.isDeleted === true ? 0 : manifest.named
+    found.push({
+      file: last,
+      uid: manifest.uid,
+      size,
+      type,
+      at,
+      named,
+      isPublic: isPublic(manifest),
+    })
+  }
+  return { found, last: page.length < maxListedFiles ? null : last }
 }
 
 /** Empty for a row of another table or entity. */

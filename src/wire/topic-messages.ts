@@ -1,4 +1,4 @@
-import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
+import type { Listed } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { AuthLevel, Claims, Command, PubCommand, SessionId } from '../chat/command.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
@@ -319,14 +319,15 @@ export type Revoked = readonly [38, uid: UserId, serial: number, by: SessionId, 
 export type StrainMessage = readonly [41, isLate: boolean, isWaitedFor: boolean, isHeavy?: boolean]
 
 /**
- * edge → owner: users or groups of a partition behind `after`, in the order of their keys; '': from the
- * first. At most `limit` are looked at.
+ * edge → owner: users, groups or files of a partition behind `after`, in the order of their keys; '': from the
+ * first. At most `limit` users or groups are looked at. For files it is 0: so owners up to 0.3.8, who know no such
+ * list, look at nothing, and answer with an empty `last`.
  */
 export type ListEntities = readonly [
   39,
   call: number,
   partition: GroupId,
-  what: 'users' | 'groups',
+  what: keyof Listed,
   after: string,
   limit: number,
 ]
@@ -334,7 +335,7 @@ export type ListEntities = readonly [
 export type EntityList = readonly [
   40,
   call: number,
-  found: readonly (FoundAccount | FoundGroup)[],
+  found: readonly Listed[keyof Listed][],
   last: string | null,
 ]
 

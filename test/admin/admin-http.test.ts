@@ -177,6 +177,8 @@ test.for([
   ['GET', '/v1/users'],
   ['GET', '/v1/topics/grp1/messages'],
   ['DELETE', '/v1/users/kim'],
+  ['GET', '/v1/users/kim/files'],
+  ['DELETE', '/v1/files/1'],
   ['GET', '/v1/audit'],
   ['POST', '/v1/cuts'],
   ['GET', '/v1/cuts/1/partitions/0'],

@@ -72,3 +72,14 @@ test.for([
     expect(await people.messages('sys', { since: 1 }, 'operator')).toMatchObject(answer)
   },
 )
+
+test('an owner of 0.3.8 is not taken to have no files, or to have deleted one', async () => {
+  const call: Calls['call'] = (_partition, _make, _forMs, answered) =>
+    void answered([topicKinds.listed, 1, [], ''], true, false)
+  const inspection = new Inspection(1, { call } as Calls)
+  const deps = { inspection, topics: { order: async () => null }, deliveries: {} }
+  const { files } = new People(deps as unknown as PeopleDeps)
+  const refusal = { error: 'files-unanswered' }
+  expect(await files.list(anna, '')).toMatchObject(refusal)
+  expect(await files.delete(`fil:${'A'.repeat(22)}`, 'operator')).toMatchObject(refusal)
+})

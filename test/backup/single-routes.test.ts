@@ -127,6 +127,14 @@ test('the uploader of a file reaches its owner', async () => {
   expect(decodeManifest(row!.value)).toMatchObject({ uid: anna, file: { size: 1 } })
 })
 
+test('a topic comes back without a file that an administrator has deleted', async () => {
+  const { w, restore } = scene()
+  w.ask(file, { kind: 'file-delete', admin })
+  w.ask(team, { kind: 'close-topic', admin })
+  expect(await restore().topic(team)).toMatchObject({ topics: [team], files: 0 })
+  expect(w.ask(file, { kind: 'file-find' })).toBeNull()
+})
+
 test('a topic comes back without a file that does not have its hash', async () => {
   const { w } = scene()
   const restore = backUp(w, anna, false)

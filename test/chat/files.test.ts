@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { FileFacts, FoundFile } from '../../src/chat/ask.ts'
 import { maxReleased, maxReleasedSpans } from '../../src/chat/attachments.ts'
+import { auditName } from '../../src/chat/audit.ts'
 import { maxComingMs, usageOf, usageOfAll } from '../../src/chat/file-manifest.ts'
 import { shownFiles } from '../../src/chat/shown-files.ts'
 import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
@@ -230,6 +231,27 @@ describe('a deleted file', () => {
     world.catchUp()
     expect([isServed(world), survives(world, id)]).toEqual([true, true])
   })
+})
+
+test('an administrator deletes a file for good, whatever names it', () => {
+  const world = people()
+  const id = file(1)
+  const order = { kind: 'file-delete', admin: 'operator kim' } as const
+  expect(world.ask(id, order)).toBe(false)
+  chatting(world)
+  upload(world, id)
+  world.run(ben, chat, pub('mine now', { files: [id] }))
+  expect(world.ask(id, order)).toEqual({ uid: anna, changed: true })
+  world.run(anna, chat, pub('again', { files: [id] }))
+  world.run(anna, chat, { kind: 'del', what: 'topic', hard: true })
+  expect(world.ask(id, order)).toEqual({ uid: anna, changed: false })
+  expect(world.ask(auditName(world.now), { kind: 'audit-list', skip: 0, limit: 9 })).toMatchObject([
+    { by: 'operator kim', what: 'delete file', whom: id, detail: `uploaded by ${anna}` },
+  ])
+  for (const name of [usageOf(anna), usageOfAll])
+    expect(world.ask(name, { kind: 'file-usage' })).toEqual({ files: 0, bytes: 0 })
+  expect(survives(world, id)).toBe(false)
+  expect(world.ask(id, { kind: 'file-begin', uid: anna })).toBe('gone')
 })
 
 describe('descriptions', () => {

@@ -206,3 +206,14 @@ test('what nobody names goes after the grace time, from every disk', async () =>
   expect(await world.holders(kept.url)).toEqual([1, 2, 3])
   expect((await fetch(world.url(2, url), { headers })).status).toBe(404)
 })
+
+test('what an administrator deletes goes from every disk, although it is named', async () => {
+  const { url } = await upload(some())
+  const file = parseFileUrl(url)!
+  await world.fact(file, { kind: 'file-named', by: 1, shown: true })
+  await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 3])
+  await world.ask(file, { kind: 'file-delete', admin: 'operator' })
+  expect((await fetch(world.url(2, url), { headers })).status).toBe(404)
+  for (const { files } of world.nodes.values()) files.start()
+  await expect.poll(() => world.holders(url), soon).toEqual([])
+})

@@ -2,7 +2,9 @@ import { expect, test } from 'vitest'
 import { listBeginning } from '../../src/edge/inspection.ts'
 import type { ListPage, ListPlace } from '../../src/edge/inspection.ts'
 import type { FoundAccount } from '../../src/chat/admin-views.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
+import { partitionOf } from '../../src/ids/routing-key.ts'
 import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { account, World } from './world.ts'
@@ -75,4 +77,26 @@ test('who was made a moment ago is listed, although the store is behind', async 
   await account(world, 1, uid(1), 'ann')
   const { found } = await pageOf(world, listBeginning, 100)
   expect(found.map(({ login }) => login)).toEqual(['ann'])
+})
+
+test('each file is listed once, also if a partition has more than one read takes', async () => {
+  const world = await worldOf(0)
+  const { hub } = world.node(3)
+  const ids = Array.from({ length: 20_000 }, (_, n) =>
+    fileIdFromBytes(Buffer.from(n.toString(16).padStart(32, '0'), 'hex')),
+  )
+    .filter((id) => partitionOf(id, hub.inspection.partitions) === 1)
+    .slice(0, 510)
+  const file = { size: 1, type: 'a/b', hash: 'ff', at: 1 }
+  for (const order of [
+    { kind: 'file-begin', uid: uid(0) },
+    { kind: 'file-commit', file },
+  ] as const) {
+    const done = ids.map((id) => hub.order(id, order))
+    await world.settle(500)
+    await Promise.all(done)
+  }
+  const asked = hub.inspection.list('files', listBeginning, everybody, 1_000)
+  await world.settle(500)
+  expect((await asked)!.found.map((it) => it.file)).toEqual(ids)
 })
