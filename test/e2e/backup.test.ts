@@ -36,16 +36,16 @@ async function json(cluster: TestCluster, ...words: string[]): Promise<any> {
 /** Larger than the parts in which files travel, and nothing at all. */
 const photos = [randomBytes(5_000_000), Buffer.alloc(0)]
 const urls: string[] = []
-const asAnna = () => ({
+const as = (client: StockClient) => ({
   'X-Tinode-APIKey': stockApiKey,
-  'X-Tinode-Auth': `Token ${anna.tinode.getAuthToken().token}`,
+  'X-Tinode-Auth': `Token ${client.tinode.getAuthToken().token}`,
 })
 
-async function upload(bytes: Buffer): Promise<string> {
+async function upload(bytes: Buffer, by = anna): Promise<string> {
   const body = new FormData()
   body.set('file', new Blob([bytes as Buffer<ArrayBuffer>]), 'photo')
   const address = `http://${first.nodes[1]!.client}/v0/file/u/`
-  const answer = await fetch(address, { method: 'POST', body, headers: asAnna() })
+  const answer = await fetch(address, { method: 'POST', body, headers: as(by) })
   return ((await answer.json()) as { ctrl: { params: { url: string } } }).ctrl.params.url
 }
 
@@ -136,7 +136,7 @@ test('a cluster of another size takes it, and those who stayed logged in go on',
   const again = await connectStock('anna', second.nodes[1]!.client)
   await again.tinode.loginToken(token)
   for (const [i, url] of urls.entries()) {
-    const answer = await fetch(`http://${second.nodes[0]!.client}${url}`, { headers: asAnna() })
+    const answer = await fetch(`http://${second.nodes[0]!.client}${url}`, { headers: as(anna) })
     expect(Buffer.compare(Buffer.from(await answer.arrayBuffer()), photos[i]!)).toBe(0)
   }
   const mine = again.tinode.getTopic(group)
@@ -239,8 +239,34 @@ test('a deleted group and a deleted user come back into the cluster that people 
   other.close()
 })
 
+/** A file of Ben, which Anna keeps in a message. */
+async function keptByAnna(): Promise<string> {
+  const sender = await connectStock('ben', first.nodes[0]!.client)
+  onTestFinished(() => sender.close())
+  await sender.tinode.loginBasic('ben', 'ben-secret')
+  const url = await upload(randomBytes(10), sender)
+  await anna.tinode.publishMessage(anna.tinode.createMessage(group, 'mine now', true), [url])
+  return `http://${first.nodes[2]!.client}${url}`
+}
+
+const statusOf = async (url: string) =>
+  (await fetch(url, { method: 'HEAD', headers: as(anna) })).status
+
+test('a file is deleted by its URL, whoever names it', async () => {
+  const uid = ben.tinode.getCurrentUserID()
+  const url = await keptByAnna()
+  const { files } = await json(first, 'file', 'list', 'ben')
+  expect(files).toMatchObject([{ uid, size: 10, named: 1, isPublic: false }])
+  expect((await first.flotilla('file', 'delete', url)).code).toBe(2)
+  expect(await statusOf(url)).toBe(200)
+  const deleted = { deleted: files[0].file, uploader: uid, changed: true }
+  expect(await json(first, 'file', 'delete', url, '--yes')).toEqual(deleted)
+  expect(await statusOf(url)).toBe(404)
+})
+
 test('a user is erased here and in older backups', async () => {
   const uid = ben.tinode.getCurrentUserID()
+  const url = await keptByAnna()
   const { id: old } = await json(first, 'backup', 'create', place)
   const show = async (id: string) => (await runProgram('backup', 'show', place, group, id)).out
   expect(await show(old)).toContain('we are back')
@@ -248,7 +274,14 @@ test('a user is erased here and in older backups', async () => {
   onTestFinished(() => rmSync(copy, { recursive: true }))
   cpSync(place, copy, { recursive: true })
   const erased = await json(first, 'users', 'erase', uid, '--yes')
-  expect(erased).toMatchObject({ user: uid, changed: true, messages: 1, ownBackupsBy: null })
+  expect(erased).toMatchObject({
+    user: uid,
+    changed: true,
+    messages: 1,
+    files: 1,
+    ownBackupsBy: null,
+  })
+  expect(await statusOf(url)).toBe(404)
   const next = await json(first, 'backup', 'create', place)
   expect(next.erasedFrom).toContain(old)
   expect(await json(first, 'backup', 'erase', copy)).toEqual({

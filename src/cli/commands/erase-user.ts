@@ -6,6 +6,7 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
+import { deleteFile, uploadedBy } from './file.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
 import { TopicsUnreadable, visitWrittenIn } from './written-in.ts'
@@ -16,13 +17,13 @@ type EraseArguments = Whereabouts & {
   readonly json: boolean
 }
 
-/** Progress tells of so many topics at a time, because each change is a line in a log. */
-const shownTopics = 100
+/** Progress tells of so many topics or files at a time, because each change is a line in a log. */
+const shownAtOnce = 100
 
 /** Everything of a user that the cluster can reach, and what it cannot. */
 export const eraseCommand: CommandModule<object, EraseArguments> = {
   command: 'erase <who>',
-  describe: 'delete a user with all that they wrote anywhere, from backups too, for ever',
+  describe: 'delete a user with all that they wrote or uploaded, from backups too, for ever',
   builder: (y) =>
     y
       .positional('who', { type: 'string', demandOption: true, describe: 'id, login name or tag' })
@@ -43,15 +44,18 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const { changed } = await askPeople(where, (it) =>
       it.people<Changed>('DELETE', ['users', uid], { query }),
     )
+    const files = await deleteUploads(uid, where, line)
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     line.end()
     if (unreadable.length > 0) throw new TopicsUnreadable(unreadable, `${uid} is erased, but `)
     const dueAt = backups === null ? null : (backups.newestAt ?? Date.now()) + backups.everyMs
     if (json) {
       const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
-      return printJson({ user: uid, changed, messages, topics, ownBackupsBy })
+      return printJson({ user: uid, changed, messages, topics, files, ownBackupsBy })
     }
-    say(`${uid} is erased: the account, and ${messages} messages in ${topics} topics`)
+    say(
+      `${uid} is erased: the account, ${messages} messages in ${topics} topics, and ${files} files`,
+    )
     if (dueAt !== null) {
       say(
         `The cluster's own backups forget them with the next one, by ${new Date(dueAt).toISOString()}`,
@@ -60,8 +64,29 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     say(
       'Other places with backups: run flotilla backup erase PLACE for each, also for those of a cluster from which this one was restored',
     )
-    say('Not reached: copies of backups elsewhere, and what other people have saved or quoted')
+    say(
+      'Not reached: copies of backups elsewhere, what other people have saved or quoted, and a picture from the sign-up that others name (flotilla file delete URL)',
+    )
   },
+}
+
+/** Whoever names them. The account is gone by now, so no more come. Returns how many they were. */
+async function deleteUploads(uid: string, where: Whereabouts, line: ProgressLine): Promise<number> {
+  let files = 0
+  try {
+    for await (const { file } of uploadedBy(uid, where)) {
+      await deleteFile(file, where)
+      if (++files % shownAtOnce === 0) line.progress(`${files} files`)
+    }
+    return files
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error
+    const cure = `Repeat this command with ${uid}`
+    throw new CommandFailed(
+      error.exit,
+      `${uid} is erased, but files of theirs may be left: ${error.message}\n${cure}`,
+    )
+  }
 }
 
 /** `topics`: those of the user's list, and others in which they have written. */
@@ -77,7 +102,7 @@ async function removeAllWritten(
     const removed = await removeWritten(account.uid, topic, where)
     if (removed > 0) topics.add(topic)
     messages += removed
-    if (++looked % shownTopics === 0 || removed > 0) {
+    if (++looked % shownAtOnce === 0 || removed > 0) {
       line.progress(`${messages} messages, ${looked} topics looked through`)
     }
   })
