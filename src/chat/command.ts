@@ -149,7 +149,7 @@ export interface LeaveCommand {
   readonly unsub: boolean
 }
 
-export interface SubCommand {
+export interface SubCommand extends Ordered {
   readonly kind: 'sub'
   /** Creates a group or channel under the name to which the request is addressed. */
   readonly create?: 'grp' | 'chn'
