@@ -24,6 +24,7 @@ import { groupOperations } from './group-operations.ts'
 import { listOperations } from './list-operations.ts'
 import { messageOperations } from './message-operations.ts'
 import { keyForTopic, keyIn, OnceOnly } from './once.ts'
+import type { StoredUpload } from './once.ts'
 import { answerSchema, bodySchema, openApi } from './open-api.ts'
 import { JsonText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
@@ -206,19 +207,18 @@ export class ApiServer {
     const run = (id: string, more = {}) =>
       one.run(api, { ...call, id, ...more } as unknown as ApiCall<never>)
     const mint = (): string => this.#idFor(one)
-    // A file that came twice and is named once goes by itself. So does one whose name nobody is told.
+    const idempotencyKey = one.method === 'GET' ? undefined : keyIn(request.headers)
+    // Only its content tells whether a file came before, so it is stored first. One whose name nobody is told goes by itself.
     const kept = one.takesFile === true ? await run(mint()) : undefined
     // The body has come by now. That may have taken minutes.
     if (admittedEarly.has(request)) await this.#access.confirm(app)
-    if (kept !== undefined) return kept
     if (one.method === 'GET') return run(mint())
-    const idempotencyKey = keyIn(request.headers)
     const write = { app: app.id, idempotencyKey, text: `${one.method} ${request.url}\n${text}` }
     if (one.isKeyedByTopic === true) {
       const id = mint()
       return run(id, { idempotencyKey: keyForTopic(write, id) })
     }
-    const done = await this.#once.run(write, mint, async (id) => {
+    const carryOut = async (id: string): Promise<Json> => {
       try {
         return (await run(id)) as Json
       } catch (error) {
@@ -226,7 +226,10 @@ export class ApiServer {
         if (isGone && one.ifGone !== undefined) return one.ifGone
         throw error
       }
-    })
+    }
+    const done = await (kept === undefined
+      ? this.#once.run(write, mint, carryOut)
+      : this.#once.firstUpload(write, kept as StoredUpload))
     if (done.repeated) repeated()
     return done.answer
   }

@@ -12,6 +12,7 @@ const upload = operation({
   status: 201,
   answer: {
     url: { type: 'string', description: 'for messages, pictures of users and groups, and clients' },
+    etag: { type: 'string', description: 'the same for the same content' },
     expires: {
       type: 'string',
       format: 'date-time',
@@ -22,7 +23,7 @@ const upload = operation({
     const user = await api.accounts.acting(app, params['user'], true)
     const kept = await api.takeFile(user, file)
     if (typeof kept === 'string') throw new Problem(kept)
-    return { url: kept.url, expires: new Date(kept.expires).toISOString() }
+    return { url: kept.url, etag: kept.etag, expires: new Date(kept.expires).toISOString() }
   },
 })
 

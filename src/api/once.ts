@@ -23,6 +23,9 @@ export interface WriteRequest {
   readonly text: string
 }
 
+/** The answer to an upload. `etag` stands for the content. */
+export type StoredUpload = { readonly etag: string; readonly [key: string]: Json }
+
 /**
  * Carries out writes once for each idempotency key, through whichever node repetitions come. The first attempt
  * stores an id under the key; every attempt works with that id, and the owners of users and topics carry out
@@ -58,6 +61,16 @@ export class OnceOnly {
     const answer = await carryOut(id)
     this.#end(entity, key, answer)
     return { answer, repeated: id !== own.id }
+  }
+
+  /** Each attempt has stored a file, and all answer with the first. That answer is its id, so the two are kept in one step. */
+  firstUpload(request: WriteRequest, stored: StoredUpload): ReturnType<OnceOnly['run']> {
+    const named = { ...request, text: request.text + stored.etag }
+    return this.run(
+      named,
+      () => JSON.stringify(stored),
+      async (id) => JSON.parse(id) as Json,
+    )
   }
 
   /** Nobody waits for it: if it is lost, a repetition works with the same id and comes to the same answer. */

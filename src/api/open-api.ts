@@ -51,7 +51,7 @@ function described(one: Operation): object {
     parameters: [
       ...parameters('path', one.params ?? {}),
       ...parameters('query', one.query ?? {}),
-      ...(one.method === 'GET' || one.takesFile === true ? [] : [idempotencyKey]),
+      ...(one.method === 'GET' ? [] : [idempotencyKey]),
     ],
     ...(one.takesFile === true ? { requestBody: { required: true, content: { '*/*': {} } } } : {}),
     ...(body === null

@@ -152,12 +152,12 @@ test('a message with sendAt waits, can be deleted, and is sent once', async () =
 })
 
 describe('a file that a program sends', () => {
-  const upload = (user: string, body: Buffer | ReadableStream, type = 'text/plain') =>
+  const upload = (user: string, body: Buffer | ReadableStream, type = 'text/plain', more = {}) =>
     fetch(`http://${node.api}/v1/users/${user}/files`, {
       method: 'POST',
       body,
       duplex: 'half',
-      headers: { authorization: `Bearer ${key}`, 'content-type': type },
+      headers: { authorization: `Bearer ${key}`, 'content-type': type, ...more },
     })
   const download = async (url: string) => {
     const { token } = (await api.post('/v1/users/shop:7/tokens')).body
@@ -184,6 +184,18 @@ describe('a file that a program sends', () => {
     const { url } = (await (await upload('shop:9', Buffer.from('x'))).json()) as { url: string }
     await api.post('/v1/groups', { owner: 'shop:7', public: { photo: { ref: url } } })
     await expect.poll(async () => (await fetch(`http://${node.client}${url}`)).text()).toBe('x')
+  })
+
+  test('has one address under one key, and other content is refused there', async () => {
+    const send = (text: string) =>
+      upload('shop:9', Buffer.from(text), 'a/b', { 'idempotency-key': 'bill-1' })
+    const [first, again, other] = [await send('one'), await send('one'), await send('two')]
+    expect(await again.json()).toEqual(await first.json())
+    expect([again.status, again.headers.get('idempotent-replayed'), other.status]).toEqual([
+      201,
+      'true',
+      422,
+    ])
   })
 
   test('may be of any type, and need not say its size', async () => {
