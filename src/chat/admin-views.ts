@@ -85,7 +85,7 @@ export interface ListedFile {
 }
 
 /** What lists for administrators consist of. */
-export interface Listed {
+export interface AdminLists {
   readonly users: FoundAccount
   readonly groups: FoundGroup
   readonly files: ListedFile

@@ -114,7 +114,7 @@ export class FileManifest implements Entity {
   #found(manifest: Manifest): EntityResponse {
     const { file, isDeleted } = manifest
     if (file === undefined) return 'coming'
-    return { file, shown: isPublic(manifest), ...(isDeleted === true ? { isDeleted } : {}) }
+    return { file, shown: isFilePublic(manifest), ...(isDeleted === true ? { isDeleted } : {}) }
   }
 
   #commit(file: FileFacts): EntityResult {
@@ -158,7 +158,7 @@ function answerOfTakenDown({ kind }: FileRequest, { uid }: Manifest): EntityResp
 type Naming = Extract<Fact, { kind: 'file-named' }>
 
 /** True if people without a login get the file. */
-export function isPublic({ shown, needsLogin }: Manifest): boolean {
+export function isFilePublic({ shown, needsLogin }: Manifest): boolean {
   return shown > 0 && needsLogin !== true
 }
 
@@ -167,7 +167,7 @@ function withShown(manifest: Manifest, fact: Naming): Manifest {
   if (!fact.shown) return manifest
   const { needsLogin: _, ...rest } = manifest
   const shown = Math.max(0, manifest.shown + fact.by)
-  const isAllowed = isPublic(manifest) || (fact.by > 0 && mayShow(fact, manifest))
+  const isAllowed = isFilePublic(manifest) || (fact.by > 0 && mayShow(fact, manifest))
   return shown === 0 || isAllowed ? { ...rest, shown } : { ...rest, shown, needsLogin: true }
 }
 

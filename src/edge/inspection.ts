@@ -1,4 +1,4 @@
-import type { FoundAccount, FoundGroup, Listed } from '../chat/admin-views.ts'
+import type { FoundAccount, FoundGroup, AdminLists } from '../chat/admin-views.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -58,20 +58,20 @@ export class Inspection {
    * listed once, whatever comes and goes meanwhile. A page may have fewer, or none, and yet not be the last. Undefined: no answer in time,
    * or an owner does not know this list.
    */
-  async list<W extends keyof Listed>(
+  async list<W extends keyof AdminLists>(
     what: W,
     { partition, name }: ListPlace,
-    isWanted: (one: Listed[W]) => boolean,
+    isWanted: (one: AdminLists[W]) => boolean,
     most: number,
-  ): Promise<ListPage<Listed[W]> | undefined> {
-    const found: Listed[W][] = []
+  ): Promise<ListPage<AdminLists[W]> | undefined> {
+    const found: AdminLists[W][] = []
     let lookedAt = 0
     while (partition <= this.partitions) {
       if (lookedAt >= maxLookedAt) return { found, next: { partition, name } }
       const page = await this.#entities(partition, what, name)
       if (page === undefined) return undefined
       const [some, last] = page
-      for (const one of some as readonly Listed[W][]) {
+      for (const one of some as readonly AdminLists[W][]) {
         if (!isWanted(one)) continue
         found.push(one)
         if (found.length === most) return { found, next: { partition, name: nameOf(one) } }
@@ -86,9 +86,9 @@ export class Inspection {
   /** Some of one partition behind `after`, and the last that was looked at; null: there are no more. */
   async #entities(
     partition: GroupId,
-    what: keyof Listed,
+    what: keyof AdminLists,
     after: string,
-  ): Promise<[readonly Listed[keyof Listed][], string | null] | undefined> {
+  ): Promise<[readonly AdminLists[keyof AdminLists][], string | null] | undefined> {
     const answer = await this.#call(partition, (call) => [
       topicKinds.list,
       call,
@@ -117,7 +117,7 @@ export class Inspection {
   }
 }
 
-function nameOf(one: Listed[keyof Listed]): string {
+function nameOf(one: AdminLists[keyof AdminLists]): string {
   if ('file' in one) return one.file
   return 'uid' in one ? one.uid : one.topic
 }

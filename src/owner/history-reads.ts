@@ -12,7 +12,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue, limits } from '../limits.ts'
 import type { EndTask } from '../limits.ts'
-import { listEntities, listFiles } from '../partition/listing.ts'
+import { listEntities, listUploads } from '../partition/listing.ts'
 import type { Listing } from '../partition/listing.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
@@ -168,7 +168,7 @@ export class OwnerReads {
       released: (_result, _receipts, index) => {
         const find = (rows: PartitionRows): Promise<Listing> =>
           what === 'files'
-            ? listFiles(rows, after)
+            ? listUploads(rows, after)
             : listEntities(rows, what, after, Math.min(limit, limits.maxHistoryPage))
         this.#read({ from, call, partition }, index, find, ({ found, last }) =>
           this.#post(from, [topicKinds.listed, call, found, last]),

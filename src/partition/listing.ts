@@ -1,7 +1,7 @@
-import type { FoundAccount, FoundGroup, Listed, ListedFile } from '../chat/admin-views.ts'
+import type { FoundAccount, FoundGroup, AdminLists, ListedFile } from '../chat/admin-views.ts'
 import type { Json } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
-import { decodeManifest, isPublic } from '../chat/file-manifest.ts'
+import { decodeManifest, isFilePublic } from '../chat/file-manifest.ts'
 import { isObject } from '../chat/json-merge.ts'
 import { fromJsonRow, ifReadable } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
@@ -23,7 +23,7 @@ import {
 } from './rows.ts'
 
 export interface Listing {
-  readonly found: readonly Listed[keyof Listed][]
+  readonly found: readonly AdminLists[keyof AdminLists][]
   /** The last entity that was looked at. Null: there are no more. */
   readonly last: string | null
 }
@@ -62,7 +62,7 @@ export async function listEntities(
 const maxListedFiles = 500
 
 /** Lists the files of a partition behind `after`. What is still coming, is taken down or cannot be parsed is left out. */
-export async function listFiles(rows: PartitionRows, after: string): Promise<Listing> {
+export async function listUploads(rows: PartitionRows, after: string): Promise<Listing> {
   const from = after === '' ? fileRange.gte : behindEntity(entityKey(after))
   const page = await rows.between(from, fileRange.lt, { limit: maxListedFiles })
   const found: ListedFile[] = []
@@ -80,7 +80,7 @@ export async function listFiles(rows: PartitionRows, after: string): Promise<Lis
       type,
       at,
       named,
-      isPublic: isPublic(manifest),
+      isPublic: isFilePublic(manifest),
     })
   }
   return { found, last: page.length < maxListedFiles ? null : last }

@@ -1,4 +1,4 @@
-import type { Listed } from '../chat/admin-views.ts'
+import type { AdminLists } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { AuthLevel, Claims, Command, PubCommand, SessionId } from '../chat/command.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
@@ -327,7 +327,7 @@ export type ListEntities = readonly [
   39,
   call: number,
   partition: GroupId,
-  what: keyof Listed,
+  what: keyof AdminLists,
   after: string,
   limit: number,
 ]
@@ -335,7 +335,7 @@ export type ListEntities = readonly [
 export type EntityList = readonly [
   40,
   call: number,
-  found: readonly Listed[keyof Listed][],
+  found: readonly AdminLists[keyof AdminLists][],
   last: string | null,
 ]
 

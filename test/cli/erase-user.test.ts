@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { People } from '../../src/admin/people.ts'
+import type { FilesPage } from '../../src/admin/uploaded-files.ts'
 import type { TopicFacts } from '../../src/chat/admin-views.ts'
 import type { AuditEntry } from '../../src/chat/audit.ts'
 import { decodeMessage } from '../../src/chat/message-row.ts'
@@ -7,6 +8,7 @@ import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxGoneTopics } from '../../src/chat/user-record.ts'
 import { eraseCommand } from '../../src/cli/commands/erase-user.ts'
+import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { sysTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { anna, ben, people, pub, team } from '../chat/world.ts'
@@ -22,6 +24,7 @@ let groups: TopicName[]
 /** The topics whose messages the command has read. */
 let read: Set<string>
 let unreadable: TopicName | null
+let uploads: () => FilesPage
 /** Whether the list says that a group is open. */
 let said: (group: TopicName) => boolean | undefined
 
@@ -34,7 +37,8 @@ const messagesIn = (topic: string) =>
 const authorsIn = (topic: string): string[] => messagesIn(topic).map(([, from]) => from)
 
 async function answer(method: string, path: string[], { query = {} }: { query?: any } = {}) {
-  const [what, name, , seqs = ''] = path
+  const [what, name, part, seqs = ''] = path
+  if (part === 'files') return uploads()
   const node = new People({
     topics: { order: async (to: string, request: never) => w.ask(to, request) },
     inspection: {
@@ -79,6 +83,7 @@ beforeEach(() => {
   groups = [other, team]
   read = new Set()
   unreadable = null
+  uploads = () => ({ files: [], next: null })
   said = (group) => group === open
   for (const group of groups) {
     w.run(anna, group, { kind: 'sub', create: 'grp' })
@@ -122,6 +127,14 @@ test('a group that cannot be read is named, and holds up nothing', async () => {
   unreadable = other
   await expect(erase()).rejects.toThrow(`${ben} is erased, but ${other} cannot be read`)
   expect(authorsIn(team)).toEqual([anna])
+  expect(w.ask(ben, { kind: 'account' })).toMatchObject({ state: 'del', erased: true })
+})
+
+test('files that cannot be listed hold up nothing else, and the command says that they are left', async () => {
+  uploads = () => {
+    throw new CommandFailed('refused', 'a node is old')
+  }
+  await expect(erase()).rejects.toThrow('but files of theirs may be left: a node is old')
   expect(w.ask(ben, { kind: 'account' })).toMatchObject({ state: 'del', erased: true })
 })
 

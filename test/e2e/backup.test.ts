@@ -245,6 +245,7 @@ async function keptByAnna(): Promise<string> {
   onTestFinished(() => sender.close())
   await sender.tinode.loginBasic('ben', 'ben-secret')
   const url = await upload(randomBytes(10), sender)
+  await anna.tinode.subscribe(group)
   await anna.tinode.publishMessage(anna.tinode.createMessage(group, 'mine now', true), [url])
   return `http://${first.nodes[2]!.client}${url}`
 }
