@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto'
 import type { AccountFacts, FoundAccount, FoundGroup, TopicFacts } from '../chat/admin-views.ts'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import { auditName } from '../chat/audit.ts'
@@ -26,6 +25,7 @@ import { faultOfLogin } from '../session/secret.ts'
 import type { PageMessage } from '../wire/topic-messages.ts'
 import type { AdminAnswer } from './administration.ts'
 import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
+import { randomPassword } from './random-password.ts'
 import { orderFrom } from './order-from.ts'
 import { Restorations } from './restorations.ts'
 import { Apps } from './apps.ts'
@@ -87,8 +87,6 @@ export interface MessagesPage {
 
 /** Users, groups or entries of the audit log that one request answers with. */
 const pageRows = 100
-const passwordLetters = 16
-const alphabet = 'abcdefghjkmnpqrstuvwxyz23456789'
 
 /**
  * What administrators do for and about the people who use the cluster. `who`: a user id, a login
@@ -122,7 +120,7 @@ export class People {
     const login = normalName(said)
     if (faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
     const uid = this.#deps.newUser()
-    const password = newPassword()
+    const password = randomPassword()
     const secret = await this.#deps.hash(password)
     const account = {
       uid,
@@ -203,7 +201,7 @@ export class People {
     if (before === '') return refusalOf('no-login', who)
     const login = normalName(said ?? before)
     if (login !== before && faultOfLogin(login, 2) !== null) return refusalOf('bad-login', login)
-    const password = newPassword()
+    const password = randomPassword()
     const secret = await this.#deps.hash(password)
     const order = { uid, secret, by: '', admin: by }
     const changed =
@@ -394,9 +392,4 @@ function seenMessage(topic: TopicName, [seq, from, ts, head, content]: PageMessa
 /** Users are no topics here: `me` has no messages. */
 function topicOf(name: string): TopicName | null {
   return name.startsWith('usr') ? null : parseTopicName(name.replace(/^chn/, 'grp'))
-}
-
-function newPassword(): string {
-  const letter = (): string => alphabet[randomInt(alphabet.length)] ?? ''
-  return Array.from({ length: passwordLetters }, letter).join('')
 }
