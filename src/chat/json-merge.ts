@@ -5,8 +5,8 @@ export const clearMark = '\u2421'
 
 /** Depth of a description. Above: refused as malformed before anything recurses into it. */
 export const maxJsonDepth = 32
-/** Length of a description as JSON text, after merging. Above: refused as too large. */
-export const maxJsonLength = 512 * 1024
+/** Bytes of a description as JSON, after merging. Above: refused as too large. */
+export const maxJsonBytes = 512 * 1024
 /** Its values at all depths, likewise: as many as one request may have. Each change copies them all. */
 const maxJsonValues = 8_192
 
@@ -35,12 +35,19 @@ export function acceptable(value: Json | undefined): boolean {
   return value === undefined || depthWithin(value, maxJsonDepth)
 }
 
-/** `before`: what was there. It may be from before values were counted, and may then become smaller. */
+/** `before`: what was there. It may be from before values and bytes were counted, and may then become smaller. */
 export function isTooLong(value: Json | undefined, before: Json | undefined): boolean {
   if (typeof value !== 'object' && typeof value !== 'string') return false
   const values = valuesIn(value)
   if (values > maxJsonValues && values > valuesIn(before)) return true
-  return JSON.stringify(value).length > maxJsonLength
+  const bytes = jsonBytes(value)
+  return bytes > maxJsonBytes && bytes > jsonBytes(before)
+}
+
+const encoder = new TextEncoder()
+
+export function jsonBytes(value: Json | undefined): number {
+  return value === undefined ? 0 : encoder.encode(JSON.stringify(value)).length
 }
 
 function valuesIn(value: Json | undefined): number {

@@ -4,8 +4,8 @@ import type { Addressee } from './render.ts'
 import { ServerMessage } from './server-message.ts'
 import { timeText, withTimes } from './times.ts'
 
-/** Characters of rows in one message of a list that may come in several. */
-const messageChars = 64 * 1024
+/** Bytes of rows in one message of a list that may come in several. A larger row comes alone. */
+const messageBytes = 64 * 1024
 
 /**
  * Puts the rows of a list into `{meta sub}` messages of limited size. Clients merge a list that comes in
@@ -14,29 +14,30 @@ const messageChars = 64 * 1024
 export class ListFrames {
   readonly #to: Addressee
   readonly #ts: number
-  readonly #maxChars: number
+  readonly #maxBytes: number
   readonly #isOne: boolean
   #rows: string[] = []
-  #chars = 0
+  #bytes = 0
   /** Rows so far, in all messages. */
   count = 0
 
-  /** `onlyChars`: the list has one message of so many characters. The last row may exceed it. */
-  constructor(to: Addressee, ts: number, onlyChars?: number) {
+  /** `onlyBytes`: the list has one message of so many bytes, or of one row. */
+  constructor(to: Addressee, ts: number, onlyBytes?: number) {
     this.#to = to
     this.#ts = ts
-    this.#maxChars = onlyChars ?? messageChars
-    this.#isOne = onlyChars !== undefined
+    this.#maxBytes = onlyBytes ?? messageBytes
+    this.#isOne = onlyBytes !== undefined
   }
 
   /** Returns the messages that are full, and have a row behind them. */
   add(rows: readonly Json[]): ServerMessage[] {
     const full: ServerMessage[] = []
     for (const row of rows) {
-      if (this.#chars >= this.#maxChars) full.push(...this.rest(!this.#isOne))
       const text = writeKeptNumbers(withTimes(row))
+      const bytes = Buffer.byteLength(text)
+      if (this.#bytes + bytes > this.#maxBytes) full.push(...this.rest(!this.#isOne))
       this.#rows.push(text)
-      this.#chars += text.length
+      this.#bytes += bytes
       this.count++
     }
     return full
@@ -54,7 +55,7 @@ export class ListFrames {
     })
     const rows = this.#rows.join(',')
     this.#rows = []
-    this.#chars = 0
+    this.#bytes = 0
     return [new ServerMessage(`{"meta":${head.slice(0, -1)},"sub":[${rows}]}}`)]
   }
 }

@@ -1,7 +1,14 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Json } from '../../src/chat/command.ts'
-import { acceptable, isEmpty, maxJsonDepth, mergeJson } from '../../src/chat/json-merge.ts'
+import {
+  acceptable,
+  isEmpty,
+  isTooLong,
+  maxJsonBytes,
+  maxJsonDepth,
+  mergeJson,
+} from '../../src/chat/json-merge.ts'
 
 const gone = '\u2421'
 
@@ -81,3 +88,10 @@ test.each<[Json | undefined, boolean]>([
   [[0], false],
   ['N', false],
 ])('%j is left out: %s', (value, empty) => expect(isEmpty(value)).toBe(empty))
+
+test('the size is counted in bytes, and what is too large already may change unless it grows', () => {
+  const note = '語'.repeat(maxJsonBytes / 2)
+  expect(isTooLong({ note }, {})).toBe(true)
+  expect(isTooLong({ note, fn: 'Eva' }, { note, fn: 'Eve' })).toBe(false)
+  expect(isTooLong({ note, fn: 'Evelyn' }, { note, fn: 'Eve' })).toBe(true)
+})

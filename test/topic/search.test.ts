@@ -16,7 +16,7 @@ test('a search answers with one message of limited size, best hits first, and re
   for (const uid of [anna, ben]) await account(world, 1, uid, uid)
   const a = new Client(world, 2, anna, 'sa')
   const b = new Client(world, 1, ben, 'sb')
-  const picture = 'x'.repeat(20_000)
+  const picture = '語'.repeat(7_000)
   const groups = Array.from({ length: 100 }, (_, i) => grpTopic(9, i + 1))
   for (const group of groups)
     a.send(group, { kind: 'sub', create: 'grp', desc: { public: { picture } }, tags: ['travel'] })
@@ -39,7 +39,7 @@ test('a search answers with one message of limited size, best hits first, and re
   expect(answers).toHaveLength(1)
   const rows = answers[0].meta.sub
   expect(rows[0]).toMatchObject({ topic: largest, subcnt: 2, public: { picture } })
-  expect(JSON.stringify(answers[0]).length).toBeLessThan(600_000)
+  expect(Buffer.byteLength(JSON.stringify(rows))).toBeLessThan(513 * 1024)
   expect(rows.length).toBeGreaterThan(20)
   expect(pictures).toBeLessThan(rows.length + 16)
 })
