@@ -113,7 +113,8 @@ function isGone({ status, body }: HttpAnswer): boolean {
 
 /**
  * Stock apps on Android show notices by themselves, from the data (protocol.md 9.6). On iOS the system shows what is
- * under `apns`.
+ * under `apns`. Without `mutable-content` it does not ask the app's extension, which would name a group twice, and hold
+ * a notice without `xfrom` back for 30 s.
  */
 export function fcmMessage(token: string, notice: Notice): object {
   const { topic, title, text, badge, from, at, seq, mime, webrtc } = notice
@@ -137,7 +138,7 @@ export function fcmMessage(token: string, notice: Notice): object {
     apns: {
       headers: { 'apns-priority': '10', 'apns-collapse-id': topic },
       payload: {
-        aps: { alert, badge, sound: 'default', 'thread-id': topic, 'mutable-content': 1, ...wake },
+        aps: { alert, badge, sound: 'default', 'thread-id': topic, ...wake },
       },
     },
   }

@@ -93,6 +93,8 @@ test('Firebase gets what stock apps expect, with one access token for all', asyn
     android: { collapse_key: notice.topic },
     apns: { payload: { aps: { alert: { title: 'Lunch', body: notice.text }, badge: 5 } } },
   })
+  // The extension of the app for iOS would name the group twice.
+  expect(message.apns.payload.aps).not.toHaveProperty('mutable-content')
   // Firebase takes nothing but text there.
   for (const value of Object.values(message.data)) expect(value).toBeTypeOf('string')
 })
