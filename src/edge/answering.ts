@@ -20,6 +20,7 @@ import { inOrder, meList } from './me-list.ts'
 import { findMessageAt } from './message-at.ts'
 import { searchTopic, searchTopics } from './message-search.ts'
 import type { MessageSearch } from './message-search.ts'
+import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
 import { historyQuery, readAs } from './reads.ts'
 import type { HistoryPage, ReadAnswer, TopicReader } from './reads.ts'
@@ -105,7 +106,7 @@ export class Answering {
       if (part.kind === 'ctrl') {
         to.deliver(replyMessage(addressee, part, ts))
       } else if (part.kind === 'meta' && part.peer === undefined && part.cards !== true) {
-        to.deliver(metaMessage(addressee, part.part, part.value, ts))
+        to.deliver(partMessage(to, addressee, part, ts))
       } else return parts.slice(i)
     }
     return []
@@ -221,10 +222,11 @@ export class Answering {
     const frames = new ListFrames(to, ts)
     let failed = 0
     const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
-    for await (const rows of meList(part, { uid, payer, cards, ask, offline }, until)) {
+    const list = neededList(reader.subscriber, part)
+    for await (const rows of meList(list, { uid, payer, cards, ask, offline }, until)) {
       if (rows !== undefined) {
         failed = 0
-        yield frames.add(rows)
+        yield frames.add(readable(reader.subscriber, rows))
       } else if (frames.count === 0 || ++failed === maxTries) {
         return yield [...frames.rest(true), unreachable(to, ts)]
       } else await this.#pause()
@@ -251,7 +253,7 @@ export class Answering {
           ? await this.#withCards(some, part.ims, payer, until)
           : await this.#again(() => this.#withCards(some, part.ims, payer))
         if (shown === undefined) return yield [...frames.rest(true), unreachable(to, ts)]
-        yield frames.add(shown)
+        yield frames.add(readable(reader.subscriber, shown))
       }
       const next: GetQuery['sub'] = rest.next
       if (next === undefined) break
@@ -289,7 +291,7 @@ export class Answering {
     const card =
       part.peer === undefined ? null : await this.#deps.cards.card(part.peer, payer, until)
     if (card === undefined) return unreachable(to, ts)
-    if (card === null) return metaMessage(to, part.part, part.value, ts)
+    if (card === null) return partMessage(reader.subscriber, to, part, ts)
     const value = { ...(part.value as { [key: string]: Json }) }
     if (part.ims === undefined || card.updated > part.ims) putColumns(value, card, shownColumns)
     const updated = value['updated']
@@ -298,7 +300,7 @@ export class Answering {
       const { when, ua } = card.seen
       if (await this.#seesOthers(reader.subscriber, until)) value['seen'] = { when, ua }
     }
-    return metaMessage(to, part.part, value, ts)
+    return partMessage(reader.subscriber, to, { ...part, value }, ts)
   }
 
   /** False for a user who hides (protocol.md 6.2), and if that cannot be found out in time. */
@@ -332,6 +334,16 @@ export class Answering {
   #pause(): Promise<void> {
     return new Promise((resolve) => void this.#deps.timers.after(retryMs, resolve))
   }
+}
+
+function partMessage(
+  client: Subscriber,
+  to: Addressee,
+  { part, value }: MetaPart,
+  ts: number,
+): ServerMessage {
+  const hasCards = (part === 'desc' || part === 'sub') && to.topic !== 'fnd'
+  return metaMessage(to, part, hasCards ? readable(client, value) : value, ts)
 }
 
 type Range = HistoryPart['ranges'][number]

@@ -15,6 +15,7 @@ import { limits } from '../limits.ts'
 import type { Clock, Logger } from '../ports.ts'
 import type { AskEntity } from './cards.ts'
 import { ListFrames } from './list-frames.ts'
+import { readableHit } from './phone-apps.ts'
 import type { Addressee } from './render.ts'
 import { ctrlMessage, errorMessage, metaMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
@@ -32,10 +33,10 @@ const rowsAtOnce = 16
 /** Carriers of a shared tag among which its holder is looked for. If all of them are hidden, there is none. */
 const maxTriedCarriers = 16
 /**
- * Characters of the rows in one answer. Above: further hits are left out. They cannot come in a second
+ * Bytes of the rows in one answer. Above: further hits are left out. They cannot come in a second
  * message, because stock clients then forget those of the first.
  */
-const answerChars = 512 * 1024
+const answerBytes = 512 * 1024
 
 export interface SearchesDeps {
   readonly ask: AskEntity
@@ -222,7 +223,7 @@ export class Searches {
     until: number,
   ): Promise<ServerMessage | null | undefined> {
     const { uid, level } = from
-    const frames = new ListFrames(to, this.#clock.now(), answerChars)
+    const frames = new ListFrames(to, this.#clock.now(), answerBytes)
     for (let at = 0; at < hits.length; at += rowsAtOnce) {
       const some = hits.slice(at, at + rowsAtOnce)
       const found = await this.#each(from, some, rowsAtOnce, ({ topic }) =>
@@ -231,7 +232,7 @@ export class Searches {
       if (found === undefined) return undefined
       const rows = some.flatMap((hit, i) => {
         const row = found[i] as FoundRow | null
-        return row === null ? [] : [shownRow(hit, row, uid)]
+        return row === null ? [] : [readableHit(from, shownRow(hit, row, uid))]
       })
       const [full] = frames.add(rows)
       if (full !== undefined) return full
@@ -271,7 +272,7 @@ export class Searches {
   }
 }
 
-function shownRow({ topic, matched }: Hit, row: FoundRow, uid: UserId): Json {
+function shownRow({ topic, matched }: Hit, row: FoundRow, uid: UserId): { [key: string]: Json } {
   const name = kindOf(topic) === 'me' ? topic : clientTopicName(topic, uid, row.chan === true)
   return {
     topic: name as string,

@@ -89,6 +89,9 @@ class Accounts {
         "an alias that is typed, without its prefix, is seen as taken",
         () -> eq(false, get(bob.getOrCreateFndTopic().checkTagUniqueness("kitty", bob.id()))));
     check("find by address", () -> eq(List.of(cat.id()), bob.find("cat@example.org")));
+    check(
+        "the sync of the address book finds people",
+        () -> eq(cat.id(), get(bob.getMeta("fnd", MsgGetMeta.sub())).meta.sub[0].user));
   }
 
   static void lifecycle() {

@@ -194,5 +194,23 @@ class Groups {
           dan.away();
           eq(null, () -> bob.chat(group).getSubscription(dan.id()));
         });
+    check(
+        "the members survive a stranger, whatever her card is",
+        () -> {
+          Phone eve = new Phone("eve", 1).signUp(card("eve"));
+          eve.open(group);
+          for (String json :
+              List.of(
+                  "{'tel':[{'type':'home','uri':'tel:1'}]}",
+                  "'Eve'",
+                  "{'fn':['Eve'],'org':'ACME','photo':{'data':'A','size':3000000000}}")) {
+            Object card = Tinode.getJsonMapper().readValue(json.replace('\'', '"'), Object.class);
+            var meta = new MsgSetMeta.Builder<>().with(new MetaSetDesc<>(card, null)).build();
+            get(eve.setMeta("me", meta));
+            var rows = get(bob.getMeta(group, MsgGetMeta.sub())).meta.sub;
+            eq(true, Arrays.stream(rows).anyMatch(row -> eve.id().equals(row.user)));
+          }
+          eve.away();
+        });
   }
 }

@@ -142,6 +142,13 @@ class Play {
         ;(await this.#player(name!)).client.session.version = Number(minor)
       },
     ],
+    // The `ua` of its {hi}.
+    [
+      /^([\w.]+) runs (.*)$/,
+      async (name, agent) => {
+        ;(await this.#player(name!)).client.session.userAgent = agent!
+      },
+    ],
     [/^new users must prove an e-mail address$/, () => void this.#required.push('email')],
     [/^wait ([\d.]+) s$/, (seconds) => this.#settle(Number(seconds) * 1_000)],
     [/^node (\d) dies$/, (node) => this.#world.kill(Number(node))],

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import type { GetQuery } from '../../src/chat/command.ts'
+import { readable } from '../../src/edge/phone-apps.ts'
 import { work } from '../../src/edge/work-debts.ts'
 import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
@@ -287,4 +288,10 @@ test('with ims, the list says that a deleted message is not unread', async () =>
   await world.settle()
   const { sub } = await a.ask(meTopic(anna), get('sub', { sub: { ims } }))
   expect(sub).toMatchObject([{ topic: team, seq: 1, read: 1, clear: 1 }])
+})
+
+test('iOS gets neither a card from before bytes were counted, nor half a character in the name of a program', () => {
+  const row = { public: { note: '語'.repeat(400_000) }, seen: { when: 1, ua: 'Eve\ud800' } }
+  const shown = readable({ userAgent: 'tinode-swift/1.24' }, [row])
+  expect(shown).toEqual([{ seen: { when: 1, ua: 'Eve\ufffd' } }])
 })
