@@ -67,7 +67,7 @@ export async function createBackup(
   listener: BackupProgress,
 ): Promise<BackupManifest> {
   const began = clock.monotonic()
-  const before = await lastBackup(to, cluster)
+  const before = await lastBackup(to, backupId(source.at), cluster)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   const partitions: string[][] = Array.from({ length: source.partitions }, () => [])
   const found = new Map<FileId, FoundFile>()
@@ -206,9 +206,11 @@ function withoutErased(
 /** The backup on which the next one builds. Null: there is none. Throws BackupUnusable if it is of another cluster. */
 async function lastBackup(
   at: Repository,
+  next: string,
   cluster: ClusterName | undefined,
 ): Promise<BackupManifest | null> {
-  const last = (await at.ids()).at(-1)
+  const ids = await at.ids()
+  const last = ids.findLast((id) => id <= next) ?? ids.at(-1)
   if (last === undefined) return null
   const before = await at.manifest(last)
   const earlier = before.cluster

@@ -11,6 +11,21 @@ export function backupTime(id: string): number {
   return Date.parse(id.replace(/T(\d\d)-(\d\d)-/, 'T$1:$2:'))
 }
 
+/** Clocks of machines may differ by so much, ms. */
+const maxAheadMs = 3_600_000
+
+/** True if a backup of this moment cannot have been taken yet: its clock was wrong, or this one is. */
+export function isInFuture(at: number, now: number): boolean {
+  return at - now > maxAheadMs
+}
+
+/** Which of these backups are dated in the future, and the cure. Empty: none. */
+export function futureText(ids: readonly string[], now: number): string {
+  const future = ids.filter((id) => isInFuture(backupTime(id), now))
+  if (future.length === 0) return ''
+  return `backups are dated in the future: ${future.join(', ')}. If the clock is right now, remove them from the folder "backups" once there is a good one`
+}
+
 /** Everything about one backup. */
 export interface BackupManifest {
   readonly format: number

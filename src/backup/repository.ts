@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { NewerFormat, refuseNewer } from '../errors.ts'
 import type { Clock } from '../ports.ts'
+import { backupTime, futureText, isInFuture } from './manifest.ts'
 import type { BackupManifest } from './manifest.ts'
 import { backupFormat, BackupUnusable, damaged } from './seal.ts'
 import type { Seal } from './seal.ts'
@@ -10,7 +11,7 @@ import type { BackupStorage } from './storage.ts'
 const manifestFolder = 'backups'
 const chunkFolder = 'chunks'
 const markPath = 'running'
-/** A backup whose mark is as old as that has died, ms. */
+/** A backup whose mark is as far from now as that has died, ms. */
 const deadAfterMs = 5 * 60_000
 /** Longer than it takes to write a mark, ms. */
 const settleMs = 300
@@ -45,7 +46,7 @@ export class Repository {
 
   /** `latest` is the newest one. Throws BackupUnusable, or NewerFormat. */
   async manifest(id: string): Promise<BackupManifest> {
-    const found = id === 'latest' ? (await this.ids()).at(-1) : id
+    const found = id === 'latest' ? await this.#latest() : id
     const path = `${manifestFolder}/${found ?? ''}`
     const packed = found === undefined ? null : await this.storage.read(path)
     if (packed === null) {
@@ -124,11 +125,13 @@ export class Repository {
 
   /**
    * Removes all backups but the newest `keep`, and what only they needed. Returns the ids of the removed ones. While a
-   * manifest that stays cannot be read, all chunks stay: it may need any of them.
+   * manifest that stays cannot be read, all chunks stay: it may need any of them. `made`: the id of the one that was just
+   * made. Nobody knows how old those with a later date are, so they stay and do not count.
    */
-  async prune(keep: number): Promise<string[]> {
+  async prune(keep: number, made?: string): Promise<string[]> {
     const ids = await this.ids()
-    const old = ids.slice(0, Math.max(0, ids.length - keep))
+    const counted = ids.filter((id) => made === undefined || id <= made)
+    const old = counted.slice(0, Math.max(0, counted.length - keep))
     const needed = new Set<string>()
     let isCertain = true
     for (const id of ids.slice(old.length)) {
@@ -154,7 +157,7 @@ export class Repository {
   async alone<T>(clock: Pick<Clock, 'now'>, write: () => Promise<T>): Promise<T> {
     const mark = await this.storage.read(markPath)
     const seenAt = mark === null ? -Infinity : Number(mark.toString())
-    if (seenAt + deadAfterMs > clock.now()) {
+    if (Math.abs(clock.now() - seenAt) < deadAfterMs) {
       throw this.#busy()
     }
     const own = `.${randomInt(2 ** 40)}` // behind the point, so that who reads the time reads past it
@@ -182,6 +185,16 @@ export class Repository {
     }
   }
 
+  /** Throws BackupUnusable if only some are dated in the future: that depends on which clock is wrong. */
+  async #latest(): Promise<string | undefined> {
+    const [ids, now] = [await this.ids(), Date.now()]
+    const past = ids.findLast((id) => !isInFuture(backupTime(id), now))
+    if (past === undefined || past === ids.at(-1)) return ids.at(-1)
+    throw new BackupUnusable(
+      `nobody knows which backup is the latest, so name one; by this clock it is ${past}. Some ${futureText(ids, now)}`,
+    )
+  }
+
   async #isMarked(own: string): Promise<boolean> {
     return (await this.storage.read(markPath))?.toString().endsWith(own) === true
   }
@@ -204,7 +217,7 @@ export class Repository {
 
   #busy(): BackupUnusable {
     return new BackupUnusable(
-      `another backup is being written to ${this.storage.name}. Wait for it; if it has died, try again in ${deadAfterMs / 60_000} minutes`,
+      `another backup is being written to ${this.storage.name}. Wait for it; if it has died, try again in ${deadAfterMs / 60_000} minutes, or remove the file "${markPath}" there`,
     )
   }
 }

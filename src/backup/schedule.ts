@@ -1,5 +1,5 @@
 import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Timers } from '../ports.ts'
-import { backupTime } from './manifest.ts'
+import { backupTime, futureText, isInFuture } from './manifest.ts'
 
 /** Each node looks this often how old the newest backup is, ms. */
 const lookEveryMs = 60_000
@@ -24,7 +24,7 @@ export interface ScheduleFacts {
   readonly everyMs: number
   /** The moment that the newest backup shows, ms since 1970. Null: there is none, or nobody has looked yet. */
   readonly newestAt: number | null
-  /** Why the last look or the last backup of this node failed. Empty: it did not. */
+  /** Why the last look or the last backup of this node failed, or what is wrong in the place. Empty: nothing. */
   readonly failure: string
 }
 
@@ -42,6 +42,8 @@ export class BackupSchedule {
   #failure = ''
   /** A backup may be saved and fail all the same. That is told until there is a later one. `at`: ms since 1970. */
   #failedBackup: { readonly at: number; readonly why: string } | null = null
+  /** Names backups that are dated in the future. They do not count. */
+  #future = ''
   #isBusy = false
 
   constructor(deps: BackupScheduleDeps) {
@@ -81,7 +83,7 @@ export class BackupSchedule {
         await this.#findNewest()
         logger.info({ newestAt: this.#newestAt }, 'the cluster has backed itself up')
       }
-      this.#failure = this.#failedBackup?.why ?? ''
+      this.#failure = this.#failedBackup?.why ?? this.#future
     } catch (error) {
       this.#failure = reasonOf(error)
       this.#failures.add()
@@ -104,7 +106,9 @@ export class BackupSchedule {
   }
 
   async #findNewest(): Promise<void> {
-    const newest = (await this.#deps.ids()).at(-1)
+    const [ids, now] = [await this.#deps.ids(), this.#deps.clock.now()]
+    const newest = ids.findLast((id) => !isInFuture(backupTime(id), now))
+    this.#future = futureText(ids, now)
     this.#newestAt = newest === undefined ? null : backupTime(newest)
     this.#newest.set((this.#newestAt ?? 0) / 1_000)
     // Whoever has taken a later one tells how that went.

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { chunksOf } from '../../src/backup/chunks.ts'
 import type { BackupManifest } from '../../src/backup/manifest.ts'
+import { backupId } from '../../src/backup/manifest.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { backupFormat, BackupUnusable, Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
@@ -110,6 +111,20 @@ test('a place keeps what the newest backups need, and no more', async () => {
   await expect(again.manifest('1')).rejects.toThrow('There are: 2')
 })
 
+test('a backup that is dated in the future pushes none out, and is not taken for the latest', async () => {
+  const at = new Repository(openStorage(place), new Seal(null))
+  const [old, made, future] = [-2, -1, 365].map((days) =>
+    backupId(Date.now() + days * 86_400_000),
+  ) as [string, string, string]
+  const { name } = await at.put(Buffer.from('a'))
+  await at.save(manifestOf(future, [name]))
+  expect((await at.manifest('latest')).id).toBe(future)
+  for (const id of [old, made]) await at.save(manifestOf(id, []))
+  expect(await at.prune(1, made)).toEqual([old])
+  expect((await at.get(name)).toString()).toBe('a')
+  await expect(at.manifest('latest')).rejects.toThrow(`by this clock it is ${made}`)
+})
+
 test('two backups at the same time in one place: the second has to wait, also for a dead one', async () => {
   let now = 1_000
   const clock = { now: () => now }
@@ -125,6 +140,8 @@ test('two backups at the same time in one place: the second has to wait, also fo
   await expect(there.alone(clock, () => Promise.resolve('too early'))).rejects.toThrow('died')
   now += 2_000
   await expect(there.alone(clock, () => Promise.resolve('late'))).resolves.toBe('late')
+  await openStorage(place).write('running', Buffer.from(String(now + 86_400_000)))
+  await expect(there.alone(clock, () => Promise.resolve('ahead'))).resolves.toBe('ahead')
 })
 
 describe('a backup that was taken for dead', () => {

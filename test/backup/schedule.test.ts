@@ -18,7 +18,7 @@ class Cluster {
   readonly nodes = [1, 2].map((node) => {
     return new BackupSchedule({
       everyMs: 24 * hour,
-      ids: async () => this.made,
+      ids: async () => this.made.toSorted(),
       isInCharge: () => this.leader === node,
       create: async () => {
         if (this.fault !== null) throw this.fault
@@ -64,6 +64,15 @@ test('a backup that failed is tried again, and its reason is known until one suc
   await cluster.pass(1)
   expect(first!.facts()).toMatchObject({ newestAt: expect.any(Number), failure: '' })
   expect(cluster.made).toHaveLength(1)
+})
+
+test('a backup that is dated in the future is named, and keeps no other from being due', async () => {
+  const cluster = new Cluster()
+  const future = backupId(cluster.time.now() + 365 * 24 * hour)
+  cluster.made.push(future)
+  await cluster.pass(25)
+  expect(cluster.by).toEqual([1, 1])
+  expect(cluster.nodes[1]!.facts().failure).toContain(future)
 })
 
 test('the id of a backup says its time', () => {

@@ -21,7 +21,8 @@ export const backupEraseCommand: CommandModule<object, PlaceArguments & Whereabo
     explained(async () => {
       takeLowPriority()
       const at = openRepository(place, keyFile)
-      await at.manifest('latest') // a wrong place or key is told before anything is written
+      // A wrong place or key is told before anything is written.
+      await at.manifest((await at.ids()).at(-1) ?? 'latest')
       const erased = await erasedUsers(where)
       const erasedFrom = await at.alone(realClock, async () => {
         const changed = await eraseFromAll(erased, at)

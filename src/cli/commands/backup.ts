@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import type { CommandModule } from 'yargs'
 import { createBackup } from '../../backup/create.ts'
 import { eraseFromAll } from '../../backup/erase.ts'
+import { futureText } from '../../backup/manifest.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { BackupUnusable } from '../../backup/seal.ts'
 import { exportBackup, showFromBackup } from '../../backup/show.ts'
@@ -66,18 +67,20 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           const erasedFrom = await eraseFromAll(manifest.erased ?? [], to)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
           const isCleaned = keep !== undefined || (manifest.erased ?? []).length > 0
-          const removed = isCleaned ? await to.prune(keep ?? Infinity) : []
+          const removed = isCleaned ? await to.prune(keep ?? Infinity, manifest.id) : []
           const faults = [missingFilesText(manifest, cut.fileProblems), unusableText(to.unusable)]
-          return { manifest, removed, erasedFrom, failure: faults.join('\n').trim() }
+          const future = futureText(await to.ids(), manifest.at)
+          return { manifest, removed, erasedFrom, future, failure: faults.join('\n').trim() }
         } finally {
           await cut.end()
         }
       })
     })
     line.end()
-    const { manifest, removed, erasedFrom, failure } = made
+    const { manifest, removed, erasedFrom, future, failure } = made
     if (json) printJson({ ...summaryOf(manifest), removed, erasedFrom })
     else tellCreated(manifest, removed, erasedFrom)
+    if (future !== '') say(future)
     if (failure !== '') throw new CommandFailed('failed', failure)
   },
 }
