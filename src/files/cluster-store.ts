@@ -9,6 +9,7 @@ import type { CopyLinks } from './copy-links.ts'
 import type { EarlyCopies } from './early-copies.ts'
 import { FileUnavailable } from './file-store.ts'
 import type { FileStore, Upload } from './file-store.ts'
+import { readIntact } from './intact.ts'
 
 /** Downloads that may take the memory for large reads, 3 MiB each, at the same time. The others take a quarter of it. */
 const maxLargeReads = 16
@@ -41,7 +42,7 @@ interface ContentRange {
   readonly blocksAtOnce: number
 }
 
-/** When it was found, and from when on a good copy may be fetched, monotonic ms. */
+/** When it was found, and from when on a good copy may be looked for, monotonic ms. */
 interface Damage {
   readonly since: number
   nextTry: number
@@ -60,6 +61,8 @@ export class ClusterStore implements FileStore {
   readonly #missing = new Map<GroupId, number>()
   /** Copies that are known to be damaged. Until a good one has come they count as missing, but are better than none. */
   readonly #toReplace = new Map<FileId, Damage>()
+  /** Copies that would be given up, if a keeper had an intact one. */
+  readonly #lastResorts = new Map<FileId, Damage>()
   #largeReads = 0
   readonly problem = ''
 
@@ -159,6 +162,7 @@ export class ClusterStore implements FileStore {
       if (await this.#isNeeded(file, isKeeper)) continue
       await this.#deps.copies.remove(file)
       this.#toReplace.delete(file)
+      this.#lastResorts.delete(file)
     }
     if (missing === 0) this.#missing.delete(partition)
     else this.#missing.set(partition, missing)
@@ -169,7 +173,6 @@ export class ClusterStore implements FileStore {
     this.#lacking.set([...this.#missing.values()].reduce((a, b) => a + b, this.#toReplace.size))
   }
 
-  /** Pauses between tries double, because there may never be a good copy. */
   async #repair(file: FileId): Promise<void> {
     const { clock } = this.#deps
     const damage = this.#toReplace.get(file)
@@ -179,8 +182,7 @@ export class ClusterStore implements FileStore {
       const found = await this.#deps.ask(file, { kind: 'file-find' })
       if (isFound(found)) await this.#fetch(file, found.file)
     } finally {
-      const now = clock.monotonic()
-      damage.nextTry = now + Math.min(now - damage.since, maxRepairPauseMs)
+      postpone(damage, clock.monotonic())
       this.#countLacking()
     }
   }
@@ -275,7 +277,7 @@ export class ClusterStore implements FileStore {
   /**
    * True if a copy must stay although our rows hold no manifest for it. The owner of the partition
    * knows whether the file exists. A node that should no longer have a copy keeps it until all that
-   * should have one do.
+   * should have one do, and one of theirs is intact.
    */
   async #isNeeded(file: FileId, isKeeper: boolean): Promise<boolean> {
     const found = await this.#deps.ask(file, { kind: 'file-find' })
@@ -284,8 +286,35 @@ export class ClusterStore implements FileStore {
     for (const node of this.#keepersOf(file)) {
       if ((await this.#deps.links.has(node, file)) !== true) return true
     }
+    return !(await this.#isIntactAtKeeper(file, found.file))
+  }
+
+  /** Reads the file from one keeper after the other. That makes each notice its damage, and fetch the copy of this node. */
+  async #isIntactAtKeeper(file: FileId, facts: FileFacts): Promise<boolean> {
+    const { clock, logger } = this.#deps
+    const damage = this.#lastResorts.get(file) ?? { since: clock.monotonic(), nextTry: -Infinity }
+    if (clock.monotonic() < damage.nextTry) return false
+    const whole = { file, from: 0, to: facts.size, blocksAtOnce: blocksOfLargeRead }
+    for (const node of this.#keepersOf(file)) {
+      try {
+        if (await readIntact(this.#readAt(node, whole), facts)) return true
+      } catch (error) {
+        logger.info({ node, file, error: String(error) }, 'a keeper could not send its copy')
+      }
+    }
+    logger.warn(
+      { file },
+      'no keeper has shown an intact copy, so this node keeps its own: docs/operating/files.md',
+    )
+    postpone(damage, clock.monotonic())
+    this.#lastResorts.set(file, damage)
     return false
   }
+}
+
+/** Pauses between tries double, because there may never be a good copy. */
+function postpone(damage: Damage, now: number): void {
+  damage.nextTry = now + Math.min(now - damage.since, maxRepairPauseMs)
 }
 
 export function isFound(

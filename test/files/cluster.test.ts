@@ -195,6 +195,15 @@ test('a node that is no keeper any more gives its copies up when the others have
   await expect.poll(() => third.files.left, soon).toEqual([])
 })
 
+test('the last good copy is not given up for a damaged one', async () => {
+  const { url } = await keptByOthers(700_000)
+  const isRepaired = damage(1, url, 100_000)
+  world.keepers = [1]
+  for (const { files } of world.nodes.values()) files.start()
+  await expect.poll(() => world.holders(url), soon).toEqual([1])
+  expect(isRepaired()).toBe(true)
+})
+
 test('what nobody names goes after the grace time, from every disk', async () => {
   const kept = await upload(some())
   const { url } = await upload(some())
