@@ -9,6 +9,7 @@ import type { NodeFacts, NodesReport, NodeStatus } from '../../src/admin/facts.t
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { MemberVitals, Vitals } from '../../src/admin/vitals.ts'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
+import { ClusterChange } from '../../src/cli/cluster/change-cluster.ts'
 import { joinCommand } from '../../src/cli/commands/token.ts'
 import { program } from '../../src/cli/program.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
@@ -219,9 +220,29 @@ test.for([
   { cluster: { id: 'other', name: 'c' } },
 ])('a removal that nobody confirms says so, and does not ask %j for n2', async (other) => {
   stranger = other
+  const now = performance.now.bind(performance)
+  let waitedMs = 0 // the silence after the request passes quickly
+  vi.spyOn(performance, 'now').mockImplementation(
+    () => now() + (waitedMs += fate === 'member' ? 0 : 10_000),
+  )
   await expect(json(...removal, ...doors()[1]!)).rejects.toMatchObject({
     exit: 'unreachable',
     message: expect.stringMatching(/^n1 may be removed.*flotilla nodes --admin/s),
   })
   expect(JSON.parse(out)).toEqual({ node: 'n1', done: null })
+})
+
+test('a removal outlasts a restart of all nodes, at whichever step', async () => {
+  let calls = 0
+  const flaky = (answer: object) => async () => {
+    if (++calls % 2 === 0) throw new Error('nobody listens there')
+    return answer
+  }
+  const client = {
+    nodes: flaky({ nodes: [{ name: 'n2' }] }),
+    remove: flaky({}),
+  } as unknown as AdminClient
+  const change = new ClusterChange([{ name: 'n1', admin: client }], { progress() {} })
+  await change.report()
+  expect(await change.remove('n2', false)).toBe(false)
 })

@@ -48,6 +48,8 @@ export class ClusterChange {
   #nodes: readonly KnownNode[]
   readonly #listener: ProgressListener
   readonly #patienceMs: number
+  /** When a node last answered, monotonic ms. */
+  #heardAt = -Infinity
 
   /** `patienceMs`: a request that may succeed soon is repeated for so long. */
   constructor(
@@ -67,12 +69,12 @@ export class ClusterChange {
 
   /** Call it before `name` is removed: perhaps only that node was known. */
   async findOthersThan(name: string): Promise<void> {
-    this.#nodes = await stayingFirst(this.#nodes, name)
+    this.#nodes = await this.#throughSilence(() => stayingFirst(this.#nodes, name))
   }
 
   /** What any node says about all of them. Throws CommandFailed. */
   report(): Promise<NodesReport> {
-    return askForNodes(this.#nodes)
+    return this.#throughSilence(() => askForNodes(this.#nodes))
   }
 
   /** Throws CommandFailed `refused` if there is no such member. */
@@ -88,8 +90,12 @@ export class ClusterChange {
    * Asks one node after the other, again and again, until one does it, one refuses for good, or
    * time is up. Says what it waits for. Repeating the request must do no harm.
    */
-  async ask<T>(request: (admin: AdminClient) => Promise<T>): Promise<T> {
+  ask<T>(request: (admin: AdminClient) => Promise<T>): Promise<T> {
     const end = performance.now() + this.#patienceMs
+    return this.#throughSilence(() => this.#askUntil(end, request))
+  }
+
+  async #askUntil<T>(end: number, request: (admin: AdminClient) => Promise<T>): Promise<T> {
     for (;;) {
       const reasons: string[] = []
       let refusal: AdminRefused | undefined
@@ -115,6 +121,7 @@ export class ClusterChange {
         const exit = refusal === undefined ? 'unreachable' : 'refused'
         throw new CommandFailed(exit, `${nobody}${reasons.join('\n')}`)
       }
+      this.#heardAt = performance.now()
       this.#listener.progress(`waiting: ${refusal.message}`)
       await pause(lookEveryMs)
     }
@@ -194,16 +201,25 @@ export class ClusterChange {
    * nobody answers for long.
    */
   async #watch<T>(check: (report: NodesReport) => T | undefined): Promise<T> {
-    let heardAt = performance.now()
+    for (;;) {
+      const found = check(await this.report())
+      if (found !== undefined) return found
+      await pause(lookEveryMs)
+    }
+  }
+
+  /** Nodes that have answered before may be restarting, so they are asked again for `silenceMs`. */
+  async #throughSilence<T>(ask: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        const found = check(await this.report())
-        heardAt = performance.now()
-        if (found !== undefined) return found
+        const answer = await ask()
+        this.#heardAt = performance.now()
+        return answer
       } catch (error) {
         const isSilence = error instanceof CommandFailed && error.exit === 'unreachable'
-        if (!isSilence || performance.now() - heardAt > silenceMs) throw error
+        if (!isSilence || performance.now() - this.#heardAt > silenceMs) throw error
       }
+      this.#listener.progress('waiting: no node answers')
       await pause(lookEveryMs)
     }
   }
