@@ -10,6 +10,8 @@ export interface Clock {
   now(): number
   /** Monotonic time in ms, with fractions. For deadlines and measurements. */
   monotonic(): number
+  /** True: the wall clock has leapt and may be wrong, so nothing may be deleted for its age. */
+  readonly isInDoubt?: boolean
 }
 
 export interface Random {

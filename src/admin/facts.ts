@@ -50,6 +50,8 @@ export interface ClockFacts {
    * Null: not by itself.
    */
   readonly believedInMs: number | null
+  /** Only while the time is in doubt, and nothing is deleted for its age: how far it is ahead of the one that the node last knew, ms. */
+  readonly leapMs?: number
   /** How far new ids are ahead of that time, ms. They never repeat; only their age is wrong. */
   readonly idsAheadMs: number
   /** The clocks of the other machines, as last heard. */

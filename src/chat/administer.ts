@@ -86,6 +86,7 @@ function carryOut(
       const isLockedOut = unproved(record).some((meth) => order.required?.includes(meth) ?? true)
       const isUsed = record.seen !== null || record.list.size > 0 || env.active()
       const isOver = isLockedOut && !isUsed && account.created + maxUnprovedMs <= env.now
+      if (env.isTimeInDoubt === true) return respond(false)
       return isOver ? close(uid, record, account, env, []) : respond(false)
     }
     case 'close': {

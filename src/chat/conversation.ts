@@ -186,7 +186,7 @@ export class Conversation implements Entity {
     const { hasHiddenMembers } = s
     if (s.live && marks !== undefined) s.times.learn(marks, env.now, env.limits)
     // A topic that is not there may be getting its messages back.
-    if (s.live) s.trim(env.now, env.limits)
+    if (s.live) s.trim(env.now, env.limits, env.isTimeInDoubt)
     if (hasHiddenMembers) sweepMembers(t)
     return respond(s.erase() || hasHiddenMembers, t.d.outbox)
   }

@@ -46,6 +46,8 @@ export interface EntityResult {
 export interface Env {
   /** Wall clock in ms. Within one owner's term it goes back by more than 5 s or not at all. */
   readonly now: number
+  /** It has leapt and may be wrong, so nothing is deleted for its age. */
+  readonly isTimeInDoubt?: boolean
   readonly limits: ChatLimits
   /** The partition has very many messages for others that have not arrived. What would add many more is refused. */
   readonly isOutboxLong?: boolean

@@ -65,7 +65,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   if (command.files !== undefined) s.rare.attachments.add(seq, command.files)
   if (idempotencyKey === undefined) s.producers.add(uid, producer, n, seq, hash, env.now)
   else s.rare.sentKeys.add(idempotencyKey, seq, env.now)
-  s.written(seq, head, ts, env.limits)
+  s.written(seq, head, ts, env)
   const data: TopicEvent = { kind: 'data', seq, from: uid, ts, head, content, skipSid }
   if (writtenAt !== undefined) return accepted(seq, [data])
   if (sender !== undefined && (mode & R) !== 0) wroteLast(s, sender, command.sendAt !== undefined)

@@ -150,7 +150,7 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
     return policy(`aux.write is ${onlyAdmins}, or ${clearMark} to let all members write`)
   }
   if (!applyChange(description, change, topicColumns)) return replies.notModified
-  s.trim(env.now, env.limits) // what is hidden by now stays so
+  s.trim(env.now, env.limits, env.isTimeInDoubt) // what is hidden by now stays so
   followLimit(s, env.now)
   s.touchDescription()
   d.events.push(pres('attached', 'aux', { needs: R, skipSid: actor.sid }))

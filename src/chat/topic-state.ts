@@ -5,7 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { O } from './access-mode.ts'
 import { DeletionLog, maxDeletions } from './deletion-log.ts'
 import { isEditing } from './edits.ts'
-import type { ChatLimits, Row } from './entity.ts'
+import type { Env, Row } from './entity.ts'
 import { Erasing, removeMessages } from './erasing.ts'
 import { expiredIn } from './expiry.ts'
 import { Members } from './members.ts'
@@ -179,10 +179,15 @@ export class TopicState {
   }
 
   /** Keeps the books on a message that was stored, and trims what is not kept any more. */
-  written(seq: number, head: string | null, now: number, limits: ChatLimits): void {
+  written(
+    seq: number,
+    head: string | null,
+    now: number,
+    env: Pick<Env, 'limits' | 'isTimeInDoubt'>,
+  ): void {
     if (head !== null && isEditing(head)) this.rare.edits.add(seq, head)
-    this.times.wrote(seq, now, this.#touchedBefore, limits)
-    this.trim(now, limits)
+    this.times.wrote(seq, now, this.#touchedBefore, env.limits)
+    this.trim(now, env.limits, env.isTimeInDoubt)
   }
 
   /** Subscribes a user, perhaps again. Messages that are no longer kept do not count as unread. */
@@ -229,10 +234,10 @@ export class TopicState {
    * Hides what `limits` no longer keep, as one delete transaction for everybody. Returns true if
    * there was anything.
    */
-  trim(now: number, limits: Retention): boolean {
+  trim(now: number, limits: Retention, isTimeInDoubt = false): boolean {
     const { head } = this
-    this.#expire(now)
-    const kept = keptFrom(head, this.times, now, limits)
+    if (!isTimeInDoubt) this.#expire(now)
+    const kept = keptFrom(head, this.times, isTimeInDoubt ? -Infinity : now, limits)
     if (kept === head.kept) return false
     assert(kept > head.kept && kept <= head.seq + 1, 'CHAT-9', { kept, head })
     head.kept = kept

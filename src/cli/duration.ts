@@ -27,3 +27,8 @@ export function aheadText(ms: number): string {
   if (Math.abs(ms) < 1_000) return `${Math.round(ms)} ms off`
   return `${durationText(Math.abs(ms))} ${ms > 0 ? 'ahead' : 'behind'}`
 }
+
+/** Why the time of a node is in doubt. */
+export function leapText(ms: number): string {
+  return `its time is ${durationText(Math.abs(ms))} ${ms > 0 ? 'after' : 'before'} the one that it last knew, so it deletes nothing for its age`
+}

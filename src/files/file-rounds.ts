@@ -145,7 +145,8 @@ export class FileRounds {
     for await (const [file, manifest] of isStillEmpty ? [] : this.#deps.manifests(partition)) {
       visit.files++
       visit.hasUnnamed ||= manifest.named === 0
-      if (isOwner && isFileDue(manifest, clock.now(), graceMs)) due.push(file)
+      const isDue = isOwner && isFileDue(manifest, clock.now(), graceMs)
+      if (isDue && clock.isInDoubt !== true) due.push(file)
       else if (manifest.file !== undefined) known.set(file, manifest.file)
     }
     const swept: FileId[] = []

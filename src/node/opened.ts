@@ -24,6 +24,7 @@ import type { Log } from '../store/log.ts'
 import { NodeDisk } from '../store/node-disk.ts'
 import { SegmentedLog } from '../store/segmented-log.ts'
 import type { Store } from '../store/store.ts'
+import { knownTime } from './known-time.ts'
 import { Mint } from './mint.ts'
 import { logOptions, seedOf, storeOptions } from './room-options.ts'
 import type { NodeDeps } from './running-node.ts'
@@ -62,9 +63,10 @@ export async function openNode(
   const members = (): PeerMembers => membersToLink(state(), first, heard)
   const isNewcomer = (node: NodeIndex): boolean => mayHaveJoined(state(), first, node)
   const clocks = clockMembers(state, first, config)
-  const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks })
-  const deps: NodeDeps = { ...machine, clock: time }
   const { data } = config.self
+  const memory = knownTime(data, machine.logger)
+  const time = new ClusterClock({ ...machine, machine: machine.clock, ...clocks, ...memory })
+  const deps: NodeDeps = { ...machine, clock: time }
   const { identity, log, store } = await takeFolder(config, deps)
   try {
     const mint = new Mint(data, identity.index, deps.keys.idKey, deps)

@@ -268,7 +268,7 @@ export class Deliveries implements DeliveryLog {
     const page = await rows.between(deliveryKey(this.#first), upTo, { limit: removedAtOnce })
     if (this.#isClosed) return false
     const floor = this.#floor
-    const tooOld = clock.now() - options.keepMs
+    const tooOld = clock.isInDoubt === true ? -Infinity : clock.now() - options.keepMs
     const spare = this.#isTooMuch ? options.keepBytes * spareShare : 0
     const keptFrom = this.#offset - options.keepBytes + spare
     let removed = 0

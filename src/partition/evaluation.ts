@@ -152,6 +152,7 @@ export class RuleEnv implements Env {
   readonly #presence: OnlineUsers
   #name = ''
   now = 0
+  isTimeInDoubt = false
   isOutboxLong = false
 
   constructor(limits: ChatLimits, presence: OnlineUsers) {
@@ -159,7 +160,9 @@ export class RuleEnv implements Env {
     this.#presence = presence
   }
 
-  at(name: string, now: number, isOutboxLong = false): this {
+  at(name: string, clock: Clock, isOutboxLong = false): this {
+    const now = clock.now()
+    this.isTimeInDoubt = clock.isInDoubt === true
     this.isOutboxLong = isOutboxLong
     this.#name = name
     // Hide small steps back of the clock. After a large one the time before was wrong.

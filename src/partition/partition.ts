@@ -199,7 +199,7 @@ export class Partition {
     const before = batch.bytes
     let result: T
     try {
-      result = it.rule(entity, this.#env.at(name, this.#clock.now(), this.#outbox?.isLong))
+      result = it.rule(entity, this.#env.at(name, this.#clock, this.#outbox?.isLong))
       if (changes === null) this.#meters.swept.add(takeRows(slot, batch.effects))
     } catch (error) {
       if (error instanceof Unreadable) return sink.refused('internal')

@@ -127,6 +127,7 @@ export class Sweeper {
     for (const lacking of this.#lacking) this.#plan.set(lacking, 0)
     this.#lacking.clear()
     if (!this.#hasWork) return this.stop()
+    if (this.#clock.isInDoubt === true) return // what seems due would not go
     const now = this.#clock.now()
     if (this.#round === null && this.#plan.takeRound(now)) this.#round = { after: null }
     // Busy topics may be due all the time, and must not keep a round from the idle ones.

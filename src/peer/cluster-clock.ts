@@ -17,6 +17,10 @@ const maxTookMs = 1_000
  * limits, ms.
  */
 const patience = { part: 0.1, leastMs: 5_000, mostMs: 24 * 3_600_000 } as const
+/** A time that is further than this from the one that the node last knew is in doubt, ms. */
+const maxLeapMs = 3 * 24 * 3_600_000
+/** What the node remembers for its next start is no further than this from the time that it knows, ms. */
+const rememberEveryMs = 3_600_000
 
 /** The clocks of a node: wall clock, ms since 1970. */
 export interface ClockReading {
@@ -51,7 +55,9 @@ export interface ClockReport {
    * Null: not by itself.
    */
   readonly believedInMs: number | null
-  /** The same for the machines of the other nodes, as last heard. */
+  /** Only while the time is in doubt: how far it is ahead of the one that the node last knew, ms. */
+  readonly leapMs?: number
+  /** How far the machines of the other nodes are ahead, as last heard. */
   readonly peers: readonly { readonly node: NodeIndex; readonly aheadMs: number }[]
 }
 
@@ -73,6 +79,9 @@ export interface ClusterClockDeps {
   members(): number
   /** False: the clock of that node is ignored. Missing: none is. */
   counts?(node: NodeIndex): boolean
+  /** What `remember` was last given in an earlier run, ms since 1970. Missing: nothing is known. */
+  readonly remembered?: number | undefined
+  remember?(time: number): void
   readonly logger: Logger
   readonly metrics: Metrics
 }
@@ -83,6 +92,9 @@ export interface ClusterClockDeps {
  * a time from it. If the clocks of most machines made the same jump (one time server misleads or
  * corrects all of them), it is accepted after a tenth of its length, or when an administrator says
  * so. Monotonic time always comes from the machine.
+ *
+ * A start cannot tell a wrong clock from a long pause. So a time far from the one that the node last knew is used, but
+ * is in doubt for a day, or until an administrator says that it is right.
  */
 export class ClusterClock implements Clock, TimeExchange {
   readonly #deps: ClusterClockDeps
@@ -90,6 +102,11 @@ export class ClusterClock implements Clock, TimeExchange {
   readonly #ahead: Gauge
   /** The agreed time minus the monotonic time. */
   #offset: number
+  /** The same for the last time that was not in doubt. */
+  #known: number
+  #remembered: number
+  /** When the doubt ends, monotonic ms. Null: there is none. */
+  #doubtEnds: number | null = null
   /** The latest time of the machine that was found to be right. A busy node asks many times in that millisecond. */
   #checked = Number.NaN
   #source: ClockSource = 'machine'
@@ -106,6 +123,8 @@ export class ClusterClock implements Clock, TimeExchange {
   constructor(deps: ClusterClockDeps) {
     this.#deps = deps
     this.#offset = deps.machine.now() - deps.machine.monotonic()
+    this.#known = (deps.remembered ?? deps.machine.now()) - deps.machine.monotonic()
+    this.#remembered = deps.remembered ?? -Infinity
     this.#slept = { ms: this.#sleptSoFar(), offset: this.#offset }
     this.#ahead = deps.metrics.gauge(
       'clock_ahead_seconds',
@@ -130,6 +149,10 @@ export class ClusterClock implements Clock, TimeExchange {
 
   monotonic(): number {
     return this.#deps.machine.monotonic()
+  }
+
+  get isInDoubt(): boolean {
+    return Math.abs(this.#offset - this.#known) > maxLeapMs
   }
 
   read(): ClockReading {
@@ -175,6 +198,7 @@ export class ClusterClock implements Clock, TimeExchange {
     if (this.#source === 'machine' && Math.abs(machine - this.#slept.offset) > evenMs) {
       this.#slept = { ms: this.#sleptSoFar(), offset: machine }
     }
+    this.#weighLeap(mono)
   }
 
   /** An administrator says that the clock of this machine is right. */
@@ -182,20 +206,47 @@ export class ClusterClock implements Clock, TimeExchange {
     const { machine } = this.#deps
     this.#isSettled = true
     this.#take('machine', machine.now() - machine.monotonic())
+    this.#know()
   }
 
   report(): ClockReport {
     const mono = this.monotonic()
     const machine = this.#deps.machine.now() - mono
+    const doubtMs = this.#doubtEnds === null ? null : Math.round(this.#doubtEnds - mono)
     return {
       source: this.#source,
       aheadMs: Math.round(machine - this.#offset),
-      believedInMs: this.#source === 'machine' ? null : this.#believedIn(machine, mono),
+      believedInMs: this.#source === 'machine' ? doubtMs : this.#believedIn(machine, mono),
+      ...(this.isInDoubt && { leapMs: Math.round(this.#offset - this.#known) }),
       peers: [...this.#peers].map(([node, it]) => ({
         node,
         aheadMs: Math.round(it.machine - this.#offset),
       })),
     }
+  }
+
+  #weighLeap(mono: number): void {
+    if (!this.isInDoubt) return this.#know()
+    if (this.#doubtEnds === null) {
+      const lastKnown = new Date(mono + this.#known).toISOString()
+      this.#deps.logger.error({ lastKnown }, says.inDoubt)
+    }
+    // A time that this machine contradicts gets no better by waiting.
+    if (this.#doubtEnds === null || this.#source !== 'machine') {
+      this.#doubtEnds = mono + patience.mostMs
+    }
+    if (mono >= this.#doubtEnds) this.#know()
+  }
+
+  /** The time that the node uses is not in doubt. */
+  #know(): void {
+    if (this.#doubtEnds !== null) this.#deps.logger.info({}, 'the clock is no longer in doubt')
+    this.#doubtEnds = null
+    this.#known = this.#offset
+    const time = Math.round(this.monotonic() + this.#known)
+    if (Math.abs(time - this.#remembered) < rememberEveryMs) return
+    this.#remembered = time
+    this.#deps.remember?.(time)
   }
 
   /** A clock that has left the time of the others must come closer than that to count again. */
@@ -245,6 +296,8 @@ export class ClusterClock implements Clock, TimeExchange {
 const says = {
   majority: 'most other nodes agree on another time, which this node takes over',
   held: 'it jumped, and this node counts on from the time before',
+  inDoubt:
+    'the clock is days away from the time that this node last knew, so for a day it deletes nothing for its age. If the clock is right: flotilla clock trust. If not: docs/operating/wrong-clock.md',
 } as const
 
 function areNear(a: number, b: number): boolean {

@@ -77,7 +77,7 @@ test('the rows about edits go with the rows of their messages, some in each batc
   w.run(anna, team, { kind: 'sub', create: 'grp' })
   const state = new TopicState(team, [...w.rows.get(team)!.values()])
   state.head.seq = 3 * maxErased - 1
-  for (let seq = 2; seq <= state.head.seq; seq += 8) state.written(seq, replacing(1), 0, limits)
+  for (let seq = 2; seq <= state.head.seq; seq += 8) state.written(seq, replacing(1), 0, { limits })
   const ofEdits = () => state.takeWrites().filter(({ table }) => table === tables.edit)
   const pages = new Set(ofEdits().map(({ key }) => numberFromKey(key)))
 

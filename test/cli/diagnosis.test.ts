@@ -56,6 +56,20 @@ const vitals = (more: object): Said['vitals'] =>
 test.each<[string, 'bad' | 'care', string, Examined]>([
   ['nodes', 'bad', 'n2: does not answer', { ...node('n2'), said: null }],
   [
+    'clocks',
+    'care',
+    'n2: its time is 365 d after the one that it last knew, so it deletes nothing for its age',
+    node('n2', { clock: { ...node('n2').said!.clock, leapMs: 365 * dayMs } }),
+  ],
+  [
+    'backups',
+    'care',
+    'n2: the newest is dated 365 days in the future',
+    node('n2', {
+      status: status({ backups: { everyMs: dayMs, newestAt: now + 365 * dayMs, failure: '' } }),
+    }),
+  ],
+  [
     'secret',
     'bad',
     'n2: it does not take the admin token that others take',

@@ -239,6 +239,22 @@ test('a second node in the same folder leaves the identity of the first alone', 
   await startsAgain(data)
 })
 
+test('a folder that last knew a time long ago starts, and says that its clock is in doubt', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-paused-'))
+  const path = join(data, 'known-time')
+  writeFileSync(path, '2020-01-01T00:00:00.000Z')
+  const start = vi.spyOn(FlotillaNode, 'start')
+  const node = await startNode({ data })
+  const { facts } = (await start.mock.results[0]!.value) as FlotillaNode
+  start.mockRestore()
+  expect(facts.clock()).toMatchObject({ source: 'machine', leapMs: expect.any(Number) })
+  facts.trustClock()
+  expect(facts.clock()).not.toHaveProperty('leapMs')
+  await node.close()
+  expect(Date.parse(readFileSync(path, 'utf8'))).toBeGreaterThan(Date.UTC(2021, 0))
+  rmSync(data, { recursive: true })
+})
+
 test.for(['identity.json', 'files', 'snowflake-ceiling', 'data/LIFE.new'])(
   'a start that fails at %s leaves log and store closed',
   async (name) => {

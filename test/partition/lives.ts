@@ -36,7 +36,7 @@ export function life(
   applied = 0,
   at = 1_800_000_000_000,
 ) {
-  const time = new VirtualTime(at)
+  const time = Object.assign(new VirtualTime(at), { isInDoubt: false })
   const rows = new PartitionRows(1, store, applied, () => {})
   let index = applied
   let largest = 0
@@ -107,6 +107,7 @@ export function life(
   const restart = (other: Partial<ChatLimits>, laterMs = 0) =>
     life(other, store, partition.applied(), time.now() + laterMs)
   return {
+    time,
     store,
     memory,
     partition,

@@ -31,6 +31,19 @@ test('idle topics are emptied when their messages are too old, and not before', 
   expect(await Promise.all(topics.map((topic) => old.count(topic)))).toEqual([0, 0, 0, 0, 0])
 })
 
+test('while the clock is in doubt, neither a publish nor a sweep deletes by age', async () => {
+  const it = (await filled(20)).restart({ keepMessagesS: 600 }, 700_000)
+  it.time.isInDoubt = true
+  await it.lead()
+  it.publish(topics[0]!, 21, 21)
+  await it.pass(10_000)
+  const counts = () => Promise.all(topics.map((topic) => it.count(topic)))
+  expect(await counts()).toEqual([21, 20, 20, 20, 20])
+  it.time.isInDoubt = false
+  await it.pass(10_000)
+  expect(await counts()).toEqual([1, 0, 0, 0, 0])
+})
+
 test.for([0, 1_000_000])(
   'an age limit counts from when messages were written, also if it was %i s then',
   async (keepMessagesS) => {

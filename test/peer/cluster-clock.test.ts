@@ -46,6 +46,7 @@ class Machine {
   /** What its clock says besides the truth, ms. */
   offset = 0
   slept = 0
+  remembered: number | undefined
   clock: ClusterClock
   readonly index: number
   readonly #world: Machines
@@ -65,6 +66,8 @@ class Machine {
       },
       sinceBoot: () => this.#world.t + 5_000,
       members: () => this.#world.nodes.length,
+      remembered: this.remembered,
+      remember: (time) => (this.remembered = time),
       logger: silentLogger,
       metrics: noMetrics,
     })
@@ -206,4 +209,64 @@ test('whatever a minority of the clocks does, no node leaves the true time', () 
     }),
     { numRuns: 40 },
   )
+})
+
+describe('a start with a clock that is far from the last known time', () => {
+  function started(offsets: readonly number[]): Machines {
+    const world = new Machines(offsets.length)
+    world.run(5 * second)
+    for (const node of world.nodes) {
+      node.offset = offsets[node.index]!
+      node.restart()
+    }
+    world.run(5 * second)
+    return world
+  }
+  const doubts = (world: Machines) => world.nodes.map(({ clock }) => clock.isInDoubt)
+  const year = 365 * day
+
+  test.for([
+    [[year], [true]],
+    [[-year], [true]],
+    [[2 * day], [false]],
+    [
+      [year, year, year],
+      [true, true, true],
+    ],
+    [
+      [year, 0, 0],
+      [false, false, false],
+    ],
+  ] as const)('%j ms off: in doubt are %j', ([offsets, expected]) => {
+    expect(doubts(started(offsets))).toEqual(expected)
+  })
+
+  test('its time is used at once, and is in doubt for a day; a restart does not end that', () => {
+    const world = started([year])
+    const { clock } = world.nodes[0]!
+    expect(world.errors).toEqual([year])
+    expect(clock.report()).toMatchObject({ source: 'machine', leapMs: expect.any(Number) })
+    world.nodes[0]!.restart()
+    world.run(day - 5 * second)
+    expect(doubts(world)).toEqual([true])
+    world.run(10 * second)
+    expect([...doubts(world), world.nodes[0]!.restart().isInDoubt]).toEqual([false, false])
+  })
+
+  test('an administrator ends the doubt for good', () => {
+    const [node] = started([year]).nodes as [Machine]
+    node.clock.trust()
+    expect([node.clock.isInDoubt, node.restart().isInDoubt]).toEqual([false, false])
+  })
+
+  test('if the clock is set right meanwhile, the wrong time is never believed', () => {
+    const world = started([year])
+    const [node] = world.nodes as [Machine]
+    world.run(hour)
+    node.offset = 0
+    world.run(day - 5 * second)
+    expect([world.errors, doubts(world)]).toEqual([[year], [true]])
+    world.run(10 * second)
+    expect([world.errors, doubts(world)]).toEqual([[0], [false]])
+  })
 })

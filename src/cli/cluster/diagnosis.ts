@@ -1,8 +1,9 @@
 import type { NodeStatus, RingReport } from '../../admin/facts.ts'
 import { percentile } from '../../admin/figures.ts'
 import type { Vitals } from '../../admin/vitals.ts'
+import { isInFuture } from '../../backup/manifest.ts'
 import { restoreCure } from '../../backup/restorer.ts'
-import { aheadText } from '../duration.ts'
+import { aheadText, leapText } from '../duration.ts'
 import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
 import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
@@ -85,7 +86,7 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
   return [
     finding('clocks', 'care', heard, wrongClock, {
       good: 'they agree',
-      cure: 'set the clocks by NTP: docs/operating/wrong-clock.md',
+      cure: 'set the clocks by NTP; if they are right, flotilla clock trust: docs/operating/wrong-clock.md',
     }),
     finding('disk speed', 'care', heard, slowDisk, {
       good: 'the log is synced in less than 10 ms',
@@ -265,7 +266,8 @@ function leaderless({ partitions }: RingReport): string {
   return count === 0 ? '' : `${count} of ${partitions.length} have no leader`
 }
 
-function wrongClock({ followsClock, aheadMs }: Facts): string {
+function wrongClock({ followsClock, aheadMs, leapMs }: Facts): string {
+  if (leapMs !== undefined) return leapText(leapMs)
   if (followsClock && Math.abs(aheadMs) < clockMs) return ''
   return aheadText(aheadMs)
 }
@@ -299,6 +301,7 @@ function oldBackup({ backups }: NodeStatus, now: number): string {
   const { everyMs, newestAt, failure } = backups
   if (failure !== '') return failure
   if (newestAt === null) return 'there is none yet'
+  if (isInFuture(newestAt, now)) return `the newest is dated ${age(newestAt - now)} in the future`
   return now - newestAt < 2 * everyMs ? '' : `the newest is ${age(now - newestAt)} old`
 }
 

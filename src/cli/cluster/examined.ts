@@ -61,6 +61,8 @@ export interface Facts {
   /** False: it does not follow the clock of its machine. */
   readonly followsClock: boolean
   readonly aheadMs: number
+  /** As in `ClockFacts`. */
+  readonly leapMs?: number | undefined
   readonly vitals: Vitals | null
 }
 
@@ -70,7 +72,8 @@ export function factsOf({ name, role, said, heard }: Examined): Facts[] {
     const { readiness, status, clock, vitals } = said
     const { version } = status.node
     const followsClock = clock.source === 'machine'
-    return [{ name, role, readiness, version, followsClock, aheadMs: clock.aheadMs, vitals }]
+    const { aheadMs, leapMs } = clock
+    return [{ name, role, readiness, version, followsClock, aheadMs, leapMs, vitals }]
   }
   if (heard === undefined) return []
   const { version, clockAheadMs: aheadMs } = heard

@@ -5,7 +5,7 @@ import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { askMembers, refuseSilent } from '../cluster/members.ts'
 import type { MemberAnswer } from '../cluster/members.ts'
-import { aheadText, durationText } from '../duration.ts'
+import { aheadText, durationText, leapText } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { print, printJson, printTable } from '../output.ts'
 
@@ -31,7 +31,10 @@ const showCommand: CommandModule<object, Asked> = {
     const odd = clocks.filter(({ clock, aheadMs = 0 }) =>
       clock === null ? Math.abs(aheadMs) >= oddMs : clock.source !== 'machine',
     )
-    if (odd.length === 0) return refuseSilent(answers)
+    if (odd.length === 0) {
+      refuseLeaps(clocks)
+      return refuseSilent(answers)
+    }
     const names = odd.map(({ node }) => node).join(', ')
     throw new CommandFailed(
       'unhealthy',
@@ -60,6 +63,15 @@ export const clockCommand: CommandModule = {
   describe: 'compare the clocks of the machines; cure nodes that do not follow theirs',
   builder: (y) => y.command(showCommand).command(trustCommand),
   handler: () => {},
+}
+
+function refuseLeaps(clocks: readonly NodeClock[]): void {
+  const leaps = clocks.flatMap(({ node, clock }) =>
+    clock?.leapMs === undefined ? [] : [`${node}: ${leapText(clock.leapMs)}`],
+  )
+  if (leaps.length === 0) return
+  const cure = 'If the time is right: flotilla clock trust. If not: docs/operating/wrong-clock.md'
+  throw new CommandFailed('unhealthy', [...leaps, cure].join('\n'))
 }
 
 async function ask(
