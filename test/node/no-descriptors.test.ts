@@ -12,7 +12,7 @@ vi.mock('openid-client', () => ({ default: loaded.add('openid-client') }))
 
 test('packages that a node will need are loaded at its start, when it has descriptors', async () => {
   void new WebPush({ contact: '', keys: {} as never, allowsPrivate: false })
-  void new OpenIdLogin({} as never, {} as never)
+  void new OpenIdLogin({ page: 'https://chat.example.com' } as never, {} as never)
   await vi.dynamicImportSettled()
   expect(loaded).toEqual(new Set(['web-push', 'openid-client']))
 })
