@@ -110,11 +110,17 @@ function answerAgain(
 ): Outcome | null {
   const { idempotencyKey, requestHash } = keys
   const hash = keys.hash >>> 0
-  const sent = idempotencyKey === undefined ? undefined : s.rare.sentKeys.find(idempotencyKey.key)
-  if (sent !== undefined) {
-    sometimes(true, 'chat: a call of the API came twice')
-    const isSame = sent.request === idempotencyKey?.request
-    return isSame ? accepted(sent.seq, silence, true) : draft(replies.keyOfAnother)
+  if (idempotencyKey !== undefined) {
+    const sent = s.rare.sentKeys.find(idempotencyKey.key)
+    if (sent !== undefined) {
+      sometimes(true, 'chat: a call of the API came twice')
+      const isSame = sent.request === idempotencyKey.request
+      return isSame ? accepted(sent.seq, silence, true) : draft(replies.keyOfAnother)
+    }
+    // A message that waits needs its key when its time comes.
+    if (s.rare.scheduled.requestOf(idempotencyKey.key) !== undefined) {
+      return draft(replies.keyOfAnother)
+    }
   }
   if (verdict.kind === 'known') {
     sometimes(true, 'chat: a publish came twice')

@@ -283,3 +283,12 @@ test('in a channel no edit waits, and one that an earlier version has taken is n
   w.now += 2 * minute
   expect(due(w)).toEqual({ sent: 0, unsent: 1 })
 })
+
+test('the key of a message that waits is refused for another message', () => {
+  const w = group()
+  const key = later(w, ben, 'good morning', 10).params.scheduled as string
+  const other = { ...pub('now'), idempotencyKey: { key, request: 2 } }
+  expect(w.run(ben, team, other).parts).toMatchObject([{ error: 'key-of-another-request' }])
+  w.now += 10 * minute
+  expect(due(w)).toEqual({ sent: 1, unsent: 0 })
+})
