@@ -114,8 +114,9 @@ export class BeforeHook {
 }
 
 /**
- * Reads `{}`, `{"refuse":"why"}`, or `{"content":…,"head":…}` with what replaces the message's own. An empty body is `{}`.
- * Throws if it is something else. The message keeps the hash of what its sender wrote, so a repetition is recognised.
+ * Reads `{}`, `{"refuse":"why"}`, or `{"content":…,"head":…}` with what replaces the message's own. An empty body is `{}`,
+ * and a member that is null is not there. Throws if it is something else. The message keeps the hash of what its sender wrote,
+ * so a repetition is recognised.
  */
 export function verdictOf(said: string, command: PubCommand): HookVerdict {
   const text = said.trim() === '' ? '{}' : said
@@ -124,14 +125,16 @@ export function verdictOf(said: string, command: PubCommand): HookVerdict {
     throw new Error('its answer is no JSON object')
   if (measure(text, clientObjectLimits) !== null)
     throw new Error('its answer has too many levels or values for a message')
-  const { refuse, head } = answer as { refuse?: unknown; head?: unknown }
+  const { refuse = null, head = null, content = null } = answer as Record<string, unknown>
   if (typeof refuse === 'string') return { kind: 'refuse', reason: refuse.slice(0, maxReason) }
-  if (refuse !== undefined) throw new Error('"refuse" in its answer is no text')
-  if (head !== undefined && (typeof head !== 'object' || Array.isArray(head)))
+  if (refuse !== null) throw new Error('"refuse" in its answer is no text')
+  if (typeof head !== 'object' || Array.isArray(head))
     throw new Error('"head" in its answer is no JSON object')
   const members = membersOf(text)
-  const newHead = members.get('head') ?? command.head
-  const content = members.get('content') ?? command.content
-  const changed = { ...command, head: newHead === 'null' ? null : newHead, content }
+  const changed = {
+    ...command,
+    head: head === null ? command.head : (members.get('head') as string),
+    content: content === null ? command.content : (members.get('content') as string),
+  }
   return { kind: 'accept', command: changed }
 }

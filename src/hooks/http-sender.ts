@@ -6,8 +6,8 @@ import { isIP } from 'node:net'
 import type { LookupFunction } from 'node:net'
 import ipaddr from 'ipaddr.js'
 
-/** An answer longer than this is cut off, bytes, unless the caller wants more. */
-const maxAnswerBytes = 64 * 1024
+/** So much of an answer is read, bytes. Above: it is cut off, and its status counts. */
+const answerStartBytes = 64 * 1024
 /** Idle connections that are kept for the next request. */
 const maxIdleSockets = 16
 
@@ -23,6 +23,7 @@ export interface PostOptions {
   readonly body: string | Buffer
   /** The whole request may take this long, ms. */
   readonly withinMs: number
+  /** For a caller who needs the whole body: a longer one is no answer. Missing: its beginning is enough. */
   readonly maxAnswerBytes?: number
 }
 
@@ -77,7 +78,7 @@ export class HttpSender {
         sent.end(options.body)
         makeRoom(isTls ? this.#https : this.#http)
       })
-      const body = await bodyOf(answer, options.maxAnswerBytes ?? maxAnswerBytes)
+      const body = await bodyOf(answer, options.maxAnswerBytes)
       const status = answer.statusCode ?? 0
       return { status, retryAfterMs: retryAfter(answer.headers['retry-after']), body }
     } catch (error) {
@@ -99,13 +100,15 @@ function makeRoom(agent: HttpAgent): void {
   idle.find((socket) => socket?.destroyed === false)?.destroy()
 }
 
-async function bodyOf(answer: IncomingMessage, maxBytes: number): Promise<string> {
+async function bodyOf(answer: IncomingMessage, maxBytes: number | undefined): Promise<string> {
   const chunks: Buffer[] = []
   let bytes = 0
   for await (const chunk of answer as AsyncIterable<Buffer>) {
     bytes += chunk.length
-    if (bytes > maxBytes) throw new Error(`the answer is longer than ${maxBytes} bytes`)
     chunks.push(chunk)
+    if (bytes <= (maxBytes ?? answerStartBytes)) continue
+    if (maxBytes !== undefined) throw new Error(`the answer is longer than ${maxBytes} bytes`)
+    return Buffer.concat(chunks, answerStartBytes).toString('utf8')
   }
   return Buffer.concat(chunks).toString('utf8')
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { PubCommand } from '../../src/chat/command.ts'
-import { BeforeHook } from '../../src/hooks/before-hook.ts'
+import { BeforeHook, verdictOf } from '../../src/hooks/before-hook.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { realSystem } from '../../src/node/system.ts'
@@ -18,6 +18,7 @@ const useless: Readonly<Record<string, HookAnswer>> = {
     status: 200,
     body: `{"content":${'['.repeat(40)}${']'.repeat(40)}}`,
   },
+  'answers too much': { status: 200, body: `${' '.repeat(5_000_000)}{"refuse":"no"}` },
   'answers something else': { status: 200, body: '{"refuse":true}' },
 }
 
@@ -36,4 +37,10 @@ test.for(Object.entries(useless))('a hook that %s', async ([, answer]) => {
   expect(await ask('accept')).toEqual({ kind: 'accept', command })
   expect(await ask('refuse')).toEqual({ kind: 'unknown' })
   if (answer !== 'hang') expect(server.requests).toBe(2)
+})
+
+test('null in an answer says nothing', () => {
+  const sent = { ...command, head: '{"reply":"3"}' }
+  const verdict = verdictOf('{"refuse":null,"content": null ,"head":null}', sent)
+  expect(verdict).toEqual({ kind: 'accept', command: sent })
 })

@@ -43,3 +43,11 @@ test('idle connections give way to requests for other servers', async () => {
   const both = await Promise.all([post(other), post(one)])
   expect(both.map(({ status }) => status)).toEqual([201, 201])
 })
+
+test('a long answer is cut off, and its status counts', async () => {
+  const post = poster()
+  const url = await saying(`HTTP/1.1 200 OK\r\ncontent-length: 70000\r\n\r\n${'x'.repeat(70_000)}`)
+  for (const { status, body } of [await post(url), await post(url)]) {
+    expect([status, body.length]).toEqual([200, 64 * 1024])
+  }
+})
