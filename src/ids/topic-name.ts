@@ -115,6 +115,11 @@ export function parseTopicName(text: string): TopicName | null {
   }
 }
 
+/** True if the text has the form of a group's or channel's name. */
+export function looksLikeGroup(text: string): boolean {
+  return /^(grp|chn)[\w-]{11}$/.test(text)
+}
+
 /**
  * What the name that a client sent means. `as: 'chan'`: the client wrote `chn…`, as readers of a
  * channel do. `create`: `new…` or `nch…` asks for a new group or channel. `self`: the client named

@@ -1,4 +1,5 @@
 import { isOddlySpelled, normalName } from '../chat/spelling.ts'
+import { looksLikeGroup } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 
 /**
@@ -42,6 +43,8 @@ export function faultOfLogin(login: string, minLength: number): string | null {
   }
   // What an administrator does to that login would be done to the user with that id.
   if (parseUserId(login) !== null) return 'a login does not look like the id of a user'
+  // Programs name a chat by the other user's login, in the place where groups stand.
+  if (looksLikeGroup(login)) return 'a login of 14 characters does not begin with grp or chn'
   const scripts = alikeScripts.filter((script) => script.test(login))
   // With a Cyrillic а somebody would look like anna, and with a wide ａ as well.
   const isPlain =
