@@ -104,10 +104,7 @@ export class Accounts {
     const known = this.#known.get(uid)
     const isOld = known === undefined || this.#hub.isRevoked(uid, known.serial, noSession)
     if (!isOld && !isFresh) return known
-    const card = (await this.order(uid, { kind: 'card' })) as UserCard | null
-    if (card === null || card.state === 'del') {
-      throw noUser(who ?? uid)
-    }
+    const card = await this.#card(uid, who)
     if (card.state !== 'ok') throw new Problem('denied', `${who ?? uid} is suspended`)
     const user = { uid, serial: card.serial }
     this.#known.set(uid, user)
@@ -118,5 +115,22 @@ export class Accounts {
   async actingIn(topic: TopicName, app: AppKey, who: string): Promise<ActingUser> {
     const uid = nobodyOf(topic)
     return who === uid && app.as === undefined ? { uid, serial: 0 } : this.acting(app, who)
+  }
+
+  /** As `actingIn`, only to read. A key that is no bot's also sees what a suspended user would. */
+  async readingIn(topic: TopicName, app: AppKey, uid: UserId): Promise<ActingUser> {
+    try {
+      return await this.actingIn(topic, app, uid)
+    } catch (error) {
+      const isDenied = error instanceof Problem && error.error === 'denied'
+      if (!isDenied || app.as !== undefined) throw error
+      return { uid, serial: (await this.#card(uid)).serial }
+    }
+  }
+
+  async #card(uid: UserId, who: string = uid): Promise<UserCard> {
+    const card = (await this.order(uid, { kind: 'card' })) as UserCard | null
+    if (card === null || card.state === 'del') throw noUser(who)
+    return card
   }
 }

@@ -6,7 +6,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { AppKey, AppScope } from '../chat/app-keys.ts'
 import type { Json } from '../chat/command.ts'
 import { errors } from '../errors.ts'
-import type { Clock, Logger } from '../ports.ts'
+import type { Clock, Counter, Logger } from '../ports.ts'
 import { timeOf } from '../session/get-query.ts'
 import { compiledLater } from '../session/late-schema.ts'
 import { hasBody } from '../session/request-body.ts'
@@ -17,7 +17,7 @@ import { parseKeepingNumbers, withKeptNumbers } from '../wire/exact-numbers.ts'
 import { measure } from '../wire/json-text.ts'
 import { ApiConnections } from './api-connections.ts'
 import type { ApiConnectionsDeps } from './api-connections.ts'
-import { AppAccess } from './app-access.ts'
+import { AppAccess, appKeyIn } from './app-access.ts'
 import { descriptionOperations } from './description-operations.ts'
 import { fileOperations } from './file-operations.ts'
 import { groupOperations } from './group-operations.ts'
@@ -71,6 +71,9 @@ export interface ApiTools {
 /** Storing thousands of levels would overflow the stack. Messages and descriptions have lower bounds of their own. */
 const bodyLimits = { ...clientObjectLimits, maxDepth: 64, maxKeys: Infinity }
 
+/** Of a part of the path, in UTF-16 units: any external id fits. Above: 400. */
+const maxParamLength = 512
+
 /** How long a close without a drain waits for calls under way, ms: a little more than an owner may take. Above: cut. */
 const lastAnswersMs = 5_000
 
@@ -81,6 +84,7 @@ export class ApiServer {
   readonly #access: AppAccess
   readonly #once: OnceOnly
   readonly #connections: ApiConnections
+  readonly #refused: Counter
   #drained: Promise<void> | undefined
 
   constructor(deps: ApiServerDeps) {
@@ -89,13 +93,18 @@ export class ApiServer {
     this.#access = new AppAccess({ ...deps, topics })
     this.#once = new OnceOnly({ ...deps, topics })
     this.#connections = new ApiConnections(deps)
+    this.#refused = deps.metrics.counter(
+      'api_refused_total',
+      'Calls of the API that were answered with an error',
+    )
     this.#app = fastify({
       logger: false,
       bodyLimit: deps.maxBodyBytes,
-      routerOptions: { maxParamLength: 512 },
+      routerOptions: { maxParamLength },
       forceCloseConnections: true, // after `preClose`
       return503OnClosing: false, // `draining` says that in our own words
       serverFactory: (handler) => this.#connections.serverFor(handler),
+      frameworkErrors: (_error, _request, reply) => void this.#refuse(reply, unreadablePath()),
       schemaErrorFormatter: (faults, where) =>
         new Error(misfit(places[where] ?? where, faults as Parameters<typeof misfit>[1])),
     })
@@ -212,8 +221,15 @@ export class ApiServer {
     const kept = one.takesFile === true ? await run(mint()) : undefined
     // The body has come by now. That may have taken minutes.
     if (admittedEarly.has(request)) await this.#access.confirm(app)
-    if (one.method === 'GET') return run(mint())
-    const write = { app: app.id, idempotencyKey, text: `${one.method} ${request.url}\n${text}` }
+    if (one.method === 'GET' || one.changesNothing === true) return run(mint())
+    const hasPassword = (body as { readonly password?: string } | undefined)?.password !== undefined
+    const appSecret = hasPassword ? appKeyIn(request.headers.authorization)?.secret : undefined
+    const write = {
+      app: app.id,
+      appSecret,
+      idempotencyKey,
+      text: `${one.method} ${request.url}\n${text}`,
+    }
     if (one.isKeyedByTopic === true) {
       const id = mint()
       return run(id, { idempotencyKey: keyForTopic(write, id) })
@@ -265,37 +281,40 @@ export class ApiServer {
     )
   }
 
-  #answerErrors(): void {
-    const refused = this.#deps.metrics.counter(
-      'api_refused_total',
-      'Calls of the API that were answered with an error',
-    )
-    const send = (reply: FastifyReply, problem: Problem): FastifyReply => {
-      refused.add()
-      const body = bodyOf(problem)
-      if (errors[problem.error].retry === 'later') reply.header('retry-after', '1')
-      // A program that is still sending would not see the answer.
-      if (problem.error === 'draining' && !hasBody(reply.request.raw)) {
-        reply.header('connection', 'close')
-      }
-      if (body.status === 401) reply.header('www-authenticate', 'Bearer')
-      return reply.code(body.status).type('application/problem+json').send(JSON.stringify(body))
+  #refuse(reply: FastifyReply, problem: Problem): FastifyReply {
+    this.#refused.add()
+    const body = bodyOf(problem)
+    if (errors[problem.error].retry === 'later') reply.header('retry-after', '1')
+    // A program that is still sending would not see the answer.
+    if (problem.error === 'draining' && !hasBody(reply.request.raw)) {
+      reply.header('connection', 'close')
     }
+    if (body.status === 401) reply.header('www-authenticate', 'Bearer')
+    return reply.code(body.status).type('application/problem+json').send(JSON.stringify(body))
+  }
+
+  #answerErrors(): void {
     this.#app.setNotFoundHandler(({ method, url }, reply) =>
-      send(reply, new Problem('not-found', `there is no ${method} ${url}; see /openapi.json`)),
+      this.#refuse(
+        reply,
+        new Problem('not-found', `there is no ${method} ${url}; see /openapi.json`),
+      ),
     )
     this.#app.setErrorHandler((error: Error & { statusCode?: number }, request, reply) => {
-      if (error instanceof Problem) return send(reply, error)
+      if (error instanceof Problem) return this.#refuse(reply, error)
       const { statusCode = 500, message } = error
-      if (statusCode === 413) return send(takeTheRest(reply), new Problem('too-large'))
+      if (statusCode === 413) return this.#refuse(takeTheRest(reply), new Problem('too-large'))
       if (statusCode === 415) {
-        return send(reply, new Problem('malformed', 'send "Content-Type: application/json"'))
+        return this.#refuse(
+          reply,
+          new Problem('malformed', 'send "Content-Type: application/json"'),
+        )
       }
-      if (statusCode < 500) return send(reply, new Problem('malformed', message))
+      if (statusCode < 500) return this.#refuse(reply, new Problem('malformed', message))
       const { method, routeOptions } = request
       const where = `${method} ${routeOptions.url}`
       this.#deps.logger.error({ error: String(error), where }, 'a call of the API failed')
-      return send(reply, new Problem('internal'))
+      return this.#refuse(reply, new Problem('internal'))
     })
   }
 }
@@ -306,6 +325,11 @@ export class ApiServer {
  */
 export function takeTheRest(reply: FastifyReply): FastifyReply {
   return reply.header('connection', 'keep-alive')
+}
+
+function unreadablePath(): Problem {
+  const detail = `a part of the path has ${maxParamLength} characters at most, and % is written %25`
+  return new Problem('malformed', detail)
 }
 
 /** What fastify calls the parts of a request, for people. */

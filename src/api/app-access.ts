@@ -27,7 +27,7 @@ export class AppAccess {
 
   /** `authorization`: the header. Throws a Problem if the key is missing, wrong, too weak or too busy. */
   async admit(authorization: string | undefined, scope: AppScope): Promise<AppKey> {
-    const said = parseAppKey(/^Bearer +(\S+)$/i.exec(authorization ?? '')?.[1] ?? '')
+    const said = appKeyIn(authorization)
     if (said === null) {
       throw new Problem(
         'auth-required',
@@ -76,6 +76,11 @@ export class AppAccess {
     if (bucket.take(perSecond, now)) return
     throw new Problem('rate-limited', `this key may make ${perSecond} calls a second on each node`)
   }
+}
+
+/** `authorization`: the header. Null: it has no app key. */
+export function appKeyIn(authorization: string | undefined): ReturnType<typeof parseAppKey> {
+  return parseAppKey(/^Bearer +(\S+)$/i.exec(authorization ?? '')?.[1] ?? '')
 }
 
 function noKey(): Problem {

@@ -4,7 +4,9 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { meTopic } from '../ids/topic-name.ts'
 import { actAs } from './acting.ts'
 import type { ActingUser } from './acting.ts'
+import { checkPublic } from './check-public.ts'
 import { invitedOnly, ownGroup } from './group-operations.ts'
+import { topicFactsOf } from './named-topics.ts'
 import { operation, topicText, userText } from './operation.ts'
 import type { Api, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -61,7 +63,8 @@ const changeGroup = operation<GroupChangeBody>({
         description: 'in place of those that it has',
       },
       byInvitation: {
-        enum: [true],
+        type: 'boolean',
+        const: true,
         description:
           'from now on nobody becomes a member by themselves; who is invited gets the usual rights',
       },
@@ -75,14 +78,16 @@ const changeGroup = operation<GroupChangeBody>({
     if (Object.keys(call.body).length === 0) {
       throw new Problem('malformed', 'say what changes: "public", "tags" or "byInvitation"')
     }
-    const { changed } = await describe(api, user, topic, call.id, {
+    const desc = {
       ...(shown === undefined ? {} : { public: marked(shown) }),
       ...(byInvitation === true ? { defacs: invitedOnly } : {}),
-    })
-    if (tags === undefined) return { changed }
-    // A command of its own, because only the first answer to each is looked at.
+    }
+    if (tags === undefined) return describe(api, user, topic, call.id, desc)
+    // An owner carries out each part by itself. So the tags go when the rest is known to pass, and the rest when they have.
+    if (desc.public !== undefined) checkPublic(desc.public, (await topicFactsOf(api, topic)).public)
     const command = { kind: 'set', tags: tags.length === 0 ? [clearMark] : tags } as const
     const { code } = await actAs(api.topics, user, call.id, topic, command)
+    const { changed } = await describe(api, user, topic, call.id, desc)
     return { changed: changed || code < 300 }
   },
 })

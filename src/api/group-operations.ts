@@ -7,10 +7,10 @@ import { kindOf, parseTopicName, shownOwner } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { noUser } from './accounts.ts'
-import { actAs } from './acting.ts'
+import { actAs, isClosed } from './acting.ts'
 import type { ActingUser } from './acting.ts'
-import { topicFactsOf } from './message-operations.ts'
-import { anyJson, operation, userText } from './operation.ts'
+import { topicFactsOf } from './named-topics.ts'
+import { anyJson, maybe, operation, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
 
@@ -64,12 +64,12 @@ const create = operation<CreateBody>({
   status: 201,
   answer: {
     topic: groupName,
-    refused: {
+    refused: maybe({
       type: 'array',
       items: { type: 'string' },
       description:
         'members who were not added: they do not let this owner add them, are in too many topics, or the group is full. Missing: none',
-    },
+    }),
   },
   mints: 'group',
   async run(api, { app, by, body, id }) {
@@ -136,15 +136,15 @@ const read = operation({
     created: { type: 'string', format: 'date-time' },
     channel: { type: 'boolean' },
     last: { type: 'integer', description: 'the number of the latest message' },
-    public: anyJson,
+    public: maybe(anyJson),
     tags: { type: 'array', items: { type: 'string' } },
     members: { type: 'array', items: { type: 'string' } },
-    restricted: {
+    restricted: maybe({
       type: 'array',
       items: { type: 'string' },
       description:
         'members and former ones whom an admin has banned, or forbidden to write. To add a former one undoes that. Missing: none',
-    },
+    }),
   },
   async run(api, call) {
     const topic = await managedGroup(api, call)
@@ -205,7 +205,7 @@ const invite = operation<{ readonly rights?: string }>({
       },
     },
   },
-  answer: { topic: groupName, user: { type: 'string' }, rights: { type: 'string' } },
+  answer: { topic: groupName, user: { type: 'string' }, rights: maybe({ type: 'string' }) },
   mints: 'session',
   async run(api, call) {
     const { topic, user } = await ownGroup(api, call)
@@ -300,9 +300,12 @@ export async function ownGroup(
   const { topic, owner } = await groupOf(api, params)
   if (app.as !== undefined) return { topic, user: await api.accounts.acting(app, owner) }
   const user = await api.accounts.actingIn(topic, app, owner).catch((error: unknown) => {
-    if (!(error instanceof Problem) || error.error !== 'denied') throw error
+    if (!isClosed(error)) throw error
     const cure = `PUT /v1/groups/${topic}/owner/{user} gives it to another member`
-    throw new Problem('denied', `the owner of the group, ${owner}, is suspended: ${cure}`)
+    throw new Problem(
+      'denied',
+      `the owner of the group, ${owner}, is suspended or deleted: ${cure}`,
+    )
   })
   return { topic, user: { ...user, admin: by } }
 }

@@ -3,7 +3,7 @@ import { hasText, listBeginning } from '../edge/inspection.ts'
 import type { ListPage, ListPlace } from '../edge/inspection.ts'
 import { parseTopicName, shownOwner } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
-import { operation, userText } from './operation.ts'
+import { maybe, operation, userText } from './operation.ts'
 import type { Operation } from './operation.ts'
 import { Problem } from './problem.ts'
 
@@ -19,11 +19,11 @@ const pages = {
   },
   limit: { type: 'integer', minimum: 1, maximum: 1_000, default: 100 },
 } as const
-const next = {
+const next = maybe({
   type: 'string',
   description:
     'send it as `after` for the next page, also if this one is short; missing: there are no more',
-} as const
+})
 
 const listUsers = operation({
   method: 'GET',
@@ -47,8 +47,8 @@ const listUsers = operation({
         properties: {
           user: { type: 'string' },
           state: { enum: ['ok', 'susp', 'del'] },
-          login: { type: 'string' },
-          externalId: { type: 'string' },
+          login: maybe({ type: 'string' }),
+          externalId: maybe({ type: 'string' }),
           name: { type: 'string', description: 'the `fn` of what others see' },
           created: { type: 'string', format: 'date-time' },
         },

@@ -1,8 +1,8 @@
-import type { TopicFacts } from '../chat/admin-views.ts'
+import { J } from '../chat/access-mode.ts'
 import type { Json, PubCommand } from '../chat/command.ts'
 import { maxSearchText, textFinder } from '../chat/find-text.ts'
 import type { IdempotencyKey } from '../chat/sent-keys.ts'
-import { kindOf, meTopic, p2pUsers, parseTopicName, resolveTopic } from '../ids/topic-name.ts'
+import { meTopic, resolveTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
@@ -13,7 +13,8 @@ import { measure, membersOf } from '../wire/json-text.ts'
 import { actAs, isClosed, publishAs } from './acting.ts'
 import type { CommandResult } from './acting.ts'
 import { cursorAt } from './cursors.ts'
-import { anyJson, JsonText, operation, topicText, userText } from './operation.ts'
+import { readerOf, rightsIn, topicFactsOf, topicFor, topicOf } from './named-topics.ts'
+import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
 
@@ -35,9 +36,9 @@ const message = {
   type: 'object',
   properties: {
     seq: seqNumber,
-    from: { type: 'string', description: 'missing in channels' },
+    from: maybe({ type: 'string', description: 'missing in channels' }),
     ts: { type: 'string', format: 'date-time' },
-    head: anyJson,
+    head: maybe(anyJson),
     content: anyJson,
   },
 }
@@ -47,7 +48,7 @@ const withReactions = {
   ...message,
   properties: {
     ...message.properties,
-    react: {
+    react: maybe({
       type: 'array',
       description: 'how people reacted; in channels without `users`. Missing: nobody did',
       items: {
@@ -56,10 +57,10 @@ const withReactions = {
           mrrid: { type: 'integer', description: 'the number of the latest one in the topic' },
           val: { type: 'string' },
           count: { type: 'integer' },
-          users: { type: 'array', items: { type: 'string' } },
+          users: maybe({ type: 'array', items: { type: 'string' } }),
         },
       },
-    },
+    }),
   },
 }
 
@@ -97,9 +98,9 @@ const send = operation<SendBody>({
   status: 201,
   answer: {
     topic: topicText,
-    seq: { ...seqNumber, description: 'missing with `sendAt`' },
+    seq: maybe({ ...seqNumber, description: 'missing with `sendAt`' }),
     from: { type: 'string' },
-    scheduled: { type: 'string', description: 'with `sendAt`: the id until it is sent' },
+    scheduled: maybe({ type: 'string', description: 'with `sendAt`: the id until it is sent' }),
   },
   mints: 'session',
   isKeyedByTopic: true,
@@ -181,13 +182,14 @@ const list = operation({
     messages: { type: 'array', items: withReactions },
     next: { ...seqNumber, description: 'the cursor behind these messages' },
     last: { ...seqNumber, description: 'the number of the latest message' },
-    lost: { type: 'boolean', description: 'of an empty page: a restore has left out `after` + 1' },
+    lost: maybe({
+      type: 'boolean',
+      description: 'of an empty page: a restore has left out `after` + 1',
+    }),
   },
   mints: 'session',
   async run(api, { app, params, query, id }) {
-    const said = query['as'] === undefined ? app.as : String(query['as'])
-    const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
-    const user = await api.accounts.actingIn(topic, app, reader)
+    const [topic, user] = await readerOf(api, { app, params, query })
     const { seq: last, gaps = [] } = await topicFactsOf(api, topic)
     const time = query['since'] === undefined ? undefined : Date.parse(String(query['since']))
     const view = { user, id, topic, last }
@@ -234,14 +236,12 @@ const find = operation({
   },
   answer: {
     messages: { type: 'array', items: message },
-    before: { ...seqNumber, description: 'missing: everything was looked through' },
+    before: maybe({ ...seqNumber, description: 'missing: everything was looked through' }),
   },
   mints: 'session',
   async run(api, { app, params, query, id }) {
     const sought = await soughtIn(api, query)
-    const said = query['as'] === undefined ? app.as : String(query['as'])
-    const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
-    const user = await api.accounts.actingIn(topic, app, reader)
+    const [topic, user] = await readerOf(api, { app, params, query })
     const data = { before: Number(query['before']), limit: Number(query['limit']), ...sought }
     const command = { kind: 'get', query: { what: ['data'], data } } as const
     const { messages, params: end } = await actAs(api.topics, user, id, topic, command)
@@ -292,13 +292,11 @@ const erase = operation({
   params: { topic: topicText, seq: { ...seqNumber, minimum: 1 } },
   query: { as: { ...userText, description: 'if the topic is a user: one of the two of the chat' } },
   answer: { deleted: { type: 'boolean', description: 'false: it was gone already' } },
-  ifGone: { deleted: false },
   async run(api, { app, by, params, query }) {
     const seq = Number(params['seq'])
     if (app.as !== undefined) await api.accounts.acting(app, undefined)
-    const said = app.as ?? (query['as'] === undefined ? undefined : String(query['as']))
-    const [topic, reader] = await readerOf(api, params['topic'] ?? '', said)
-    if (app.as === undefined && reader === undefined) throw new Problem('topic-not-found')
+    // A bot has no view but its own.
+    const [topic] = await topicOf(api, { app, params, query: app.as === undefined ? query : {} })
     if (app.as !== undefined && !(await isOwn(api, topic, seq, app.as))) return { deleted: false }
     const erased = await api.accounts.order(topic, { kind: 'erase', seq, admin: by })
     return { deleted: erased === true }
@@ -309,52 +307,18 @@ const erase = operation({
 async function isOwn(api: Api, topic: TopicName, seq: number, uid: UserId): Promise<boolean> {
   const page = await api.hub.inspection.messages(topic, seq, seq + 1)
   if ('why' in page) throw new Problem('no-owner')
-  if (page[0] === undefined) return false
-  if (page[0][1] === uid) return true
+  if (page[0]?.[1] === uid) return true
+  if (page[0] === undefined && !(await isOutside(api, topic, uid))) return false
   throw new Problem('denied', 'this key takes back messages of its bot only')
 }
 
+/** Whoever is outside a topic must not learn which of its numbers have a message. */
+async function isOutside(api: Api, topic: TopicName, uid: UserId): Promise<boolean> {
+  if (((await rightsIn(api, topic, uid)) & J) !== 0) return false
+  return (await api.accounts.order(topic, { kind: 'topic', withoutMembers: true })) !== null
+}
+
 export const messageOperations: readonly Operation[] = [send, list, find, findAll, erase]
-
-/** The topic as `uid` means it. `p2p…`, as our answers name chats of two, is understood as well. */
-export async function topicFor(
-  api: Api,
-  uid: UserId,
-  said: string,
-  find = (who: string): Promise<UserId> => api.accounts.find(who),
-): Promise<TopicName> {
-  const name = parseTopicName(said)
-  if (name !== null && kindOf(name) === 'p2p') {
-    if (p2pUsers(name).includes(uid)) return name
-    throw new Problem('topic-not-found')
-  }
-  const isTopic = /^(grp|chn)[\w-]{11}$/.test(said) || said === 'slf'
-  const resolved = resolveTopic(isTopic ? said : await find(said), uid)
-  if ('name' in resolved) return resolved.name
-  if ('error' in resolved && resolved.error === 'self') {
-    throw new Problem(
-      'denied',
-      'nobody has a chat with themselves; their own notes are the topic slf',
-    )
-  }
-  throw new Problem('topic-not-found', `${uid} has no topic ${said}`)
-}
-
-/** The topic, and through whose eyes it is read if the call does not say. */
-async function readerOf(
-  api: Api,
-  said: string,
-  as: string | undefined,
-): Promise<[TopicName, string]> {
-  if (as !== undefined) return [await topicFor(api, await api.accounts.find(as), said), as]
-  const name = parseTopicName(said.replace(/^chn/, 'grp'))
-  if (name !== null && kindOf(name) === 'p2p') return [name, p2pUsers(name)[0]]
-  if (name === null || kindOf(name) !== 'grp') {
-    throw new Problem('malformed', 'say in whose view with "as", or name the chat as p2p…')
-  }
-  const { owner } = await topicFactsOf(api, name)
-  return [name, owner]
-}
 
 /** The words and the author to look for. */
 async function soughtIn(
@@ -384,16 +348,4 @@ function documented(members: CommandResult['messages'][number]): [key: string, v
 /** The object with these members. */
 function textOf(members: readonly (readonly [key: string, value: string])[]): string {
   return `{${members.map(([key, value]) => `${JSON.stringify(key)}:${value}`).join(',')}}`
-}
-
-/** Without its members, unless they are asked for. */
-export async function topicFactsOf(
-  api: Api,
-  topic: TopicName,
-  withMembers = false,
-): Promise<TopicFacts> {
-  const ask = withMembers ? {} : { withoutMembers: true }
-  const facts = await api.accounts.order(topic, { kind: 'topic', ...ask })
-  if (facts === null || facts === false) throw new Problem('topic-not-found')
-  return facts as TopicFacts
 }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, createHmac } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { keyEntities } from '../chat/idempotency-keys.ts'
 import type { KeyedRequest } from '../chat/idempotency-keys.ts'
@@ -21,6 +21,11 @@ export interface WriteRequest {
   readonly idempotencyKey: string | undefined
   /** Method, address and body. */
   readonly text: string
+  /**
+   * Set if the text has a password. Its hash is stored and goes into backups, so it is made with this secret, which every
+   * attempt brings and the cluster does not keep.
+   */
+  readonly appSecret?: string | undefined
 }
 
 /** The answer to an upload. `etag` stands for the content. */
@@ -48,15 +53,16 @@ export class OnceOnly {
     mint: () => string,
     carryOut: (id: string) => Promise<Json>,
   ): Promise<{ readonly answer: Json; readonly repeated: boolean }> {
-    const { app, idempotencyKey, text } = request
+    const { app, idempotencyKey, text, appSecret } = request
     if (idempotencyKey === undefined) return { answer: await carryOut(mint()), repeated: false }
     const key = hashOf(`${app} ${idempotencyKey}`)
     const entity = `idk:${murmur3(key, 0) % keyEntities}`
-    const own = { key, request: hashOf(text), id: mint(), at: this.#clock.now() }
+    const own = { key, request: hashOf(text, appSecret), id: mint(), at: this.#clock.now() }
     const first = await this.#topics.order(entity, { kind: 'key-begin', first: own })
     if (first instanceof Unanswered) throw new Problem(first.why)
     const { request: known, id, answer: stored } = first as KeyedRequest
-    if (known !== own.request) throw new Problem('key-of-another-request')
+    // Nodes of 0.3.8 store the hash without a secret.
+    if (known !== own.request && known !== hashOf(text)) throw new Problem('key-of-another-request')
     if (stored !== undefined) return { answer: stored, repeated: true }
     const answer = await carryOut(id)
     this.#end(entity, key, answer)
@@ -98,7 +104,8 @@ export function keyForTopic(
   return { key: whole.slice(0, 16), request: crc32(text) }
 }
 
-/** 128 bits of SHA-256, hexadecimal. */
-function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 32)
+/** 128 bits of SHA-256, or of its HMAC under `secret`, hexadecimal. */
+function hashOf(text: string, secret?: string): string {
+  const hash = secret === undefined ? createHash('sha256') : createHmac('sha256', secret)
+  return hash.update(text).digest('hex').slice(0, 32)
 }

@@ -1,3 +1,4 @@
+import { mayBeMissing } from './operation.ts'
 import type { Operation } from './operation.ts'
 import { problemSchema } from './problem.ts'
 
@@ -8,7 +9,25 @@ export function bodySchema({ body }: Operation): object | null {
 }
 
 export function answerSchema({ answer }: Operation): Record<string, unknown> {
-  return { type: 'object', properties: answer }
+  return requiring({ type: 'object', properties: answer })
+}
+
+interface Schema {
+  readonly type?: string
+  readonly properties?: Readonly<Record<string, Schema>>
+  readonly items?: Schema
+}
+
+/** The schema, whose objects at all depths have every field that is not `mayBeMissing`. */
+function requiring(schema: Schema): Record<string, unknown> {
+  if (schema.items !== undefined) return { ...schema, items: requiring(schema.items) }
+  if (schema.properties === undefined) return { ...schema }
+  const fields = Object.entries(schema.properties)
+  return {
+    ...schema,
+    required: fields.filter(([, it]) => !(mayBeMissing in it)).map(([name]) => name),
+    properties: Object.fromEntries(fields.map(([name, it]) => [name, requiring(it)])),
+  }
 }
 
 /** The OpenAPI 3.1 description of the operations, from the schemas that check their calls. */
@@ -51,9 +70,9 @@ function described(one: Operation): object {
     parameters: [
       ...parameters('path', one.params ?? {}),
       ...parameters('query', one.query ?? {}),
-      ...(one.method === 'GET' ? [] : [idempotencyKey]),
+      ...(one.method === 'GET' || one.changesNothing === true ? [] : [idempotencyKey]),
     ],
-    ...(one.takesFile === true ? { requestBody: { required: true, content: { '*/*': {} } } } : {}),
+    ...(one.takesFile === true ? { requestBody: anyFile } : {}),
     ...(body === null
       ? {}
       : {
@@ -70,6 +89,13 @@ function described(one: Operation): object {
       default: refTo('responses/Problem'),
     },
   }
+}
+
+/** Generators of clients know no wildcard for a type. */
+const anyFile = {
+  required: true,
+  description: 'The file. Its own type may stand in Content-Type.',
+  content: { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } },
 }
 
 const idempotencyKey = {

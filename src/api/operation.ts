@@ -80,13 +80,19 @@ export interface Operation {
   readonly takesFile?: true
   /** Missing: 200. */
   readonly status?: 201 | 202
+  /** It has every field that is not made with `maybe`. */
   readonly answer: Properties
-  /** The answer of a deletion if nothing is there. Another attempt may have been faster, so that is no error. */
+  /**
+   * The answer of a deletion in place of a 404. Another attempt may have been faster, so that is no error. Only for
+   * operations where nothing can be missing but what the path names.
+   */
   readonly ifGone?: { readonly [key: string]: Json }
   /** The kind of id that a write needs. Missing: any. */
   readonly mints?: keyof IdSource
   /** The topic remembers the idempotency key, in the entry of the change. Missing: OnceOnly does. */
   readonly isKeyedByTopic?: true
+  /** As a GET, it needs no idempotency key, and its answer is kept nowhere. */
+  readonly changesNothing?: true
   run(api: Api, call: ApiCall<never>): Promise<OperationAnswer>
 }
 
@@ -106,9 +112,14 @@ export const userText = {
   description: 'a user id, an external id such as shop:42, or a login name',
 } as const
 export const topicText = {
-  type: 'string',
-  minLength: 1,
-  maxLength: 64,
+  ...userText,
   description: 'grp… for a group or channel; a user id for the chat with that user',
 } as const
 export const anyJson = { description: 'any JSON value' } as const
+
+/** Marks the schema of a field that an answer may lack. No JSON text shows it. */
+export const optional = Symbol('optional')
+
+export function maybe(schema: object): object {
+  return { ...schema, [optional]: true }
+}

@@ -1,7 +1,7 @@
 import { scheduledOf, scheduledText } from '../edge/scheduled.ts'
 import { Unanswered } from '../edge/topics.ts'
-import { topicFor } from './message-operations.ts'
-import { anyJson, JsonText, operation, topicText, userText } from './operation.ts'
+import { topicFor } from './named-topics.ts'
+import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Operation } from './operation.ts'
 import { Problem } from './problem.ts'
 
@@ -20,9 +20,9 @@ const list = operation({
           id: { type: 'string' },
           topic: topicText,
           time: { type: 'string', format: 'date-time' },
-          head: anyJson,
+          head: maybe(anyJson),
           content: anyJson,
-          unsent: { type: 'string', description: 'why it was not sent at its time' },
+          unsent: maybe({ type: 'string', description: 'why it was not sent at its time' }),
         },
       },
     },

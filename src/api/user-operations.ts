@@ -11,9 +11,10 @@ import { accountOf, isExternalId } from '../session/external-ids.ts'
 import { faultOfLogin, faultOfPassword } from '../session/secret.ts'
 import { maxTagLength, minTagLength } from '../session/session-options.ts'
 import { limitedFeature, validatedFeature } from '../session/token.ts'
-import { anyJson, operation, userText } from './operation.ts'
+import { anyJson, maybe, operation, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { noUser } from './accounts.ts'
+import { checkPublic } from './check-public.ts'
 import { Problem } from './problem.ts'
 
 interface CreateBody {
@@ -54,6 +55,7 @@ const create = operation<CreateBody>({
     if (isOurs ? login === '' : login !== '' || password !== '') {
       throw new Problem('malformed', 'give either externalId, or login and password')
     }
+    checkPublic(call.body.public ?? null)
     if (isOurs)
       await claim(
         api,
@@ -133,10 +135,10 @@ const read = operation({
   answer: {
     user: { type: 'string' },
     state: { enum: ['ok', 'susp', 'del'] },
-    login: { type: 'string' },
-    externalId: { type: 'string' },
+    login: maybe({ type: 'string' }),
+    externalId: maybe({ type: 'string' }),
     created: { type: 'string', format: 'date-time' },
-    public: anyJson,
+    public: maybe(anyJson),
     tags: { type: 'array', items: { type: 'string' } },
     topics: { type: 'array', items: { type: 'string' } },
   },
@@ -226,6 +228,7 @@ const token = operation<{ readonly lifetimeS?: number; readonly renewable?: bool
     token: { type: 'string', description: 'standard base64' },
     expires: { type: 'string', format: 'date-time' },
   },
+  changesNothing: true, // whoever read a token from a disk or backup could log in
   async run(api, { app, params: { user: who }, body }) {
     // A token with an old serial would be void from the beginning.
     const { uid, serial } = await api.accounts.acting(app, who, true)

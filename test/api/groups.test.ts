@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { p2pUsers } from '../../src/ids/topic-name.ts'
 import { freePorts } from '../../src/node/free-ports.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
@@ -8,6 +9,7 @@ import { RawClient } from '../e2e/raw-client.ts'
 let node: EmbeddedNode
 let api: ApiClient
 let users = 0
+const tooDeep = JSON.parse('['.repeat(40) + ']'.repeat(40)) as unknown
 
 beforeAll(async () => {
   const [port] = await freePorts(1, '127.0.0.1')
@@ -138,4 +140,112 @@ test.for([
     client.close()
   }
   for (const longer of lasts) expect(longer > 0).toBe(isRenewed)
+})
+
+test('a token is not kept under its idempotency key', async () => {
+  const path = `/v1/users/${await newUser()}/tokens`
+  await api.post(path, {}, path)
+  expect(await api.post(path, {}, path)).toMatchObject({ status: 201, isReplayed: false })
+})
+
+test('a message that stays is not said to be gone', async () => {
+  const [from, to, third] = [await newUser(), await newUser(), await newUser()]
+  const { topic } = (await api.post(`/v1/topics/${to}/messages`, { from, content: 'x' })).body
+  for (const as of ['shop:nobody', third]) {
+    expect((await api.call('DELETE', `/v1/topics/${topic}/messages/1?as=${as}`)).status).toBe(404)
+  }
+})
+
+test('a bot outside a group takes its own message back, and learns nothing of others', async () => {
+  const { owner, member, topic, path } = await closedGroup()
+  const messages = `/v1/topics/${topic}/messages`
+  for (const from of [member, owner]) await api.post(messages, { from, content: 'x' })
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: member }))
+  const erase = async (seq: number, by = bot) =>
+    (await by.call('DELETE', `${messages}/${seq}`)).body
+  expect(await erase(3)).toEqual({ deleted: false })
+  await api.call('DELETE', `${path}/members/${member}`)
+  expect(await erase(3)).toEqual(await erase(2))
+  expect(await erase(1)).toEqual({ deleted: true })
+  await api.call('DELETE', path)
+  for (const by of [bot, api]) expect(await erase(2, by)).toEqual({ deleted: false })
+})
+
+test('whoever can be made can be written to', async () => {
+  const externalId = `shop:${'é/'.repeat(100)}`
+  await api.post('/v1/users', { externalId })
+  const path = `/v1/topics/${encodeURIComponent(externalId)}/messages`
+  expect((await api.post(path, { from: await newUser(), content: 'x' })).status).toBe(201)
+  for (const login of ['grpandrewsmith', 'chnandrewsmith']) {
+    expect((await api.post('/v1/users', { login, password: 'secret12' })).status).toBe(422)
+  }
+})
+
+test('messages are read although people are suspended, or one of two has left', async () => {
+  const { owner, member, topic } = await closedGroup()
+  const read = async (where: string, query = '') => [
+    (await api.get(`/v1/topics/${where}/messages?${query}`)).body.messages?.length,
+    (await api.get(`/v1/topics/${where}/search?text=abuse&${query}`)).body.messages?.length,
+  ]
+  const say = async (to: string) =>
+    (await api.post(`/v1/topics/${to}/messages`, { from: owner, content: 'abuse' })).body.topic
+  for (const isFirst of [true, false]) {
+    const other = await newUser()
+    const chat = await say(other)
+    const [leaves, stays] = isFirst ? p2pUsers(chat) : p2pUsers(chat).toReversed()
+    const { token } = (await api.post(`/v1/users/${leaves}/tokens`)).body
+    const client = await RawClient.logIn(node.client, token)
+    await client.must({ sub: { topic: stays } })
+    await client.must({ leave: { topic: stays, unsub: true } })
+    client.close()
+    expect(await read(chat)).toEqual([1, 1])
+  }
+  const places = [await say(topic), await say(member)]
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: owner }))
+  for (const who of [owner, member]) await api.post(`/v1/users/${who}/suspend`)
+  for (const where of places) {
+    expect([await read(where), await read(where, `as=${owner}`)].flat()).toEqual([1, 1, 1, 1])
+    expect((await bot.get(`/v1/topics/${where}/messages`)).status).toBe(403)
+  }
+  expect((await api.post(`/v1/topics/slf/messages`, { from: owner, content: 'x' })).status).toBe(
+    403,
+  )
+})
+
+test('a change of a group that is refused changes nothing', async () => {
+  const { path } = await closedGroup()
+  const before = (await api.get(path)).body
+  for (const [body, status] of [
+    [{ public: { fn: 'New' }, tags: ['alias:x'] }, 400],
+    [{ public: { fn: tooDeep }, tags: ['lunch'] }, 400],
+    [{ public: { fn: Array(9_000).fill(0) }, tags: ['lunch'] }, 413],
+  ] as const) {
+    expect((await api.call('PATCH', path, body)).status).toBe(status)
+    expect((await api.get(path)).body).toEqual(before)
+  }
+})
+
+test('a new user shows nothing that could not be set later', async () => {
+  const { status, body } = await api.post('/v1/users', { externalId: 'shop:x', public: tooDeep })
+  expect([status, body.detail]).toEqual([400, expect.stringContaining('at most 32 deep')])
+})
+
+test.for(['shop:100%', 'x'.repeat(600)])(
+  'a path that is unreadable is a problem (%#)',
+  async (who) => {
+    expect(await api.get(`/v1/users/${who}`)).toMatchObject({
+      status: 400,
+      type: expect.stringContaining('application/problem+json'),
+      body: { error: 'malformed' },
+    })
+  },
+)
+
+test('the description of the API is fit for generators of clients', async () => {
+  const { paths } = (await api.get('/openapi.json')).body
+  expect(JSON.stringify(paths)).not.toMatch(/"\*\/\*"|"enum":\[true/)
+  const { schema } =
+    paths['/v1/topics/{topic}/messages'].get.responses[200].content['application/json']
+  expect(schema.required).toEqual(['messages', 'next', 'last'])
+  expect(schema.properties.messages.items.required).toEqual(['seq', 'ts', 'content'])
 })
