@@ -1,6 +1,6 @@
 import { otherUser } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { D, J, O, R, W, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
+import { D, J, O, P, R, W, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SetCommand, UserCard } from './command.ts'
 import { breakCallIfCutOff } from './media-call.ts'
@@ -67,7 +67,9 @@ function setOther(
   if (!isOwner && isBeyond(caller, asked, target?.given ?? 0)) return replies.denied
   if (target === undefined) {
     const bans = asked !== undefined && (asked & J) === 0
-    if (bans && s.description.open === true) return banVisitor(t, user, asked, command)
+    const isInAdvance = command.byProgram === true && s.members.get(user) === undefined
+    if (bans && (s.description.open === true || isInAdvance))
+      return banStranger(t, user, asked, command)
     const answer = invite(t, caller, user, asked, command)
     if (s.members.subscribed(user) !== undefined) return answer
     return setAbsent(t, user, asked, command, answer === replies.rejected) ?? answer
@@ -75,7 +77,7 @@ function setOther(
   if (target.reader) return setReader(t, target, asked)
   if (asked === undefined || asked === target.given) return replies.notModified
   if (s.description.owner === user && (asked & (O | J)) !== (O | J)) return replies.denied
-  return give(t, target, asked)
+  return give(t, target, asked, withGranted(target.want, target, asked, command))
 }
 
 /**
@@ -109,11 +111,11 @@ function setPeer(t: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart
   return ok({ acs: acs(0, given), user })
 }
 
-function give(t: Turn, target: Member, given: AccessMode): CtrlPart {
+function give(t: Turn, target: Member, given: AccessMode, want = target.want): CtrlPart {
   const before = { want: target.want, given: target.given }
-  breakCallIfCutOff(t, target, target.want & given)
+  breakCallIfCutOff(t, target, want & given)
   target.give(given)
-  setRights(t, target, target)
+  setRights(t, target, { want, given })
   tellModes(t, target, before)
   if ((given & J) === 0 && (before.given & J) !== 0) {
     t.d.events.push({ kind: 'evict', uid: target.uid, unsub: false })
@@ -135,16 +137,21 @@ function dismissReader(t: Turn, reader: Member): void {
   t.d.events.push({ kind: 'evict', uid: reader.uid, unsub: true })
 }
 
-/** Anybody may visit an open group, so anybody can be banned there. It goes on record as for a member who has left. */
-function banVisitor(t: Turn, user: UserId, asked: AccessMode, { facts }: SetCommand): CtrlPart {
-  const { s, env, d } = t
+/**
+ * Anybody may visit an open group, so anybody can be banned there; by a program also elsewhere. It goes on record as for a
+ * member who has left.
+ */
+function banStranger(t: Turn, user: UserId, asked: AccessMode, { facts }: SetCommand): CtrlPart {
+  const { s, actor, env, d } = t
   const card = facts?.[user]
   if (card === undefined || card === null || card.state === 'del') return replies.userNotFound
   let former = s.members.get(user)
   if (former?.banned === true) return replies.notModified
   if (former === undefined) {
     former = s.enter(user, env.now, false)
-    former.want = groupAuthMode // they have blocked nothing, and can be invited
+    // They have blocked nothing. But a ban must be no way to add somebody who takes no invitations.
+    const mayBeAdded = s.description.open === true || (offerTo(actor.level, card.defacs) & J) !== 0
+    former.want = mayBeAdded ? groupAuthMode : groupAuthMode & ~J
     s.members.leave(former, env.now)
   }
   s.members.giveFormer(former, asked & ~O)
@@ -201,7 +208,7 @@ function invite(
   const isBound = before !== undefined && !isAdmin(caller.mode)
   const given = asked ?? (s.description.defaults.auth | J) & (isBound ? before.ceiling : ~0)
   const wasMember = before !== undefined && !before.reader
-  const want = wantOf(t, card, given, command)
+  const want = withGranted(wantOf(t, card, given, command), before, given, command)
   if ((want & given & J) === 0) return replies.rejected
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
   if (before?.subscribed === true) dismissReader(t, before)
@@ -231,4 +238,20 @@ function wantOf(
   // Who was there only to write, as the guests of an import are, would otherwise never read.
   const missed = (before.want & R) === 0 ? s.description.defaults.auth & ~J : 0
   return before.want | (offer & missed)
+}
+
+/**
+ * A user of the operator's app has no way to accept new rights, so those that the operator gives count at once. That takes
+ * no ownership, and lifts no block or mute of the user's own.
+ */
+function withGranted(
+  want: AccessMode,
+  before: Member | undefined,
+  given: AccessMode,
+  { admin }: SetCommand,
+): AccessMode {
+  if (admin === undefined || (want & J) === 0) return want
+  if (before === undefined || before.reader) return want | (given & ~O)
+  const mayHaveMuted = before.banned || (before.taken & P) !== 0
+  return want | (given & ~before.given & ~O & ~(mayHaveMuted ? P : 0))
 }

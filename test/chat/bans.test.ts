@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { J } from '../../src/chat/access-mode.ts'
+import { J, modeText } from '../../src/chat/access-mode.ts'
 import type { MeRow } from '../../src/chat/ask.ts'
+import { meTopic } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { World } from './world.ts'
 import { anna, ben, carl, chat, codes, people, pub, team } from './world.ts'
@@ -211,4 +212,46 @@ test('without p2p-delete, messages of a chat get no time to go', () => {
   keep(chat, 3_600)
   w.limits = { ...w.limits, p2pDelete: false }
   expect([keep(chat, 60), keep(chat, 0), keep(team, 60)]).toEqual([[422], [200], [200]])
+})
+
+const byOperator = (mode: string) =>
+  ({ ...give(ben, mode), byProgram: true, admin: 'app' }) as const
+
+/** Ben has got the rights `first` from the operator, and then these things happen. */
+test.for([
+  ['JRP', [byOperator('JRWP')], 'JRWP'],
+  ['JRW', [byOperator('JRWPASDO')], 'JRWPASD'],
+  ['JRP', [leave, byOperator('JRWP')], 'JRWP'],
+  ['JRP', [{ ...give(ben, 'JRWP'), byProgram: true }], 'JRP'],
+  ['JRP', [give(ben, 'N'), byOperator('JRWP')], 'N'],
+  ['JRP', [give(ben, 'JR'), byOperator('JR'), byOperator('JRWP')], 'JRW'],
+  ['JRP', [give(ben, 'JR'), byOperator('N'), byOperator('JRWP')], 'JRW'],
+] as const)(
+  'new rights of the operator count, and lift no block or mute (%#)',
+  ([first, then, mode]) => {
+    const w = people()
+    w.run(anna, team, { kind: 'sub', create: 'grp' })
+    w.run(anna, team, byOperator(first))
+    for (const command of then) w.run('byProgram' in command ? anna : ben, team, command)
+    const { acs } = w.ask(team, { kind: 'row', uid: ben }) as MeRow
+    expect(modeText(acs.want & acs.given)).toBe(mode)
+  },
+)
+
+test('a program bans somebody who has never been a member', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  expect(codes(w.run(anna, team, byOperator('N')))).toEqual([200])
+  expect(codes(w.run(ben, team, join))).toEqual([403])
+  expect(codes(w.run(anna, team, byOperator('JRWP')))).toEqual([200])
+  expect(codes(w.run(ben, team, join))).toEqual([200])
+})
+
+test('a ban in advance is no way to add somebody who takes no invitations', () => {
+  const w = people()
+  w.run(ben, meTopic(ben), { kind: 'set', desc: { defacs: { auth: 'N' } } })
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  for (const mode of ['N', 'JRWP', 'JRWP']) w.run(anna, team, byOperator(mode))
+  expect(w.ask(team, { kind: 'row', uid: ben })).toBeNull()
+  expect(codes(w.run(ben, team, join))).toEqual([200])
 })
