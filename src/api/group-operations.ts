@@ -201,7 +201,8 @@ const invite = operation<{ readonly rights?: string }>({
       rights: {
         type: 'string',
         pattern: '^([JRWPASDO]+|N)$',
-        description: 'letters of docs/protocol.md 3.1, such as JRWP; default: those of the group',
+        description:
+          'letters of docs/protocol.md 4.1, such as JRWP, or N to ban; default: those of the group',
       },
     },
   },

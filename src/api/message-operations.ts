@@ -13,7 +13,7 @@ import { measure, membersOf } from '../wire/json-text.ts'
 import { actAs, isClosed, publishAs } from './acting.ts'
 import type { CommandResult } from './acting.ts'
 import { cursorAt } from './cursors.ts'
-import { readerOf, rightsIn, topicFactsOf, topicFor, topicOf } from './named-topics.ts'
+import { readerOf, rightsIn, topicFactsOf, topicFor, namedTopic } from './named-topics.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { Problem } from './problem.ts'
@@ -296,7 +296,7 @@ const erase = operation({
     const seq = Number(params['seq'])
     if (app.as !== undefined) await api.accounts.acting(app, undefined)
     // A bot has no view but its own.
-    const [topic] = await topicOf(api, { app, params, query: app.as === undefined ? query : {} })
+    const [topic] = await namedTopic(api, { app, params, query: app.as === undefined ? query : {} })
     if (app.as !== undefined && !(await isOwn(api, topic, seq, app.as))) return { deleted: false }
     const erased = await api.accounts.order(topic, { kind: 'erase', seq, admin: by })
     return { deleted: erased === true }

@@ -42,7 +42,7 @@ export async function topicFor(
 type TopicCall = Pick<ApiCall<never>, 'app' | 'params' | 'query'>
 
 /** The topic of a call, and in whose view it is named: that of "as", or of the bot. Undefined: the name needs none. */
-export async function topicOf(
+export async function namedTopic(
   api: Api,
   { app, params, query }: TopicCall,
 ): Promise<[TopicName, UserId | undefined]> {
@@ -56,7 +56,7 @@ export async function topicOf(
 
 /** The topic of a call, and through whose eyes it is read. */
 export async function readerOf(api: Api, call: TopicCall): Promise<[TopicName, ActingUser]> {
-  const [topic, said] = await topicOf(api, call)
+  const [topic, said] = await namedTopic(api, call)
   const uid = said ?? (await usualReader(api, topic))
   return [topic, await api.accounts.readingIn(topic, call.app, uid)]
 }

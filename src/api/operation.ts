@@ -118,8 +118,8 @@ export const topicText = {
 export const anyJson = { description: 'any JSON value' } as const
 
 /** Marks the schema of a field that an answer may lack. No JSON text shows it. */
-export const optional = Symbol('optional')
+export const mayBeMissing = Symbol('mayBeMissing')
 
 export function maybe(schema: object): object {
-  return { ...schema, [optional]: true }
+  return { ...schema, [mayBeMissing]: true }
 }
