@@ -17,7 +17,7 @@ interface ChangeBody {
 
 interface GroupChangeBody extends Partial<ChangeBody> {
   readonly tags?: readonly string[]
-  readonly byInvitation?: true
+  readonly byInvitation?: boolean
 }
 
 const body = {
@@ -64,9 +64,8 @@ const changeGroup = operation<GroupChangeBody>({
       },
       byInvitation: {
         type: 'boolean',
-        const: true,
         description:
-          'from now on nobody becomes a member by themselves; who is invited gets the usual rights',
+          'only true: from now on nobody becomes a member by themselves; who is invited gets the usual rights',
       },
     },
   },
@@ -78,6 +77,9 @@ const changeGroup = operation<GroupChangeBody>({
     if (Object.keys(call.body).length === 0) {
       throw new Problem('malformed', 'say what changes: "public", "tags" or "byInvitation"')
     }
+    // No rule of the schema, because generators of clients stumble over a constant there.
+    if (byInvitation === false)
+      throw new Problem('malformed', '"byInvitation" is true, or left out')
     const desc = {
       ...(shown === undefined ? {} : { public: marked(shown) }),
       ...(byInvitation === true ? { defacs: invitedOnly } : {}),

@@ -11,7 +11,7 @@ interface PushBody {
   readonly users?: readonly string[]
   readonly devices?: readonly string[]
   readonly topic?: string
-  readonly all?: true
+  readonly all?: boolean
   readonly perSecond?: number
   readonly event?: string
   readonly payload: Json
@@ -38,7 +38,7 @@ const push = operation<PushBody>({
         description: 'as clients name them in {hi dev}',
       },
       topic: groupText,
-      all: { const: true, description: 'everybody' },
+      all: { type: 'boolean', description: 'true: everybody' },
       perSecond: { ...count, default: 0, description: 'with all: sessions a second; 0: at once' },
       event: { type: 'string', maxLength: 64, default: '' },
       payload: { description: 'any JSON value' },
@@ -50,13 +50,13 @@ const push = operation<PushBody>({
     silentNodes: { ...count, description: 'that did not say whether their sessions got it' },
   },
   async run(api, { body, id }) {
-    const { users, devices, topic, all, perSecond = 0, event = '', payload } = body
-    if (perSecond > 0 && all === undefined)
+    const { users, devices, topic, all = false, perSecond = 0, event = '', payload } = body
+    if (perSecond > 0 && !all)
       throw new Problem('malformed', 'perSecond goes with all; everybody else gets it at once')
-    const said = [users, devices, topic, all].filter((one) => one !== undefined).length
+    const said = [users, devices, topic].filter((one) => one !== undefined).length + Number(all)
     if (said !== 1) throw new Problem('malformed', 'say one of users, devices, topic and all')
     const content: PushContent = { id, event, payload }
-    if (all !== undefined) {
+    if (all) {
       const result = await api.sessions.pushToAll(content, perSecond)
       if (result === null) throw new Problem('queue-full', '16 pushes to all are under way')
       return shown(result)

@@ -217,6 +217,7 @@ test('a change of a group that is refused changes nothing', async () => {
   const before = (await api.get(path)).body
   for (const [body, status] of [
     [{ public: { fn: 'New' }, tags: ['alias:x'] }, 400],
+    [{ public: { fn: 'New' }, byInvitation: false }, 400],
     [{ public: { fn: tooDeep }, tags: ['lunch'] }, 400],
     [{ public: { fn: Array(9_000).fill(0) }, tags: ['lunch'] }, 413],
   ] as const) {
@@ -243,7 +244,7 @@ test.for(['shop:100%', 'x'.repeat(600)])(
 
 test('the description of the API is fit for generators of clients', async () => {
   const { paths } = (await api.get('/openapi.json')).body
-  expect(JSON.stringify(paths)).not.toMatch(/"\*\/\*"|"enum":\[true/)
+  expect(JSON.stringify(paths)).not.toMatch(/"\*\/\*"|"enum":\[true|"const":/)
   const { schema } =
     paths['/v1/topics/{topic}/messages'].get.responses[200].content['application/json']
   expect(schema.required).toEqual(['messages', 'next', 'last'])
