@@ -228,7 +228,7 @@ export interface Keyed {
 }
 
 interface Ordered {
-  /** The program that does this in the user's name, for the audit log. No client can set it, and no bot. Owners up to 0.3.4 ignore it. */
+  /** The program that does this in the user's name, for the audit log. No client can set it. Owners up to 0.3.4 ignore it. */
   readonly admin?: string
 }
 

@@ -242,7 +242,7 @@ function wantOf(
 
 /**
  * A user of the operator's app has no way to accept new rights, so those that the operator gives count at once. That takes
- * no ownership, and lifts no block or mute of the user's own.
+ * no ownership, and lifts no block or mute of the user's own. Changes of members by a bot have no `admin`.
  */
 function withGranted(
   want: AccessMode,
