@@ -3,6 +3,7 @@ import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isNoSpace } from '../errors.ts'
 import { logFolder, storeFolder } from './folders.ts'
+import { markIn } from './high-water.ts'
 import { LogDamaged } from './log.ts'
 import type { LogDamage } from './log.ts'
 import { damagedTable } from './table-file.ts'
@@ -61,19 +62,31 @@ export async function forgetStart(dir: string): Promise<void> {
 }
 
 /**
- * Throws StoreDamaged if the store was found damaged while it was in use, or has lost the file that names all others, or if the last
- * start was cut short and a table is damaged.
+ * Throws StoreDamaged if the store was found damaged while it was in use, or if a table is damaged. Tables are read
+ * only if it `isThorough`, as after a start that was cut short.
  */
-export async function refuseDamaged(dir: string): Promise<void> {
+export async function refuseDamaged(
+  dir: string,
+  isThorough = wasStartCutShort(dir),
+): Promise<void> {
   if (existsSync(join(dir, noteName))) {
     throw new StoreDamaged('the last run could not read the store')
   }
-  const fault = wasStartCutShort(dir) ? await damagedTable(dir) : null
+  const fault = isThorough ? await damagedTable(dir) : null
   if (fault !== null) throw new StoreDamaged(fault)
-  const names: string[] = await readdir(dir).catch(() => [])
-  if (names.some((name) => /^MANIFEST-|\.ldb$/.test(name)) && !names.includes('CURRENT')) {
-    throw new StoreDamaged('the store has lost its file CURRENT')
-  }
+}
+
+/**
+ * False if an opening would make a new store. Throws StoreDamaged if there are rows, but not the file that leads to them:
+ * LevelDB would begin anew, and delete them.
+ */
+export async function hasStore(dir: string): Promise<boolean> {
+  const names = existsSync(dir) ? await readdir(dir) : []
+  if (names.includes('CURRENT')) return true
+  if (!names.some((name) => /^\d+\.(ldb|log)$/.test(name))) return false
+  const manifests = names.filter((name) => name.startsWith('MANIFEST-'))
+  const cure = manifests.length === 1 ? `; write it anew, with the one line ${manifests[0]}` : ''
+  throw new StoreDamaged(`the store has lost its file CURRENT${cure}`)
 }
 
 /** What is damaged, as far as other nodes can refill it. Null: the error says something else. */
@@ -102,24 +115,30 @@ export function asideFolder(data: string, now: number): string {
   return join(data, `${asidePrefix}${new Date(now).toISOString().replaceAll(':', '-')}`)
 }
 
+/** The folders into which earlier starts have moved damaged files, the oldest first. */
+export async function asideFolders(data: string): Promise<string[]> {
+  const names = (await readdir(data)).filter((name) => name.startsWith(asidePrefix))
+  return names.sort().map((name) => join(data, name))
+}
+
 /**
  * Moves the store into the folder `aside`, and with `log` the segments of the log, too. The high-water mark stays: with it
  * a log without segments knows that it has lost its end, and what may be forgotten. After a crash in between the next start finds
- * damage again, and does the same. Of earlier folders only the newest is kept.
+ * damage again, and does the same. Of earlier folders only the newest is kept, unless the node still waits to be refilled:
+ * then each may hold the last copy.
  */
 export async function setAside(data: string, part: 'log' | 'store', aside: string): Promise<void> {
-  const old = (await readdir(data)).filter((name) => name.startsWith(asidePrefix)).sort()
+  const old = (await asideFolders(data)).filter((it) => it !== aside)
   await mkdir(logFolder(aside), { recursive: true, mode: 0o700 })
   // In the second round of a start, the store is one that was made in the first, and holds nothing.
-  if (existsSync(storeFolder(aside))) await rm(storeFolder(data), { recursive: true })
-  else await rename(storeFolder(data), storeFolder(aside))
+  if (existsSync(storeFolder(aside))) await rm(storeFolder(data), { recursive: true, force: true })
+  else if (existsSync(storeFolder(data))) await rename(storeFolder(data), storeFolder(aside))
   if (part === 'log') {
     const segments = (await readdir(logFolder(data))).filter((name) => name.endsWith('.seg'))
     for (const name of segments.sort()) {
       await rename(join(logFolder(data), name), join(logFolder(aside), name))
     }
   }
-  for (const name of old.filter((it) => join(data, it) !== aside).slice(0, -1)) {
-    await rm(join(data, name), { recursive: true })
-  }
+  if (markIn(logFolder(data))?.lost !== false) return
+  for (const folder of old.slice(0, -1)) await rm(folder, { recursive: true })
 }

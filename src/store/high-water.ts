@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../assert.ts'
 import type { Disk, DiskFile } from './disk.ts'
@@ -143,6 +145,12 @@ export async function openHighWater(disk: Disk, hasBegun: boolean): Promise<High
     throw new LogDamaged('bad-high-water', `${says}. ${forgottenCure}`)
   }
   return HighWater.create(disk, randomBytes(incarnationBytes))
+}
+
+/** The mark of the log in `dir`, which is neither opened nor made. Null: there is no whole one. */
+export function markIn(dir: string): Mark | null {
+  const paths = names.map((name) => join(dir, name)).filter((path) => existsSync(path))
+  return paths.map((path) => newestSlot(readFileSync(path))).reduce(newer, null)?.mark ?? null
 }
 
 function isBehind(mark: Mark, other: Mark): boolean {

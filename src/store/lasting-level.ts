@@ -67,7 +67,7 @@ export class LastingLevel {
     if (!(await this.#space.freed())) throw cause
     this.#openings++
     await this.#db.close()
-    await whenFree(this.#space, () => this.#db.open())
+    await whenFree(this.#space, () => this.#db.open({ createIfMissing: false }))
     sometimes(true, 'store: LevelDB was opened anew after the disk was full')
   }
 }

@@ -20,9 +20,9 @@ const [whole, beginning, , end] = [1, 2, 3, 4]
  */
 export async function hasLostWrites(dir: string): Promise<boolean> {
   const names = await readdir(dir)
-  if (!names.includes('CURRENT')) return false // LevelDB says so itself, or the store is new
+  if (!names.includes('CURRENT')) return false // the store is new
   const manifest = (await readFile(join(dir, 'CURRENT'), 'utf8')).trim()
-  if (!names.includes(manifest)) return false // the same
+  if (!names.includes(manifest)) return false // LevelDB says so itself
   const oldest = oldestLog(await readFile(join(dir, manifest)))
   if (oldest === null) return false
   const logs = names.flatMap((name) => /^(\d+)\.log$/.exec(name)?.[1] ?? [])

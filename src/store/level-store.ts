@@ -3,7 +3,7 @@ import type { Logger, Metrics, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
-import { isRefused, noteDamage } from './damage.ts'
+import { hasStore, isRefused, noteDamage } from './damage.ts'
 import { droppedRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
@@ -118,9 +118,10 @@ export class LevelStore implements Store {
     )
   }
 
-  /** Rejects if another process has the folder open. */
+  /** Rejects if another process has the folder open, and with StoreDamaged if an opening would destroy rows. */
   static async open(dir: string, options: LevelStoreOptions): Promise<LevelStore> {
     const space = options.space ?? unwatchedSpace
+    const isNew = !(await hasStore(dir))
     const life = await readLife(dir)
     const isShort = life.note !== null && !life.isDoubtful && (await hasLostWrites(dir))
     // Rows that LevelDB drops now are gone for good. The note says that nobody has checked them
@@ -129,6 +130,7 @@ export class LevelStore implements Store {
     // It begins to open as soon as it is made.
     const db = new PlainLevel(dir, {
       ...viewsOnly,
+      createIfMissing: isNew,
       writeBufferSize: writeBufferBytes,
       blockSize: blockBytes,
       cacheSize: cacheBytes,
