@@ -11,19 +11,11 @@ import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import { decodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
-import { PartitionRows } from '../partition/partition-rows.ts'
 import { backupRange } from '../partition/rows.ts'
-import type { Log } from '../store/log.ts'
-import type { Store } from '../store/store.ts'
 import type { BackupSource } from './create.ts'
+import { chooseSource } from './rescue-source.ts'
+import type { SourceChoice, LeftFolder, RescueSource } from './rescue-source.ts'
 import { unusable } from './storage.ts'
-
-/** What is left of a node: its log and store, and its data folder for the files. */
-export interface LeftNode {
-  readonly data: string
-  readonly log: Log
-  readonly store: Store
-}
 
 /** Entries that are read at once. */
 const entriesAtOnce = 256
@@ -33,7 +25,7 @@ const pageBytes = 1024 * 1024
 const partBytes = 4 * 1024 * 1024
 
 /** False also for the folder of an older version, which does not say. */
-export function keptFilesInBucket({ data }: LeftNode): boolean {
+export function keptFilesInBucket({ data }: LeftFolder): boolean {
   const path = join(data, keeperFile)
   return existsSync(path) && readFileSync(path, 'utf8') === 'bucket'
 }
@@ -44,8 +36,8 @@ export function bucketOfFiles(path: string): Bucket {
 }
 
 /**
- * What the folders of some nodes still have of a cluster that has lost its majority, as the source of a backup. For each partition it takes
- * the log that would win an election among them, with all of its entries: each of them may have been acknowledged. The partitions need not
+ * What the folders of some nodes still have of a cluster that has lost its majority, as the source of a backup. Of the log that
+ * is chosen for a partition all entries count: each of them may have been acknowledged. The partitions need not
  * be of one moment, and what only the lost nodes had is missing.
  */
 export class Rescue implements BackupSource {
@@ -53,55 +45,67 @@ export class Rescue implements BackupSource {
   readonly heldMs = 0
   readonly isRescued = true
   readonly partitions: number
-  /** Partitions that none of the nodes has. */
+  /** Partitions that none of the folders has. */
   readonly missing: readonly GroupId[]
-  readonly #best: ReadonlyMap<GroupId, LeftNode>
+  /** Of partition 1, 2, and so on. */
+  readonly #choices: readonly SourceChoice[]
   readonly #copies: readonly Copies[]
   readonly #bucket: Bucket | null
 
   private constructor(
     at: number,
-    partitions: number,
-    best: ReadonlyMap<GroupId, LeftNode>,
+    choices: readonly SourceChoice[],
     copies: readonly Copies[],
     bucket: Bucket | null,
   ) {
     this.at = at
-    this.partitions = partitions
-    this.#best = best
+    this.partitions = choices.length
+    this.#choices = choices
     this.#copies = copies
     this.#bucket = bucket
-    const all = Array.from({ length: partitions }, (_, i) => i + 1)
-    this.missing = all.filter((id) => !best.has(id))
+    this.missing = this.#where(({ source }) => source === null)
   }
 
   /** `at`: now, wall time, ms. `bucket`: has the files that are in none of the folders; it is only read. */
   static async open(
-    nodes: readonly LeftNode[],
+    folders: readonly LeftFolder[],
     partitions: number,
     at: number,
     bucket: Bucket | null,
   ): Promise<Rescue> {
-    const best = new Map<GroupId, LeftNode>()
-    for (let id = 1; id <= partitions; id++) {
-      const found = nodes.filter(({ log }) => !log.group(id).isNew).toSorted(byLastEntry(id))[0]
-      if (found !== undefined) best.set(id, found)
-    }
+    const choices: SourceChoice[] = []
+    for (let id = 1; id <= partitions; id++) choices.push(await chooseSource(folders, id))
     const copies: Copies[] = []
-    for (const { data } of nodes) copies.push(await Copies.open(join(data, 'files'), partitions))
-    return new Rescue(at, partitions, best, copies, bucket)
+    for (const files of folders.map(({ data }) => join(data, 'files'))) {
+      if (existsSync(files)) copies.push(await Copies.open(files, partitions))
+    }
+    return new Rescue(at, choices, copies, bucket)
+  }
+
+  /** Partitions in which log and store of that folder do not fit together. */
+  misfitsIn(data: string): GroupId[] {
+    return this.#where(({ misfits }) => misfits.includes(data))
+  }
+
+  /** Partitions that are taken from the store of that folder, without any log. */
+  aloneFrom(data: string): GroupId[] {
+    return this.#where(({ source }) => source?.log === null && source.rows?.data === data)
+  }
+
+  #where(holds: (choice: SourceChoice) => boolean): GroupId[] {
+    return this.#choices.flatMap((choice, at) => (holds(choice) ? [at + 1] : []))
   }
 
   async *rows(partition: GroupId): AsyncGenerator<readonly Effect[]> {
-    const node = this.#best.get(partition)
-    if (node === undefined) return
+    const source = this.#choices[partition - 1]?.source ?? null
+    if (source === null) return
     const prefix = groupPrefix(partition)
-    const newer = await newerRows(node, partition)
+    const newer = await newerRows(source, partition)
     const lt = Buffer.concat([prefix, backupRange.lt])
     let gte = Buffer.concat([prefix, backupRange.gte])
     let at = 0
     for (;;) {
-      const page = await node.store.range({ gte, lt, maxBytes: pageBytes })
+      const page = (await source.rows?.store.range({ gte, lt, maxBytes: pageBytes })) ?? []
       const last = page.at(-1)
       const rows: Effect[] = []
       for (const [whole, value] of page) {
@@ -151,24 +155,13 @@ async function* objectParts(
   }
 }
 
-/** The copy that has everything which was ever committed among them comes first. */
-function byLastEntry(id: GroupId): (a: LeftNode, b: LeftNode) => number {
-  const last = ({ log }: LeftNode): readonly [number, number] => {
-    const here = log.group(id)
-    return [here.term(here.lastIndex()), here.lastIndex()]
-  }
-  return (a, b) => {
-    const [[termA, indexA], [termB, indexB]] = [last(a), last(b)]
-    return termB - termA || indexB - indexA
-  }
-}
-
 /** The rows that entries of the log change and the store does not have yet, in the order of their keys. */
-async function newerRows({ log, store }: LeftNode, id: GroupId): Promise<Effect[]> {
+async function newerRows({ log, rows: stored }: RescueSource, id: GroupId): Promise<Effect[]> {
+  if (log === null) return []
   const here = log.group(id)
   const end = here.lastIndex() + 1
   // After a loss of power, the store may lack rows that its applied index promises.
-  const applied = store.doubtful ? 0 : await PartitionRows.readApplied(id, store)
+  const applied = stored === null || stored.store.doubtful ? 0 : stored.applied
   const rows = new Map<string, Effect>()
   for (let at = Math.max(applied + 1, here.firstIndex()); at < end;) {
     const to = Math.min(end, at + entriesAtOnce)

@@ -43,11 +43,16 @@ export async function forgetGroup(log: Log, store: Store, id: GroupId): Promise<
 
 /** Completes removals that a crash has interrupted. Call it before anything reads rows. */
 export async function finishRemovals(log: Log, store: Store): Promise<void> {
-  const marks = await store.range(prefixRange(Uint8Array.of(markPrefix >>> 8, markPrefix & 0xff)))
-  for (const [key] of marks) {
+  for (const id of await leavingGroups(store)) {
     sometimes(true, 'group: a removal was completed at a start')
-    await forgetGroup(log, store, ((key[2] as number) << 8) | (key[3] as number))
+    await forgetGroup(log, store, id)
   }
+}
+
+/** Groups whose removal has begun. */
+export async function leavingGroups(store: Store): Promise<GroupId[]> {
+  const marks = await store.range(prefixRange(Uint8Array.of(markPrefix >>> 8, markPrefix & 0xff)))
+  return marks.map(([key]) => ((key[2] as number) << 8) | (key[3] as number))
 }
 
 /** All groups that have a row, in order. */

@@ -4,7 +4,7 @@ import type { SnapshotMeta } from '../raft/entry.ts'
 import { groupRange, keyAfter, KeyWriter } from '../store/keys.ts'
 import type { Log, Step } from '../store/log.ts'
 import type { Op, Pair, Store } from '../store/store.ts'
-import { finishRemovals } from './removal.ts'
+import { finishRemovals, leavingGroups } from './removal.ts'
 import {
   clearStaging,
   forgetStaged,
@@ -77,16 +77,26 @@ async function writeMark(store: Store, group: GroupId, mark: Mark): Promise<void
  */
 export async function finishInstalls(log: Log, store: Store): Promise<void> {
   await finishRemovals(log, store)
-  const marks = await store.range(stagingMarks)
-  for (const [key, value] of marks) {
-    const group = ((key[2] as number) << 8) | (key[3] as number)
+  for (const [group, { inPlace, ...meta }] of await readMarks(store)) {
     sometimes(true, 'group: the exchange of rows was completed at a start')
-    const { inPlace, ...meta } = JSON.parse(Buffer.from(value).toString()) as Mark
     sometimes(inPlace === true, 'group: rows were in place at a start, and the log did not know')
     if (inPlace !== true) await swapIn(store, group, meta)
     await adopt(log, group, meta)
     await forgetStaged(store, group)
   }
+}
+
+/** Groups that may have only a part of their rows until `finishInstalls` has run. */
+export async function unfinishedGroups(store: Store): Promise<GroupId[]> {
+  const exchanged = (await readMarks(store)).filter(([, { inPlace }]) => inPlace !== true)
+  return [...(await leavingGroups(store)), ...exchanged.map(([group]) => group)]
+}
+
+async function readMarks(store: Store): Promise<(readonly [GroupId, Mark])[]> {
+  return (await store.range(stagingMarks)).map(([key, value]) => [
+    ((key[2] as number) << 8) | (key[3] as number),
+    JSON.parse(Buffer.from(value).toString()) as Mark,
+  ])
 }
 
 /**

@@ -19,6 +19,7 @@ import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import { damagedTable } from '../store/table-file.ts'
 import { appliedOf, isOnlyMember, prepareGroups } from './lost-tail.ts'
+import { withoutRefill } from './stopped-node.ts'
 
 export interface NodeDataDeps {
   readonly self: NodeIndex
@@ -68,7 +69,8 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
       return opened
     } catch (error) {
       const found = damagedPart(error)
-      if (found === null || isAlone || round === 2) throw error
+      if (found === null || round === 2) throw error
+      if (isAlone) throw withoutRefill(error)
       const part = round === 0 ? found : 'log'
       await setAside(data, part, aside)
       const says =

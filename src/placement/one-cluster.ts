@@ -1,7 +1,7 @@
 import { ConfigRefused } from '../config/cluster-file.ts'
 import { storedIdentity } from '../config/identity.ts'
 import type { StoredIdentity } from '../config/identity.ts'
-import type { StoppedNode } from './stopped-node.ts'
+import type { SoundParts } from './sound-parts.ts'
 
 /** What a data folder knows of its cluster. */
 interface Known {
@@ -18,7 +18,7 @@ interface Known {
  * another incarnation, and its index is never granted again. So a node that lags knows fewer incarnations, and no others.
  */
 export function whyNotOneCluster(
-  nodes: readonly Pick<StoppedNode, 'data' | 'state'>[],
+  nodes: readonly Pick<SoundParts, 'data' | 'state'>[],
 ): string | null {
   const all = nodes.map(knownBy)
   for (const [at, a] of all.entries()) {
@@ -41,7 +41,7 @@ function difference(a: Known, b: Known): string | null {
   return `they know different disks as node ${other.index} (${other.name}). The cluster was founded again, as for a restore, or the folder of that node was emptied`
 }
 
-function knownBy({ data, state }: Pick<StoppedNode, 'data' | 'state'>): Known {
+function knownBy({ data, state }: Pick<SoundParts, 'data' | 'state'>): Known {
   const self = identityIn(data)
   const members = [...(self === undefined ? [] : [self]), ...(state?.members ?? [])]
   // It is empty until a member has announced it, and missing in folders of older versions.

@@ -1,5 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer } from 'node:http'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -14,6 +23,7 @@ import { storedIdentity, storeIdentity } from '../../src/config/identity.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { whyNotOneCluster } from '../../src/placement/one-cluster.ts'
+import { asideFolder, setAside } from '../../src/store/damage.ts'
 import { RawClient } from '../e2e/raw-client.ts'
 
 /** A stopped node whose files are in a bucket. */
@@ -70,13 +80,17 @@ afterAll(() => {
   rmSync(dir, { recursive: true })
 })
 
+const rescue = (...words: string[]) => rescueFrom(data, ...words)
+
 /** `files`: what the backup has of them, the largest first. */
-async function rescue(...words: string[]): Promise<{ exit: string; err: string; files: Buffer[] }> {
+async function rescueFrom(
+  ...words: string[]
+): Promise<{ exit: string; err: string; files: Buffer[] }> {
   const place = mkdtempSync(join(dir, 'backup-'))
   let err = ''
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((err += String(text)), true))
   try {
-    await program(['backup', 'rescue', place, '--data', data, ...words]).parseAsync()
+    await program(['backup', 'rescue', place, '--data', ...words]).parseAsync()
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error
     return { exit: error.exit, err: error.message, files: [] }
@@ -115,6 +129,58 @@ test('a folder of a cluster that was founded again is refused, and a copy is not
   expect(exit).toBe('refused')
   expect(err).toContain(`${data} and ${copy} are not of one cluster`)
   expect(err).toContain('Name only the folders of one cluster')
+})
+
+function copyOfData(): string {
+  const copy = mkdtempSync(join(dir, 'copy-'))
+  cpSync(data, copy, { recursive: true })
+  return copy
+}
+
+function firstFile(folder: string, ending: string): string {
+  return join(
+    folder,
+    readdirSync(folder).find((name) => name.endsWith(ending))!,
+  )
+}
+
+function flip(path: string, at: number): void {
+  const bytes = readFileSync(path)
+  bytes[at]! ^= 1
+  writeFileSync(path, bytes)
+}
+
+test.each<[string, (store: string) => void]>([
+  ['checksum', (store) => flip(firstFile(store, '.ldb'), 100)],
+  ['ldb', (store) => truncateSync(firstFile(store, '.ldb'), 99)],
+  ['could not read', (store) => writeFileSync(join(store, 'DAMAGED'), '')],
+  ['CURRENT', (store) => rmSync(join(store, 'CURRENT'))],
+  ['is missing', (store) => rmSync(store, { recursive: true })],
+])('a store that is not sound is named and passed over: %s', async (why, damage) => {
+  const copy = copyOfData()
+  const store = join(copy, 'data')
+  damage(store)
+  const tables = () => existsSync(store) && readdirSync(store).filter((it) => it.endsWith('.ldb'))
+  const before = tables()
+  const { exit, err, files } = await rescueFrom(copy, data, '--file-s3', settings)
+  expect([exit, files.length]).toEqual(['ok', contents.length])
+  expect(err).toMatch(new RegExp(`${copy}: its store is passed over: .*${why}`))
+  expect(tables()).toEqual(before)
+})
+
+test('a store whose log is damaged is enough, also after a start has set it aside', async () => {
+  const copy = copyOfData()
+  const aside = asideFolder(copy, 0)
+  async function expectTaken(named: string, giver: string): Promise<void> {
+    const { exit, err, files } = await rescueFrom(named, '--file-s3', settings)
+    expect([exit, files.length]).toEqual(['ok', contents.length])
+    expect(err).toContain(`${giver}: its store gives`)
+  }
+  flip(firstFile(join(copy, 'log'), '.seg'), 10)
+  await expectTaken(copy, copy)
+  await setAside(copy, 'log', aside)
+  await expectTaken(copy, aside)
+  await expectTaken(aside, aside)
 })
 
 /** Each is compared with node 1 of cluster c, which knows the disks a, b and c. `disks`: null without a meta state. */

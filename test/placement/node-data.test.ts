@@ -1,4 +1,12 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -7,8 +15,9 @@ import { GroupDamaged } from '../../src/group/opening.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { appliedKey } from '../../src/partition/rows.ts'
-import { openNodeData } from '../../src/placement/node-data.ts'
+import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
 import type { NodeData } from '../../src/placement/node-data.ts'
+import { openStoppedNode } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
@@ -23,10 +32,11 @@ const fatal = (error: unknown): never => {
   throw error
 }
 
-/** The data of one node of three. */
-function open(): Promise<NodeData> {
+/** The data of one node of `count`. */
+function open(count = 3): Promise<NodeData> {
   const { clock, timers } = realSystem(fatal)
-  const config = { self: { data: dir }, joined: null, nodes: [{}, {}, {}] } as unknown as NodeConfig
+  const nodes = Array.from({ length: count }, () => ({}))
+  const config = { self: { data: dir }, joined: null, nodes } as unknown as NodeConfig
   return openNodeData(config, {
     self: 1,
     clock,
@@ -84,4 +94,56 @@ test('a log that is older than the rows is refused: nobody knows what was promis
   await write(7)
   await expect(open()).rejects.toThrow(GroupDamaged)
   expect(asides()).toEqual([])
+})
+
+test.each([
+  ['the only node', () => open(1)],
+  ['a command', () => openStoppedNode(dir)],
+])('%s leaves a store without CURRENT as it is, and names the cure', async (_, opening) => {
+  await write(1)
+  const current = join(dir, 'data', 'CURRENT')
+  const line = readFileSync(current, 'utf8')
+  rmSync(current)
+  const before = readdirSync(join(dir, 'data'))
+  await expect(opening()).rejects.toThrow(new RegExp(`${line.trim()}.*lost-majority`))
+  expect(readdirSync(join(dir, 'data'))).toEqual(before)
+  writeFileSync(current, line)
+  const mended = await open(1)
+  expect(await PartitionRows.readApplied(partition, mended.store)).toBe(1)
+  await closeNodeData(mended)
+})
+
+test.each(['data', 'log'])('a command does not make a missing %s anew', async (name) => {
+  await write(1)
+  rmSync(join(dir, name), { recursive: true })
+  await expect(openStoppedNode(dir)).rejects.toThrow('lost-majority')
+  expect(existsSync(join(dir, name))).toBe(false)
+})
+
+function damageLog(): void {
+  const segment = readdirSync(join(dir, 'log')).find((name) => name.endsWith('.seg'))
+  writeFileSync(join(dir, 'log', segment!), Buffer.alloc(4_096, 1))
+}
+
+test('a damaged log is set aside also if the store is gone', async () => {
+  await write(1)
+  damageLog()
+  rmSync(join(dir, 'data'), { recursive: true })
+  await closeNodeData(await open())
+  expect(asides()).toHaveLength(1)
+})
+
+test('what was set aside stays until the node has been refilled', async () => {
+  await write(1)
+  damageLog()
+  await closeNodeData(await open())
+  mkdirSync(join(dir, 'damaged-0'))
+  damageLog()
+  const waiting = await open()
+  expect(asides()).toHaveLength(3)
+  await waiting.log.refilled()
+  await closeNodeData(waiting)
+  damageLog()
+  await closeNodeData(await open())
+  expect(asides()).toHaveLength(2)
 })

@@ -1,12 +1,14 @@
 import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import type { CommandModule } from 'yargs'
-import { logFolder } from '../../store/folders.ts'
+import { asideFolders } from '../../store/damage.ts'
+import { logFolder, storeFolder } from '../../store/folders.ts'
 import { createBackup } from '../../backup/create.ts'
 import { bucketOfFiles, keptFilesInBucket, Rescue } from '../../backup/rescue.ts'
 import { realClock } from '../../node/system.ts'
 import { packageVersion } from '../../node/version.ts'
 import { whyNotOneCluster } from '../../placement/one-cluster.ts'
-import type { StoppedNode } from '../../placement/stopped-node.ts'
+import type { SoundParts } from '../../placement/sound-parts.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { explained, openRepository, withPlace } from './backup-place.ts'
@@ -49,12 +51,13 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
       }) as never,
   handler: async ({ place, json, data, incomplete, 'key-file': keyFile, 'file-s3': fileS3 }) => {
     const line = new ProgressLine()
-    const nodes: StoppedNode[] = []
+    const nodes: SoundParts[] = []
     const bucket = fileS3 === undefined ? null : bucketIn(fileS3)
     try {
-      for (const folder of data) nodes.push(await opened(folder))
+      for (const [folder, hasLog] of await foldersIn(data)) nodes.push(await opened(folder, hasLog))
       const partitions = partitionsOf(nodes)
       const rescue = await Rescue.open(nodes, partitions, realClock.now(), bucket)
+      for (const node of nodes) tellDoubts(node.data, rescue)
       const lost = `${rescue.missing.length} of ${partitions} partitions`
       const lacks: string[] = []
       if (rescue.missing.length > 0) {
@@ -95,7 +98,7 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
 }
 
 /** Throws CommandFailed unless the nodes are of one cluster: the logs of two cannot be compared. */
-function partitionsOf(nodes: readonly StoppedNode[]): number {
+function partitionsOf(nodes: readonly SoundParts[]): number {
   const why = whyNotOneCluster(nodes)
   if (why !== null) {
     const cure =
@@ -104,7 +107,21 @@ function partitionsOf(nodes: readonly StoppedNode[]): number {
   }
   const [partitions] = nodes.flatMap((node) => node.partitions ?? [])
   if (partitions !== undefined) return partitions
-  throw new CommandFailed('refused', 'none of these nodes has ever been in a cluster')
+  throw new CommandFailed(
+    'refused',
+    'none of these folders has a sound store that knows of a cluster. Name more folders with --data, or use a backup',
+  )
+}
+
+function tellDoubts(data: string, rescue: Rescue): void {
+  const [misfits, alone] = [rescue.misfitsIn(data), rescue.aloneFrom(data)]
+  if (misfits.length > 0) {
+    say(`${data}: log and store do not fit together in ${counted(misfits.length, 'partition')}`)
+  }
+  if (alone.length > 0) {
+    const which = counted(alone.length, 'partition')
+    say(`${data}: its store gives ${which} without a log, so what came later is missing`)
+  }
 }
 
 function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {
@@ -115,23 +132,29 @@ function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {
   }
 }
 
-async function opened(folder: string): Promise<StoppedNode> {
-  // To open it would make it, and it would then look like the folder of a damaged node.
-  if (!existsSync(logFolder(folder))) {
-    throw new CommandFailed(
-      'usage',
-      `${folder} is no data folder of a node: those have a folder log in them`,
-    )
+/** The named folders, and those that their nodes have set aside in them. For each: whether it should have a log. */
+async function foldersIn(named: readonly string[]): Promise<Map<string, boolean>> {
+  const folders = new Map<string, boolean>()
+  for (const folder of named) {
+    if (!existsSync(logFolder(folder)) && !existsSync(storeFolder(folder))) {
+      const says = `${folder} is no data folder of a node: those have the folders log and data in them`
+      throw new CommandFailed('usage', says)
+    }
+    folders.set(resolve(folder), true)
+    for (const aside of await asideFolders(folder)) folders.set(resolve(aside), false)
   }
-  const { openStoppedNode } = await import('../../placement/stopped-node.ts')
+  return folders
+}
+
+async function opened(folder: string, hasLog: boolean): Promise<SoundParts> {
+  const { openSoundParts } = await import('../../placement/sound-parts.ts')
+  const { damageText } = await import('../../placement/stopped-node.ts')
   try {
-    return await openStoppedNode(folder)
+    const parts = await openSoundParts(folder, hasLog)
+    for (const fault of parts.faults) say(`${folder}: ${fault}`)
+    return parts
   } catch (error) {
-    const { message, cause } = error as Error
-    const why = cause instanceof Error ? `${message} (${cause.message})` : message
-    throw new CommandFailed(
-      'refused',
-      `${folder}: ${why}. The node must be stopped, and its folder whole`,
-    )
+    const cure = 'The node must be stopped, and its folder yours to read and write'
+    throw new CommandFailed('refused', `${folder}: ${damageText(error)}. ${cure}`)
   }
 }
