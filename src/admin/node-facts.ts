@@ -161,7 +161,7 @@ export class NodeFactsReader implements NodeFacts {
     if (this.#awaitsSnapshots()) reasons.push('groups are catching up by snapshots')
     const { refilling } = groups
     const damaged = `${refilling} groups were damaged here, and wait for others to refill them`
-    const cure = 'if a majority says so, none can: docs/operating/lost-majority.md'
+    const cure = 'if half of the nodes say so, none can: docs/operating/lost-majority.md'
     if (refilling > 0) reasons.push(leaderless.length > 0 ? `${damaged} (${cure})` : damaged)
     const stuck = statuses.flatMap((it) => it.stuck ?? [])
     if (stuck.length > 0) {

@@ -20,6 +20,7 @@ function node(
     status: {
       node: { name, version: '1.0.0' },
       members: [member],
+      groups: [],
       shares: { connections: 15_000 },
     },
     clock: { source: 'machine', aheadMs: 3 },
@@ -260,4 +261,35 @@ test('the network is not blamed for links that an expired certificate prevents',
     { what: 'links', cure: expect.stringContaining('"peer certificates"') },
     { what: 'peer certificates', says: 'n1: its certificate has expired' },
   ])
+})
+
+test('a cluster in which no member is found is not well', () => {
+  expect(worse(diagnose([], now))).toMatchObject([{ what: 'nodes', grade: 'bad' }])
+})
+
+/** For each node, in meta: `m`uted without its log, muted and `k`nows the voters, `v`otes, `l`eads, or is silent. */
+test.each([
+  ['vm', true],
+  ['mmv', true],
+  ['mmm', true],
+  ['kk-', true],
+  ['vvm', false],
+  ['v-m', false],
+  ['lmm', false],
+  ['m--', false],
+  ['m', false],
+])('whether a refill can come: %s', (letters, isStuck) => {
+  const all = letters.split('').map((_, at) => at + 1)
+  const nodes = letters.split('').map((letter, at) => {
+    const name = `n${at + 1}`
+    if (letter === '-') return { ...node(name), said: null }
+    const role = letter === 'l' ? 'leader' : 'follower'
+    const [muted, voters] = ['mk'.includes(letter), letter === 'm' ? [] : all]
+    const groups = [{ group: 0, role, commit: 1, muted, voters }]
+    const readiness = { ready: false, reasons: ['no leader'] }
+    return node(name, { readiness, status: status({ node: { index: at + 1 }, groups }) })
+  })
+  const cureFor = (what: string) => diagnose(nodes, now).find((it) => it.what === what)!.cure
+  expect(cureFor('refills').includes('lost-majority.md')).toBe(isStuck)
+  expect(cureFor('readiness').startsWith('wait')).toBe(!isStuck)
 })

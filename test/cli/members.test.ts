@@ -27,6 +27,8 @@ const down = new Set<string>()
 let asked = 0
 /** Whether n1 was removed, and whether it has ended. */
 let fate: 'member' | 'removed' | 'ended' = 'member'
+/** Whether all nodes have lost their data, and with it the list of members. */
+let isForgotten = false
 /** What differs if another node than n2 has its address on this machine. */
 let stranger: { node?: Partial<NodeStatus['node']>; cluster?: NodeStatus['cluster'] } = {}
 
@@ -65,7 +67,7 @@ async function open(name: string, i: number, listen = '127.0.0.1:0'): Promise<Ad
       }))
       const other = name === 'n2' ? stranger : {}
       const node = { ...status.node, name, index: i + 1, ...other.node }
-      return { ...status, ...other, members, node }
+      return { ...status, ...other, members: isForgotten ? [] : members, node }
     },
     nodes: async () => {
       const empty = {
@@ -121,6 +123,7 @@ beforeEach(() => {
 afterEach(async () => {
   if (fate === 'ended') nodes[0] = await open('n1', 0, nodes[0]!.address)
   fate = 'member'
+  isForgotten = false
   stranger = {}
   vi.restoreAllMocks()
   down.clear()
@@ -177,6 +180,14 @@ test('doctor examines every member, and asks for the members once', async () => 
   )
   expect(findings[0]).toMatchObject({ what: 'nodes', says: 'all 3 answer' })
   expect(asked).toBe(1 + 2) // and two nodes answer for themselves
+})
+
+test('doctor examines nodes that know of no members', async () => {
+  isForgotten = true
+  await json('doctor', ...doors()[0]!).catch((why) =>
+    expect(why).toHaveProperty('exit', 'unhealthy'),
+  )
+  expect(JSON.parse(out).findings[0]).toMatchObject({ what: 'nodes', says: 'all 3 answer' })
 })
 
 test('a profile comes from the node that was named', async () => {

@@ -7,6 +7,7 @@ import { aheadText, leapText } from '../duration.ts'
 import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
 import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
+import { beyondRefill, waitsInVain } from './refills.ts'
 
 /** `bad`: something does not work, or will not when the next node dies. `care`: it works, look at it. */
 export type Grade = 'good' | 'care' | 'bad'
@@ -30,14 +31,23 @@ const dayMs = 24 * 3_600_000
 const certificateDays = 14
 const tlsPage = 'docs/operating/tls-and-proxies.md'
 
+const noMembers: Finding = {
+  what: 'nodes',
+  grade: 'bad',
+  says: 'no member of the cluster was found',
+  cure: 'flotilla status says what the nodes know',
+}
+
 /** Judges a cluster from what its nodes said. `now`: ms since 1970. */
 export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
+  if (nodes.length === 0) return [noMembers]
   const found = nodes.flatMap(answerOf)
   const heard = nodes.flatMap(factsOf)
   const witness = bestInformed(found)
   const secret = oldSecrets(nodes)
   const peerTls = peerCertificates(found, now)
   const restore = unfinishedRestore(found)
+  const refills = hopelessRefills(nodes, found)
   const isSilent = (node: Examined): boolean =>
     factsOf(node).length === 0 && node.refusesToken !== true
   return [
@@ -47,8 +57,12 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     }),
     finding('readiness', 'bad', heard, ({ readiness }) => readiness.reasons.join('; '), {
       good: 'all are ready for clients',
-      cure: 'wait if it has just started; otherwise the reason says what is missing',
+      cure: cureAfter(
+        [refills],
+        'wait if it has just started; otherwise the reason says what is missing',
+      ),
     }),
+    refills,
     finding('versions', 'care', heard, versionOf(heard), {
       good: `all run ${heard[0]?.version ?? '–'}`,
       cure: 'finish the upgrade: docs/operating/upgrading.md',
@@ -65,7 +79,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     finding('partitions', 'bad', witness, ({ ring }) => leaderless(ring), {
       good: 'every partition has a leader',
       cure: cureAfter(
-        [restore],
+        [refills, restore],
         'bring back a majority of the nodes that hold them: flotilla ring',
       ),
     }),
@@ -139,6 +153,14 @@ function unfinishedRestore(found: readonly Found[]): Finding {
   return finding('restore', 'bad', found, closed, {
     good: 'none is unfinished',
     cure: restoreCure(harmless(backup)),
+  })
+}
+
+function hopelessRefills(nodes: readonly Examined[], found: readonly Found[]): Finding {
+  const groups = beyondRefill(found, nodes.filter(({ role }) => role !== 'edge').length)
+  return finding('refills', 'bad', found, (node) => waitsInVain(node, groups), {
+    good: 'no node waits for one in vain',
+    cure: 'do not wait, and keep the folders damaged-*: docs/operating/lost-majority.md',
   })
 }
 
@@ -262,6 +284,7 @@ export function fewCopies({ partitions, copies }: RingReport): string {
 }
 
 function leaderless({ partitions }: RingReport): string {
+  if (partitions.length === 0) return 'it knows of none'
   const count = partitions.filter(({ actual }) => actual === null).length
   return count === 0 ? '' : `${count} of ${partitions.length} have no leader`
 }

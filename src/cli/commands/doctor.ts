@@ -5,7 +5,7 @@ import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { examinePort } from '../cluster/client-port.ts'
 import { diagnose } from '../cluster/diagnosis.ts'
 import type { Finding } from '../cluster/diagnosis.ts'
-import type { Examined } from '../cluster/examined.ts'
+import type { ClientPort, Examined } from '../cluster/examined.ts'
 import { askMembers } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { bad, good, print, printJson, strong } from '../output.ts'
@@ -26,6 +26,9 @@ export const doctorCommand: CommandModule<object, Whereabouts & { json: boolean 
   },
 }
 
+/** Only the list of members has the client addresses. */
+const unknownPort: ClientPort = { address: '', isOpen: true, certificateEnds: null }
+
 async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
   const answers = await askMembers(known, async (admin) => ({
     readiness: await admin.ready(),
@@ -34,15 +37,18 @@ async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
     ring: await admin.ring(),
     secretVersion: (await admin.secret()).version,
   }))
+  // Nodes that have lost their data know of no members. Then every node counts.
+  const areMembersKnown = answers.some(({ report }) => report !== null)
   return Promise.all(
     answers.flatMap(({ name, answer, vitals, report }) => {
-      if (report === null) return []
-      const { role = 'data', client } = report
+      if (report === null && areMembersKnown && 'error' in answer) return []
+      const role = report?.role ?? 'data'
       const said = 'value' in answer ? { ...answer.value, vitals } : null
       const heard = vitals === null ? {} : { heard: vitals }
       const refusesToken = 'error' in answer && answer.error === otherToken
       const node = { name, role, said, refusesToken, ...heard }
-      return [examinePort(client).then((clientPort) => ({ ...node, clientPort }))]
+      const port = report === null ? Promise.resolve(unknownPort) : examinePort(report.client)
+      return [port.then((clientPort) => ({ ...node, clientPort }))]
     }),
   )
 }
