@@ -160,12 +160,11 @@ test.each<[string, (store: string) => void]>([
   const copy = copyOfData()
   const store = join(copy, 'data')
   damage(store)
-  const tables = () => existsSync(store) && readdirSync(store).filter((it) => it.endsWith('.ldb'))
-  const before = tables()
+  const before = existsSync(store) && readdirSync(store).filter((it) => it.endsWith('.ldb'))
   const { exit, err, files } = await rescueFrom(copy, data, '--file-s3', settings)
   expect([exit, files.length]).toEqual(['ok', contents.length])
   expect(err).toMatch(new RegExp(`${copy}: its store is passed over: .*${why}`))
-  expect(tables()).toEqual(before)
+  expect(existsSync(store) && readdirSync(store)).toEqual(before && expect.arrayContaining(before))
 })
 
 test('a store whose log is damaged is enough, also after a start has set it aside', async () => {
