@@ -95,7 +95,8 @@ const create = operation<CreateBody>({
       ...(tags === undefined ? {} : { tags }),
     } as const
     try {
-      await actAs(api.topics, { ...user, admin: by }, api.mint.session(), topic, command)
+      const maker = app.as === undefined ? { ...user, admin: by } : user
+      await actAs(api.topics, maker, api.mint.session(), topic, command)
     } catch (error) {
       const [alias] = aliasesOf((tags ?? []).map((tag) => tag.trim().toLowerCase()))
       const isTaken = error instanceof Problem && error.error === 'taken' && alias !== undefined

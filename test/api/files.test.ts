@@ -54,6 +54,19 @@ describe('a file that a program sends', () => {
     await expect.poll(async () => (await fetch(`http://${node.client}${url}`)).text()).toBe('x')
   })
 
+  test('is no such picture by the key of a bot, unless it is the own one', async () => {
+    const { user } = (await api.post('/v1/users', { externalId: 'shop:bot' })).body
+    const bot = new ApiClient(node.api, await node.newAppKey({ as: String(user) }))
+    const urls: string[] = []
+    for (const uploader of ['shop:9', 'shop:bot']) {
+      const { url } = (await (await upload(uploader, Buffer.from('x'))).json()) as { url: string }
+      expect((await bot.post('/v1/groups', { public: { photo: { ref: url } } })).status).toBe(201)
+      urls.push(`http://${node.client}${url}`)
+    }
+    const statuses = () => Promise.all(urls.map(async (url) => (await fetch(url)).status))
+    await expect.poll(statuses).toEqual([403, 200])
+  })
+
   test('has one address under one key, and other content is refused there', async () => {
     const send = (text: string) =>
       upload('shop:9', Buffer.from(text), 'a/b', { 'idempotency-key': 'bill-1' })
