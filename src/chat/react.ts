@@ -38,7 +38,7 @@ export function setReaction(
   if (!isThere) return replies.notFound
   const isGone = val === clearMark
   const takesBack = (): boolean => isGone && s.rare.reactions.users(seq).has(actor.uid)
-  if (isSilenced(s, member) && !takesBack()) return replies.denied
+  if (isSilenced(s, member, votes.includes(val)) && !takesBack()) return replies.denied
   const allowed = allowedReactions(s.description.aux, env.limits.reactions)
   if (!isGone && allowed.length === 0) return replies.denied
   if (!isGone && !allowed.includes(val) && !votes.includes(val)) {

@@ -1,6 +1,6 @@
 import { otherUser } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { D, J, O, P, R, W, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
+import { A, D, J, O, P, R, W, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SetCommand, UserCard } from './command.ts'
 import { breakCallIfCutOff } from './media-call.ts'
@@ -75,6 +75,7 @@ function setOther(
     return setAbsent(t, user, asked, command, answer === replies.rejected) ?? answer
   }
   if (target.reader) return setReader(t, target, asked)
+  if (command.byProgram === true) s.members.accept(target)
   if (asked === undefined || asked === target.given) return replies.notModified
   if (s.description.owner === user && (asked & (O | J)) !== (O | J)) return replies.denied
   return give(t, target, asked, withGranted(target.want, target, asked, command))
@@ -103,7 +104,7 @@ function setPeer(t: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart
   if (asked === undefined) return replies.notModified
   // Without `p2p-delete` nobody takes away what they have written, not by shutting the other one out either.
   const stays = env.limits.p2pDelete ? 0 : target.given & (J | R)
-  const silenced = (stays & ~asked & J) === 0 ? 0 : W // what is left of a ban then
+  const silenced = (stays & ~asked & J) === 0 ? 0 : W | A // what is left of a ban then
   const given = (asPeer(asked, env.limits) | stays) & ~silenced
   if (given === target.given) return replies.notModified
   if (target.subscribed) return give(t, target, given)
@@ -160,8 +161,8 @@ function banStranger(t: Turn, user: UserId, asked: AccessMode, { facts }: SetCom
 }
 
 /**
- * Bans or restricts a former member who was not invited, or lifts the ban. Otherwise they could block the group whenever they
- * leave, and never lose a right. One who `rejects` invitations also gets back what an admin took. They hear nothing of it.
+ * Bans a former member who was not invited, or lifts the ban. Otherwise they could block the group whenever they
+ * leave, and never lose a right. One who `rejects` invitations also loses rights, and gets back what an admin took. They hear nothing of it.
  * Null: that is not what is asked for.
  */
 function setAbsent(
@@ -177,7 +178,8 @@ function setAbsent(
   if (bans && former.banned) return replies.notModified
   const givesBack = rejects && (asked & former.taken) !== 0
   // An import adds guests with few rights, and must learn that they are not in.
-  const takes = !former.reader && (former.given & ~asked & (byProgram === true ? W : ~0)) !== 0
+  const lost = former.given & ~asked & (byProgram === true ? W : ~0)
+  const takes = rejects && !former.reader && lost !== 0
   if (bans === former.banned && !givesBack && !takes) return null
   s.members.giveFormer(former, asked & ~O)
   return ok({ acs: acs(0, former.given), user })

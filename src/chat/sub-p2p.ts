@@ -23,7 +23,7 @@ interface Sides {
 /**
  * Creates a p2p topic, or the missing members of one that was left (protocol.md 4.3). Needs the
  * cards of both users. Undefined if nothing is missing. Somebody who blocked the chat before leaving it is not brought
- * back by the other one. And whoever begins with `N` only wants to block the other, who does not hear of it.
+ * back by the other one, nor is somebody who has forbidden them to write. And whoever begins with `N` only wants to block the other, who does not hear of it.
  */
 export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'asks' | undefined {
   const { s, actor, d } = t
@@ -32,7 +32,8 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   const other = s.live ? s.members.subscribed(peer) : undefined
   const hasBlocked = other === undefined && blocks(s.members.get(peer))
   if (me !== undefined && (other !== undefined || hasBlocked)) return undefined
-  if (me?.banned === true) return undefined
+  const isShutOut = mayNotWrite(s.members.get(actor.uid))
+  if (me !== undefined && isShutOut) return undefined
   if (me !== undefined && parseMode(command.mode ?? '') === 0) return undefined
   const { facts } = command
   if (facts === undefined) {
@@ -53,7 +54,7 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
     setRights(t, me, { want: me.want, given: sides.mine.given })
     tellModes(t, me, before)
   }
-  if (other === undefined && !hasBlocked && !isBlocking) enter(t, peer, sides.theirs)
+  if (other === undefined && !hasBlocked && !isBlocking && !isShutOut) enter(t, peer, sides.theirs)
   return me ?? enter(t, actor.uid, sides.mine)
 }
 
@@ -117,8 +118,12 @@ function blocks(member: Member | undefined): boolean {
 
 /** The user has blocked the other one, banned them from the chat or forbidden them to write, and perhaps left it since. */
 export function hasBlockedPeer({ name, members }: TopicState, uid: UserId): boolean {
-  const peer = members.get(otherUser(name, uid))
-  return blocks(members.get(uid)) || peer?.banned === true || ((peer?.taken ?? 0) & W) !== 0
+  return blocks(members.get(uid)) || mayNotWrite(members.get(otherUser(name, uid)))
+}
+
+/** The other one has banned the user, or taken W. */
+function mayNotWrite(member: Member | undefined): boolean {
+  return member !== undefined && (member.banned || (member.taken & W) !== 0)
 }
 
 /** An account of a deleted chat is gone. Blocks stay for the case that it is restored, which an erased one never is. */

@@ -12,9 +12,10 @@ export function mayWrite(s: TopicState, mode: AccessMode): boolean {
   return (mode & (J | W)) === (J | W) && !s.readOnly && !isClosedTo(s, mode)
 }
 
-/** True if an admin has silenced this member, alone or with all others. Who never had W, such as a reader of a channel, is not. */
-export function isSilenced(s: TopicState, { reader, taken, mode }: Member): boolean {
-  return !reader && ((taken & W) !== 0 || isClosedTo(s, mode))
+/** True if an admin has taken W from this member, or closed the group to all. There all may still answer a poll. */
+export function isSilenced(s: TopicState, member: Member, isVote: boolean): boolean {
+  const { reader, taken, mode } = member
+  return !reader && ((taken & W) !== 0 || (!isVote && isClosedTo(s, mode)))
 }
 
 /** True if the group is closed to this member, although they have W. */

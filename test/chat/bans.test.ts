@@ -205,6 +205,37 @@ test.each(['N', 'JWPA', 'RWPA'])(
   },
 )
 
+test.each([true, false])('with p2p-delete %s, who is banned reaches nobody', (p2pDelete) => {
+  const w = together()
+  w.limits = { ...w.limits, p2pDelete }
+  w.run(anna, chat, give(ben, 'N'))
+  expect(codes(w.run(ben, chat, give(anna, 'JR')))).toEqual([403])
+  w.run(anna, chat, leave)
+  for (const command of [join, leave, join]) {
+    w.now += 1_000
+    w.run(ben, chat, command)
+    expect(w.ask(chat, { kind: 'row', uid: anna })).toBeNull()
+  }
+})
+
+test('a former member who does not fit into a full group loses no rights for it', () => {
+  const w = people()
+  w.limits = { ...w.limits, maxSubscriberCount: 2 }
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  for (const command of [join, leave]) w.run(ben, team, command)
+  w.run(carl, team, join)
+  expect(codes(w.run(anna, team, give(ben, 'JRP')))).toEqual([422])
+})
+
+test('an admin whom the operator has appointed inherits, whoever had invited them', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(anna, team, { kind: 'set', sub: { user: ben } })
+  w.run(anna, team, byOperator('JRWPASD'))
+  w.fact(team, { kind: 'user-state', uid: anna, state: 'del' })
+  expect(w.ask(team, { kind: 'topic' })).toMatchObject({ owner: ben })
+})
+
 test('without p2p-delete, messages of a chat get no time to go', () => {
   const w = together()
   const keep = (topic: string, seconds: number) =>

@@ -197,4 +197,5 @@ test.each<[string, Command]>([
   w.run(anna, team, silence)
   expect(['👎', '\u2421', '\u2421'].map((val) => say(ben, val))).toEqual([403, 200, 403])
   expect([say(anna, '👍'), say(carl, '👍')]).toEqual([200, 200])
+  expect(say(ben, '1️⃣')).toBe('aux' in silence ? 200 : 403)
 })
