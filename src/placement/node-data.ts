@@ -9,6 +9,7 @@ import {
   forgetStart,
   noteStart,
   refuseDamaged,
+  refuseNonsense,
   setAside,
   wasStartCutShort,
   StoreDamaged,
@@ -119,16 +120,6 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
 /** Rows say something that may be true: an old log was put back, or a newer version was here. Or their bits have changed. */
 function isClaim(error: unknown): boolean {
   return error instanceof GroupDamaged || error instanceof NewerFormat
-}
-
-/**
- * Rows that no version can have written are damage, too: LevelDB does not verify all that it reads. What a decoder
- * throws then has neither a code nor a name of ours.
- */
-function refuseNonsense(error: unknown): never {
-  const plain = ['Error', 'RangeError', 'SyntaxError', 'BrokenInvariant']
-  const isPlain = error instanceof Error && plain.includes(error.name) && !('code' in error)
-  throw isPlain ? new StoreDamaged('a row is not what was written') : error
 }
 
 /**

@@ -1,9 +1,11 @@
+import { NewerFormat } from '../errors.ts'
 import { finishInstalls, unfinishedGroups } from '../group/staging.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
+import { PartitionRows } from '../partition/partition-rows.ts'
 import { closeAll } from '../store/close-all.ts'
-import { hasStore, refuseDamaged } from '../store/damage.ts'
+import { hasStore, refuseDamaged, refuseNonsense } from '../store/damage.ts'
 import { storeFolder } from '../store/folders.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
@@ -33,34 +35,32 @@ export interface SoundParts {
   readonly close: () => Promise<void>
 }
 
+type Stored = Pick<SoundParts, 'store' | 'unfinished' | 'state' | 'partitions'>
+
+const noStore: Stored = { store: null, unfinished: [], state: null, partitions: null }
 const allRows = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff, 0xff) }
 /** Rows that are read at once to see whether they can be, bytes. */
 const chunkBytes = 1024 * 1024
 
 /**
  * Reads all of log and store, and keeps those that are sound. `hasLog`: false for a folder that was set aside, whose
- * segments have no mark. Rejects if a process uses the folder, or if the machine refuses something.
+ * segments have no mark. Rejects if a process uses the folder, if the machine refuses something, or if a newer version has run there.
  */
 export async function openSoundParts(data: string, hasLog: boolean): Promise<SoundParts> {
   const faults: string[] = []
   const passOver = (part: string) => (error: unknown) => {
-    if (!isDamage(error)) throw error
+    // In a store that was set aside, the number of a format may be what is damaged.
+    if (!isDamage(error) && (hasLog || !(error instanceof NewerFormat))) throw error
     faults.push(`its ${part} is passed over: ${damageText(error)}`)
     return null
   }
   const log = hasLog ? await openStoppedLog(data).catch(passOver('log')) : null
-  let store: Store | null = null
-  const close = (): Promise<void> => closeAll([store, log].filter((it) => it !== null))
   try {
-    store = await openVerified(data).catch(passOver('store'))
-    const found = { data, log, store, faults, close }
-    if (store === null) return { ...found, unfinished: [], state: null, partitions: null }
-    if (log !== null) await finishInstalls(log, store)
-    const { state } = await readSaved(store)
-    const partitions = state?.partitions ?? (await notedPartitions(store))
-    return { ...found, unfinished: await unfinishedGroups(store), state, partitions }
+    const stored = (await openVerified(data, log).catch(passOver('store'))) ?? noStore
+    const close = (): Promise<void> => closeAll([stored.store, log].filter((it) => it !== null))
+    return { data, log, faults, close, ...stored }
   } catch (error) {
-    await close()
+    await log?.close()
     throw error
   }
 }
@@ -69,16 +69,28 @@ export async function openSoundParts(data: string, hasLog: boolean): Promise<Sou
  * The checksums come before the opening: LevelDB may merge tables then, and would give wrong bytes a new checksum. A table
  * that was cut has none, and shows when it is read.
  */
-async function openVerified(data: string): Promise<Store> {
+async function openVerified(data: string, log: Log | null): Promise<Stored> {
   if (await hasStore(storeFolder(data))) await refuseDamaged(storeFolder(data), true)
   const store = await openStoppedStore(data)
   const view = store.snapshot()
   try {
-    await view.iterate(allRows, chunkBytes, async () => true)
-    await view.close()
-    return store
+    try {
+      await view.iterate(allRows, chunkBytes, async () => true)
+    } finally {
+      await view.close()
+    }
+    return await readStored(store, log).catch(refuseNonsense)
   } catch (error) {
-    await closeAll([view, store])
+    await store.close()
     throw error
   }
+}
+
+/** Decodes every row that a choice among folders goes by. */
+async function readStored(store: Store, log: Log | null): Promise<Stored> {
+  if (log !== null) await finishInstalls(log, store)
+  const { state } = await readSaved(store)
+  const partitions = state?.partitions ?? (await notedPartitions(store))
+  for (let id = 1; id <= (partitions ?? 0); id++) await PartitionRows.readApplied(id, store)
+  return { store, unfinished: await unfinishedGroups(store), state, partitions }
 }

@@ -89,6 +89,16 @@ export async function hasStore(dir: string): Promise<boolean> {
   throw new StoreDamaged(`the store has lost its file CURRENT${cure}`)
 }
 
+/**
+ * Rows that no version can have written are damage, too: LevelDB does not verify all that it reads. What a decoder
+ * throws then has neither a code nor a name of ours.
+ */
+export function refuseNonsense(error: unknown): never {
+  const plain = ['Error', 'RangeError', 'SyntaxError', 'BrokenInvariant']
+  const isPlain = error instanceof Error && plain.includes(error.name) && !('code' in error)
+  throw isPlain ? new StoreDamaged('a row is not what was written') : error
+}
+
 /** What is damaged, as far as other nodes can refill it. Null: the error says something else. */
 export function damagedPart(error: unknown): 'log' | 'store' | null {
   if (error instanceof LogDamaged) return curable.has(error.damage) ? 'log' : null
