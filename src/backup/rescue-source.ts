@@ -11,11 +11,13 @@ export interface LeftFolder {
   readonly store: Store | null
   /** Groups of which the store may have only a part. */
   readonly unfinished: readonly GroupId[]
+  /** It was set aside, and its node has had another store since: this one may be months old. */
+  readonly isReplaced: boolean
 }
 
 /** The rows that one folder has of a partition. They came of committed entries. */
 interface LeftRows {
-  readonly data: string
+  readonly folder: LeftFolder
   readonly store: Store
   readonly applied: Index
 }
@@ -33,39 +35,67 @@ export interface SourceChoice {
   readonly misfits: readonly string[]
 }
 
-/**
- * Takes the log that would win an election among those that go on from somebody's rows, or from the very beginning. But rows
- * that are ahead of it stand alone: its entries would put older values over them.
- */
+/** Doubtful rows count with their own log, which has what they may lack. Without it they are the last resort. */
 export async function chooseSource(
   folders: readonly LeftFolder[],
   id: GroupId,
 ): Promise<SourceChoice> {
   const found = await Promise.all(folders.map((folder) => rowsIn(folder, id)))
   const newestFirst = found.filter((it) => it !== null).sort((a, b) => b.applied - a.applied)
+  const whole = newestFirst.filter(({ store }) => !store.doubtful)
+  const choice = chooseAmong(folders, id, newestFirst, whole)
+  const isEnough = choice.source !== null && !isOutdated(choice.source)
+  return isEnough ? choice : chooseAmong(folders, id, newestFirst, newestFirst)
+}
+
+/** True if rows may be missing anywhere, not only the last ones. */
+export function isDoubtful({ rows, log }: RescueSource): boolean {
+  return rows !== null && rows.store.doubtful && (log === null || log !== rows.folder.log)
+}
+
+/** True if the rows may be of any age, and nothing goes on from them. */
+export function isOutdated({ rows, log }: RescueSource): boolean {
+  return log === null && rows?.folder.isReplaced === true
+}
+
+/**
+ * Takes the log that would win an election among those that go on from somebody's rows, or from the very beginning. But rows
+ * that are ahead of what those logs prove stand alone: its entries may be older, or those of a deposed leader.
+ * `free`: those of `all` rows that count also without their own log, the newest first.
+ */
+function chooseAmong(
+  folders: readonly LeftFolder[],
+  id: GroupId,
+  all: readonly LeftRows[],
+  free: readonly LeftRows[],
+): SourceChoice {
   const joined: (RescueSource & { readonly log: Log })[] = []
   const misfits: string[] = []
-  for (const [at, { data, log, store }] of folders.entries()) {
+  for (const folder of folders) {
+    const { data, log, store } = folder
     if (log === null || log.group(id).lastIndex() === 0) continue
-    const own = found[at] ?? null
+    const own = all.find((it) => it.folder === folder) ?? null
     const fits = goesOn(log, id, own?.applied ?? 0, true)
     if (!fits && store !== null) misfits.push(data)
     // Without rows only a log that was never cut goes on.
-    const others = [null, ...newestFirst]
+    const others = [null, ...free]
     const rows = fits ? own : others.find((it) => goesOn(log, id, it?.applied ?? 0, false))
     if (rows !== undefined) joined.push({ rows, log })
   }
   const [best] = joined.sort((a, b) => byLastEntry(id, a.log, b.log))
-  const [rows] = newestFirst
-  const isAhead = rows !== undefined && rows.applied > (best?.log.group(id).lastIndex() ?? 0)
+  // The winner has whatever is committed in one of the others.
+  const committed = joined.flatMap((it) => [it.log.group(id).proven.index, it.rows?.applied ?? 0])
+  const proven = Math.min(Math.max(0, ...committed), best?.log.group(id).lastIndex() ?? 0)
+  const [rows] = free
+  const isAhead = rows !== undefined && rows.applied > proven
   return { source: isAhead ? { rows, log: null } : (best ?? null), misfits }
 }
 
 async function rowsIn(folder: LeftFolder, id: GroupId): Promise<LeftRows | null> {
-  const { data, store, unfinished } = folder
+  const { store, unfinished } = folder
   if (store === null || unfinished.includes(id)) return null
   const applied = await PartitionRows.readApplied(id, store)
-  return applied === 0 ? null : { data, store, applied }
+  return applied === 0 ? null : { folder, store, applied }
 }
 
 /**

@@ -13,7 +13,7 @@ import { decodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { backupRange } from '../partition/rows.ts'
 import type { BackupSource } from './create.ts'
-import { chooseSource } from './rescue-source.ts'
+import { chooseSource, isDoubtful, isOutdated } from './rescue-source.ts'
 import type { SourceChoice, LeftFolder, RescueSource } from './rescue-source.ts'
 import { unusable } from './storage.ts'
 
@@ -47,6 +47,10 @@ export class Rescue implements BackupSource {
   readonly partitions: number
   /** Partitions that none of the folders has. */
   readonly missing: readonly GroupId[]
+  /** Partitions of which rows may be missing anywhere. */
+  readonly doubtful: readonly GroupId[]
+  /** Partitions that come only from a store which its node has replaced since. */
+  readonly outdated: readonly GroupId[]
   /** Of partition 1, 2, and so on. */
   readonly #choices: readonly SourceChoice[]
   readonly #copies: readonly Copies[]
@@ -64,6 +68,8 @@ export class Rescue implements BackupSource {
     this.#copies = copies
     this.#bucket = bucket
     this.missing = this.#where(({ source }) => source === null)
+    this.doubtful = this.#where(({ source }) => source !== null && isDoubtful(source))
+    this.outdated = this.#where(({ source }) => source !== null && isOutdated(source))
   }
 
   /** `at`: now, wall time, ms. `bucket`: has the files that are in none of the folders; it is only read. */
@@ -89,7 +95,7 @@ export class Rescue implements BackupSource {
 
   /** Partitions that are taken from the store of that folder, without any log. */
   aloneFrom(data: string): GroupId[] {
-    return this.#where(({ source }) => source?.log === null && source.rows?.data === data)
+    return this.#where(({ source }) => source?.log === null && source.rows?.folder.data === data)
   }
 
   #where(holds: (choice: SourceChoice) => boolean): GroupId[] {

@@ -18,6 +18,8 @@ interface Left {
   readonly rows?: number
   readonly hasLostTail?: true
   readonly isUnfinished?: true
+  readonly doubtful?: true
+  readonly isReplaced?: true
 }
 
 const { timers } = realSystem(() => {})
@@ -44,19 +46,20 @@ async function logOf({ log: range, hasLostTail }: Left): Promise<MemoryLog | nul
   return log
 }
 
-async function storeOf({ rows }: Left): Promise<MemoryStore | null> {
+async function storeOf({ rows, doubtful }: Left): Promise<MemoryStore | null> {
   if (rows === undefined) return null
   const store = new MemoryStore()
   for (const { key, value } of between(1, rows).flatMap(effectsOf)) {
     await store.write([{ key: Buffer.concat([groupPrefix(1), key]), value }])
   }
   await PartitionRows.writeApplied(1, store, rows)
-  return store
+  return Object.assign(store, { doubtful: doubtful === true })
 }
 
 async function folderOf(left: Left, at: number): Promise<LeftFolder> {
   const unfinished = left.isUnfinished ? [1] : []
-  return { data: `n${at + 1}`, log: await logOf(left), store: await storeOf(left), unfinished }
+  const parts = { log: await logOf(left), store: await storeOf(left) }
+  return { data: `n${at + 1}`, ...parts, unfinished, isReplaced: left.isReplaced === true }
 }
 
 /** The last column: the entry that the rescued rows stand for. Null: the partition is missing. */
@@ -84,6 +87,35 @@ test.each<[string, Left[], number | null]>([
   ['rows ahead of the log of another', [{ log: [4, 6, 6], rows: 6 }, { rows: 8 }], 8],
   ['stores alone', [{ rows: 6 }, { rows: 8 }], 8],
   ['rows in the middle of an exchange', [{ rows: 6 }, { rows: 8, isUnfinished: true }], 6],
+  ['rows beyond what another log proves', [{ log: [4, 5, 9], rows: 5 }, { rows: 8 }], 8],
+  ['rows that the rows beside a log prove', [{ log: [4, 5, 9], rows: 8 }, { rows: 8 }], 9],
+  [
+    'rows whose own log loses',
+    [
+      { log: [4, 5, 9], rows: 5 },
+      { log: [4, 8, 8], rows: 8 },
+    ],
+    9,
+  ],
+  [
+    'doubtful rows ahead of a log',
+    [
+      { log: [4, 7, 7], rows: 7 },
+      { rows: 8, doubtful: true },
+    ],
+    7,
+  ],
+  ['doubtful rows ahead of others', [{ rows: 7 }, { rows: 8, doubtful: true }], 7],
+  [
+    'doubtful rows and the log of another',
+    [{ log: [6, 9, 9] }, { rows: 7, doubtful: true }, { rows: 5 }],
+    5,
+  ],
+  [
+    'doubtful rows and their own log',
+    [{ log: [4, 8, 9], rows: 8, doubtful: true }, { rows: 7 }],
+    9,
+  ],
 ])('a rescue takes the newest that is whole: %s', async (_, left, index) => {
   const folders = await Promise.all(left.map(folderOf))
   for (const order of [folders, folders.toReversed()]) {
@@ -103,4 +135,19 @@ test('a rescue says where log and store do not fit, and which rows stand alone',
   const rescue = await Rescue.open(await Promise.all(left.map(folderOf)), 1, 0, null)
   expect([rescue.misfitsIn('n1'), rescue.aloneFrom('n1')]).toEqual([[1], [1]])
   expect([rescue.misfitsIn('n2'), rescue.aloneFrom('n2')]).toEqual([[], []])
+})
+
+const doubtful: Left = { rows: 8, doubtful: true }
+const replaced: Left = { rows: 5, isReplaced: true }
+
+test.each<[string, Left[], { doubtful: number[]; outdated: number[] }]>([
+  ['doubtful rows alone', [doubtful], { doubtful: [1], outdated: [] }],
+  ['with the log of another', [doubtful, { log: [4, 9, 9] }], { doubtful: [1], outdated: [] }],
+  ['with their own', [{ ...doubtful, log: [4, 9, 9] }], { doubtful: [], outdated: [] }],
+  ['a replaced store alone', [replaced], { doubtful: [], outdated: [1] }],
+  ['with a log that goes on', [replaced, { log: [4, 9, 9] }], { doubtful: [], outdated: [] }],
+  ['beside newer doubtful rows', [replaced, doubtful], { doubtful: [1], outdated: [] }],
+])('a rescue says what it takes for want of better: %s', async (_, left, told) => {
+  const rescue = await Rescue.open(await Promise.all(left.map(folderOf)), 1, 0, null)
+  expect(rescue).toMatchObject(told)
 })

@@ -20,10 +20,13 @@ import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { program } from '../../src/cli/program.ts'
 import { storedIdentity, storeIdentity } from '../../src/config/identity.ts'
+import { groupPrefix, metaGroup } from '../../src/ids/group-id.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { whyNotOneCluster } from '../../src/placement/one-cluster.ts'
+import { noMetrics } from '../../src/ports.ts'
 import { asideFolder, setAside } from '../../src/store/damage.ts'
+import { LevelStore } from '../../src/store/level-store.ts'
 import { RawClient } from '../e2e/raw-client.ts'
 
 /** A stopped node whose files are in a bucket. */
@@ -137,6 +140,17 @@ function copyOfData(): string {
   return copy
 }
 
+const openStore = (folder: string): Promise<LevelStore> =>
+  LevelStore.open(join(folder, 'data'), { onFatal: () => {}, metrics: noMetrics })
+
+/** A copy of the node that has a copy of its store in `damaged-TIME`, too. */
+function withAside(): { copy: string; aside: string } {
+  const copy = copyOfData()
+  const aside = asideFolder(copy, 0)
+  cpSync(join(copy, 'data'), join(aside, 'data'), { recursive: true })
+  return { copy, aside }
+}
+
 function firstFile(folder: string, ending: string): string {
   return join(
     folder,
@@ -178,8 +192,35 @@ test('a store whose log is damaged is enough, also after a start has set it asid
   flip(firstFile(join(copy, 'log'), '.seg'), 10)
   await expectTaken(copy, copy)
   await setAside(copy, 'log', aside)
+  await (await openStore(copy)).close()
   await expectTaken(copy, aside)
   await expectTaken(aside, aside)
+})
+
+test.each([
+  ['nonsense', '12345678\x01garbage'],
+  ['a newer format', '12345678\x7f'],
+])('a store that was set aside with %s in a row stops no rescue', async (_, row) => {
+  const { copy, aside } = withAside()
+  const store = await openStore(aside)
+  await store.write([{ key: Uint8Array.of(...groupPrefix(metaGroup), 1), value: Buffer.from(row) }])
+  await store.close()
+  const { exit, err } = await rescueFrom(copy, '--file-s3', settings)
+  expect(exit).toBe('ok')
+  expect(err).toContain(`${aside}: its store is passed over`)
+})
+
+test('what only a store has that its node has replaced since is taken only if told to', async () => {
+  const { copy, aside } = withAside()
+  flip(firstFile(join(copy, 'log'), '.seg'), 10)
+  writeFileSync(join(copy, 'data', 'DAMAGED'), '')
+  expect(await rescueFrom(copy, '--file-s3', settings)).toMatchObject({
+    exit: 'refused',
+    err: expect.stringContaining('deleted or erased'),
+  })
+  const { exit, err } = await rescueFrom(copy, '--file-s3', settings, '--incomplete')
+  expect(exit).toBe('ok')
+  expect(err).toContain(`${aside}: its store gives`)
 })
 
 /** Each is compared with node 1 of cluster c, which knows the disks a, b and c. `disks`: null without a meta state. */

@@ -5,6 +5,7 @@ import { asideFolders } from '../../store/damage.ts'
 import { logFolder, storeFolder } from '../../store/folders.ts'
 import { createBackup } from '../../backup/create.ts'
 import { bucketOfFiles, keptFilesInBucket, Rescue } from '../../backup/rescue.ts'
+import type { LeftFolder } from '../../backup/rescue-source.ts'
 import { realClock } from '../../node/system.ts'
 import { packageVersion } from '../../node/version.ts'
 import { whyNotOneCluster } from '../../placement/one-cluster.ts'
@@ -22,6 +23,10 @@ interface RescueArguments extends PlaceArguments {
 }
 
 const nameBucket = 'Add --file-s3 FILE, with the file that the option file-s3 of the nodes named'
+const fromOldStore =
+  'can be had only from a folder damaged-TIME whose node has gone on since: all after that time is missing, and what was deleted or erased comes back'
+const fromDoubtfulStore =
+  'can be had only from a store that lost power or was damaged, without its log: rows may be missing anywhere, not only the last ones'
 
 /** For a cluster that has lost the majority of its nodes for ever. */
 export const rescueCommand: CommandModule<object, RescueArguments> = {
@@ -47,29 +52,34 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
         type: 'boolean',
         default: false,
         describe:
-          'also without partitions that are in none of the folders (whoever was in them is lost), or without the bucket of the files',
+          'also without partitions that are in none of the folders (whoever was in them is lost), with those that only an old folder damaged-TIME has, or without the bucket of the files',
       }) as never,
   handler: async ({ place, json, data, incomplete, 'key-file': keyFile, 'file-s3': fileS3 }) => {
     const line = new ProgressLine()
     const nodes: SoundParts[] = []
     const bucket = fileS3 === undefined ? null : bucketIn(fileS3)
     try {
-      for (const [folder, hasLog] of await foldersIn(data)) nodes.push(await opened(folder, hasLog))
+      const named = await foldersIn(data)
+      for (const [folder, later] of named) nodes.push(await opened(folder, later.length === 0))
       const partitions = partitionsOf(nodes)
-      const rescue = await Rescue.open(nodes, partitions, realClock.now(), bucket)
+      const folders = nodes.map((node) => leftFolder(node, nodes, named.get(node.data) ?? []))
+      const rescue = await Rescue.open(folders, partitions, realClock.now(), bucket)
       for (const node of nodes) tellDoubts(node.data, rescue)
       const lost = `${rescue.missing.length} of ${partitions} partitions`
+      const outdated = `${counted(rescue.outdated.length, 'partition')} ${fromOldStore}`
       const lacks: string[] = []
       if (rescue.missing.length > 0) {
         lacks.push(
           `${lost} are in none of these folders. Name more folders with --data, or use an older backup.`,
         )
       }
-      if (bucket === null && nodes.some(keptFilesInBucket)) {
+      if (rescue.outdated.length > 0)
+        lacks.push(`${outdated}. Name more folders with --data, or use a backup.`)
+      if (bucket === null && folders.some(keptFilesInBucket)) {
         lacks.push(`the files of this cluster are in a bucket. ${nameBucket}.`)
       }
       if (lacks.length > 0 && !incomplete) {
-        const goOn = 'With --incomplete the rest is taken without them'
+        const goOn = 'With --incomplete it takes what there is'
         throw new CommandFailed('refused', [...lacks, goOn].join('\n'))
       }
       const manifest = await explained(async () => {
@@ -85,8 +95,16 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
             : `Does ${fileS3} name the right bucket?`
         say(`${counted(manifest.missingFiles.length, 'file')} had no whole copy. ${cure}`)
       }
-      const summary = { ...summaryOf(manifest), missingPartitions: rescue.missing }
-      if (json) return printJson(summary)
+      if (rescue.outdated.length > 0) say(outdated)
+      if (rescue.doubtful.length > 0)
+        say(`${counted(rescue.doubtful.length, 'partition')} ${fromDoubtfulStore}`)
+      if (json)
+        return printJson({
+          ...summaryOf(manifest),
+          missingPartitions: rescue.missing,
+          outdatedPartitions: rescue.outdated,
+          doubtfulPartitions: rescue.doubtful,
+        })
       say(`${manifest.id}: ${contentOf(manifest.counts)}`)
       if (rescue.missing.length > 0) say(`${lost} are lost`)
       say('What only the other nodes had is missing, also if it was acknowledged.')
@@ -113,6 +131,16 @@ function partitionsOf(nodes: readonly SoundParts[]): number {
   )
 }
 
+/** A node that was never refilled after it set a store aside has only stores that know no cluster. */
+function leftFolder(
+  node: SoundParts,
+  all: readonly SoundParts[],
+  later: readonly string[],
+): LeftFolder {
+  const isEmpty = ({ store, partitions }: SoundParts) => store !== null && partitions === null
+  return { ...node, isReplaced: all.some((it) => later.includes(it.data) && !isEmpty(it)) }
+}
+
 function tellDoubts(data: string, rescue: Rescue): void {
   const [misfits, alone] = [rescue.misfitsIn(data), rescue.aloneFrom(data)]
   if (misfits.length > 0) {
@@ -132,16 +160,18 @@ function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {
   }
 }
 
-/** The named folders, and those that their nodes have set aside in them. For each: whether it should have a log. */
-async function foldersIn(named: readonly string[]): Promise<Map<string, boolean>> {
-  const folders = new Map<string, boolean>()
+/** The named folders, and those that their nodes have set aside in them. For each: the later folders of its node. */
+async function foldersIn(named: readonly string[]): Promise<Map<string, string[]>> {
+  const folders = new Map<string, string[]>()
   for (const folder of named) {
     if (!existsSync(logFolder(folder)) && !existsSync(storeFolder(folder))) {
       const says = `${folder} is no data folder of a node: those have the folders log and data in them`
       throw new CommandFailed('usage', says)
     }
-    folders.set(resolve(folder), true)
-    for (const aside of await asideFolders(folder)) folders.set(resolve(aside), false)
+    const oldestFirst = [...(await asideFolders(folder)), folder].map((it) => resolve(it))
+    for (const [at, it] of oldestFirst.entries()) {
+      if (!folders.get(it)?.length) folders.set(it, oldestFirst.slice(at + 1))
+    }
   }
   return folders
 }
