@@ -3,11 +3,12 @@ import { changeDesc } from './change-desc.ts'
 import { applyChange, changeColumns, ownColumns, pickColumns, topicColumns } from './columns.ts'
 import type { Json, SetCommand, SetDesc } from './command.ts'
 import { setOwnColumns } from './evaluate-sub.ts'
+import { expiredIn } from './expiry.ts'
 import { clearMark, isObject } from './json-merge.ts'
 import type { Member } from './member.ts'
 import { deniedTo, endsVisits } from './open-group.ts'
 import { setReaction } from './react.ts'
-import { malformedReply, policy, replies } from './replies.ts'
+import { malformedReply, notNow, policy, replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { chosenLimit } from './retention.ts'
 import { changedDefaults } from './rights.ts'
@@ -148,6 +149,17 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
   const write = isObject(said) ? said['write'] : undefined
   if (write && write !== clearMark && write !== onlyAdmins) {
     return policy(`aux.write is ${onlyAdmins}, or ${clearMark} to let all members write`)
+  }
+  // Only the present limit hides them: they cannot be deleted yet.
+  const isHiding = env.isTimeInDoubt === true && expiredIn(s, env.now).length > 0
+  if (
+    isHiding &&
+    change.has('aux') &&
+    chosenLimit(change.get('aux')) !== chosenLimit(description.aux)
+  ) {
+    return notNow(
+      'the clock of the server is in doubt; change aux.keep in a day, or when the operator has said flotilla clock trust',
+    )
   }
   if (!applyChange(description, change, topicColumns)) return replies.notModified
   s.trim(env.now, env.limits, env.isTimeInDoubt) // what is hidden by now stays so

@@ -68,6 +68,11 @@ export function policy(reason: string): CtrlPart {
   return { ...refused('policy'), params: { reason } }
 }
 
+/** It must wait, and `reason` says for what. The error is an old one: an edge of 0.3.8 cannot pass on one that it does not know. */
+export function notNow(reason: string): CtrlPart {
+  return { ...replies.overloaded, params: { reason } }
+}
+
 /** Nobody else can become a member of a group. */
 export function groupIsFull({ maxSubscriberCount }: ChatLimits): CtrlPart {
   return policy(`a group has at most ${maxSubscriberCount} members (max-subscriber-count)`)

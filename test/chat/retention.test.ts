@@ -255,6 +255,26 @@ describe('by the members of a topic', () => {
     expect(read(w)).toEqual([1, 2, 3, 6])
   })
 
+  test.each([0, 60, 86_400])(
+    'while the time is in doubt, a limit of %i s shows nothing again',
+    (seconds) => {
+      const w = group()
+      w.isTimeInDoubt = true
+      expect(w.run(anna, team, keep(600)).parts).toMatchObject([{ code: 200 }])
+      publish(w, 2)
+      w.now += 700_000
+      expect(w.run(anna, team, keep(seconds)).parts).toMatchObject([
+        { code: 503, params: { reason: expect.stringContaining('clock trust') } },
+      ])
+      const pin = { kind: 'set', aux: { pins: [1] } } as const
+      expect(w.run(anna, team, pin).parts).toMatchObject([{ code: 200 }])
+      expect([read(w), seqs(w)]).toEqual([[], [1, 2]])
+      w.isTimeInDoubt = false
+      expect(w.run(anna, team, keep(seconds)).parts).toMatchObject([{ code: 200 }])
+      expect(read(w)).toEqual([])
+    },
+  )
+
   test('what goes is one deletion, which grows; whoever was away is told all of it', () => {
     const w = group(1)
     w.run(anna, team, keep(60))

@@ -53,6 +53,7 @@ export class World {
   shadowed = true
   /** Users without a session. */
   readonly away = new Set<string>()
+  isTimeInDoubt = false
   limits: ChatLimits = limits
   readonly rows = new Map<string, Map<string, Row>>()
   readonly #entities = new Map<string, Entity>()
@@ -92,6 +93,7 @@ export class World {
   env(name: string): Env {
     return {
       now: this.now,
+      isTimeInDoubt: this.isTimeInDoubt,
       limits: this.limits,
       online: (uid) => [...(this.#attached.get(name) ?? [])].some((place) => place.startsWith(uid)),
       active: () => (this.#attached.get(name)?.size ?? 0) > 0,
