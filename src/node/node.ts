@@ -76,6 +76,7 @@ export class FlotillaNode implements RunningNode {
   readonly #files: Files
   readonly #backups: BackupSide
   readonly #time: ClusterClock
+  readonly #knownTime: Opened['knownTime']
   readonly #questions: ClusterQuestions
   readonly #boots = new Map<NodeIndex, number>()
   #draining: Promise<void> | null = null
@@ -107,6 +108,7 @@ export class FlotillaNode implements RunningNode {
     const { time, identity, log, store, meta, metaLink } = opened
     this.identity = identity
     this.#time = time
+    this.#knownTime = opened.knownTime
     this.#config = config
     this.#deps = deps
     this.#members = opened.members
@@ -391,6 +393,6 @@ export class FlotillaNode implements RunningNode {
     this.#groups.stop()
     this.#meta.close()
     this.#peers.close()
-    await Promise.all([settled, this.#mint.close()])
+    await Promise.all([settled, this.#mint.close(), this.#knownTime.close()])
   }
 }

@@ -24,7 +24,7 @@ import type { Log } from '../store/log.ts'
 import { NodeDisk } from '../store/node-disk.ts'
 import { SegmentedLog } from '../store/segmented-log.ts'
 import type { Store } from '../store/store.ts'
-import { knownTime } from './known-time.ts'
+import { knownTime, type KnownTime } from './known-time.ts'
 import { Mint } from './mint.ts'
 import { logOptions, seedOf, storeOptions } from './room-options.ts'
 import type { NodeDeps } from './running-node.ts'
@@ -32,6 +32,7 @@ import type { NodeDeps } from './running-node.ts'
 /** What a node opens before it makes its parts. */
 export interface Opened {
   readonly time: ClusterClock
+  readonly knownTime: KnownTime
   readonly identity: Identity
   /** All members of the cluster, this node too, as far as it knows them. */
   readonly members: () => PeerMembers
@@ -86,7 +87,7 @@ export async function openNode(
     const disk = new CopyDisk({ ...deps, self: identity.index, log })
     const copies = await Copies.open(join(data, 'files'), partitions, disk)
     known = meta
-    const parts = { log, store, seed, meta, metaLink, copies, mint, partitions }
+    const parts = { knownTime: memory, log, store, seed, meta, metaLink, copies, mint, partitions }
     return { deps, opened: { time, identity, members, heard, isNewcomer, ...parts } }
   } catch (error) {
     await closeNodeData({ log, store })
