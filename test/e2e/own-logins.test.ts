@@ -172,7 +172,7 @@ test('pushes reach who is connected, and counts are those of the sockets', async
 })
 
 test('tags of the service are stored as all others are, without aliases', async () => {
-  const tags = ["email:O'Ann@x.org", ' tel:+15550100 ', 'Tea', 'tea', ' Alias:annie', 'no tag']
+  const tags = ["email:O'Ann@x.org", ' tel:+15550100 ', 'Tea', 'tea', ' Alias:annie', 'no&tag']
   answers['tagged:x'] = { rec: { tags }, newacc: {} }
   const { client, answer } = await login(0, 'rest', 'tagged:x')
   const stored = ["email:o'ann@x.org", 'tea', 'tel:+15550100']

@@ -7,7 +7,7 @@ import { frameLimits } from '../../src/wire/peer-frames.ts'
 import { publish, topic, uid, withGroup } from './world.ts'
 
 /** Three bytes a character as UTF-8, and so long that a value just passes. */
-const long = '中'.repeat(510 * 1024)
+const long = '中'.repeat(170 * 1024)
 
 function describe(text: { [key: string]: string }): Command {
   return { kind: 'set', desc: { public: text, private: text }, aux: text }
@@ -15,7 +15,7 @@ function describe(text: { [key: string]: string }): Command {
 
 test('large descriptions that are touched in one turn do not share an entry that no frame holds', async () => {
   const it = await withGroup()
-  const groups = [topic, grpTopic(5, 7), grpTopic(5, 8)]
+  const groups = [topic, ...Array.from({ length: 8 }, (_, at) => grpTopic(5, 7 + at))]
   for (const name of groups.slice(1)) it.ask('make', { kind: 'sub', create: 'grp' }, name)
   await it.run()
   await it.commit()
@@ -29,7 +29,7 @@ test('large descriptions that are touched in one turn do not share an entry that
   await it.run()
   const sizes = it.log.slice(before).map(({ data }) => data.length)
   expect(sizes.length).toBeGreaterThanOrEqual(groups.length)
-  expect(Math.max(...sizes)).toBeGreaterThan(4 * 1024 * 1024)
+  expect(Math.max(...sizes)).toBeGreaterThan(1024 * 1024)
   expect(Math.max(...sizes)).toBeLessThan(frameLimits.maxFrameBytes)
   await it.commit()
   expect(it.sent).toEqual(['small 202', ...groups.map((name) => `${name} 200`)])
