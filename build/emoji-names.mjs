@@ -1,4 +1,4 @@
-// Writes src/import/emoji-names.json: what Slack and Mattermost call otherwise than gemoji. Both take their names from the
+// Writes src/import/emoji-names.ts: what Slack and Mattermost call otherwise than gemoji. Both take their names from the
 // package emoji-datasource (MIT, Cal Henderson), which is too large to depend on: it has 25 MB of pictures. For new emojis:
 //   npm pack emoji-datasource && tar xzf emoji-datasource-*.tgz package/emoji.json
 //   node build/emoji-names.mjs package/emoji.json && npm run fix
@@ -15,4 +15,7 @@ for (const { unified, short_names: names } of JSON.parse(readFileSync(process.ar
   }
 }
 const table = Object.fromEntries(others.toSorted(([a], [b]) => (a < b ? -1 : 1)))
-writeFileSync(new URL('../src/import/emoji-names.json', import.meta.url), `${JSON.stringify(table, null, 2)}\n`)
+const text = `/** Written by build/emoji-names.mjs. */
+export const otherEmojiNames: Readonly<Record<string, string>> = ${JSON.stringify(table, null, 2)}
+`
+writeFileSync(new URL('../src/import/emoji-names.ts', import.meta.url), text)

@@ -1,8 +1,8 @@
 import { nameToEmoji } from 'gemoji'
-import otherNames from './emoji-names.json' with { type: 'json' }
+import { otherEmojiNames } from './emoji-names.ts'
 
 /** The package has GitHub's names. What Slack and Mattermost call otherwise comes first (build/emoji-names.mjs). */
-const tables: readonly Readonly<Record<string, string>>[] = [otherNames, nameToEmoji]
+const tables: readonly Readonly<Record<string, string>>[] = [otherEmojiNames, nameToEmoji]
 
 /** Behind a name: `::skin-tone-3` of Slack, `_medium_skin_tone` of Mattermost. */
 const skinTone = /::?skin-tone-\d(?:-\d)?:?$|(?:_(?:light|medium|dark)){1,2}_skin_tone$/
