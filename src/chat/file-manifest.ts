@@ -62,7 +62,10 @@ export class FileManifest implements Entity {
   ask(ask: EntityRequest, env: Env): EntityResult {
     if (!isRequestOf('file', ask)) return respond(null)
     const manifest = this.#manifest
-    if (manifest?.isTakenDown === true) return respond(answerOfTakenDown(ask, manifest))
+    // After a downgrade, a restore may have completed it.
+    const isDeletedAgain = ask.kind === 'file-delete' && manifest?.file !== undefined
+    if (manifest?.isTakenDown === true && !isDeletedAgain)
+      return respond(answerOfTakenDown(ask, manifest))
     switch (ask.kind) {
       case 'file-begin': {
         // The same request again is a retry.

@@ -4,6 +4,7 @@ import type { FoundFile } from '../../src/chat/ask.ts'
 import { maxReleased, maxReleasedSpans } from '../../src/chat/attachments.ts'
 import { auditName } from '../../src/chat/audit.ts'
 import { maxComingMs, usageOf, usageOfAll } from '../../src/chat/file-manifest.ts'
+import { fromJsonRow, jsonRow } from '../../src/chat/row-bytes.ts'
 import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
@@ -234,6 +235,21 @@ test('an administrator deletes a file for good, whatever names it', () => {
     expect(world.ask(name, { kind: 'file-usage' })).toEqual({ files: 0, bytes: 0 })
   expect(survives(world, id)).toBe(false)
   expect(world.ask(id, { kind: 'file-begin', uid: anna })).toBe('gone')
+})
+
+test('a deleted file that an older version has restored can be deleted again', () => {
+  const world = people()
+  const id = file(1)
+  upload(world, id)
+  const rows = world.rows.get(id)!
+  for (const [key, row] of rows) {
+    const manifest = fromJsonRow(row.value) as object
+    rows.set(key, { ...row, value: jsonRow({ ...manifest, isTakenDown: true }) })
+  }
+  world.open(id)
+  const order = { kind: 'file-delete', admin: 'operator kim' } as const
+  expect(world.ask(id, order)).toEqual({ uid: anna, changed: true })
+  expect(world.ask(usageOf(anna), { kind: 'file-usage' })).toEqual({ files: 0, bytes: 0 })
 })
 
 test('references are what is there, whatever is done', () => {
