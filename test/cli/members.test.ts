@@ -255,5 +255,5 @@ test('a removal outlasts a restart of all nodes, at whichever step', async () =>
   } as unknown as AdminClient
   const change = new ClusterChange([{ name: 'n1', admin: client }], { progress() {} })
   await change.report()
-  expect(await change.remove('n2', false)).toBe(false)
+  await expect(change.remove('n2', false)).resolves.toBeUndefined()
 })

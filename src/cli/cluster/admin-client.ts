@@ -277,7 +277,8 @@ export class AdminClient {
     if (isAdminRefusal(error)) return new AdminRefused(error, String(says))
     if (error === 'starting') return new AdminUnclear(this.address, 'it is still starting')
     if (code === 400) return new AdminUnclear(this.address, String(error), true)
-    const text = typeof error === 'string' ? `, ${error}` : ''
+    const cure = code === 404 ? '. If that node is older than this command, upgrade all nodes' : ''
+    const text = typeof error === 'string' ? `, ${error}${cure}` : ''
     return new AdminUnclear(this.address, `it answered ${code}${text}`)
   }
 }

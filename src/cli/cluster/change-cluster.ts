@@ -167,19 +167,18 @@ export class ClusterChange {
     })
   }
 
-  /** Removes a node for ever. Returns true if somebody else has done it already. Throws RemovalUnconfirmed if nobody tells. */
-  async remove(name: string, force: boolean): Promise<boolean> {
+  /** Removes a node for ever, unless that is done already. Throws RemovalUnconfirmed if nobody tells. */
+  async remove(name: string, force: boolean): Promise<void> {
     const { index } = await this.member(name)
     try {
       await this.ask((admin) => admin.remove(name, force))
-      return false
     } catch (error) {
       if (!(error instanceof CommandFailed)) throw error
       // The answer may have been lost, so look at the state.
       const isUnanswered = error.exit === 'unreachable'
       const reports = await askAll(this.#nodes, (admin) => admin.nodes())
       const report = reports.find((it) => 'value' in it)?.value
-      if (report?.nodes.every((node) => node.index !== index)) return !isUnanswered
+      if (report?.nodes.every((node) => node.index !== index)) return
       throw isUnanswered ? new RemovalUnconfirmed(name, error.message.replace(nobody, '')) : error
     }
   }

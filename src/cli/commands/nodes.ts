@@ -194,9 +194,8 @@ async function removed(
     line.end()
   }
   const { nodes } = await change.report()
-  const done = (await change.remove(name, isDead))
-    ? `somebody else has removed ${name}`
-    : `${name} is removed, for ever; its folder still has the secret of the cluster, which flotilla secret rotate changes`
+  await change.remove(name, isDead)
+  const done = `${name} is removed, for ever; its folder still has the secret of the cluster, which flotilla secret rotate changes`
   return [done, ...(await removeEdgesOf(name, nodes, change))].join('\n')
 }
 
