@@ -24,6 +24,7 @@ const versions = [
   '0.3.6',
   '0.3.7',
   '0.3.8',
+  '0.3.9',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
