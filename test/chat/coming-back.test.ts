@@ -232,13 +232,15 @@ test.each(['JRPA', 'N'])('who gives the other %s in a chat loses nothing by leav
 test.each<[string, Command[]]>([
   ['opens it', [sub()]],
   ['deletes it and begins anew', [leave, sub()]],
-])('who may not write in a chat and %s brings the other back with all rights', (_, commands) => {
+])('who may not write in a chat and %s brings nobody back, and takes no rights', (_, commands) => {
   const w = people()
   for (const uid of [anna, ben]) enter(w, uid, chat)
   const had = ownMode(w, anna)
   w.run(anna, chat, give('JRPA'))
   w.run(anna, chat, leave)
   for (const command of commands) w.run(ben, chat, command)
+  expect(w.ask(chat, { kind: 'row', uid: anna })).toBeNull()
+  enter(w, anna, chat)
   expect(ownMode(w, anna)).toBe(had)
 })
 
