@@ -1,6 +1,5 @@
 import { join } from 'node:path'
-import { readIfThere, writeDurably } from '../config/durable-file.ts'
-import { isNoSpace } from '../errors.ts'
+import { readStoredList, storeJsonIfSpace } from '../config/stored-json.ts'
 import type { BootId } from '../peer/identity.ts'
 import type { Logger } from '../ports.ts'
 
@@ -18,23 +17,11 @@ const maxStarts = 256
  */
 export function rememberStart(data: string, start: LogStart, logger: Logger): readonly LogStart[] {
   const path = join(data, startsFile)
-  const starts = [...startsIn(readIfThere(path) ?? '[]'), start].slice(-maxStarts)
-  try {
-    writeDurably(path, `${JSON.stringify(starts)}\n`)
-  } catch (error) {
-    if (!isNoSpace(error)) throw error
+  const starts = [...(readStoredList(path, isStart) ?? []), start].slice(-maxStarts)
+  if (!storeJsonIfSpace(path, starts)) {
     logger.warn({ file: startsFile }, 'no space for it: this start is not remembered')
   }
   return starts
-}
-
-function startsIn(text: string): LogStart[] {
-  try {
-    const starts: unknown = JSON.parse(text)
-    return Array.isArray(starts) ? starts.filter(isStart) : []
-  } catch {
-    return [] // damaged, and written anew
-  }
 }
 
 function isStart(it: unknown): it is LogStart {

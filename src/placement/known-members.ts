@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import type { FirstMember, NodeConfig } from '../config/config.ts'
-import { readIfThere, writeDurably } from '../config/durable-file.ts'
-import { isNoSpace } from '../errors.ts'
+import { readStoredList, storeJsonIfSpace } from '../config/stored-json.ts'
 import { liveMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import type { Logger } from '../ports.ts'
@@ -15,14 +14,7 @@ export const knownMembersFile = 'members.json'
  * damaged, and rememberMembers writes it anew.
  */
 export function readKnownMembers(data: string): readonly FirstMember[] | null {
-  const text = readIfThere(join(data, knownMembersFile))
-  if (text === undefined) return null
-  try {
-    const members = JSON.parse(text) as readonly FirstMember[]
-    return Array.isArray(members) && members.every(isMember) ? members : null
-  } catch {
-    return null
-  }
+  return readStoredList(join(data, knownMembersFile), isMember) ?? null
 }
 
 /** Whom to connect to until the committed list of members is there. */
@@ -37,7 +29,7 @@ export function rememberMembers(
   seed: MetaState | null,
   logger: Logger,
 ): (state: MetaState) => void {
-  let written = readIfThere(join(data, knownMembersFile))
+  let written = JSON.stringify(readKnownMembers(data))
   return (state) => {
     if (state === seed) return
     const members = liveMembers(state).map(({ index, name, address, role }): FirstMember => ({
@@ -46,18 +38,16 @@ export function rememberMembers(
       peer: address,
       ...(role === undefined ? {} : { role }),
     }))
-    const text = `${JSON.stringify(members)}\n`
+    const text = JSON.stringify(members)
     if (text === written) return
-    try {
-      writeDurably(join(data, knownMembersFile), text)
-      written = text
-    } catch (error) {
-      if (!isNoSpace(error)) throw error
+    if (storeJsonIfSpace(join(data, knownMembersFile), members)) written = text
+    else {
       logger.warn({ file: knownMembersFile }, 'no space for it: it is written with the next change')
     }
   }
 }
 
-function isMember(it: Partial<FirstMember> | null): boolean {
+function isMember(value: unknown): value is FirstMember {
+  const it = value as Partial<FirstMember> | null
   return Number.isInteger(it?.index) && typeof it?.name === 'string' && typeof it.peer === 'string'
 }
