@@ -12,6 +12,8 @@ export interface Clock {
   monotonic(): number
   /** True: the wall clock has leapt and may be wrong, so nothing may be deleted for its age. */
   readonly isInDoubt?: boolean
+  /** The last time that was not in doubt, counted on while the node runs, ms since 1970. */
+  readonly knownTime?: number
 }
 
 export interface Random {

@@ -76,7 +76,7 @@ export class Conversation implements Entity {
 
   #evaluate(actor: Actor, command: Command, env: Env): Outcome {
     const s = this.#state
-    followLimit(s, env.now)
+    followLimit(s, env.writingTime)
     if (!this.#concerns(actor.uid)) return refuse(command, replies.topicNotFound)
     if (!isOffered('conversation', command)) return refuse(command, replies.denied)
     if (command.kind === 'pub')
@@ -117,7 +117,7 @@ export class Conversation implements Entity {
 
   ask(ask: EntityRequest, env: Env): EntityResult {
     if (!isRequestOf('conversation', ask)) return respond(null)
-    followLimit(this.#state, env.now)
+    followLimit(this.#state, env.writingTime)
     switch (ask.kind) {
       case 'row':
         return {

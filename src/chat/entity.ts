@@ -48,6 +48,8 @@ export interface Env {
   readonly now: number
   /** It has leapt and may be wrong, so nothing is deleted for its age. */
   readonly isTimeInDoubt?: boolean
+  /** The time that new messages carry, ms. It is `now`, unless that is in doubt and would make them seem old later. */
+  readonly writingTime: number
   readonly limits: ChatLimits
   /** The partition has very many messages for others that have not arrived. What would add many more is refused. */
   readonly isOutboxLong?: boolean

@@ -52,7 +52,7 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   // The topic `sys` begins to exist with its first message.
   if (system && !s.live) s.open(env.now)
 
-  const ts = writtenAt ?? env.now
+  const ts = writtenAt ?? env.writingTime
   if (writtenAt !== undefined) beginImport(s, writtenAt)
   const { head, content, noecho } = command
   const skipSid = noecho ? actor.sid : ''

@@ -163,7 +163,7 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
   }
   if (!applyChange(description, change, topicColumns)) return replies.notModified
   s.trim(env.now, env.limits, env.isTimeInDoubt) // what is hidden by now stays so
-  followLimit(s, env.now)
+  followLimit(s, env.writingTime)
   s.touchDescription()
   d.events.push(pres('attached', 'aux', { needs: R, skipSid: actor.sid }))
   return replies.ok

@@ -67,7 +67,7 @@ export function beginCall(
   const { mime } = JSON.parse(head ?? '{}') as { mime?: Json }
   const parties = [{ uid, sid, node }]
   s.setCall({ seq, parties, began: env.now, content, ...(mime === undefined ? {} : { mime }) })
-  const message = { seq, from: uid, ts: env.now, head, content }
+  const message = { seq, from: uid, ts: env.writingTime, head, content }
   return [{ kind: 'invite', uid: otherUser(s.name, uid), message }, followCall(s, env)]
 }
 
@@ -175,7 +175,7 @@ function say({ s, env, d }: Turn, call: MediaCall, webrtc: string, durationMs?: 
     webrtc,
     ...(durationMs === undefined ? {} : { 'webrtc-duration': durationMs }),
   })
-  const ts = env.now
+  const ts = env.writingTime
   const sender = from === '' ? undefined : s.members.subscribed(from)
   const seq = s.append({ from, ts, head, content })
   s.written(seq, head, ts, env)

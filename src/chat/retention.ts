@@ -140,7 +140,11 @@ export class TimeMarks {
 
   /** Message `seq` is being written at `now`, and the one before it was at `before`. */
   wrote(seq: number, now: number, before: number, { keepMessagesS }: Retention): void {
-    const marks = marked(this.#marks, [before, seq], now, keepMessagesS)
+    // The head is about to forget how young the earlier ones are. That takes a mark even without a limit, which may come later.
+    const isSetBack = now < before - leastStepMs
+    const marks = isSetBack
+      ? withMark(this.#marks, [before, seq], -Infinity)
+      : marked(this.#marks, [before, seq], now, keepMessagesS)
     if (marks !== this.#marks) this.dirty = true
     this.#marks = marks
     if (this.#choice === null) return
@@ -153,7 +157,7 @@ export class TimeMarks {
   /** Where marks are missing for the limit of the cluster, because it was longer or off when the messages came. */
   vague(head: Head, { keepMessagesS }: Retention): Vague[] {
     if (keepMessagesS === 0 || head.state !== 'live') return []
-    const marks: TimeMark[] = [...this.#marks, [head.touched, head.seq + 1]]
+    const marks: TimeMark[] = [...this.#marks, [this.allWrittenBy(head), head.seq + 1]]
     return marks.flatMap(([by, high], i) => {
       const [since, low] = marks[i - 1] ?? [-Infinity, 1]
       const isVague = by - since > stepMs(keepMessagesS) && high - low > 1 && high > head.kept
@@ -169,6 +173,11 @@ export class TimeMarks {
     this.dirty = true
   }
 
+  /** The time by which all messages count as written, ms: that of the last one, unless the clock was set back before it. */
+  allWrittenBy({ touched }: Head): number {
+    return Math.max(touched, this.#marks.at(-1)?.[0] ?? 0)
+  }
+
   /** All messages below the result were written before `cutoff`. 1 if that is known of none. */
   oldBelow(cutoff: number): number {
     return oldBelow(this.#marks, cutoff)
@@ -176,10 +185,11 @@ export class TimeMarks {
 
   /** When the next message becomes too old for the cluster or for the members, ms. Infinity: none will. */
   nextExpiry(head: Head, { keepMessagesS }: Retention): number {
+    const last = { seq: head.seq, touched: this.allWrittenBy(head) }
     const ofCluster =
       keepMessagesS === 0
         ? Infinity
-        : writtenBy(head, this.#marks, head.kept) + keepMessagesS * 1000
+        : writtenBy(last, this.#marks, head.kept) + keepMessagesS * 1000
     if (this.#choice === null) return ofCluster
     const { keepS, since, gone, marks } = this.#choice
     return Math.min(ofCluster, Math.max(since, writtenBy(head, marks, gone)) + keepS * 1000)
@@ -199,7 +209,7 @@ function oldBelow(marks: readonly TimeMark[], cutoff: number): number {
 }
 
 /** The first time by which message `seq` is known to be written, ms. Infinity: there is no such message yet. */
-function writtenBy(head: Head, marks: readonly TimeMark[], seq: number): number {
+function writtenBy(head: Pick<Head, 'seq' | 'touched'>, marks: readonly TimeMark[], seq: number): number {
   if (seq > head.seq) return Infinity
   return Math.min(head.touched, marks.find(([, first]) => first > seq)?.[0] ?? Infinity)
 }
@@ -207,15 +217,19 @@ function writtenBy(head: Head, marks: readonly TimeMark[], seq: number): number 
 /** The same list if it needs no further mark for a limit of `keepS`; 0: there is none. */
 function marked(
   marks: readonly TimeMark[],
-  [time, seq]: TimeMark,
+  mark: TimeMark,
   now: number,
   keepS: number,
 ): readonly TimeMark[] {
   if (keepS === 0) return marks
   const last = marks.at(-1)
   if (last !== undefined && now < last[0] + stepMs(keepS)) return marks
-  const mark = [Math.max(time, last?.[0] ?? 0), seq] as const // the clock may have been set back
-  return thinned([...marks, mark], now - keepS * 1000)
+  return withMark(marks, mark, now - keepS * 1000)
+}
+
+function withMark(marks: readonly TimeMark[], [time, seq]: TimeMark, cutoff: number): TimeMark[] {
+  const last = marks.at(-1)?.[0] ?? 0 // the clock may have been set back
+  return thinned([...marks, [Math.max(time, last), seq]], cutoff)
 }
 
 /** At most {@link maxMarks} of them, and of those up to `cutoff` only the last. */
@@ -249,7 +263,7 @@ export function keptFrom(head: Head, marks: TimeMarks, now: number, limits: Rete
   }
   if (keepMessagesS > 0) {
     const cutoff = now - keepMessagesS * 1000
-    const from = head.touched <= cutoff ? head.seq + 1 : marks.oldBelow(cutoff)
+    const from = marks.allWrittenBy(head) <= cutoff ? head.seq + 1 : marks.oldBelow(cutoff)
     kept = Math.max(kept, from)
   }
   return kept

@@ -152,6 +152,7 @@ export class RuleEnv implements Env {
   readonly #presence: OnlineUsers
   #name = ''
   now = 0
+  writingTime = 0
   isTimeInDoubt = false
   isOutboxLong = false
 
@@ -167,6 +168,7 @@ export class RuleEnv implements Env {
     this.#name = name
     // Hide small steps back of the clock. After a large one the time before was wrong.
     if (now > this.now || this.now - now > maxStepBackMs) this.now = now
+    this.writingTime = this.isTimeInDoubt ? Math.max(this.now, clock.knownTime ?? 0) : this.now
     return this
   }
 

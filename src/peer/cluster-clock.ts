@@ -155,6 +155,10 @@ export class ClusterClock implements Clock, TimeExchange {
     return Math.abs(this.#offset - this.#known) > maxLeapMs
   }
 
+  get knownTime(): number {
+    return Math.round(this.monotonic() + this.#known)
+  }
+
   read(): ClockReading {
     return { agreed: this.now(), machine: this.#deps.machine.now() }
   }
@@ -243,7 +247,7 @@ export class ClusterClock implements Clock, TimeExchange {
     if (this.#doubtEnds !== null) this.#deps.logger.info({}, 'the clock is no longer in doubt')
     this.#doubtEnds = null
     this.#known = this.#offset
-    const time = Math.round(this.monotonic() + this.#known)
+    const time = this.knownTime
     if (Math.abs(time - this.#remembered) < rememberEveryMs) return
     this.#remembered = time
     this.#deps.remember?.(time)

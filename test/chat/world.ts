@@ -93,6 +93,7 @@ export class World {
   env(name: string): Env {
     return {
       now: this.now,
+      writingTime: this.now,
       isTimeInDoubt: this.isTimeInDoubt,
       limits: this.limits,
       online: (uid) => [...(this.#attached.get(name) ?? [])].some((place) => place.startsWith(uid)),

@@ -205,6 +205,7 @@ export class FileWorld {
     const now = clock.now() + this.later
     const env: Env = {
       now,
+      writingTime: now,
       limits: chatLimits,
       online: () => false,
       active: () => false,

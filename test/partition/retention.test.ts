@@ -44,6 +44,42 @@ test('while the clock is in doubt, neither a publish nor a sweep deletes by age'
   expect(await counts()).toEqual([1, 0, 0, 0, 0])
 })
 
+const yearMs = 365 * 86_400_000
+
+test('what is written while a clock that is behind is in doubt does not seem old later', async () => {
+  const first = await filled(20)
+  const behind = first.restart({ keepMessagesS: 600 }, -yearMs)
+  Object.assign(behind.time, { isInDoubt: true, knownTime: first.time.now() + 500_000 })
+  await behind.lead()
+  const [old, fresh] = [topics[0]!, grpTopic(9, 9)]
+  void behind.ask(fresh, { kind: 'sub', create: 'grp' })
+  await behind.pass(0)
+  behind.publish(old, 21, 22)
+  behind.publish(fresh, 1, 2)
+  await behind.pass(2_000)
+  const right = behind.restart({ keepMessagesS: 600 }, yearMs + 700_000)
+  await right.lead()
+  await right.pass(10_000)
+  expect([await right.count(old), await right.count(fresh)]).toEqual([2, 2])
+})
+
+test.for([0, 600])(
+  'a clock that is behind, and believed, makes no topic seem old, with a limit of %i s then',
+  async (keepMessagesS) => {
+    const topic = topics[0]!
+    const behind = (await filled(20)).restart({ keepMessagesS }, -yearMs)
+    await behind.lead()
+    behind.publish(topic, 21, 22)
+    await behind.pass(2_000)
+    const right = behind.restart({ keepMessagesS: 600 }, yearMs + 570_000)
+    await right.lead()
+    await right.pass(10_000)
+    expect(await right.count(topic)).toBe(22)
+    await right.pass(50_000)
+    expect(await right.count(topic)).toBe(0)
+  },
+)
+
 test.for([0, 1_000_000])(
   'an age limit counts from when messages were written, also if it was %i s then',
   async (keepMessagesS) => {

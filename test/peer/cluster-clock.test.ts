@@ -253,6 +253,11 @@ describe('a start with a clock that is far from the last known time', () => {
     expect([...doubts(world), world.nodes[0]!.restart().isInDoubt]).toEqual([false, false])
   })
 
+  test('the time that was known runs on beside it', () => {
+    const [right, behind] = [0, -year].map((offset) => started([offset]).nodes[0]!.clock)
+    expect(Math.abs(behind!.knownTime - right!.now())).toBeLessThan(hour)
+  })
+
   test('an administrator ends the doubt for good', () => {
     const [node] = started([year]).nodes as [Machine]
     node.clock.trust()
