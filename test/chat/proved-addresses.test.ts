@@ -66,6 +66,9 @@ test('who never proves a required address does not keep the login name for ever'
   world.now += 29 * hour
   expect(world.ask(dora, { kind: 'expire' })).toBe(false)
   world.now += hour
+  world.isTimeInDoubt = true
+  expect(world.ask(dora, { kind: 'expire' })).toBe(false)
+  world.isTimeInDoubt = false
   expect(world.ask(dora, { kind: 'expire' })).toBe(true)
   expect(world.ask('nam:basic:dora', { kind: 'login-find' })).toBe(null)
   const proved = newcomer()

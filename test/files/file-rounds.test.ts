@@ -89,6 +89,27 @@ test('a partition without files is read again when it has changed', async () => 
   expect(reads.slice(0, 9)).toEqual([1, 2, 3, 2, 3, 1, 2, 3, 2])
 })
 
+test('while the clock is in doubt, a file that nothing names stays', async () => {
+  const time = Object.assign(new VirtualTime(), { isInDoubt: true })
+  const swept = new Set<FileId>()
+  const rounds = roundsOf({
+    store: { tend: async () => undefined } as unknown as FileStore,
+    async *manifests() {
+      yield [file, { uid: '', named: 0, shown: 0, since: 0 }]
+    },
+    ask: async (id) => swept.add(id).size > 0,
+    clock: time,
+    timers: time,
+  })
+  rounds.start()
+  await time.advance(200_000)
+  expect([...swept]).toEqual([])
+  time.isInDoubt = false
+  await time.advance(200_000)
+  rounds.close()
+  expect([...swept]).toEqual([file])
+})
+
 test.for([
   { files: 10, state: 'settled', visits: 120 },
   { files: 600, state: 'settled', visits: 3 },

@@ -164,6 +164,20 @@ test('rows that nobody can want again are removed, and the numbers go on', async
   expect(taken[1]!.delivery.id).toMatch(/^1-2-/)
 })
 
+test('while the clock is in doubt, no event is dropped for its age', async () => {
+  const { it: one, taken } = receiver()
+  const it = await withGroup({ ...kept, keepMs: 1_000, receivers: [one] })
+  const time = Object.assign(it.time, { isInDoubt: true })
+  const isWantedLater = async (): Promise<boolean> => {
+    for (let n = 0; n < 30; n++) await settle(it)
+    return taken[0]!.errand.isWanted
+  }
+  it.ask('a', publish(1))
+  expect(await isWantedLater()).toBe(true)
+  time.isInDoubt = false
+  expect(await isWantedLater()).toBe(false)
+})
+
 test('accounts are told of, too', async () => {
   const { it: one, taken } = receiver({ wants: ({ kind }) => kind === 'account' })
   const it = await withGroup({ ...kept, receivers: [one] })
