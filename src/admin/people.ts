@@ -264,7 +264,10 @@ export class People {
   async deleteTraces(name: string, who: string, below: number, admin: string) {
     const uid = parseUserId(who)
     if (uid === null) return refusalOf('no-such-user', who)
-    return this.#toTopic(name, { kind: 'erase-traces', uid, below, admin })
+    const found = await this.account(uid)
+    if (!found.ok && found.error !== 'no-such-user') return found
+    const erased = found.ok && found.value.erased === true
+    return this.#toTopic(name, { kind: 'erase-traces', uid, below, admin, erased })
   }
 
   /**

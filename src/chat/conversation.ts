@@ -35,6 +35,7 @@ import type { TimeMark } from './retention.ts'
 import { noticeReaders } from './notice-readers.ts'
 import { oldestShown } from './oldest-shown.ts'
 import { dismiss, moderate, nobody, topicFacts } from './moderate.ts'
+import type { EraseTraces } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
 import { bringPeerBack, hasBlockedPeer, leaveBlocks } from './sub-p2p.ts'
 import { TopicState } from './topic-state.ts'
@@ -139,8 +140,9 @@ export class Conversation implements Entity {
         return respond(this.#state.kind === 'p2p' && hasBlockedPeer(this.#state, ask.uid))
       case 'sessions':
         return respond(env.sessions())
-      case 'erase':
       case 'erase-traces':
+        return this.#eraseTraces(ask, env)
+      case 'erase':
       case 'close-topic':
       case 'give-topic':
         return this.#tellingFiles(moderate(this.#state, ask, env))
@@ -178,6 +180,13 @@ export class Conversation implements Entity {
       default:
         return unreachable(ask)
     }
+  }
+
+  /** An account that was deleted first no longer knows its topics, so each is told here that it is erased. */
+  #eraseTraces(ask: EraseTraces, env: Env): EntityResult {
+    if (ask.erased !== true) return this.#tellingFiles(moderate(this.#state, ask, env))
+    const fact = { kind: 'user-state', uid: ask.uid, state: 'del', erased: true } as const
+    return { ...this.fact(fact, env), response: true }
   }
 
   #sweep(env: Env, marks?: readonly TimeMark[]): EntityResult {

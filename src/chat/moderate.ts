@@ -28,6 +28,8 @@ export interface EraseTraces {
   readonly uid: UserId
   readonly below: number
   readonly admin: string
+  /** The account is erased, so what is on record of the member goes, too. Owners up to 0.3.9 ignore it. */
+  readonly erased?: boolean
 }
 
 type TopicOrder = Extract<EntityRequest, { kind: 'erase' | 'close-topic' | 'give-topic' }>

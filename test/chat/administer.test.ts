@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { AuditEntry } from '../../src/chat/audit.ts'
-import { anna, ben, carl, chat, codes, own, people, pub } from './world.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { anna, ben, carl, chat, codes, own, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const admin = 'operator kim'
@@ -140,4 +141,16 @@ test('a search in all topics finds reports only for a login as root', () => {
   const search = { kind: 'get', query: { what: ['data'], data: { search: 'e' } } } as const
   expect(codes(w.run(anna, 'sys', search, { attached: true, level: 'root' }))).toEqual(['history'])
   expect(codes(w.run(anna, 'sys', search, { attached: true, level: 'auth' }))).toEqual([403])
+})
+
+test('a group keeps the row of a deleted account until it hears that it is erased', () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, { kind: 'sub' })
+  w.ask(ben, { kind: 'close', admin })
+  const membersAfter = (erased: boolean): number => {
+    expect(w.ask(team, { kind: 'erase-traces', uid: ben, below: 1, admin, erased })).toBe(true)
+    return [...w.rows.get(team)!.values()].filter(({ table }) => table === tables.member).length
+  }
+  expect([membersAfter(false), membersAfter(true)]).toEqual([2, 1])
 })

@@ -2,6 +2,7 @@ import type { CommandModule } from 'yargs'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
+import { AdminRefused } from '../cluster/admin-client.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -9,7 +10,7 @@ import { printJson, ProgressLine, say } from '../output.ts'
 import { deleteFile, uploadedBy } from './file.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
-import { TopicsUnreadable, visitWrittenIn } from './written-in.ts'
+import { allGroups, TopicsUnreadable, visitWrittenIn } from './written-in.ts'
 
 type EraseArguments = Whereabouts & {
   readonly who: string
@@ -45,9 +46,12 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       it.people<Changed>('DELETE', ['users', uid], { query }),
     )
     const files = await deleteUploads(uid, where, line)
+    if (account.isListWhole !== true) unreadable.push(...(await tellAllGroups(uid, where, line)))
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     line.end()
-    if (unreadable.length > 0) throw new TopicsUnreadable(unreadable, `${uid} is erased, but `)
+    if (unreadable.length > 0) {
+      throw new TopicsUnreadable([...new Set(unreadable)], `${uid} is erased, but `)
+    }
     const dueAt = backups === null ? null : (backups.newestAt ?? Date.now()) + backups.everyMs
     if (json) {
       const ownBackupsBy = dueAt === null ? null : new Date(dueAt).toISOString()
@@ -68,6 +72,23 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       'Not reached: copies of backups elsewhere, what other people have saved or quoted, and a picture from the sign-up that others name (flotilla file delete URL)',
     )
   },
+}
+
+/** Groups keep a row of a former member, and the account has told only those in its list. Returns those that cannot be read. */
+async function tellAllGroups(uid: string, where: Whereabouts, line: ProgressLine): Promise<string[]> {
+  const unreadable: string[] = []
+  let groups = 0
+  for await (const { topic } of allGroups(where)) {
+    await askPeople(where, (it) =>
+      it.people('DELETE', ['topics', topic, 'traces', uid]).catch((error: unknown) => {
+        const code = error instanceof AdminRefused ? error.code : undefined
+        if (code === 'internal') unreadable.push(topic)
+        else if (code !== 'no-such-topic') throw error
+      }),
+    )
+    if (++groups % shownAtOnce === 0) line.progress(`${groups} groups have forgotten them`)
+  }
+  return unreadable
 }
 
 /** Whoever names them. The account is gone by now, so no more come. Returns how many they were. */

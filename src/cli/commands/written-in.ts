@@ -55,13 +55,17 @@ async function* mayHaveWrittenIn(
 ): AsyncGenerator<TopicName> {
   const listed = new Set([...topics, ...leftTopics, sysTopic])
   yield* listed
+  for await (const { topic, open, seq } of allGroups(where)) {
+    if (seq === 0 || listed.has(topic)) continue
+    if (isListWhole !== true || open !== false) yield topic
+  }
+}
+
+export async function* allGroups(where: Whereabouts): AsyncGenerator<FoundGroup> {
   for (let after: string | null = ''; after !== null;) {
     const query: Record<string, string> = { after }
     const page: FoundPage = await askPeople(where, (it) => it.people('GET', ['topics'], { query }))
-    for (const { topic, open, seq } of page.found as readonly FoundGroup[]) {
-      if (seq === 0 || listed.has(topic)) continue
-      if (isListWhole !== true || open !== false) yield topic
-    }
+    yield* page.found as readonly FoundGroup[]
     after = page.next
   }
 }
