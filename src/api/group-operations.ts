@@ -278,7 +278,8 @@ const expel = operation({
       const cure = `PUT /v1/groups/${topic}/owner/{user} gives it to another member`
       throw new Problem('denied', `the owner cannot leave the group: ${cure}`)
     }
-    const command = { kind: 'del', what: 'sub', user: uid, hard: false, key: call.id } as const
+    const removal = { kind: 'del', what: 'sub', user: uid, hard: false } as const
+    const command = { ...removal, key: call.id, byProgram: true } as const
     const { code } = await actAs(api.topics, user, call.id, topic, command)
     return { removed: code < 300 }
   },

@@ -256,6 +256,8 @@ export interface DelCommand extends Keyed, Ordered {
   readonly user?: UserId
   readonly cred?: Credential
   readonly hard: boolean
+  /** A program of the operator asks, which may also remove a reader of a channel. No client can set it. */
+  readonly byProgram?: true
   /** Set by the owner of the topic, when the rule has asked for it (Outcome.lookUp). */
   readonly found?: FoundInMessages
 }

@@ -103,7 +103,7 @@ export class Conversation implements Entity {
       case 'del':
         if (command.what === 'msg') deleteMessages(t, command)
         else if (command.what === 'topic') evaluateDelTopic(t)
-        else if (command.what === 'sub') evaluateDelSub(t, command.user)
+        else if (command.what === 'sub') evaluateDelSub(t, command)
         else t.d.parts.push(malformedReply('what is msg, sub or topic'))
         break
       case 'note':

@@ -22,18 +22,14 @@ export function needsCard(t: Turn, command: SetCommand): UserId | null {
   const { s, actor } = t
   const user = command.sub?.user
   if (user === undefined || user === actor.uid || command.facts !== undefined) return null
-  if (s.kind !== 'grp' || !s.live || targetOf(t, user, command) !== undefined) return null
+  if (s.kind !== 'grp' || !s.live || targetOf(t, user) !== undefined) return null
   return refuseManaging(t, s.members.subscribed(actor.uid)) === null ? user : null
 }
 
-/**
- * The subscriber whom the command is about. For a plain invitation a reader of the channel is none: another answer
- * than for other people would tell who reads it.
- */
-function targetOf({ s }: Turn, user: UserId, { sub, byProgram }: SetCommand): Member | undefined {
+/** The subscriber whom the command is about. A reader of the channel is none: another answer than for other people would tell who reads it. */
+function targetOf({ s }: Turn, user: UserId): Member | undefined {
   const member = s.members.subscribed(user)
-  const isPlain = (sub?.mode ?? '') === '' && byProgram !== true
-  return isPlain && member?.reader === true ? undefined : member
+  return member?.reader === true ? undefined : member
 }
 
 /** `{set sub}`: the user's own rights, or those of another user (protocol.md 4.3). */
@@ -62,19 +58,16 @@ function setOther(
   if (refusal !== null) return refusal
   if (asked !== undefined && !isAdmin(caller.mode)) return replies.denied
   if (s.kind === 'p2p') return setPeer(t, user, asked)
-  const target = targetOf(t, user, command)
+  const target = targetOf(t, user)
   const isOwner = s.description.owner === caller.uid
   if (!isOwner && isBeyond(caller, asked, target?.given ?? 0)) return replies.denied
   if (target === undefined) {
     const bans = asked !== undefined && (asked & J) === 0
-    const isInAdvance = command.byProgram === true && s.members.get(user) === undefined
-    if (bans && (s.description.open === true || isInAdvance))
-      return banStranger(t, user, asked, command)
+    if (bans && mayBanStranger(t, user, command)) return banStranger(t, user, asked, command)
     const answer = invite(t, caller, user, asked, command)
     if (s.members.subscribed(user) !== undefined) return answer
     return setAbsent(t, user, asked, command, answer === replies.rejected) ?? answer
   }
-  if (target.reader) return setReader(t, target, asked)
   if (command.byProgram === true) s.members.accept(target)
   if (asked === undefined || asked === target.given) return replies.notModified
   if (s.description.owner === user && (asked & (O | J)) !== (O | J)) return replies.denied
@@ -124,24 +117,14 @@ function give(t: Turn, target: Member, given: AccessMode, want = target.want): C
   return ok({ acs: acs(target.want, target.given), user: target.uid })
 }
 
-/** All readers of a channel have the same rights, so an admin can only ban one. */
-function setReader(t: Turn, reader: Member, asked: AccessMode | undefined): CtrlPart {
-  if (asked === undefined) return replies.notModified
-  if ((asked & J) !== 0) return replies.denied
-  reader.given = 0
-  dismissReader(t, reader)
-  return ok({ acs: acs(reader.want, 0), user: reader.uid })
+/** Anybody may visit an open group or read a channel, so anybody can be banned there; by a program also elsewhere. */
+function mayBanStranger({ s }: Turn, user: UserId, { byProgram }: SetCommand): boolean {
+  const { open, channel } = s.description
+  const known = s.members.get(user)
+  return open === true || (known === undefined ? channel || byProgram === true : known.reader)
 }
 
-function dismissReader(t: Turn, reader: Member): void {
-  takeOut(t, reader)
-  t.d.events.push({ kind: 'evict', uid: reader.uid, unsub: true })
-}
-
-/**
- * Anybody may visit an open group, so anybody can be banned there; by a program also elsewhere. It goes on record as for a
- * member who has left.
- */
+/** It goes on record as for a member who has left. In a channel: as for a reader, so that nothing tells the two apart. */
 function banStranger(t: Turn, user: UserId, asked: AccessMode, { facts }: SetCommand): CtrlPart {
   const { s, actor, env, d } = t
   const card = facts?.[user]
@@ -149,14 +132,16 @@ function banStranger(t: Turn, user: UserId, asked: AccessMode, { facts }: SetCom
   let former = s.members.get(user)
   if (former?.banned === true) return replies.notModified
   if (former === undefined) {
-    former = s.enter(user, env.now, false)
+    former = s.enter(user, env.now, s.description.channel)
     // They have blocked nothing. But a ban must be no way to add somebody who takes no invitations.
     const mayBeAdded = s.description.open === true || (offerTo(actor.level, card.defacs) & J) !== 0
     former.want = mayBeAdded ? groupAuthMode : groupAuthMode & ~J
     s.members.leave(former, env.now)
   }
+  const unsub = former.subscribed
+  if (unsub) takeOut(t, former)
   s.members.giveFormer(former, asked & ~O)
-  d.events.push({ kind: 'evict', uid: user, unsub: false })
+  d.events.push({ kind: 'evict', uid: user, unsub })
   return ok({ acs: acs(0, former.given), user })
 }
 
@@ -213,7 +198,10 @@ function invite(
   const want = withGranted(wantOf(t, card, given, command), before, given, command)
   if ((want & given & J) === 0) return replies.rejected
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
-  if (before?.subscribed === true) dismissReader(t, before)
+  if (before?.subscribed === true) {
+    takeOut(t, before)
+    t.d.events.push({ kind: 'evict', uid: user, unsub: true })
+  }
   const member = s.enter(user, env.now, false)
   member.isOnlyInvited = command.byProgram !== true
   if (asked !== undefined && wasMember) member.give(given)

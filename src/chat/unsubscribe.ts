@@ -1,4 +1,5 @@
 import { A, J, O, P } from './access-mode.ts'
+import type { DelCommand } from './command.ts'
 import { breakCall } from './media-call.ts'
 import type { Member } from './member.ts'
 import { malformedReply, replies } from './replies.ts'
@@ -44,12 +45,14 @@ export function evaluateDelTopic(t: Turn): void {
  * `{del sub}`: an admin removes a member from a group (protocol.md 5.4). Tinode refuses that for members who have blocked the
  * group, who could then come back whenever they like. Here their block stays on record, and still stops invitations.
  */
-export function evaluateDelSub(t: Turn, victim: Member['uid'] | undefined): void {
+export function evaluateDelSub(t: Turn, { user: victim, byProgram }: DelCommand): void {
   const { s, d } = t
   const refusal = refuseRemoval(t, victim)
   if (refusal !== null) return void d.parts.push(refusal)
   const member = victim === undefined ? undefined : s.members.subscribed(victim)
-  if (member === undefined) return void d.parts.push(replies.noAction)
+  // Another answer than for other people would tell who reads the channel.
+  const isHidden = member?.reader === true && byProgram !== true
+  if (member === undefined || isHidden) return void d.parts.push(replies.noAction)
   if (member.uid === s.description.owner) return void d.parts.push(replies.denied)
   d.parts.push(replies.ok)
   takeOut(t, member)

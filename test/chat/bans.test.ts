@@ -44,7 +44,6 @@ test.each(['reads', 'has left'])('a reader of a channel who %s can be banned', (
   w.run(anna, team, { kind: 'sub', create: 'chn', desc: { defacs: { auth: 'JRWP' } } })
   w.run(ben, team, join, { asChan: true })
   if (state === 'has left') w.run(ben, team, leave, { asChan: true })
-  else expect(codes(w.run(anna, team, give(ben, 'JRWP')))).toEqual([403])
   expect(codes(w.run(anna, team, give(ben, 'N')))).toEqual([200])
   for (const asChan of [true, false])
     expect(codes(w.run(ben, team, join, { asChan }))).toEqual([403])
@@ -188,6 +187,24 @@ test('an invitation does not tell who reads a channel', () => {
   expect(rowOf(w, team, ben)).toEqual(rowOf(w, team, carl))
   expect(w.ask(ben, { kind: 'list' })).toEqual([team])
 })
+
+test.each([['JRWP'], ['N', 'N', 'JR'], ['removal', 'N']])(
+  'nor does what else an admin may do, beginning with %s',
+  (...steps) => {
+    const seenOf = (isReader: boolean) => {
+      const w = people()
+      w.run(anna, team, { kind: 'sub', create: 'chn' })
+      if (isReader) w.run(ben, team, join, { asChan: true })
+      const removal = { kind: 'del', what: 'sub', user: ben, hard: false } as const
+      const members = { kind: 'get', query: { what: ['sub'], sub: { ims: 1 } } } as const
+      return steps.map((step) => [
+        w.run(anna, team, step === 'removal' ? removal : give(ben, step)).parts,
+        w.run(anna, team, members).parts,
+      ])
+    }
+    expect(seenOf(true)).toEqual(seenOf(false))
+  },
+)
 
 test.each(['N', 'JWPA', 'RWPA'])(
   'without p2p-delete, given %s leaves the other one what was written',
