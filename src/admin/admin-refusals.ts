@@ -30,6 +30,7 @@ export type AdminRefusal =
   | 'made-anew'
   | 'internal'
   | 'login-used'
+  | 'reset-meanwhile'
   | 'external-id-used'
   | 'profile-runs'
   | 'bad-request'
@@ -212,6 +213,12 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     passing: false,
     says: (what) =>
       `the login name ${what} belongs to somebody else, and is free only when they have taken another one; flotilla users find ${what} says who it is`,
+  },
+  'reset-meanwhile': {
+    status: 409,
+    passing: false,
+    says: () =>
+      'somebody else has reset this password at the same time, and theirs holds; repeat this if yours should',
   },
   'external-id-used': {
     status: 409,

@@ -212,7 +212,7 @@ export class People {
     const refused = changed?.value === 'ok' ? null : await this.#giveLogin(login, order)
     if (refused !== null) return refused
     const now = await endLogins(topics, { uid, login, secret })
-    if (now === null) return refusalOf('no-answer')
+    if (typeof now !== 'string') return refusalOf(now === null ? 'no-answer' : 'reset-meanwhile')
     return { ok: true, value: { uid, login: now, password } }
   }
 

@@ -78,7 +78,7 @@ export type EntityRequest =
     }
   /**
    * Login name: changes the password, for its holder only. Revokes as `revoke` does. → 'ok' |
-   * 'denied' | 'again' (only with `epoch`: the password was another one until now)
+   * 'denied' | only with `epoch`: 'again' (the password was another one until now), 'taken' (that of a later reset stays)
    */
   | {
       readonly kind: 'login-change'

@@ -16,6 +16,8 @@ interface Held {
   /** Only for login names. */
   readonly secret?: string
   readonly level?: AuthLevel
+  /** A reset has set the secret, and no session. */
+  readonly isReset?: boolean
   /** The request that claimed it. The same key again is a retry, not a rival. */
   readonly key?: string
   /**
@@ -121,7 +123,15 @@ export class Name implements Entity {
       if (epoch !== undefined) this.#set({ ...held, epoch })
       return respond('ok')
     }
-    this.#set({ ...held, secret, ...(epoch !== undefined && epoch > before ? { epoch } : {}) })
+    // Two resets that each set theirs again would never end.
+    if (epoch !== undefined && held.isReset === true) return respond('taken')
+    const isReset = by === ''
+    this.#set({
+      ...held,
+      secret,
+      isReset,
+      ...(epoch !== undefined && epoch > before ? { epoch } : {}),
+    })
     return respond(epoch === undefined ? 'ok' : 'again', [
       { to: uid, fact: { kind: 'secret-changed', by, ...(admin === undefined ? {} : { admin }) } },
     ])

@@ -68,12 +68,13 @@ export async function cardAfter(
 /**
  * Ends all logins after a reset has given `secret` to the name `login`, and has the name refuse what they have still under way.
  * One of them may have changed password or name just before it ended: then the password is set again, and the next round ends
- * whoever has used theirs. → the login name that has the password. Null: nobody knows whether the reset holds.
+ * whoever has used theirs. → the login name that has the password. False: a later reset has set another one, and ends the logins
+ * in its turn. Null: nobody knows whether the reset holds.
  */
 export async function endLogins(
   topics: Pick<Topics, 'order'>,
   { uid, login, secret }: { uid: UserId; login: string; secret: string },
-): Promise<string | null> {
+): Promise<string | false | null> {
   for (let round = 0; round < maxResetRounds; round++) {
     if ((await topics.order(uid, { kind: 'revoke', by: '' })) instanceof Unanswered) return null
     const card = await topics.order(uid, { kind: 'card' })
@@ -83,6 +84,7 @@ export async function endLogins(
     const answer = await topics.order(loginKey(name), change)
     if (answer instanceof Unanswered) return null
     if (answer === 'ok') return name
+    if (answer === 'taken') return false
   }
   return null
 }

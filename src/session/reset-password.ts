@@ -6,6 +6,9 @@ import type { Refusal } from './refusal.ts'
 import { faultOfPassword, loginAndPassword, secretOf } from './secret.ts'
 import type { Session } from './session.ts'
 
+const resetMeanwhile =
+  'another reset has set the password at the same time; log in with that, or ask for a new code'
+
 /**
  * Sets a new password for whoever has the code that was sent to their address (protocol.md 8.6). `code`:
  * `123456:email:a@b.com`, `secret`: `:password`; both in base64. An unknown address takes as long as a
@@ -37,5 +40,6 @@ export async function resetPassword(
   if (changed instanceof Unanswered) return refusal(changed.why)
   if (changed !== 'ok') return failed
   const login = await endLogins(topics, { ...who, secret: hashed })
+  if (login === false) return refusal('denied', { reason: resetMeanwhile })
   return login === null ? refusal('no-answer') : null
 }

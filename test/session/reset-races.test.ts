@@ -91,6 +91,21 @@ test.each(cases)('a reset by %s holds against a thief who %s, in any order', asy
   expect(Object.fromEntries(faults)).toEqual({})
 })
 
+test('of two resets that take turns, one holds and the other is refused', async () => {
+  for (let lead = 0; lead < 4; lead++) {
+    const w = await annasWorld()
+    const byCode = stepwise(w, ({ resets }) => resets.code())
+    const byAdmin = stepwise(w, ({ resets }) => resets.administrator())
+    await byCode.steps(lead)
+    while ((await byCode.steps(1)) && (await byAdmin.steps(1)));
+    const answers = [await byCode.end(), await byAdmin.end()]
+    expect(answers.filter((it) => typeof it === 'string')).toEqual([passwordIn(w, 'anna')])
+    expect(answers).toContainEqual(
+      expect.objectContaining({ error: expect.stringMatching(/^(denied|reset-meanwhile)$/) }),
+    )
+  }
+})
+
 test('a reset is in doubt if somebody sets another password each time', async () => {
   const w = await annasWorld()
   const theft = { kind: 'login-change', uid: anna, secret: 'of the thief', by: 's' } as const
