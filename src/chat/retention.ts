@@ -209,7 +209,11 @@ function oldBelow(marks: readonly TimeMark[], cutoff: number): number {
 }
 
 /** The first time by which message `seq` is known to be written, ms. Infinity: there is no such message yet. */
-function writtenBy(head: Pick<Head, 'seq' | 'touched'>, marks: readonly TimeMark[], seq: number): number {
+function writtenBy(
+  head: Pick<Head, 'seq' | 'touched'>,
+  marks: readonly TimeMark[],
+  seq: number,
+): number {
   if (seq > head.seq) return Infinity
   return Math.min(head.touched, marks.find(([, first]) => first > seq)?.[0] ?? Infinity)
 }

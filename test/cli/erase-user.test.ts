@@ -53,6 +53,7 @@ async function answer(method: string, path: string[], { query = {} }: { query?: 
     ]
     return { found, next: at + 1 < groups.length ? String(at + 1) : null }
   }
+  if (part === 'traces') return node.deleteTraces(name, seqs, Number.MAX_SAFE_INTEGER, admin)
   if (what === 'topics') read.add(name)
   const page = { since: Number(query.since), from: query.from }
   const calls: Record<string, () => Promise<unknown>> = {
@@ -118,6 +119,8 @@ test.for(Object.entries(gaps))('an account that %s is erased from all groups', a
   gap()
   await erase()
   expect(authorsIn(team)).toEqual([anna])
+  const members = [...w.rows.get(team)!.values()].filter(({ table }) => table === tables.member)
+  expect(members).toHaveLength(1)
   const entries = w.ask('aud:2027-01', { kind: 'audit-list', skip: 0, limit: 100 }) as AuditEntry[]
   expect(entries.filter(({ whom }) => whom === other)).toEqual([])
 })

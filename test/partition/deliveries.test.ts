@@ -169,7 +169,9 @@ test('while the clock is in doubt, no event is dropped for its age', async () =>
   const it = await withGroup({ ...kept, keepMs: 1_000, receivers: [one] })
   const time = Object.assign(it.time, { isInDoubt: true })
   const isWantedLater = async (): Promise<boolean> => {
-    for (let n = 0; n < 30; n++) await settle(it)
+    await settle(it)
+    time.advance(120_000)
+    await settle(it)
     return taken[0]!.errand.isWanted
   }
   it.ask('a', publish(1))

@@ -75,7 +75,11 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
 }
 
 /** Groups keep a row of a former member, and the account has told only those in its list. Returns those that cannot be read. */
-async function tellAllGroups(uid: string, where: Whereabouts, line: ProgressLine): Promise<string[]> {
+async function tellAllGroups(
+  uid: string,
+  where: Whereabouts,
+  line: ProgressLine,
+): Promise<string[]> {
   const unreadable: string[] = []
   let groups = 0
   for await (const { topic } of allGroups(where)) {
