@@ -91,7 +91,7 @@ test('a partition without files is read again when it has changed', async () => 
 
 test('while the clock is in doubt, a file that nothing names stays', async () => {
   const time = Object.assign(new VirtualTime(), { isInDoubt: true })
-  const swept = new Set<FileId>()
+  const swept = new Set<string>()
   const rounds = roundsOf({
     store: { tend: async () => undefined } as unknown as FileStore,
     async *manifests() {
