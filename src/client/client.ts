@@ -123,9 +123,11 @@ export class FlotillaClient {
 
   /**
    * Lets push notices reach this device by its token, of Firebase for example. Call it after the login, and again when the token
-   * changes. Null: no more notices.
+   * changes. Null: no more notices for the token that this client was given. Repeat the call until its outcome is ok.
    */
   async pushTo(token: string | null): Promise<CallOutcome> {
+    if (token === null && !this.#session.knowsDevice)
+      return notSent('this client knows no token whose notices could end; call pushTo(token) first')
     return await new Promise((resolve) =>
       this.#session.setDevice(token, ({ outcome }) => resolve(outcome)),
     )

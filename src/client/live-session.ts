@@ -80,7 +80,8 @@ export class LiveSession {
   readonly #reconnect: Reconnect
   readonly #longestPause = new LongestPause()
   #state: LiveSessionState = 'connecting'
-  #device: string | null = null
+  /** What each new connection names. Null: its notices were ended. Undefined: this session was told of none. */
+  #device: string | null | undefined
   /** The server has said that it shuts down. Answers to requests that were sent may still come. */
   #isDraining = false
   #connection: Connection | null = null
@@ -150,10 +151,18 @@ export class LiveSession {
     if (this.#state === 'ready') this.#connection?.send(JSON.stringify(object))
   }
 
+  get knowsDevice(): boolean {
+    return this.#device !== undefined
+  }
+
   /** As in FlotillaClient.pushTo. */
   setDevice(token: string | null, done: AnswerDone): void {
-    this.#device = token
-    this.request('hi', { dev: token ?? noDevice }, {}, done)
+    // A node removes only the device that the connection has named, so that stays until a node has answered.
+    if (token !== null) this.#device ??= token
+    this.request('hi', { dev: token ?? noDevice }, {}, (answer) => {
+      if (answer.outcome.kind === 'ok') this.#device = token
+      done(answer)
+    })
   }
 
   /** Remembers the login after `{login}` or `{acc}`, for the next connection. */

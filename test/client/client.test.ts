@@ -65,6 +65,24 @@ async function group(owner: FlotillaClient, reader: FlotillaClient, since?: numb
 
 const upTo = (n: number, from = 1) => Array.from({ length: n - from + 1 }, (_, i) => i + from)
 
+test('notices end on a connection that has named the device, or the call fails', async () => {
+  const anna = await ready('anna')
+  expect(await anna.pushTo(null)).toMatchObject({ kind: 'fail', code: 0 })
+  await anna.pushTo('phone')
+  const named: unknown[] = []
+  for (const node of nodes) {
+    node.fault = (verb, { dev }) => void (verb === 'hi' && named.push(dev))
+    node.stop()
+  }
+  await until(() => !anna.isReady, 'the loss of the connection')
+  const ended = anna.pushTo(null)
+  for (const node of nodes) node.restart()
+  expect((await ended).kind).toBe('ok')
+  for (const node of nodes) node.cut()
+  await until(() => named.length === 3, 'the next connection')
+  expect(named).toEqual(['phone', '␡', undefined])
+})
+
 describe('a client', () => {
   test('accounts, login, group, publish, history, notes, leave', async () => {
     const anna = await ready('anna')

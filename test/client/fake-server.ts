@@ -224,7 +224,7 @@ export class FakeSession {
       return this.ctrl(id, fault, `fault ${fault}`, { topic, ...params })
     }
     if (verb === 'hi') {
-      this.#state = 'hello'
+      if (this.#state === 'new') this.#state = 'hello'
       return this.ctrl(id, 201, 'created', { params: { ver: '0.25', build: 'fake' } })
     }
     if (this.#state === 'new') return this.ctrl(id, 409, 'command out of sequence')
