@@ -22,6 +22,8 @@ export interface Device {
   readonly at: number
   /** The session that registered it. If the others are revoked it stays. */
   readonly sid: SessionId
+  /** It was registered with a limited token, and gets nothing from then on: wall clock, ms. */
+  readonly until?: number
 }
 
 /** To whom a notice goes. */

@@ -66,7 +66,7 @@ export interface DeviceSenderDeps {
   readonly ways: readonly PushWay[]
   /** Whether the device is still that of the user. Undefined: nobody can say now. */
   isOf(uid: UserId, device: Device): Promise<boolean | undefined>
-  /** The device is gone, or somebody else has it now. */
+  /** The device is gone, its login has ended, or somebody else has it now. */
   gone(uid: UserId, device: Device): Promise<void>
 }
 
@@ -276,8 +276,9 @@ export class DeviceSender {
     kind: Try,
   ): Promise<Sent> {
     let sent: Sent
-    // Somebody else may have logged in there while the notice waited.
-    const isTheirs = await this.#deps.isOf(uid, device)
+    // The login may have ended while the notice waited, or somebody else may have logged in there.
+    const isOver = this.#deps.clock.now() >= (device.until ?? Infinity)
+    const isTheirs = !isOver && (await this.#deps.isOf(uid, device))
     if (isTheirs !== true) {
       pacer.leave(kind, 'unused')
       if (isTheirs === false) return { kind: 'gone' }

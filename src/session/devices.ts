@@ -16,18 +16,22 @@ const agents = [
 /** What sessions still have to say about their devices. */
 const underWay = new WeakMap<Session, Promise<unknown>>()
 
-/** Notices of the user reach this device from now on, and those of whoever had it before do not. → as `device-add` */
+/**
+ * Notices of the user reach this device from now on, and those of whoever had it before do not. They end with a limited
+ * login, unless a later one claims the device again. → as `device-add`
+ */
 export async function claimDevice(
   topics: Pick<Topics, 'order'>,
-  who: Pick<Person, 'uid' | 'serial'>,
+  who: Pick<Person, 'uid' | 'serial' | 'limit'>,
   device: Device,
 ): Promise<EntityResponse | Unanswered> {
-  const { uid } = who
+  const { uid, limit } = who
   const claim = { kind: 'name-claim', holder: uid, epoch: device.at, takesOver: true } as const
   const claimed = await topics.order(deviceName(device.id), claim)
   if (claimed !== 'ok') return claimed
+  const added = limit === undefined ? device : { ...device, until: limit }
   // A session that has changed the password meanwhile has a new serial.
-  return topics.order(uid, { kind: 'device-add', device, serial: who.serial })
+  return topics.order(uid, { kind: 'device-add', device: added, serial: who.serial })
 }
 
 /** Whether the user is the last who logged in on the device. Undefined: nobody can say now. */

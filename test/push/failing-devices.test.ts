@@ -1,4 +1,8 @@
 import { expect, test } from 'vitest'
+import type { Device } from '../../src/chat/devices.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
+import type { Notice } from '../../src/push/notice.ts'
+import { claimDevice } from '../../src/session/devices.ts'
 import { virtualWay } from './virtual-way.ts'
 
 test.for([10, 10_000])('devices that always fail after %i ms hold up no others', async (ms) => {
@@ -64,4 +68,20 @@ test('a notice for whoever had a device before does not replace that for its use
     await time.advance(10)
   }
   expect(seen.taken).toEqual(['push/phone'])
+})
+
+test('notices end with the limited token by which the device was registered', async () => {
+  const { time, seen, sender, errand } = virtualWay(() => ({ isTaken: true, ms: 10 }))
+  const uid = 'ann' as UserId
+  let device = { id: 'a/phone' } as Device
+  const order: Parameters<typeof claimDevice>[0]['order'] = async (_entity, request) => {
+    if (request.kind === 'device-add') ({ device } = request)
+    return 'ok'
+  }
+  await claimDevice({ order }, { uid, serial: 1, limit: time.now() + 2_000 }, device)
+  for (const topic of ['grpBefore', 'grpAfter']) {
+    void sender.send(uid, device, { topic } as Notice, errand)
+    await time.advance(2_000)
+  }
+  expect(seen.taken).toEqual(['a/phone'])
 })

@@ -36,5 +36,5 @@ export function virtualWay(
   const errand = { isWanted: true, failed: () => {} }
   const send = (id: string, user = id, topic = 'grpOne'): void =>
     void sender.send(user as UserId, { id } as Device, { topic } as Notice, errand)
-  return { time, seen, send }
+  return { time, seen, send, sender, errand }
 }
