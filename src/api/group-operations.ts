@@ -234,6 +234,10 @@ const give = operation({
   answer: { changed: { type: 'boolean', description: 'false: it was theirs already' } },
   async run(api, call) {
     const topic = await managedGroup(api, call)
+    if (call.app.as !== undefined) {
+      const cure = `PUT /v1/groups/${topic}/members/{user} with the rights JRWPASDO offers it`
+      throw new Problem('denied', `a bot cannot make somebody the owner unasked: ${cure}`)
+    }
     const to = await api.accounts.find(call.params['user'] ?? '')
     const changed = await api.accounts.order(topic, { kind: 'give-topic', to, admin: call.by })
     if (typeof changed === 'boolean') return { changed }

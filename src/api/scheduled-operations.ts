@@ -8,7 +8,7 @@ import { Problem } from './problem.ts'
 const list = operation({
   method: 'GET',
   path: '/v1/users/{user}/scheduled',
-  scope: 'send',
+  scope: 'read',
   says: 'What a user has written to be sent later (`sendAt`), in all topics, the next message first.',
   params: { user: userText },
   answer: {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { AppAccess } from '../../src/api/app-access.ts'
+import { scheduledOperations } from '../../src/api/scheduled-operations.ts'
 import type { AppScope } from '../../src/chat/app-keys.ts'
 import type { Topics } from '../../src/edge/topics.ts'
 import { appKeyHash, appKeyText, newAppKey } from '../../src/session/app-key.ts'
@@ -43,4 +44,8 @@ test('while the list has no owner calls wait for it, and keys count for 10 s fro
   time.advance(2_100)
   expect(await call()).toEqual(['ok', 4_000])
   expect(await call()).toEqual(['no-owner', 4_000])
+})
+
+test('who may only send does not read what people have scheduled', () => {
+  expect(scheduledOperations.find(({ method }) => method === 'GET')?.scope).toBe('read')
 })

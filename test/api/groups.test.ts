@@ -56,6 +56,19 @@ test('a group whose owner is suspended is read and deleted; for the rest it need
   expect((await api.call('DELETE', path)).body).toEqual({ deleted: true })
 })
 
+test('a bot offers its group, and the member decides', async () => {
+  const { owner, member, topic, path } = await closedGroup()
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: owner }))
+  expect((await bot.call('PUT', `${path}/owner/${member}`)).status).toBe(403)
+  await bot.call('PUT', `${path}/members/${member}`, { rights: 'JRWPASDO' })
+  expect((await api.get(path)).body).toMatchObject({ owner })
+  const { token } = (await api.post(`/v1/users/${member}/tokens`)).body
+  const client = await RawClient.logIn(node.client, token)
+  await client.must({ sub: { topic, set: { sub: { mode: 'JRWPASDO' } } } })
+  expect((await api.get(path)).body).toMatchObject({ owner: member })
+  client.close()
+})
+
 test('only a bot that may read a group learns how many messages it has', async () => {
   const { owner, member, topic } = await closedGroup()
   const path = `/v1/topics/${topic}/messages`
