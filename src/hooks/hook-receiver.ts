@@ -94,8 +94,8 @@ export class HookReceiver implements Receiver {
     let firstAt = 0
     let { accepted } = this.#pacer
     let pauseMs: number = retryMs[0]
-    while (errand.isWanted && !this.#pacer.isClosed) {
-      await this.#pacer.enter(kind)
+    for (let tries = 0; errand.isWanted && !this.#pacer.isClosed; tries++) {
+      await this.#pacer.enter(kind, undefined, tries)
       if (this.#pacer.isClosed) break
       if (!errand.isWanted) {
         this.#pacer.leave(kind, 'unused')

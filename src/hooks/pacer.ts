@@ -4,7 +4,7 @@ import type { Cancel, Clock, Random, Timers } from '../ports.ts'
 /** Pauses of a receiver that fails, ms. */
 const pauses = { minMs: 500, maxMs: 60_000 }
 /** A receiver may ask for a longer pause, up to this, ms. */
-const maxRetryAfterMs = 3_600_000
+export const maxRetryAfterMs = 3_600_000
 /** The part of the places that retries may have, since they may hang. Others wait. */
 const retryShare = 1 / 2
 
@@ -13,7 +13,8 @@ export type Try = 'first' | 'retry'
 
 /** The requests of one kind of {@link Try}. */
 class Line {
-  readonly waiting = new Set<() => void>()
+  /** In the order in which they came, each with how often it has failed. */
+  readonly waiting = new Map<() => void, number>()
   readonly backoff: Backoff
   running = 0
   isFailing = false
@@ -57,8 +58,11 @@ export class Pacer {
     this.#lines = { first: new Line(deps.random), retry: new Line(deps.random) }
   }
 
-  /** Resolves with true when a request may go; call `leave` when it has ended. False: `signal` came first. */
-  enter(kind: Try, signal?: AbortSignal): Promise<boolean> {
+  /**
+   * Resolves with true when a request may go; call `leave` when it has ended. False: `signal` came first.
+   * `failures`: how often it has failed in a row.
+   */
+  enter(kind: Try, signal?: AbortSignal, failures = 0): Promise<boolean> {
     const { waiting } = this.#lines[kind]
     return new Promise((resolve) => {
       if (signal?.aborted === true) return resolve(false)
@@ -71,7 +75,7 @@ export class Pacer {
         resolve(false)
       }
       signal?.addEventListener('abort', giveUp)
-      waiting.add(end)
+      waiting.set(end, failures)
       if (kind === 'first') this.#newest = end
       this.#next()
     })
@@ -125,7 +129,7 @@ export class Pacer {
     this.isClosed = true
     this.#timer?.cancel()
     for (const { waiting } of Object.values(this.#lines)) {
-      for (const wake of waiting) wake()
+      for (const wake of waiting.keys()) wake()
       waiting.clear()
     }
     for (const end of this.#resting) end()
@@ -154,10 +158,14 @@ export class Pacer {
     return Math.max(this.#askedUntil, this.#lines[kind].pausedUntil)
   }
 
-  /** While first tries fail, every other one is the newest: those that came together may all fail for one reason. */
+  /**
+   * While first tries fail, every other one is the newest: those that came together may all fail for one reason. While
+   * retries fail, the most hopeful goes next: each before it would cost a pause.
+   */
   #start(kind: Try): void {
     const line = this.#lines[kind]
-    let [wake] = line.waiting
+    let [wake] = line.waiting.keys()
+    if (kind === 'retry' && line.isFailing) wake = mostHopeful(line.waiting)
     if (kind === 'first' && line.isFailing) {
       if (this.#isNewestNext && this.#newest !== null && line.waiting.has(this.#newest))
         wake = this.#newest
@@ -179,4 +187,16 @@ export class Pacer {
     })
     this.#timer = { at, cancel }
   }
+}
+
+/** Of those that have failed least often, the one that came last. */
+function mostHopeful(waiting: Line['waiting']): (() => void) | undefined {
+  let best: (() => void) | undefined
+  let fewest = Infinity
+  for (const [wake, failures] of waiting) {
+    if (failures > fewest) continue
+    best = wake
+    fewest = failures
+  }
+  return best
 }

@@ -1,7 +1,7 @@
 import type { Device } from '../chat/devices.ts'
 import { lruCache } from '../edge/lru-cache.ts'
 import { PrivateAddress } from '../hooks/http-sender.ts'
-import { Pacer } from '../hooks/pacer.ts'
+import { maxRetryAfterMs, Pacer } from '../hooks/pacer.ts'
 import type { Try } from '../hooks/pacer.ts'
 import { UserPlaces } from '../hooks/user-places.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -56,6 +56,14 @@ interface OpenNotice {
   isParked: boolean
 }
 
+/** A device whose last attempt has failed. */
+interface Failing {
+  /** In a row. */
+  readonly failures: number
+  /** Its push service has asked for a pause until then, monotonic ms. That holds up no other device. */
+  readonly restsUntil: number
+}
+
 export interface DeviceSenderDeps {
   readonly clock: Clock
   readonly timers: Timers
@@ -81,8 +89,8 @@ export class DeviceSender {
   readonly #places: UserPlaces
   /** Who is next to take places, by user, server and kind of try. */
   readonly #turns = new Map<string, UserPlaces>()
-  /** Devices whose last attempt has failed. New notices for them count as retries. */
-  readonly #failing = lruCache<string, true>(maxFailing)
+  /** By device. New notices for them count as retries. */
+  readonly #failing = lruCache<string, Failing>(maxFailing)
   /** The latest notice on its way, by user, device and topic. */
   readonly #latest = new Map<string, OpenNotice>()
   /** Attempts under way, likewise. There is one at a time, or a notice could overtake a later one. */
@@ -165,13 +173,20 @@ export class DeviceSender {
     let pauseMs: number = retryMs[0]
     while (this.#isWanted(open)) {
       await this.#attempts.get(line)
-      const kind = hasFailed || this.#failing.has(device.id) ? 'retry' : 'first'
-      const entered =
-        places === null ? pacer.enter(kind, signal) : this.#enterBoth(open, pacer, kind)
-      if (!(await entered)) break
+      const failures = this.#failing.get(device.id)?.failures ?? Number(hasFailed)
+      const kind = failures > 0 ? 'retry' : 'first'
+      const enter = (): Promise<boolean> => pacer.enter(kind, signal, failures)
+      if (!(await (places === null ? enter() : this.#enterBoth(open, pacer, kind, enter)))) break
       const leave = (): void => {
         pacer.leave(kind, 'unused')
         places?.leave(uid)
+      }
+      // Only now: the pause may have begun with another notice, while this one waited for its place.
+      const restMs = (this.#failing.get(device.id)?.restsUntil ?? 0) - this.#deps.clock.monotonic()
+      if (restMs > 0) {
+        leave()
+        await pacer.rest(restMs, signal)
+        continue
       }
       const isOld = hasFailed || this.#deps.clock.monotonic() - open.since >= freshMs
       const notice = isOld && this.#isWanted(open) ? await updated(open, leave) : open.notice
@@ -253,13 +268,14 @@ export class DeviceSender {
     { uid, way, device, stop }: OpenNotice,
     pacer: Pacer,
     kind: Try,
+    enterServer: () => Promise<boolean>,
   ): Promise<boolean> {
     const key = `${uid} ${kind} ${way.serverOf(device)}`
     const turn = this.#turns.get(key) ?? new UserPlaces({ inAll: 1, perUser: Infinity })
     this.#turns.set(key, turn)
     if (!turn.enterNow(uid) && !(await turn.enter(uid, stop.signal))) return false
     try {
-      if (!(await pacer.enter(kind, stop.signal))) return false
+      if (!(await enterServer())) return false
       if (await this.#places.enter(uid, stop.signal)) return true
       pacer.leave(kind, 'unused')
       return false
@@ -291,14 +307,20 @@ export class DeviceSender {
       const isForbidden = error instanceof PrivateAddress
       sent = isForbidden ? { kind: 'gone' } : { kind: 'failed', why, retryAfterMs: null }
     }
-    if (sent.kind === 'failed') this.#failing.set(device.id, true)
+    if (sent.kind === 'failed') this.#noteFailure(device, sent.retryAfterMs ?? 0)
     else this.#failing.delete(device.id)
-    if (sent.kind === 'failed') pacer.leave(kind, 'failed', sent.retryAfterMs)
+    if (sent.kind === 'failed') pacer.leave(kind, 'failed')
     else pacer.leave(kind, sent.kind === 'sent' ? 'accepted' : 'refused')
     if (!this.#isClosed && (sent.kind === 'failed' || sent.kind === 'refused')) {
       this.#deps.logger.warn({ way: way.name, why: sent.why }, 'a notice was not taken')
     }
     return sent
+  }
+
+  #noteFailure({ id }: Device, retryAfterMs: number): void {
+    const { failures = 0, restsUntil = 0 } = this.#failing.get(id) ?? {}
+    const asked = this.#deps.clock.monotonic() + Math.min(maxRetryAfterMs, retryAfterMs)
+    this.#failing.set(id, { failures: failures + 1, restsUntil: Math.max(restsUntil, asked) })
   }
 
   #pacerOf(server: string): Pacer {

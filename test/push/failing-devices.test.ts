@@ -34,6 +34,39 @@ test('a new notice does not wait until all before it have failed once', async ()
   expect(seen.taken).toEqual(['a/good'])
 })
 
+test.for([2_000, 3_600_000])(
+  'a device that fails once does not wait for those that have failed for %i ms',
+  async (ms) => {
+    let tries = 0
+    const { time, seen, send } = virtualWay((id) => ({
+      isTaken: id === 'a/well' || (id === 'a/once' && tries++ > 0),
+      ms: 10,
+    }))
+    for (let n = 0; n < 40; n++) send(`a/bad${n}`)
+    await time.advance(ms)
+    send('a/well')
+    while (seen.taken.length === 0) await time.advance(1_000)
+    send('a/once')
+    while (tries === 0) await time.advance(1_000)
+    await time.advance(61_000)
+    expect(seen.taken).toEqual(['a/well', 'a/once'])
+  },
+)
+
+test('a pause that is asked for holds for all notices of that device, and for no other', async () => {
+  let isTaken = false
+  const { time, seen, send } = virtualWay(() => ({ isTaken, ms: 10, retryAfterMs: 600_000 }))
+  send('a/busy')
+  await time.advance(100)
+  isTaken = true
+  send('a/busy', 'a/busy', 'grpOther')
+  send('a/calm')
+  await time.advance(599_000)
+  expect(seen.taken).toEqual(['a/calm'])
+  await time.advance(2_000)
+  expect(seen.taken).toEqual(['a/calm', 'a/busy', 'a/busy'])
+})
+
 test('a service that is down is spared, and gets everything when it is back', async () => {
   let isTaken = false
   const { time, seen, send } = virtualWay(() => ({ isTaken, ms: 10 }))

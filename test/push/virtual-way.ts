@@ -8,7 +8,7 @@ import { seeded, VirtualTime } from '../group/virtual-time.ts'
 
 /** Push services in virtual time. A device is `server/name`; `answer` says whether it takes a notice, and after how long. */
 export function virtualWay(
-  answer: (id: string) => { isTaken: boolean; ms: number },
+  answer: (id: string) => { isTaken: boolean; ms: number; retryAfterMs?: number },
   hasDevices = (_user: string) => true,
 ) {
   const time = new VirtualTime()
@@ -19,12 +19,12 @@ export function virtualWay(
     takes: () => true,
     serverOf: ({ id }) => id.split('/')[0]!,
     send: async (_user, { id }): Promise<Sent> => {
-      const { isTaken, ms } = answer(id)
+      const { isTaken, ms, retryAfterMs = null } = answer(id)
       seen.tried.push(id)
       seen.mostOpen = Math.max(seen.mostOpen, ++seen.open)
       await new Promise<void>((resolve) => time.after(ms, resolve))
       seen.open--
-      if (!isTaken) return { kind: 'failed', why: '500', retryAfterMs: null }
+      if (!isTaken) return { kind: 'failed', why: '500', retryAfterMs }
       seen.taken.push(id)
       return { kind: 'sent' }
     },
