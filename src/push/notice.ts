@@ -1,4 +1,5 @@
 import type { Json } from '../chat/command.ts'
+import { editedBy } from '../chat/edits.ts'
 import type { StoredMessage } from '../chat/message-row.ts'
 import { plainText, shortened } from '../chat/plain-text.ts'
 
@@ -6,8 +7,10 @@ import { plainText, shortened } from '../chat/plain-text.ts'
 const maxText = 128
 const maxRead = 4_096
 const maxTitle = 64
-/** A head longer than this is not read. */
-const maxHeadChars = 16_384
+/** Push services take 4,096 bytes, and one character may have hundreds. Above so many in the mean, as JSON: fewer characters. */
+const maxBytesPerCharacter = 6
+/** What is passed on of a head. Anything else is left out. */
+const headWord = /^[ -~]{0,128}$/
 
 /** What a device shows about a message. */
 export interface Notice {
@@ -42,12 +45,12 @@ export interface HeadFacts {
 }
 
 export function headFacts({ head }: StoredMessage): HeadFacts {
-  if (head === null || head.length > maxHeadChars) return { isEdit: false }
-  const { mime, webrtc, replace } = JSON.parse(head) as Record<string, unknown>
+  if (head === null) return { isEdit: false }
+  const { mime, webrtc } = JSON.parse(head) as Record<string, unknown>
   return {
-    ...(typeof mime === 'string' ? { mime } : {}),
-    ...(typeof webrtc === 'string' ? { webrtc } : {}),
-    isEdit: replace !== undefined,
+    ...(typeof mime === 'string' && headWord.test(mime) ? { mime } : {}),
+    ...(typeof webrtc === 'string' && headWord.test(webrtc) ? { webrtc } : {}),
+    isEdit: editedBy(head) !== 0,
   }
 }
 
@@ -59,7 +62,12 @@ export function shownName(shown: Json | undefined): string {
 }
 
 function onOneLine(text: string, limit: number): string {
-  return shortened(text.slice(0, maxRead).replaceAll(/\s+/gu, ' ').trim(), limit)
+  const line = text.slice(0, maxRead).replaceAll(/\s+/gu, ' ').trim()
+  for (let most = limit; most > 0; most >>= 1) {
+    const short = shortened(line, most)
+    if (Buffer.byteLength(JSON.stringify(short)) <= limit * maxBytesPerCharacter) return short
+  }
+  return '…'
 }
 
 /** Title and text: the group with "who: what", or the other one with what they wrote. */
