@@ -44,8 +44,16 @@ export type NoticeRequest =
   | { readonly kind: 'device-remove'; readonly id: string; readonly at?: number }
   /** User: something in `topic` waits for them; in `seen` nothing does any more. → NoticeTargets | null */
   | { readonly kind: 'notice'; readonly topic: TopicName; readonly seen: readonly TopicName[] }
-  /** Conversation: who has not read the message, and wants to hear of it. → NoticeReaders | null */
-  | { readonly kind: 'notice-readers'; readonly seq: number; readonly from: UserId | '' }
+  /**
+   * Conversation: who has not read the message, and wants to hear of it, apart from `from`. `only`: nobody else is of
+   * interest; nodes up to 0.3.9 name the others anyway. → NoticeReaders | null
+   */
+  | {
+      readonly kind: 'notice-readers'
+      readonly seq: number
+      readonly from: UserId | ''
+      readonly only?: UserId
+    }
 
 export type NoticeResponse = NoticeTargets | NoticeReaders
 
@@ -54,6 +62,8 @@ export interface NoticeReaders {
   /** The public description of a group. */
   readonly public?: Json
   readonly readers: readonly NoticeReader[]
+  /** A later message has replaced its text. */
+  readonly isEdited?: true
 }
 
 export interface NoticeReader {

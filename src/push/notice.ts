@@ -95,3 +95,8 @@ export function plainTitle(lang: string): string {
   const language = lang.toLowerCase().split(/[-_]/)[0] ?? ''
   return (Object.hasOwn(waiting, language) ? waiting[language] : undefined) ?? 'New message'
 }
+
+/** Says only that something is unread. */
+export function withoutText({ id, topic, seq, at, unread, badge }: Notice, lang: string): Notice {
+  return { id, topic, seq, from: '', at, title: plainTitle(lang), text: '', unread, badge }
+}

@@ -10,7 +10,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
 import type { Logger, Timers } from '../ports.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
-import { headFacts, plainTitle, shownName, wording } from './notice.ts'
+import { headFacts, plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
 import { fewOf, SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
@@ -44,6 +44,8 @@ interface News {
   readonly seq: number
   readonly message: StoredMessage
   readonly head: HeadFacts
+  /** Its text is no longer what people see. */
+  readonly isEdited: boolean
   /** Title and text. Readers of a channel are not shown who wrote it. */
   words(asChan: boolean): Words
 }
@@ -194,7 +196,15 @@ export class PushReceiver implements Receiver {
       worded.set(asChan, known)
       return known
     }
-    const news: News = { delivery, topic, seq, message, head, words }
+    const news: News = {
+      delivery,
+      topic,
+      seq,
+      message,
+      head,
+      isEdited: found.isEdited === true,
+      words,
+    }
     const sending: Promise<boolean>[] = []
     for (let at = 0; at < away.length && errand.isWanted; at += lookedUpAtOnce) {
       const some = away.slice(at, at + lookedUpAtOnce)
@@ -249,7 +259,8 @@ export class PushReceiver implements Receiver {
     const badge = reader.unread + (await this.#unreadElsewhere(uid, topic, targets.noticed))
     const { delivery } = news
     return targets.devices.map((device) => {
-      const notice = this.#noticeFor(news, reader, device, badge)
+      const whole = this.#noticeFor(news, reader, device, badge)
+      const notice = news.isEdited ? withoutText(whole, device.lang) : whole
       const update = this.#updateOf(delivery, uid, device, notice)
       return this.#deps.sender.send(uid, device, notice, errand, update)
     })
@@ -258,12 +269,18 @@ export class PushReceiver implements Receiver {
   /** A notice may wait for a day. It keeps only what is named here, and not the whole message. */
   #updateOf(delivery: EventDelivery, uid: UserId, { lang }: Device, notice: Notice): Update {
     return async () => {
-      const row = await this.#rowOf(delivery.entity, uid)
+      const { entity: topic } = delivery
+      const { seq } = notice
+      const row = await this.#rowOf(topic, uid)
       if (row === null || (row !== undefined && !hasNews(row))) return null
-      if ((await delivery.message()) !== null) return notice
-      // It may have replaced the notice about an earlier message, which is still unread.
-      const { id, topic, seq, at, unread, badge } = notice
-      return { id, topic, seq, from: '', at, title: plainTitle(lang), text: '', unread, badge }
+      const question = { kind: 'notice-readers', seq, from: '', only: uid } as const
+      const found = (await this.#deps.ask(topic, question)) as NoticeReaders | null | undefined
+      if (found === null) return null
+      const isUnread = found?.readers.some((reader) => reader.uid === uid) ?? true
+      if (!isUnread && row !== undefined && row.read >= seq) return null
+      const isSame = isUnread && found?.isEdited !== true && (await delivery.message()) !== null
+      // If it is gone, it may have replaced the notice about an earlier message, which is still unread.
+      return isSame ? notice : withoutText(notice, lang)
     }
   }
 

@@ -31,3 +31,13 @@ test('nobody gets a notice of a message that is gone for them, whatever else is 
   w.now += 60_000
   expect([readers(w, 1).length, readers(w, 3).length]).toEqual([1, 0])
 })
+
+test('the topic says whether a message is edited, and answers for one member', () => {
+  const w = talking()
+  const ask = (seq: number, only: UserId) =>
+    w.ask(chat, { kind: 'notice-readers', seq, from: '', only }) as NoticeReaders
+  for (const text of ['wrong', 'right']) w.run(anna, chat, pub(text))
+  w.run(anna, chat, pub('corrected', { head: '{"replace":":1"}' }))
+  expect([ask(1, ben).isEdited, ask(2, ben).isEdited]).toEqual([true, undefined])
+  expect([ask(1, ben).readers.length, ask(1, anna).readers.length]).toEqual([1, 0])
+})

@@ -14,16 +14,25 @@ const ann = 'usrFYHpffQQIhE' as UserId
 const all = J | R | P
 const unread = { acs: { want: all, given: all }, seq: 7, read: 5 }
 
-test.for<[string, object | null | undefined, boolean, string[]]>([
+test.for<[string, object | null | undefined, boolean, string[], object?]>([
   ['nothing has changed', unread, false, ['secret']],
   ['the topic does not answer', undefined, false, ['secret']],
   ['the message is deleted, and another is unread', unread, true, ['']],
   ['the message is deleted', { ...unread, read: 7 }, true, []],
   ['the user has read it', { ...unread, read: 7 }, false, []],
+  ['the message is edited', { ...unread, seq: 8 }, false, [''], { isEdited: true }],
+  [
+    'the user has read it, and not its edit',
+    { ...unread, seq: 8, read: 7 },
+    false,
+    [],
+    { readers: [] },
+  ],
+  ['the user has deleted it, and another is unread', unread, false, [''], { readers: [] }],
   ['the user is no member any more', null, false, []],
   ['the user is banned', { ...unread, acs: { want: all, given: R | P } }, false, []],
   ['the user has muted the topic', { ...unread, acs: { want: J | R, given: all } }, false, []],
-])('when the push service is back and %s', async ([, row, isDeleted, expected]) => {
+])('when the push service is back and %s', async ([, row, isDeleted, expected, later]) => {
   const time = new VirtualTime()
   const taken: string[] = []
   let wasTried = false
@@ -45,7 +54,10 @@ test.for<[string, object | null | undefined, boolean, string[]]>([
     notice: { devices: [{ id: 'phone', lang: 'en' }], noticed: [] },
     row,
   }
-  const ask = async (_entity: string, { kind }: EntityRequest) => answers[kind] as EntityResponse
+  const ask = async (_entity: string, { kind }: EntityRequest) =>
+    (wasTried && kind === 'notice-readers'
+      ? { ...(answers[kind] as object), ...later }
+      : answers[kind]) as EntityResponse
   const system = { clock: time, timers: time, random: seeded(1), logger: silentLogger }
   const owners = { isOf: async () => true, gone: async () => {} }
   const sender = new DeviceSender({ ...system, ...owners, metrics: noMetrics, ways: [way] })
