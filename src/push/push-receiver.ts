@@ -63,7 +63,7 @@ class Look {
   readonly seq: number
   /** Only these members may have to hear of it; the others have. Undefined: nobody has yet. */
   readonly only: SecondLook['readers'] | undefined
-  /** This message, and earlier ones that were not looked at because of it. */
+  /** This message, and then earlier ones that were not looked at because of it. */
   standsFor: readonly Published[]
   /** Ends when it is known who must hear of it. */
   turn: Promise<Promise<boolean>[]> = Promise.resolve([])
@@ -174,19 +174,42 @@ export class PushReceiver implements Receiver {
     if (only !== undefined && ![...only.keys()].some(isAway)) return []
     const worth = await look.worth()
     if (worth === null) return []
-    const { message, head } = worth
-    const found = await this.#readersOf(topic, seq, message.from, errand)
+    const { from: author } = worth.message
+    const found = await this.#readersOf(topic, seq, errand)
     if (found === null) return []
     const readers = found.readers.filter(
       ({ uid }) => only === undefined || (only.get(uid) ?? Infinity) <= seq,
     )
     const away = readers.filter(({ uid }) => isAway(uid))
-    for (const { uid } of away) this.#secondLooks.forget(topic, uid)
+    const others = away.filter(({ uid }) => uid !== author)
+    for (const { uid } of others) this.#secondLooks.forget(topic, uid)
     if (only === undefined && away.length < readers.length && !this.#isClosed) {
       const there = readers.map(({ uid }) => uid).filter((uid) => !isAway(uid))
       this.#lookAgain(topic, look.standsFor, there, errand)
     }
-    if (away.length === 0) return []
+    const sending = await this.#tell(look, worth, { ...found, readers: others }, errand)
+    if (author === '' || others.length === away.length) return sending
+    return [...sending, ...(await this.#tellAuthor(look, author, errand))]
+  }
+
+  /** The author hears nothing of this message, and so of the latest by somebody else for which it stands. */
+  async #tellAuthor(look: Look, author: UserId, errand: Errand): Promise<Promise<boolean>[]> {
+    for (const { delivery, seq } of look.standsFor.slice(1)) {
+      const sending = await this.#look(new Look(delivery, seq, new Map([[author, seq]])), errand)
+      if (sending.length > 0) return sending
+    }
+    return []
+  }
+
+  async #tell(
+    { delivery, seq }: Look,
+    { message, head }: Worth,
+    found: NoticeReaders,
+    errand: Errand,
+  ): Promise<Promise<boolean>[]> {
+    const { entity: topic } = delivery
+    const { readers } = found
+    if (readers.length === 0) return []
     const isGroup = kindOf(topic) === 'grp'
     const group = isGroup ? shownName(found.public) : null
     const sender = this.#deps.hasContent ? await this.#nameOf(message.from) : ''
@@ -206,8 +229,8 @@ export class PushReceiver implements Receiver {
       words,
     }
     const sending: Promise<boolean>[] = []
-    for (let at = 0; at < away.length && errand.isWanted; at += lookedUpAtOnce) {
-      const some = away.slice(at, at + lookedUpAtOnce)
+    for (let at = 0; at < readers.length && errand.isWanted; at += lookedUpAtOnce) {
+      const some = readers.slice(at, at + lookedUpAtOnce)
       const each = await Promise.all(some.map((reader) => this.#notify(news, reader, errand)))
       sending.push(...each.flat())
     }
@@ -240,13 +263,9 @@ export class PushReceiver implements Receiver {
     })
   }
 
-  async #readersOf(
-    topic: TopicName,
-    seq: number,
-    from: UserId | '',
-    errand: Errand,
-  ): Promise<NoticeReaders | null> {
-    const answer = await this.#answerOf(topic, { kind: 'notice-readers', seq, from }, errand)
+  /** With the author, if the message was scheduled and earlier ones are unread. */
+  async #readersOf(topic: TopicName, seq: number, errand: Errand): Promise<NoticeReaders | null> {
+    const answer = await this.#answerOf(topic, { kind: 'notice-readers', seq, from: '' }, errand)
     return answer as NoticeReaders | null
   }
 

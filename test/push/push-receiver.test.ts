@@ -167,3 +167,31 @@ test('a notice does not overtake a later one about the same topic', async () => 
   expect(await second).toBe(true)
   sender.close()
 })
+
+test('of scheduled messages that fall due together, each author hears of that of the other', async () => {
+  const heard: [UserId, number][] = []
+  const ask = async (_entity: string, question: EntityRequest): Promise<EntityResponse> => {
+    if (question.kind !== 'notice-readers') return { devices: [device], noticed: [] }
+    const unread = [ann, ben].filter((uid) => uid !== question.from)
+    return { readers: unread.map((uid) => ({ uid, unread: 1, asChan: false })) }
+  }
+  const rest = { settleMs: 0, idleMs: 60_000, reads: () => false, owns: () => true, ask }
+  const receiver = new PushReceiver({
+    ...rest,
+    hasContent: false,
+    timers: new VirtualTime(),
+    logger: silentLogger,
+    sender: { send: async (uid, _device, { seq }) => heard.push([uid, seq]) > 0, close: () => {} },
+  })
+  const taken = [ben, ben, ann, ann].map((from, at) => {
+    const message = async () => ({ from, ts: 9, head: null, content: '"hello"' })
+    const event = { kind: 'message', seq: at + 1, from } as const
+    const errand = { isWanted: true, failed: (why: string) => expect.fail(why) }
+    return receiver.take({ id: `d${at}`, entity: lunch, at: 9, event, message }, errand)
+  })
+  await Promise.all(taken)
+  expect(heard).toEqual([
+    [ben, 4],
+    [ann, 2],
+  ])
+})
