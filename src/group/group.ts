@@ -73,7 +73,6 @@ export class Group {
     this.#applied = applied
     // A machine that does not even have the entry before the start of the log has missed nothing.
     const from = Math.max(applied, this.#log.marker.index)
-    this.#log.startAt(from)
     this.#stores = new Stores(id, deps, (messages) => this.#stored(messages))
     this.#raft = new Raft({ ...config, id: deps.node, applied: from }, this.#log)
     this.#term = this.#log.initialState().hardState.term

@@ -141,7 +141,7 @@ export class Core {
   seenLead: RaftId = none
 
   constructor(config: RaftConfig, storage: StorageView) {
-    const { hardState, conf } = storage.initialState()
+    const { hardState, conf } = storage.initialState(config.applied)
     const normal = restore(conf)
     assert(normal !== null, 'RAFT-10', { conf })
     this.id = config.id

@@ -15,7 +15,8 @@ export class Unavailable extends Error {
  * are `Unavailable` until the host has read them back and then ticks or steps.
  */
 export interface StorageView {
-  initialState(): { readonly hardState: HardState; readonly conf: ConfState }
+  /** The members are those at `applied`, because Raft applies later changes again. */
+  initialState(applied?: Index): { readonly hardState: HardState; readonly conf: ConfState }
   /**
    * The first index that the log still holds, or `lastIndex() + 1` if it is empty. The snapshot
    * ends at the index before it.

@@ -7,9 +7,13 @@ import type { ConfAt } from './log.ts'
  * then start from the same members as the first time.
  */
 
-/** Adds `conf` as the newest. Changes at or above its index are void. */
+/**
+ * Adds `conf` in its place. Later changes stay: they are committed, too, and whoever asks for the
+ * newest members in the middle of a replay must not get those of long ago.
+ */
 export function withConf(confs: readonly ConfAt[], conf: ConfAt): ConfAt[] {
-  return [...confs.filter((at) => at.index < conf.index), conf]
+  const others = confs.filter((at) => at.index !== conf.index)
+  return [...others, conf].sort((a, b) => a.index - b.index)
 }
 
 /**

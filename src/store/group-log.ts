@@ -65,8 +65,9 @@ export class GroupLog implements StorageView {
 
   // --- what Raft asks (StorageView) ---
 
-  initialState(): { readonly hardState: HardState; readonly conf: ConfState } {
-    return { hardState: this.#hardState, conf: this.conf?.conf ?? emptyConfState }
+  initialState(applied = Infinity): { readonly hardState: HardState; readonly conf: ConfState } {
+    const known = this.#confs.findLast((at, i) => i === 0 || at.index <= applied)
+    return { hardState: this.#hardState, conf: known?.conf ?? emptyConfState }
   }
 
   firstIndex(): Index {
@@ -162,12 +163,6 @@ export class GroupLog implements StorageView {
     let found = emptyConfState
     for (const at of this.#confs) if (at.index <= index) found = at.conf
     return found
-  }
-
-  /** Forgets changes of members above `applied`. Raft applies them again. */
-  startAt(applied: Index): void {
-    const known = this.#confs.filter((at, i) => i === 0 || at.index <= applied)
-    this.#confs = known
   }
 
   /** True if Raft has looked for entries or for a snapshot that are not here. */

@@ -161,8 +161,10 @@ export function logConformance(name: string, create: () => Promise<LogUnderTest>
         [1, 2, 3],
         [2, 3],
       ])
-      group.startAt(7)
-      expect(group.initialState().conf.voters).toEqual([1, 2, 3])
+      expect(group.initialState(7).conf.voters).toEqual([1, 2, 3])
+      await store(log, 1, { conf: { index: 6, conf: conf(1, 2, 3) } })
+      await reopen()
+      expect(log.group(1).conf?.index).toBe(8)
     })
 
     test('a snapshot replaces the log', async () => {

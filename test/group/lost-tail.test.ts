@@ -3,6 +3,7 @@ import { marks } from '../../src/assert.ts'
 import { acceptLoss } from '../../src/group/accept-loss.ts'
 import { isBehindFence } from '../../src/group/lost-tail.ts'
 import { message } from '../../src/raft/message.ts'
+import { groupRange } from '../../src/store/keys.ts'
 import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { Cluster } from './cluster.ts'
 import type { ClusterOptions } from './cluster.ts'
@@ -164,6 +165,26 @@ describe('a node that lost acknowledged records', () => {
 })
 
 describe('a node that is alone', () => {
+  test('no longer is, also after a crash while it applies old changes of members again', async () => {
+    await start({ voters: [1] })
+    await cluster.time.advance(3_000)
+    for (const id of [2, 3]) {
+      for (const kind of ['add-learner', 'add-voter'] as const) {
+        const change = { transition: 'auto', steps: [{ kind, id }], context: Buffer.of() } as const
+        expect(cluster.group(1).proposeConfChange(change).error).toBeUndefined()
+        await cluster.time.advance(1_000)
+      }
+    }
+    const left = cluster.kill(1)
+    await cluster.time.passWhile(left.log.noteLoss(0))
+    await left.store.deleteRange(groupRange(1))
+    await cluster.boot(1, left)
+    await cluster.time.advance(0)
+    // The log has stored the fenced term, and the first of those changes.
+    await cluster.boot(1, cluster.kill(1, 'kill', 2))
+    await votesAgain(1)
+  })
+
   test.each([3, 1_000])(
     'cannot be refilled: it says so, and goes on only when told (%i lost)',
     async (lost) => {
