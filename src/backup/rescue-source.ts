@@ -1,5 +1,6 @@
 import type { GroupId } from '../ids/group-id.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
+import { readAhead } from '../partition/rewind.ts'
 import type { Index } from '../raft/entry.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
@@ -19,7 +20,10 @@ export interface LeftFolder {
 interface LeftRows {
   readonly folder: LeftFolder
   readonly store: Store
+  /** The entry that they stand for, also if a start has set their applied index back. */
   readonly applied: Index
+  /** Some may be missing. */
+  readonly isDoubtful: boolean
 }
 
 /** Where a rescue takes a partition from: rows, and a log whose entries go on from them. One of the two may be null. */
@@ -42,7 +46,7 @@ export async function chooseSource(
 ): Promise<SourceChoice> {
   const found = await Promise.all(folders.map((folder) => rowsIn(folder, id)))
   const newestFirst = found.filter((it) => it !== null).sort((a, b) => b.applied - a.applied)
-  const whole = newestFirst.filter(({ store }) => !store.doubtful)
+  const whole = newestFirst.filter((it) => !it.isDoubtful)
   const choice = chooseAmong(folders, id, newestFirst, whole)
   const isEnough = choice.source !== null && !isOutdated(choice.source)
   return isEnough ? choice : chooseAmong(folders, id, newestFirst, newestFirst)
@@ -50,7 +54,7 @@ export async function chooseSource(
 
 /** True if rows may be missing anywhere, not only the last ones. */
 export function isDoubtful({ rows, log }: RescueSource): boolean {
-  return rows !== null && rows.store.doubtful && (log === null || log !== rows.folder.log)
+  return rows !== null && rows.isDoubtful && (log === null || log !== rows.folder.log)
 }
 
 /** True if the rows may be of any age, and nothing goes on from them. */
@@ -94,8 +98,10 @@ function chooseAmong(
 async function rowsIn(folder: LeftFolder, id: GroupId): Promise<LeftRows | null> {
   const { store, unfinished } = folder
   if (store === null || unfinished.includes(id)) return null
-  const applied = await PartitionRows.readApplied(id, store)
-  return applied === 0 ? null : { folder, store, applied }
+  const ahead = await readAhead(id, store)
+  const applied = ahead?.index ?? (await PartitionRows.readApplied(id, store))
+  const isDoubtful = store.doubtful || ahead?.isDoubtful === true
+  return applied === 0 ? null : { folder, store, applied, isDoubtful }
 }
 
 /**

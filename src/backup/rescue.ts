@@ -167,7 +167,7 @@ async function newerRows({ log, rows: stored }: RescueSource, id: GroupId): Prom
   const here = log.group(id)
   const end = here.lastIndex() + 1
   // After a loss of power, the store may lack rows that its applied index promises.
-  const applied = stored === null || stored.store.doubtful ? 0 : stored.applied
+  const applied = stored === null || stored.isDoubtful ? 0 : stored.applied
   const rows = new Map<string, Effect>()
   for (let at = Math.max(applied + 1, here.firstIndex()); at < end;) {
     const to = Math.min(end, at + entriesAtOnce)

@@ -77,6 +77,7 @@ export class Group {
     this.#raft = new Raft({ ...config, id: deps.node, applied: from }, this.#log)
     this.#term = this.#log.initialState().hardState.term
     this.#delivery = new Delivery(applied, (entries) => this.#machine.committed(entries))
+    if (machine.opensAhead === true) this.#stores.whenRefilled(this.#delivery.hold())
     this.#diskWatch = new DiskWatch(config.electionTick)
     this.#commitWatch = new CommitWatch(this, deps, config.electionTick)
     this.#reads = new Reads(() => deps.nextReadContext(), 2 * config.electionTick)

@@ -87,7 +87,8 @@ export function isOnlyVoter(conf: ConfState, self: RaftId): boolean {
 /**
  * After a loss, the rows of a group may stand at an entry that its log no longer reaches, or that
  * the log now has in an older version. They came of committed entries, so they stay, and those
- * entries are applied once more. Other nodes may have the same loss, so these may be the last rows.
+ * entries are applied once more when the log has them again (`opensAhead` of the machine). Other
+ * nodes may have the same loss, so these may be the last rows.
  *
  * A group is forgotten, and its leader sends a snapshot, only if that cannot be done: it has no log,
  * its rows end before its log begins, or its entries must not be applied twice. Call this after

@@ -7,6 +7,11 @@ import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
  */
 export interface StateMachine {
   /**
+   * Its rows are newer than its applied index when it is opened. Then it gets no entry until the group is refilled: a log
+   * that has lost its end would leave old rows among the new ones, and these may be the last copy.
+   */
+  readonly opensAhead?: boolean
+  /**
    * Takes committed entries, in order, each once, without a gap. The machine writes their effect
    * together with the applied index, and calls `group.applied(index)` when its store holds them.
    * Changes of members are handled by the group. They come along so that the indexes have no gap.

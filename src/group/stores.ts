@@ -20,6 +20,7 @@ export class Stores {
   /** A snapshot whose rows are in place. `stored`: call it when the log holds the snapshot, too. */
   #installed: { readonly index: Index; readonly stored: () => void } | null = null
   #mute: 'muted' | 'ending' | 'free'
+  #refilled: (() => void) | null = null
 
   /** `settled`: called when the oldest store is on disk. */
   constructor(id: GroupId, deps: GroupDeps, settled: (messages: readonly Message[]) => void) {
@@ -47,6 +48,12 @@ export class Stores {
    */
   get isMuted(): boolean {
     return this.#mute !== 'free'
+  }
+
+  /** Calls `then` when the log durably has all that it may have forgotten. */
+  whenRefilled(then: () => void): void {
+    if (this.isMuted) this.#refilled = then
+    else then()
   }
 
   /**
@@ -121,6 +128,7 @@ export class Stores {
         assert(!isBehindFence(here, fence), 'GROUP-11', { group: this.#id, fence })
         assert(here.owed === null, 'GROUP-14', { group: this.#id, owed: here.owed })
         this.#mute = 'free'
+        this.#refilled?.()
         deps.refilled(this.#id)
       }),
     )

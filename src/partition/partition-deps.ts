@@ -37,6 +37,8 @@ export interface PartitionDeps {
   readonly store: Store
   /** The applied index in the store, from PartitionRows.readApplied. */
   readonly applied: Index
+  /** That index was set back, and the rows are still newer (rewind.ts). */
+  readonly isAhead?: boolean
   readonly partitions: number
   readonly timers: Timers
   readonly clock: Clock

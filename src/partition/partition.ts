@@ -36,6 +36,7 @@ import { Sweeper } from './sweeper.ts'
  */
 export class Partition {
   readonly id: GroupId
+  readonly opensAhead: boolean
   readonly #deps: PartitionDeps
   readonly #group: PartitionGroup
   readonly #rows: PartitionRows
@@ -59,6 +60,7 @@ export class Partition {
 
   constructor(deps: PartitionDeps) {
     this.id = deps.id
+    this.opensAhead = deps.isAhead === true
     this.#deps = deps
     this.#group = deps.group
     this.#clock = deps.clock

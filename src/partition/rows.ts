@@ -11,7 +11,7 @@ import type { Effect } from './effect.ts'
  * Keys inside one partition; the store puts the group's number before them. They are on disk and in
  * entries: never change them.
  *
- *   01                                       applied index and term (never in an entry)
+ *   01                                       applied index, see rewind.ts (never in an entry)
  *   02 target:u16                            outbox: the last counter used for that partition
  *   03 target:u16 counter:u64                outbox: a message that has not arrived yet
  *   04 source:u16                            inbox: the last counter taken from that partition

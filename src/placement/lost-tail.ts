@@ -9,6 +9,7 @@ import { dataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
+import { rewindRows } from '../partition/rewind.ts'
 import type { Logger } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import type { Log } from '../store/log.ts'
@@ -33,7 +34,7 @@ export async function prepareGroups(
   const applied = (id: GroupId): Promise<Index> => appliedOf(id, store)
   // The entries of a partition only put and remove rows. Those of meta are commands.
   const rewind = async (id: GroupId, index: Index): Promise<boolean> => {
-    if (id !== metaGroup) await PartitionRows.writeApplied(id, store, index)
+    if (id !== metaGroup) await rewindRows(id, store, index)
     return id !== metaGroup
   }
   await repairUnproven({ log, store, self, isAlone, applied, rewind, logger })

@@ -16,6 +16,7 @@ import type { PartitionMemory, PartitionMemoryBounds } from '../partition/entity
 import { Partition } from '../partition/partition.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
 import { RestoreMarks } from '../partition/restore-marks.ts'
+import { readAhead, rewindRows } from '../partition/rewind.ts'
 import type { Cancel, Clock, Logger, Metrics, Timers } from '../ports.ts'
 import { partitionsOf } from '../ring/table.ts'
 import type { Log } from '../store/log.ts'
@@ -153,6 +154,7 @@ export class Replicas {
       group: this.#lateGroup(id),
       store,
       applied: await PartitionRows.readApplied(id, store),
+      isAhead: (await readAhead(id, store)) !== null,
       partitions: state.partitions,
       timers,
       clock,
@@ -192,9 +194,7 @@ export class Replicas {
       {},
       'rows may be missing, after a loss of power or damage: they are replayed from the log',
     )
-    for (const id of onDisk) {
-      await PartitionRows.writeApplied(id, store, log.group(id).firstIndex() - 1)
-    }
+    for (const id of onDisk) await rewindRows(id, store, log.group(id).firstIndex() - 1)
     await store.sync()
     await store.trust()
   }

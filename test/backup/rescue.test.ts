@@ -6,6 +6,7 @@ import { realSystem } from '../../src/node/system.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
+import { rewindRows } from '../../src/partition/rewind.ts'
 import { backupRange } from '../../src/partition/rows.ts'
 import { MemoryLog } from '../../src/store/memory-log.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
@@ -16,6 +17,8 @@ interface Left {
   readonly log?: readonly [number, number, number]
   /** The applied index of the store. */
   readonly rows?: number
+  /** Starts have set it back to these, and then trusted the store. */
+  readonly rewound?: readonly number[]
   readonly hasLostTail?: true
   readonly isUnfinished?: true
   readonly doubtful?: true
@@ -46,14 +49,20 @@ async function logOf({ log: range, hasLostTail }: Left): Promise<MemoryLog | nul
   return log
 }
 
-async function storeOf({ rows, doubtful }: Left): Promise<MemoryStore | null> {
+async function storeOf({ rows, doubtful, rewound = [] }: Left): Promise<MemoryStore | null> {
   if (rows === undefined) return null
   const store = new MemoryStore()
   for (const { key, value } of between(1, rows).flatMap(effectsOf)) {
     await store.write([{ key: Buffer.concat([groupPrefix(1), key]), value }])
   }
   await PartitionRows.writeApplied(1, store, rows)
-  return Object.assign(store, { doubtful: doubtful === true })
+  Object.assign(store, { doubtful: doubtful === true })
+  for (const index of rewound) {
+    await rewindRows(1, store, index)
+    expect(await PartitionRows.readApplied(1, store)).toBe(index)
+    Object.assign(store, { doubtful: false })
+  }
+  return store
 }
 
 async function folderOf(left: Left, at: number): Promise<LeftFolder> {
@@ -84,6 +93,8 @@ test.each<[string, Left[], number | null]>([
     [{ log: [4, 5, 9], rows: 7, hasLostTail: true }],
     7,
   ],
+  ['the same after starts', [{ log: [4, 6, 6], rows: 8, rewound: [5, 4], hasLostTail: true }], 8],
+  ['and when the log has caught up', [{ log: [4, 8, 9], rows: 8, rewound: [4] }], 9],
   ['rows ahead of the log of another', [{ log: [4, 6, 6], rows: 6 }, { rows: 8 }], 8],
   ['stores alone', [{ rows: 6 }, { rows: 8 }], 8],
   ['rows in the middle of an exchange', [{ rows: 6 }, { rows: 8, isUnfinished: true }], 6],
@@ -144,6 +155,11 @@ test.each<[string, Left[], { doubtful: number[]; outdated: number[] }]>([
   ['doubtful rows alone', [doubtful], { doubtful: [1], outdated: [] }],
   ['with the log of another', [doubtful, { log: [4, 9, 9] }], { doubtful: [1], outdated: [] }],
   ['with their own', [{ ...doubtful, log: [4, 9, 9] }], { doubtful: [], outdated: [] }],
+  [
+    'with their own that is too short, after starts',
+    [{ ...doubtful, log: [4, 6, 6], rewound: [5, 4], hasLostTail: true }],
+    { doubtful: [1], outdated: [] },
+  ],
   ['a replaced store alone', [replaced], { doubtful: [], outdated: [1] }],
   ['with a log that goes on', [replaced, { log: [4, 9, 9] }], { doubtful: [], outdated: [] }],
   ['beside newer doubtful rows', [replaced, doubtful], { doubtful: [1], outdated: [] }],

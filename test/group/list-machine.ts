@@ -11,6 +11,7 @@ export class ListMachine implements StateMachine {
   #applied: Index
   #next: Index
   group: Group | null = null
+  opensAhead = false
   /** What it was told, in order. */
   readonly told: string[] = []
   /** Set to hold back the store: committed entries are written when it is unset. */
@@ -24,7 +25,10 @@ export class ListMachine implements StateMachine {
   }
 
   static async open(id: number, store: Store): Promise<ListMachine> {
-    return new ListMachine(id, store, await readApplied(id, store))
+    const machine = new ListMachine(id, store, await readApplied(id, store))
+    const later = { gte: rowKey(id, machine.#next), lt: groupRange(id).lt, limit: 1 }
+    machine.opensAhead = (await store.range(later)).length > 0
+    return machine
   }
 
   /** What the rows of a group stand for. */

@@ -78,6 +78,8 @@ describe('a node that lost acknowledged records', () => {
     await cluster.time.advance(8_000)
     expect(cluster.leader()).toBeNull()
     for (const id of [1, 2, 3]) expect(await texts(id)).toEqual(before)
+    // No old entry was applied over them.
+    expect([1, 2, 3].map((id) => cluster.machine(id).applied())).toEqual([1, 1, 1])
     expect(marks.get('group: rows that a shortened log does not prove were kept')).toBeDefined()
   })
 
