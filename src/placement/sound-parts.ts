@@ -1,6 +1,7 @@
 import { NewerFormat } from '../errors.ts'
 import { finishInstalls, unfinishedGroups } from '../group/staging.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { metaGroup } from '../ids/group-id.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
@@ -8,6 +9,8 @@ import { closeAll } from '../store/close-all.ts'
 import { hasStore, refuseDamaged, refuseNonsense } from '../store/damage.ts'
 import { storeFolder } from '../store/folders.ts'
 import type { Log } from '../store/log.ts'
+import { soundCopyOf } from '../store/sound-copy.ts'
+import type { SoundCopy } from '../store/sound-copy.ts'
 import type { Store } from '../store/store.ts'
 import {
   damageText,
@@ -24,7 +27,7 @@ export interface SoundParts {
   readonly log: Log | null
   /** Null: the same. */
   readonly store: Store | null
-  /** Why they are null. */
+  /** Why they are null, or why a part of the store does not count. */
   readonly faults: readonly string[]
   /** Groups of which the store may have only a part. */
   readonly unfinished: readonly GroupId[]
@@ -37,7 +40,10 @@ export interface SoundParts {
 
 type Stored = Pick<SoundParts, 'store' | 'unfinished' | 'state' | 'partitions'>
 
-const noStore: Stored = { store: null, unfinished: [], state: null, partitions: null }
+/** `copy`: what was opened in place of a store with damaged tables. */
+type Verified = Stored & { readonly copy: SoundCopy | null }
+
+const noStore: Verified = { store: null, copy: null, unfinished: [], state: null, partitions: null }
 const allRows = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff, 0xff) }
 /** Rows that are read at once to see whether they can be, bytes. */
 const chunkBytes = 1024 * 1024
@@ -56,21 +62,41 @@ export async function openSoundParts(data: string, hasLog: boolean): Promise<Sou
   }
   const log = hasLog ? await openStoppedLog(data).catch(passOver('log')) : null
   try {
-    const stored = (await openVerified(data, log).catch(passOver('store'))) ?? noStore
-    const close = (): Promise<void> => closeAll([stored.store, log].filter((it) => it !== null))
-    return { data, log, faults, close, ...stored }
+    const { copy, ...stored } = (await openVerified(data, log).catch(passOver('store'))) ?? noStore
+    if (copy !== null) faults.push(partlyPassedOver(copy, stored.partitions))
+    const parts = [stored.store, copy, log].filter((it) => it !== null)
+    return { data, log, faults, close: () => closeAll(parts), ...stored }
   } catch (error) {
     await log?.close()
     throw error
   }
 }
 
-/**
- * The checksums come before the opening: LevelDB may merge tables then, and would give wrong bytes a new checksum. A table
- * that was cut has none, and shows when it is read.
- */
-async function openVerified(data: string, log: Log | null): Promise<Stored> {
-  if (await hasStore(storeFolder(data))) await refuseDamaged(storeFolder(data), true)
+/** A wrong checksum explains a note of damage, and says where that is. Without one the note may mean any row. */
+async function openVerified(data: string, log: Log | null): Promise<Verified> {
+  const copy = (await hasStore(storeFolder(data))) ? await soundCopyOf(data) : null
+  if (copy === null) {
+    await refuseDamaged(storeFolder(data), false)
+    return { ...(await openAndRead(data, log)), copy }
+  }
+  try {
+    // Without the log, which must not hear of exchanges that only the copy has completed.
+    const stored = await openAndRead(copy.data, null)
+    return { ...stored, unfinished: [...stored.unfinished, ...copy.damaged], copy }
+  } catch (error) {
+    await copy.close()
+    throw error
+  }
+}
+
+function partlyPassedOver({ damaged, fault }: SoundCopy, partitions: number | null): string {
+  const lost = damaged.filter((id) => id !== metaGroup && id <= (partitions ?? 0))
+  const share = partitions === null ? 'some' : `${lost.length} of ${partitions}`
+  return `its store is passed over in ${share} partitions: ${fault}`
+}
+
+/** A table that was cut has no checksums, and shows when it is read. */
+async function openAndRead(data: string, log: Log | null): Promise<Stored> {
   const store = await openStoppedStore(data)
   const view = store.snapshot()
   try {

@@ -15,10 +15,18 @@ const magic = Buffer.from('57fb808b247547db', 'hex')
 const snappy = 1
 /** LevelDB stores checksums rotated, and with this added. */
 const maskDelta = 0xa282ead8
+/** Behind each of our keys LevelDB stores the number and the kind of its write. */
+const keyTrailerBytes = 8
 
 interface Place {
   readonly offset: number
   readonly size: number
+}
+
+/** No key of a block is below `first` or above `last`. */
+export interface KeyBounds {
+  readonly first: Uint8Array
+  readonly last: Uint8Array
 }
 
 /**
@@ -26,15 +34,35 @@ interface Place {
  * still being written, and yields nothing.
  */
 export function* checkTable(file: Buffer): Generator<string | null> {
-  const footer = file.subarray(-footerBytes)
-  if (footer.length < footerBytes || !footer.subarray(-magic.length).equals(magic)) return
-  const reader = new Varints(footer)
-  for (const index of [placeAt(reader), placeAt(reader)]) {
+  for (const index of indexesOf(file)) {
     const fault = faultIn(file, index)
     yield fault
     if (fault !== null) return
-    for (const block of placesIn(contentOf(file, index))) yield faultIn(file, block)
+    for (const block of blocksIn(contentOf(file, index))) yield faultIn(file, block)
   }
+}
+
+/**
+ * Fills each damaged block of rows with zeroes, which LevelDB reads as a block without rows, and says which keys these may have held.
+ * Null: an index or a filter is damaged, so any row of the file may be hidden.
+ */
+export function emptyDamagedBlocks(file: Buffer): KeyBounds[] | null {
+  const [filters, rows] = indexesOf(file)
+  if (filters === undefined || rows === undefined) return []
+  const isDamaged = (place: Place): boolean => faultIn(file, place) !== null
+  if (isDamaged(filters) || isDamaged(rows)) return null
+  if ([...blocksIn(contentOf(file, filters))].some(isDamaged)) return null
+  const holes: KeyBounds[] = []
+  let first: Uint8Array = new Uint8Array(0)
+  for (const block of blocksIn(contentOf(file, rows))) {
+    const last = block.key.subarray(0, -keyTrailerBytes)
+    if (isDamaged(block)) {
+      file.fill(0, block.offset, block.offset + block.size + 1)
+      holes.push({ first, last })
+    }
+    first = last
+  }
+  return holes
 }
 
 /** Reads all table files of a folder, and says what is wrong with the first that is not as it was written. Null: all are. */
@@ -45,6 +73,14 @@ export async function damagedTable(dir: string): Promise<string | null> {
     }
   }
   return null
+}
+
+/** The index of the filters, and that of the rows. None: the file has no footer. */
+function indexesOf(file: Buffer): Place[] {
+  const footer = file.subarray(-footerBytes)
+  if (footer.length < footerBytes || !footer.subarray(-magic.length).equals(magic)) return []
+  const reader = new Varints(footer)
+  return [placeAt(reader), placeAt(reader)]
 }
 
 function placeAt(reader: Varints): Place {
@@ -66,8 +102,11 @@ function contentOf(file: Buffer, { offset, size }: Place): Buffer {
   return file[offset + size] === snappy ? unsnap(bytes) : bytes
 }
 
-/** An index block: entries of `shared, rest, length, rest of the key, value`, then the offsets of some of them, and how many. */
-function* placesIn(block: Buffer): Generator<Place> {
+/**
+ * An index block: entries of `0, length of the key, length of the value, key, value`, then their offsets, and how many. Each key
+ * lies between the rows of its block and those of the next.
+ */
+function* blocksIn(block: Buffer): Generator<Place & { readonly key: Buffer }> {
   const restarts = block.readUInt32LE(block.length - 4)
   const end = block.length - 4 - 4 * restarts
   const reader = new Varints(block)
@@ -75,8 +114,9 @@ function* placesIn(block: Buffer): Generator<Place> {
     reader.next()
     const keyBytes = reader.next()
     reader.next()
+    const key = block.subarray(reader.at, reader.at + keyBytes)
     reader.at += keyBytes
-    yield placeAt(reader)
+    yield { key, ...placeAt(reader) }
   }
 }
 

@@ -35,6 +35,7 @@ const data = join(dir, 'n1')
 const settings = join(dir, 's3.json')
 const contents = [5_000_000, 10, 20, 30].map((size) => randomBytes(size))
 const objects = new Map<string, Buffer>()
+const all = [1, 2, 3, 4]
 let isDenied = false
 
 const server = createServer((request, response) => void answer(request, response))
@@ -151,6 +152,14 @@ function withAside(): { copy: string; aside: string } {
   return { copy, aside }
 }
 
+/** What `--json` says of a rescue that takes what there is. */
+async function summaryFrom(folder: string): Promise<unknown> {
+  let out = ''
+  vi.spyOn(process.stdout, 'write').mockImplementation((text) => ((out += String(text)), true))
+  await rescueFrom(folder, '--incomplete', '--json')
+  return JSON.parse(out)
+}
+
 function firstFile(folder: string, ending: string): string {
   return join(
     folder,
@@ -160,12 +169,12 @@ function firstFile(folder: string, ending: string): string {
 
 function flip(path: string, at: number): void {
   const bytes = readFileSync(path)
-  bytes[at]! ^= 1
+  bytes[at < 0 ? bytes.length + at : at]! ^= 1
   writeFileSync(path, bytes)
 }
 
 test.each<[string, (store: string) => void]>([
-  ['checksum', (store) => flip(firstFile(store, '.ldb'), 100)],
+  ['checksum', (store) => flip(firstFile(store, '.ldb'), -60)], // in its index
   ['ldb', (store) => truncateSync(firstFile(store, '.ldb'), 99)],
   ['could not read', (store) => writeFileSync(join(store, 'DAMAGED'), '')],
   ['CURRENT', (store) => rmSync(join(store, 'CURRENT'))],
@@ -221,6 +230,41 @@ test('what only a store has that its node has replaced since is taken only if to
   const { exit, err } = await rescueFrom(copy, '--file-s3', settings, '--incomplete')
   expect(exit).toBe('ok')
   expect(err).toContain(`${aside}: its store gives`)
+  expect(await summaryFrom(copy)).toMatchObject({ outdatedPartitions: all, doubtfulPartitions: [] })
+})
+
+test('a store that has lost power counts as doubtful only without its log', async () => {
+  const copy = copyOfData()
+  writeFileSync(join(copy, 'data', 'LIFE'), 'open another-boot\n')
+  expect(await summaryFrom(copy)).toMatchObject({ outdatedPartitions: [], doubtfulPartitions: [] })
+  rmSync(join(copy, 'log'), { recursive: true })
+  expect(await summaryFrom(copy)).toMatchObject({ outdatedPartitions: [], doubtfulPartitions: all })
+})
+
+test('a wrong checksum costs only the partitions of its block, and stays as it is', async () => {
+  const copy = copyOfData()
+  rmSync(join(copy, 'log'), { recursive: true })
+  // Rows that no backup has, each of which fills a block.
+  const rows = [1, 2, 3].map((n) => ({
+    key: Buffer.of(0, 2, 0xee, n),
+    value: randomBytes(20_000),
+  }))
+  const store = await openStore(copy)
+  await store.write(rows)
+  await store.close()
+  const filesOf = () =>
+    readdirSync(join(copy, 'data')).map((it) => readFileSync(join(copy, 'data', it), 'base64'))
+  for (const name of readdirSync(join(copy, 'data')).filter((it) => it.endsWith('.ldb'))) {
+    const at = readFileSync(join(copy, 'data', name)).indexOf(rows[1]!.value.subarray(100, 120))
+    if (at >= 0) flip(join(copy, 'data', name), at)
+  }
+  writeFileSync(join(copy, 'data', 'DAMAGED'), '')
+  const before = filesOf()
+  expect(await summaryFrom(copy)).toMatchObject({ missingPartitions: [2] })
+  const { exit, err, files } = await rescueFrom(copy, data, '--file-s3', settings)
+  expect([exit, files.length]).toEqual(['ok', contents.length])
+  expect(err).toContain(`${copy}: its store is passed over in 1 of ${all.length} partitions`)
+  expect(filesOf()).toEqual(before)
 })
 
 /** Each is compared with node 1 of cluster c, which knows the disks a, b and c. `disks`: null without a meta state. */

@@ -1,13 +1,17 @@
+import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import { forgetStart, noteStart, refuseDamaged } from '../../src/store/damage.ts'
+import { forgetStart, noteStart, refuseDamaged, StoreDamaged } from '../../src/store/damage.ts'
+import { storeFolder } from '../../src/store/folders.ts'
+import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { busyBytes } from '../../src/store/plain-level.ts'
 import { Scrub } from '../../src/store/scrub.ts'
+import { soundCopyOf } from '../../src/store/sound-copy.ts'
 import { StoreBroken } from '../../src/store/store.ts'
 import { checkTable } from '../../src/store/table-file.ts'
 import { until } from '../e2e/cluster.ts'
@@ -54,6 +58,43 @@ test('a flipped bit is found wherever it is', () => {
     const faults = [...checkTable(table)].filter((fault) => fault !== null)
     expect(faults, `byte ${at} of ${table.length}`).toHaveLength(1)
   }
+})
+
+test('a copy lacks only rows of the groups that it names, or there is none', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-groups-'))
+  onTestFinished(() => rmSync(data, { recursive: true }))
+  const open = (at: string) =>
+    LevelStore.open(storeFolder(at), { onFatal: () => {}, metrics: noMetrics })
+  const groups = [0, 1, 2, 5, 255, 256, 300, 0xfffe]
+  const rowsOf = async (store: LevelStore, id: number): Promise<string> =>
+    Buffer.concat((await store.range(groupRange(id))).flat()).toString('base64')
+  const store = await open(data)
+  for (const id of groups) {
+    const keys = Array.from({ length: 8 }, (_, n) => Buffer.of(id >> 8, id & 0xff, n))
+    await store.write(keys.map((key) => ({ key, value: randomBytes(5_000) })))
+  }
+  const written = await Promise.all(groups.map((id) => rowsOf(store, id)))
+  await store.close()
+  const name = readdirSync(storeFolder(data)).find((it) => it.endsWith('.ldb'))!
+  const path = join(storeFolder(data), name)
+  const table = readFileSync(path)
+  let sound = 0
+  for (let at = table.length - 60; at > 0; at -= 20_000) {
+    writeFileSync(path, table.with(at, table[at]! ^ 1))
+    const copy = await soundCopyOf(data).catch((error: unknown) => {
+ expect(error).toBeInstanceOf(StoreDamaged)
+ })
+    if (copy === undefined) continue
+    const opened = await open(copy!.data)
+    for (const [n, id] of groups.entries()) {
+      if (copy!.damaged.includes(id)) continue
+      expect((await rowsOf(opened, id)) === written[n], `group ${id}, byte ${at}`).toBe(true)
+      sound++
+    }
+    await opened.close()
+    await copy!.close()
+  }
+  expect(sound).toBeGreaterThan(70)
 })
 
 test('the scrub finds it in a store that runs', async () => {

@@ -1,0 +1,67 @@
+import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import type { GroupId } from '../ids/group-id.ts'
+import { StoreDamaged } from './damage.ts'
+import { storeFolder } from './folders.ts'
+import { damagedTable, emptyDamagedBlocks } from './table-file.ts'
+
+/** A store without the blocks whose checksums are wrong. The rows of all groups but `damaged` are as they were written. */
+export interface SoundCopy {
+  /** It lies there as in the data folder of a node. */
+  readonly data: string
+  /** What is wrong with the first damaged table. */
+  readonly fault: string
+  /** Groups that may have had rows in those blocks. Older rows may show in their place. */
+  readonly damaged: readonly GroupId[]
+  /** Removes the copy. */
+  close(): Promise<void>
+}
+
+/** Keys from this prefix on are notes about any group, such as that only half of its rows are there. */
+const notesPrefix = 0xfff0
+/** What an opening reads besides the tables. */
+const otherFiles = /^(CURRENT|LIFE|MANIFEST-\d+|\d+\.log)$/
+
+/**
+ * Verifies the tables of the store in the folder `data`. Null: all are sound. Otherwise LevelDB must never open that store: it may merge
+ * tables, and would give wrong bytes a new checksum. Throws StoreDamaged if the damage may concern any group.
+ */
+export async function soundCopyOf(data: string): Promise<SoundCopy | null> {
+  const fault = await damagedTable(storeFolder(data))
+  if (fault === null) return null
+  const copy = await mkdtemp(join(tmpdir(), 'flotilla-sound-'))
+  const close = (): Promise<void> => rm(copy, { recursive: true })
+  try {
+    const damaged = await copySound(resolve(storeFolder(data)), storeFolder(copy))
+    if (damaged === null) throw new StoreDamaged(fault)
+    return { data: copy, fault, damaged, close }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+/** Sound tables are only linked: LevelDB never changes one. Resolves with the damaged groups. Null: any may be. */
+async function copySound(from: string, to: string): Promise<GroupId[] | null> {
+  await mkdir(to)
+  const damaged = new Set<GroupId>()
+  for (const name of await readdir(from)) {
+    const [source, target] = [join(from, name), join(to, name)]
+    if (otherFiles.test(name)) await copyFile(source, target)
+    if (!name.endsWith('.ldb')) continue
+    const table = await readFile(source)
+    const holes = emptyDamagedBlocks(table)
+    if (holes === null || holes.some(({ last }) => groupOf(last) >= notesPrefix)) return null
+    for (const { first, last } of holes) {
+      for (let id = groupOf(first); id <= groupOf(last); id++) damaged.add(id)
+    }
+    await (holes.length === 0 ? symlink(source, target) : writeFile(target, table))
+  }
+  return [...damaged]
+}
+
+/** The index of a table shortens its keys, even to one byte. */
+function groupOf(key: Uint8Array): GroupId {
+  return ((key[0] ?? 0) << 8) | (key[1] ?? 0)
+}
