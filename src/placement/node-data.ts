@@ -1,7 +1,10 @@
 import type { NodeConfig } from '../config/config.ts'
 import { NewerFormat } from '../errors.ts'
 import { checkFits, GroupDamaged } from '../group/opening.ts'
+import { groupsWithRows } from '../group/removal.ts'
+import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { readSaved } from '../meta/saved.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
 import {
   asideFolder,
@@ -99,6 +102,7 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
     const store = await deps.openStore(onFatal)
     try {
       const opened = { log, store, self: deps.self, logger: deps.logger }
+      await refuseRowsWithoutLog(config, log, store).catch(refuseNonsense)
       await prepareGroups(config, opened).catch(refuseNonsense)
       await refuseMisfits(log, store)
       isOpen = true
@@ -114,6 +118,16 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
     } finally {
       await log.close()
     }
+  }
+}
+
+/** Throws StoreDamaged if all of the log is lost. The rows of partitions would be removed then, and may be the last copy. */
+async function refuseRowsWithoutLog(config: NodeConfig, log: Log, store: Store): Promise<void> {
+  if (!log.lostTail || log.groups().length > 0) return
+  const { state } = await readSaved(store)
+  if (isOnlyMember(config, null) || isOnlyMember(config, state)) return
+  if ((await groupsWithRows(store)).some((id) => id !== metaGroup)) {
+    throw new StoreDamaged('the log of its rows is gone')
   }
 }
 

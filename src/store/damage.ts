@@ -16,6 +16,8 @@ export class StoreDamaged extends Error {
 const noteName = 'DAMAGED'
 const startName = 'STARTING'
 const asidePrefix = 'damaged-'
+/** Folders `damaged-TIME` of a node that waits to be refilled. Above: it does not start. */
+export const maxAsides = 5
 
 /** Damage of the log that other nodes can make up for. Otherwise the folder is not what it should be, or is in use. */
 const curable: ReadonlySet<LogDamage> = new Set<LogDamage>([
@@ -135,10 +137,17 @@ export async function asideFolders(data: string): Promise<string[]> {
  * Moves the store into the folder `aside`, and with `log` the segments of the log, too. The high-water mark stays: with it
  * a log without segments knows that it has lost its end, and what may be forgotten. After a crash in between the next start finds
  * damage again, and does the same. Of earlier folders only the newest is kept, unless the node still waits to be refilled:
- * then each may hold the last copy.
+ * then each may hold the last copy. So with `maxAsides` of them this throws, and moves nothing.
  */
 export async function setAside(data: string, part: 'log' | 'store', aside: string): Promise<void> {
   const old = (await asideFolders(data)).filter((it) => it !== aside)
+  const isWaiting = markIn(logFolder(data))?.lost !== false
+  if (isWaiting && old.length >= maxAsides && !existsSync(aside)) {
+    throw new Error(
+      `${data} is damaged again before it was refilled, and has ${old.length} folders damaged-TIME already. ` +
+        'Check the disk; move those folders to another disk, and start again. Delete them only when all nodes are ready: they may hold the last copy',
+    )
+  }
   await mkdir(logFolder(aside), { recursive: true, mode: 0o700 })
   // In the second round of a start, the store is one that was made in the first, and holds nothing.
   if (existsSync(storeFolder(aside))) await rm(storeFolder(data), { recursive: true, force: true })
@@ -149,6 +158,6 @@ export async function setAside(data: string, part: 'log' | 'store', aside: strin
       await rename(join(logFolder(data), name), join(logFolder(aside), name))
     }
   }
-  if (markIn(logFolder(data))?.lost !== false) return
+  if (isWaiting) return
   for (const folder of old.slice(0, -1)) await rm(folder, { recursive: true })
 }

@@ -17,8 +17,9 @@ import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { appliedKey } from '../../src/partition/rows.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
 import type { NodeData } from '../../src/placement/node-data.ts'
-import { openStoppedNode } from '../../src/placement/stopped-node.ts'
+import { openStoppedNode, openStoppedStore } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { maxAsides } from '../../src/store/damage.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { realSystem } from '../../src/node/system.ts'
@@ -131,6 +132,30 @@ test('a damaged log is set aside also if the store is gone', async () => {
   rmSync(join(dir, 'data'), { recursive: true })
   await closeNodeData(await open())
   expect(asides()).toHaveLength(1)
+})
+
+test('rows that have lost all of their log are set aside, and not removed', async () => {
+  await write(1)
+  for (const name of readdirSync(join(dir, 'log')))
+    if (name.endsWith('.seg')) rmSync(join(dir, 'log', name))
+  await closeNodeData(await open())
+  expect(asides()).toHaveLength(1)
+  const aside = await openStoppedStore(join(dir, asides()[0]!))
+  expect(await PartitionRows.readApplied(partition, aside)).toBe(1)
+  await aside.close()
+})
+
+test('a node that is damaged again and again before a refill stops, and removes nothing', async () => {
+  await write(1)
+  damageLog()
+  await closeNodeData(await open())
+  for (let n = 1; n < maxAsides; n++) mkdirSync(join(dir, `damaged-${n}`))
+  await closeNodeData(await open())
+  rmSync(join(dir, 'data', 'CURRENT'))
+  await expect(open()).rejects.toThrow('another disk')
+  expect(asides()).toHaveLength(maxAsides)
+  rmSync(join(dir, 'damaged-1'), { recursive: true })
+  await closeNodeData(await open())
 })
 
 test('what was set aside stays until the node has been refilled', async () => {

@@ -82,8 +82,8 @@ test('a copy lacks only rows of the groups that it names, or there is none', asy
   for (let at = table.length - 60; at > 0; at -= 20_000) {
     writeFileSync(path, table.with(at, table[at]! ^ 1))
     const copy = await soundCopyOf(data).catch((error: unknown) => {
- expect(error).toBeInstanceOf(StoreDamaged)
- })
+      expect(error).toBeInstanceOf(StoreDamaged)
+    })
     if (copy === undefined) continue
     const opened = await open(copy!.data)
     for (const [n, id] of groups.entries()) {

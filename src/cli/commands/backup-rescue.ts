@@ -137,7 +137,8 @@ function leftFolder(
   all: readonly SoundParts[],
   later: readonly string[],
 ): LeftFolder {
-  const isEmpty = ({ store, partitions, unfinished }: SoundParts) => store !== null && partitions === null && unfinished.length === 0
+  const isEmpty = ({ store, partitions, unfinished }: SoundParts) =>
+    store !== null && partitions === null && unfinished.length === 0
   return { ...node, isReplaced: all.some((it) => later.includes(it.data) && !isEmpty(it)) }
 }
 
