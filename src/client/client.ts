@@ -123,7 +123,7 @@ export class FlotillaClient {
 
   /**
    * Lets push notices reach this device by its token, of Firebase for example. Call it after the login, and again when the token
-   * changes. Null: no more notices for the token that this client was given. Repeat the call until its outcome is ok.
+   * changes. Null: no more notices for the token that this client was given. After a failure each new connection tries again.
    */
   async pushTo(token: string | null): Promise<CallOutcome> {
     if (token === null && !this.#session.knowsDevice)

@@ -80,7 +80,9 @@ export class LiveSession {
   readonly #reconnect: Reconnect
   readonly #longestPause = new LongestPause()
   #state: LiveSessionState = 'connecting'
-  /** What each new connection names. Null: its notices were ended. Undefined: this session was told of none. */
+  /** Where notices should go. Null: nowhere. Undefined: this session was told of no device. */
+  #wantedDevice: string | null | undefined
+  /** What each new connection names. A node removes only that device, so it stays until a node has taken the wanted one. */
   #device: string | null | undefined
   /** The server has said that it shuts down. Answers to requests that were sent may still come. */
   #isDraining = false
@@ -157,7 +159,7 @@ export class LiveSession {
 
   /** As in FlotillaClient.pushTo. */
   setDevice(token: string | null, done: AnswerDone): void {
-    // A node removes only the device that the connection has named, so that stays until a node has answered.
+    this.#wantedDevice = token
     if (token !== null) this.#device ??= token
     this.request('hi', { dev: token ?? noDevice }, {}, (answer) => {
       if (answer.outcome.kind === 'ok') this.#device = token
@@ -282,6 +284,9 @@ export class LiveSession {
     const waiting = this.#waiting
     this.#waiting = []
     for (const { id, text } of waiting) if (this.#requests.isOpen(id)) this.#transmit(id, text)
+    // The request for it may have run out of time.
+    const wanted = this.#wantedDevice
+    if (wanted !== undefined && wanted !== this.#device) this.setDevice(wanted, () => {})
     this.#settleReady(readyOutcome)
   }
 

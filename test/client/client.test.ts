@@ -79,8 +79,22 @@ test('notices end on a connection that has named the device, or the call fails',
   for (const node of nodes) node.restart()
   expect((await ended).kind).toBe('ok')
   for (const node of nodes) node.cut()
-  await until(() => named.length === 3, 'the next connection')
-  expect(named).toEqual(['phone', '␡', undefined])
+  await until(() => named.includes(undefined), 'the next connection')
+  expect([...new Set(named)]).toEqual(['phone', '␡', undefined])
+})
+
+test('a token that changes during a long outage is named when the connection is back', async () => {
+  const anna = await ready('anna', { requestTimeoutMs: 1_500 })
+  await anna.pushTo('old')
+  const named: unknown[] = []
+  for (const node of nodes) {
+    node.fault = (verb, { dev }) => void (verb === 'hi' && named.push(dev))
+    node.stop()
+  }
+  await until(() => !anna.isReady, 'the loss of the connection')
+  expect((await anna.pushTo('new')).kind).toBe('fail')
+  for (const node of nodes) node.restart()
+  await until(() => named.includes('new'), 'the new token')
 })
 
 describe('a client', () => {
