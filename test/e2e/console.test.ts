@@ -58,6 +58,7 @@ test.runIf(hasBrowser)(
       const ben = page.locator('#found tr', { hasText: 'ben' })
       await ben.getByRole('button', { name: 'Suspend' }).click()
       await ben.getByText('suspended').waitFor()
+      expect(await page.evaluate('document.activeElement.textContent')).toBe('Done.')
 
       // Another administrator has deleted Cem meanwhile.
       const cem = page.locator('#found tr', { hasText: 'cem' })

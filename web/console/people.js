@@ -123,6 +123,7 @@ function act(title, method, path, question) {
     } catch (error) {
       outcome.textContent = error.message
     }
+    outcome.focus() // that brings it into view, and the button is about to go
     await show() // also after a refusal: another administrator may have been quicker
   })
   return button
