@@ -15,6 +15,7 @@
     chat.onData?.()
     chat._tinode.getMeTopic().onContactUpdate?.('read', chat) // its row in the list
     flotilla.unspeak(chat)
+    flotilla.searchAgain(chat.name)
   }
 
   /** The number of the last deletion up to which a chat has missed none. @param {any} chat */
@@ -50,7 +51,9 @@
       for (const { topic, clear = 0 } of rows) {
         const chat = tinode.cacheGetTopic(topic)
         const isClosed = chat?._maxSeq > 0 && !chat.isSubscribed() && flotilla.openChat() !== topic
-        if (isClosed && clear > lastKnown(chat)) removeAll(chat)
+        if (!chat || clear <= lastKnown(chat)) continue
+        if (isClosed) removeAll(chat)
+        else flotilla.searchAgain(topic)
       }
       _processMetaSubs.call(me, rows)
     }

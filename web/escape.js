@@ -49,5 +49,13 @@
     event.preventDefault() // the browser would close some by itself
     close?.()
   })
+
+  // What was begun in one chat must not end in another, as after the browser's "Back".
+  const chatIn = (/** @type {string} */ address) => new URL(address).hash.split(/[/?]/)[1]
+  window.addEventListener('hashchange', ({ oldURL, newURL }) => {
+    if (chatIn(oldURL) === chatIn(newURL)) return
+    for (const [panel, close] of panels) if (panel.matches(':modal, :popover-open')) close()
+    if (flotilla.app?.state.contextMenuVisible) flotilla.app.handleHideContextMenu()
+  })
   Object.assign(flotilla, { closesByEscape })
 })()

@@ -44,6 +44,8 @@
   let last = Promise.resolve()
   /** Until somebody has paused. */
   let timer = 0
+  /** What was found has been thrown away. */
+  let isOutdated = false
   /** What had the focus before. @type {any} */
   let before = null
 
@@ -151,6 +153,7 @@
 
   const begin = () => {
     clearTimeout(timer)
+    isOutdated = false
     const topic = (only.checked && openChat()) || 'me'
     const text = field.value.trim()
     const from = author.value
@@ -160,6 +163,15 @@
     const isAsked = text !== '' || from !== ''
     status.textContent = isAsked ? say('Searching…') : ''
     if (isAsked) more()
+  }
+
+  /** Messages have gone from a chat, perhaps some that were found. The panel asks again as soon as it is seen. @param {string} name */
+  const searchAgain = (name) => {
+    if (!current.rows.some(({ topic }) => topic === name)) return
+    if (!panel.hidden) return begin()
+    current = { ...current, next: null, rows: [] }
+    list.replaceChildren()
+    isOutdated = true
   }
 
   /** In all chats only oneself: what others write is in the chats with them. @param {string} topic */
@@ -188,7 +200,7 @@
     scope.hidden = name === undefined
     if (name !== undefined) chatName.textContent = say('Only in {chat}', { chat: titleOf(name) })
     showAuthors((only.checked && name) || 'me')
-    if (current.topic !== ((only.checked && name) || 'me')) begin()
+    if (isOutdated || current.topic !== ((only.checked && name) || 'me')) begin()
   }
   /** @param {boolean} isInChat */
   const open = (isInChat) => {
@@ -238,5 +250,5 @@
     const icon = createElement('i', { className: 'material-icons', 'aria-hidden': true }, 'search')
     return createElement('a', { href: '#', role: 'button', ...about, onClick }, icon)
   }
-  Object.assign(flotilla, { searchButton })
+  Object.assign(flotilla, { searchAgain, searchButton })
 })()

@@ -66,11 +66,17 @@ test.runIf(hasBrowser)(
       // Ben may not delete what others wrote, but this is his own.
       await ben.say('Wrong chat, sorry.')
       await ann.sees('Wrong chat, sorry.')
+      expect(await ann.search('sorry')).toEqual(['sorry'])
+      await ann.button('Close search').click()
       await ben.chooseForLast('Delete for All')
       const gone = ann.page.locator('#messages-panel').getByText('Wrong chat, sorry.')
       await gone.waitFor({ state: 'detached' })
       for (const { page } of [ann, ben])
-        await expect.poll(() => page.content()).not.toContain('Wrong chat') // nor as a preview, nor spoken
+        await expect.poll(() => page.content()).not.toContain('Wrong chat') // nor as a preview, spoken or found
+
+      await ann.button('New poll').click()
+      await ann.page.evaluate(`location.hash = '#/'`) // as by "Back": the poll does not come along
+      await ann.page.locator('#new-poll').waitFor({ state: 'hidden' })
 
       // Ben has another chat open, and his app rings.
       await ann.open('Ben')

@@ -7,7 +7,7 @@ import { pageClient } from './page-sdk.ts'
 
 /** A closed chat that has been drawn. `left`: what the device has of it, and what the list of chats shows. */
 function chatWith(messages: readonly (readonly [content: string, replace?: string])[]) {
-  const flotilla = { unspeak: () => undefined, openChat: () => undefined }
+  const flotilla = { unspeak: () => {}, openChat: () => {}, searchAgain: () => {} }
   const tinode = pageClient({ flotilla })
   runInNewContext(readFileSync(join(root, 'web/deletions.js'), 'utf8'), {
     window: { flotilla, tinode: { Tinode: tinode.constructor } },
