@@ -284,8 +284,16 @@ const scrollChange = [
   'Object.entries(this.chatMessageRefs).every(([n,a])=>',
 ]
 
-/** Whenever the app has drawn a chat, as at each scroll, `places.js` looks for missing messages: `[of the app, ours]`. */
-const gapChange = ['this.componentSetup(e,t)}', 'this.componentSetup(e,t),flotilla.fillGap(this)}']
+/** `places.js` loads the messages that the app lacks: `[of the app, ours]`. */
+const placeChanges = [
+  // Whenever it has drawn a chat, as at each scroll.
+  ['this.componentSetup(e,t)}', 'this.componentSetup(e,t),flotilla.fillChat(this)}'],
+  // At a click on a quote.
+  [
+    'console.error("Unresolved message ref",e)',
+    'flotilla.showMessage(this.state.topic,e,e).catch(e=>this.props.onError(e.message,"err"))',
+  ],
+]
 
 /** In a group, "Delete for All" stands at one's own messages as well, whatever one's rights: `[of the app, ours]`. */
 const ownMessageChange = [
@@ -320,7 +328,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, first, `flotilla.chat=this,${first}`)
     text = replaced(text, ...againChange)
     text = replaced(text, ...scrollChange)
-    text = replaced(text, ...gapChange)
+    for (const [old, by] of placeChanges) text = replaced(text, old, by)
     text = replaced(text, ...typingChange, 2)
     text = replaced(text, belowMessage, `flotilla.reactions(this.props),${belowMessage}`)
     for (const [old, by] of [...pollChanges, unreadableChange]) text = replaced(text, old, by)

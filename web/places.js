@@ -4,7 +4,7 @@
 // Other gaps are filled before somebody scrolls to them.
 ;(() => {
   'use strict'
-  /** @typedef {{ topic: string, seq: number, ts: string, hi?: number, _deleted?: boolean }} Message */
+  /** @typedef {{ topic: string, seq: number, ts: string, hi?: number, head?: { replace?: string }, _deleted?: boolean }} Message */
   const flotilla = /** @type {any} */ (window).flotilla
   const { firstNumber, loadMessages, say } = flotilla
 
@@ -17,6 +17,10 @@
   const near = 400
   /** A gap is filled when it is so few messages above those that are seen. */
   const ahead = 12
+  /** Edits take no room. A chat that does not fill its panel loads earlier messages, until it has so many. */
+  const mostToFill = 2_000
+  /** Among so many pages of messages that it lacks, the newest first, the page looks for edits. It misses older ones. */
+  const editPages = 5
   /** Pause before a gap is asked for again after a failure, ms. */
   const againMs = 5_000
 
@@ -135,15 +139,16 @@
     await draw()
   }
 
-  /** @param {any} topic @param {number} seq @param {number} version */
-  const enter = async (topic, seq, version) => {
+  /** @param {any} topic @param {number} seq */
+  const enter = async (topic, seq) => {
     leave()
     const pins = pinsOf(topic)
     // The SDK keeps a marker for each range that was deleted, however far back.
     const isBehind = (/** @type {Message} */ it) =>
       it.seq > seq && !it._deleted && !pins.includes(it.seq)
     const last = topic._messages.buffer.find(isBehind)?.seq ?? topic.seq + 1
-    place = { topic, since: seq, before: seq, last }
+    const since = Math.min(seq, last) // a quote may name any number
+    place = { topic, since, before: since, last }
     const { messages } = topic
     // Messages that wait to be sent are asked for by number.
     topic.messages = (/** @type {any} */ each, /** @type {any} */ ...[since, before, context]) => {
@@ -153,26 +158,58 @@
     }
     topic.getMessagesPage = loadEarlier
     await load((at) => addEarlier(at, lead).then(() => addLater(at)))
-    if (place === null || version < place.before) return
-    for (const edit of await loadMessages(topic.name, version, version + 1)) keep(topic, edit)
+  }
+
+  /** An edit changes its message, and takes no place of its own. @param {any} topic @param {Message[]} messages */
+  const keepEdits = (topic, messages) => {
+    for (const message of messages)
+      if (message.head?.replace)
+        topic._maybeUpdateMessageVersionsCache({ ...message, ts: new Date(message.ts) })
+      else if (pinsOf(topic).includes(message.seq)) keep(topic, message) // the app has asked for it meanwhile
+  }
+
+  /** By chat, where the gaps begin that were searched for edits. @type {WeakMap<object, Set<number>>} */
+  const searched = new WeakMap()
+
+  /** The server does not say whether a message was edited. False: there was nothing to search. @param {any} topic @param {number} seq */
+  const findEdits = async (topic, seq) => {
+    const done = searched.get(topic) ?? new Set()
+    searched.set(topic, done)
+    const gaps = gapsIn(topic._messages.buffer).filter((it) => it.since > seq && !done.has(it.since))
+    for (const { since } of gaps) done.add(since)
+    let left = editPages
+    for (const { since, next } of gaps.toReversed())
+      for (let before = next.seq; before > since && left > 0; left--) {
+        /** @type {Message[]} */
+        const messages = await loadMessages(topic.name, since, before, page)
+        keepEdits(topic, messages)
+        before = messages.sort((a, b) => a.seq - b.seq).at(-page)?.seq ?? since
+      }
+    return gaps.length > 0
   }
 
   /**
-   * Shows a message of a chat in its place. `version`: the number of its last edit, or its own.
+   * Shows a message of a chat in its place. `version`: the number of an edit that is known, or its own.
    * @param {string} name @param {number} seq @param {number} version
    */
   const showMessage = async (name, seq, version) => {
     const topic = await open(name)
     if (topic === undefined) return
     const isShown = () => flotilla.chat.getOrCreateMessageRef(seq).current
-    if (!isShown()) await enter(topic, seq, version)
+    if (!isShown()) await enter(topic, seq)
+    if (version > seq) keepEdits(topic, await loadMessages(name, version, version + 1))
     if (openChat() !== name) return
     await draw()
     const { chat } = flotilla
-    if (!isShown()) throw new Error(say('This message is no longer there.'))
+    if (!isShown()) {
+      leave()
+      await draw()
+      throw new Error(say('This message is no longer there.'))
+    }
     follow(chat)
     isShown().scrollIntoView({ block: 'center' })
     chat.handleQuoteClick(seq) // it flashes
+    if (await findEdits(topic, seq)) await draw()
   }
 
   /** Chats that are followed. @type {WeakSet<object>} */
@@ -201,10 +238,12 @@
   /** Messages before which the server was asked for more. A gap that stays there has none. @type {WeakSet<Message>} */
   const asked = new WeakSet()
 
-  /** What is missing between the messages of a chat, and the place of the one behind it. @param {Message[]} messages */
-  const gapsIn = (messages) => {
+  /**
+   * What is missing between the messages of a chat, and the place of the one behind it.
+   * @param {Message[]} messages @param {number} since 1: also what lies before the first. The app loads that at a scroll.
+   */
+  const gapsIn = (messages, since = Infinity) => {
     const gaps = []
-    let since = Infinity // the app itself loads what lies before the first
     for (const [at, next] of messages.entries()) {
       const isSent = /** @type {any} */ (window).tinode.Tinode.isServerAssignedSeq(next.seq)
       if (isSent && next.seq > since && !asked.has(next)) gaps.push({ since, next, at })
@@ -215,29 +254,50 @@
     return gaps
   }
 
-  /** The app asks only for the last 24 new messages, and for others at the very top of all that it has. @param {any} chat */
-  const fillGap = (chat) => {
-    const { state, props, messagesScroller } = chat
-    if (place !== null || state.fetchingMessages || !state.topic || !messagesScroller) return
-    const topic = props.tinode.getTopic(state.topic)
-    const gaps = topic?.isSubscribed() ? gapsIn(topic._messages.buffer) : []
-    if (gaps.length === 0) return
-    const { min, max } = chat.getVisibleMessageRange(messagesScroller.getBoundingClientRect())
+  /** The gap that somebody sees, or will soon. @param {any} chat @param {any} topic */
+  const nextGap = (chat, topic) => {
+    const { messagesScroller: scroller } = chat
+    const { buffer } = topic._messages
+    const hasRoom = scroller.clientHeight > 0 && scroller.scrollHeight <= scroller.clientHeight
+    if (hasRoom) return buffer.length < mostToFill ? gapsIn(buffer, 1).at(-1) : undefined
+    const gaps = gapsIn(buffer)
+    if (gaps.length === 0) return undefined
+    const { min, max } = chat.getVisibleMessageRange(scroller.getBoundingClientRect())
     const top = topic._messages.find({ seq: min }, true)
-    const gap = gaps.findLast(({ since, at }) => since <= max && at >= top - ahead)
+    return gaps.findLast(({ since, at }) => since <= max && at >= top - ahead)
+  }
+
+  /** The app asks only for the last 24 new messages, and for others at the very top of all that it has. @param {any} chat @param {any} topic */
+  const fillGap = (chat, topic) => {
+    const gap = nextGap(chat, topic)
     if (gap === undefined) return
     asked.add(gap.next)
     chat.setState({ fetchingMessages: true }) // the app ends that behind the last message
     const query = topic.startMetaQuery().withData(gap.since, gap.next.seq, lead).build()
     topic.getMeta(query).catch((/** @type {Error} */ { message }) => {
       chat.setState({ fetchingMessages: false })
-      props.onError(message, 'err')
+      chat.props.onError(message, 'err')
       setTimeout(() => asked.delete(gap.next), againMs)
     })
+  }
+
+  /** Loads what the open chat lacks: messages in view, and edits of those that are pinned. @param {any} chat */
+  const fillChat = (chat) => {
+    const { state, props, messagesScroller } = chat
+    if (place !== null || state.fetchingMessages || !state.topic || !messagesScroller) return
+    const topic = props.tinode.getTopic(state.topic)
+    if (!topic?.isSubscribed()) return
+    fillGap(chat, topic)
+    const pins = pinsOf(topic).filter((seq) => topic.findMessage(seq))
+    if (pins.length > 0)
+      findEdits(topic, Math.min(...pins)).then(
+        (hasSearched) => hasSearched && chat.forceUpdate(),
+        ({ message }) => props.onError(message, 'err'),
+      )
   }
 
   window.addEventListener('hashchange', () => {
     if (place !== null && openChat() !== place.topic.name) leave()
   })
-  Object.assign(flotilla, { fillGap, openChat, showMessage })
+  Object.assign(flotilla, { fillChat, openChat, showMessage })
 })()

@@ -22,6 +22,8 @@ async function missesNothing(ann: Visitor, ben: Visitor): Promise<void> {
   const near = ann.page.locator('#messages-panel').getByText('and 7', { exact: true }).last()
   await near.evaluate((it: any) => it.scrollIntoView({ block: 'center' }))
   await ann.sees('The first of many.')
+  await ann.page.evaluate('flotilla.chat.handleQuoteClick(0xffffff)')
+  await ann.page.getByText('This message is no longer there.').waitFor()
 }
 
 test.runIf(hasBrowser)(

@@ -18,20 +18,27 @@ interface Get {
 /** As much of a chat of the SDK as the script needs. */
 class Topic {
   readonly name = 'grpA'
+  seq = 0
   readonly _tinode = { isMe: () => false }
   readonly _messages = {
     buffer: [] as Message[],
-    put(one: Message) {
-      this.buffer = [...this.buffer, one].toSorted((a, b) => a.seq - b.seq)
+    put(...some: Message[]) {
+      const others = this.buffer.filter(({ seq }) => !some.some((one) => one.seq === seq))
+      this.buffer = [...others, ...some].toSorted((a, b) => a.seq - b.seq)
     },
+    find: () => 0,
     filter(isKept: (one: Message) => boolean) {
       this.buffer = this.buffer.filter(isKept)
     },
   }
   isSubscribed = () => true
-  aux = () => undefined
+  pins: number[] = []
+  /** Edits that change their messages. */
+  readonly edits: number[] = []
+  aux = () => this.pins
+  findMessage = (seq: number) => this._messages.buffer.find((one) => one.seq === seq)
   latestMessage = () => this._messages.buffer.at(-1)
-  _maybeUpdateMessageVersionsCache = () => undefined
+  _maybeUpdateMessageVersionsCache = ({ seq, head }: Message) => head && this.edits.push(seq)
   messages(each: (one: Message) => void, since = 0, before = Infinity): void {
     for (const one of this._messages.buffer)
       if (one.seq >= since && one.seq < before && !one._deleted) each(one)
@@ -63,33 +70,56 @@ function connectionTo(stored: readonly Message[]) {
 
 /** A page with an open chat. The app has the last 24 of its messages, and `markers` of deleted ones. */
 function openChat(stored: readonly Message[], markers: readonly Message[] = []) {
-  const topic = new Topic()
+  const topic = Object.assign(new Topic(), { seq: stored.at(-1)!.seq })
   for (const one of [...markers, ...stored.slice(-24)]) topic._messages.put(one)
+  Object.assign(topic, {
+    startMetaQuery: () => ({ withData: (...range: number[]) => ({ build: () => range }) }),
+    async getMeta([since = 0, before = 0, limit = 0]) {
+      const there = stored.filter(({ seq }) => seq >= since && seq < before)
+      topic._messages.put(...there.slice(-limit))
+    },
+  })
   let drawn: number[] = []
   const flashed: number[] = []
-  const scroller = { scrollHeight: 1_000, scrollTop: 900, offsetHeight: 100 }
+  const scroller = {
+    scrollHeight: 1_000,
+    scrollTop: 900,
+    offsetHeight: 100,
+    clientHeight: 100,
+    getBoundingClientRect: () => undefined,
+  }
   const chat = {
     state: { topic: 'grpA', fetchingMessages: false },
+    props: { tinode: { getTopic: () => topic } },
+    setState: () => undefined,
+    getVisibleMessageRange: () => ({ min: 0, max: 0 }),
     messagesScroller: scroller,
     getOrCreateMessageRef: (seq: number) => ({
       current: drawn.includes(seq) ? { scrollIntoView: () => undefined } : null,
     }),
     handleQuoteClick: (seq: number) => void flashed.push(seq),
     goToLatestMessage: (_event?: object) => undefined,
-    forceUpdate(done: () => void) {
+    forceUpdate(done?: () => void) {
       drawn = []
       topic.messages(({ seq }) => void drawn.push(seq))
-      done()
+      done?.()
     },
   }
   const flotilla = {
     chat,
     app: { tinode: { getTopic: () => topic, _connection: connectionTo(stored) } },
     say: (text: string) => text,
-  } as { showMessage?: (name: string, seq: number, version: number) => Promise<void> }
+  } as {
+    showMessage?: (name: string, seq: number, version: number) => Promise<void>
+    fillChat?: (chat: object) => void
+  }
   let scroll = (_event: object): void => undefined
   const page = {
-    window: { flotilla, addEventListener: () => undefined },
+    window: {
+      flotilla,
+      tinode: { Tinode: { isServerAssignedSeq: () => true } },
+      addEventListener: () => undefined,
+    },
     document: { addEventListener: (_: string, heard: typeof scroll) => void (scroll = heard) },
     location: { hash: '#/grpA' },
     setTimeout,
@@ -101,7 +131,8 @@ function openChat(stored: readonly Message[], markers: readonly Message[] = []) 
     topic,
     flashed,
     drawn: () => drawn,
-    show: (seq: number) => flotilla.showMessage!('grpA', seq, seq),
+    show: (seq: number, version = seq) => flotilla.showMessage!('grpA', seq, version),
+    fill: () => flotilla.fillChat!(chat),
     scrollDown: () => scroll({ target: scroller }),
     scrollUp: () => (topic as { getMessagesPage?: () => Promise<void> }).getMessagesPage!(),
   }
@@ -157,4 +188,43 @@ test('messages far back are put in shape', async () => {
   const { topic, show } = openChat([{ seq: 1, head: { mime: 7, own: 7 } }, ...numbers(2, 500)])
   await show(1)
   expect(topic._messages.buffer[0]?.head).toEqual({ own: 7 })
+})
+
+test('a message that is gone leaves the chat at its last messages', async () => {
+  const { drawn, show } = openChat(restored)
+  await expect(show(400)).rejects.toThrow('no longer there')
+  expect(drawn()).toEqual(between(30_000_577, 30_000_600))
+  await expect(show(40_000_000)).rejects.toThrow('no longer there')
+  expect(drawn().at(-1)).toBe(30_000_600)
+})
+
+/** Message 2 is edited by the one with this number. */
+const editedAt = (edit: number, last: number) =>
+  numbers(1, last + 1).map((one) => (one.seq === edit ? { ...one, head: { replace: ':2' } } : one))
+
+test('a pinned message gets its edit, and the chat no other messages', async () => {
+  const { topic, fill } = openChat(editedAt(50, 400), [{ seq: 2 }])
+  topic.pins = [2]
+  fill()
+  await expect.poll(() => topic.edits).toEqual([50])
+  expect(topic._messages.buffer).toHaveLength(25)
+})
+
+test('a message that was found gets its edit, also if the app has drawn it already', async () => {
+  const { chat, topic, show } = openChat(editedAt(50, 5_000), [{ seq: 2 }])
+  chat.forceUpdate()
+  await show(2, 50)
+  expect(topic.edits).toEqual([50])
+})
+
+test.for([
+  [200, 200],
+  [5_000, 2_024],
+])('a chat of %i that leaves room in its panel loads %i', ([count, loaded]) => {
+  const { chat, topic, fill } = openChat(numbers(1, count! + 1))
+  fill()
+  expect(topic._messages.buffer).toHaveLength(24)
+  chat.messagesScroller.scrollHeight = 100
+  for (let draws = 0; draws < 100; draws++) fill()
+  expect(topic._messages.buffer).toHaveLength(loaded!)
 })
