@@ -11,6 +11,7 @@
   const actions = {
     arrow_back: say('Back'),
     arrow_downward: say('To the last message'),
+    attach_file: say('Attach a file'),
     call: say('Accept call'),
     call_end: say('Hang up'),
     cancel: say('Cancel'),
@@ -33,6 +34,7 @@
     close_fullscreen: say('Smaller'),
     pause_circle_outline: say('Pause'),
     person_add: say('New account'),
+    photo: say('Attach a picture'),
     play_arrow: say('Play'),
     qr_code: say('QR code'),
     send: say('Send'),

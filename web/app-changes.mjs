@@ -35,7 +35,7 @@ const userChanges = [
       'enter(){flotilla.app=this;flotillaPush.loggedIn(this);',
   ],
   ['this.setState(this.getBlankState()),e.then(', 'flotilla.loggedOut(e),!1&&e.then('],
-  ['n&&this.handleLogout()', 'n&&flotilla.tokenRefused(this,n)'],
+  ['n&&this.handleLogout()', 'n&&flotilla.tokenRefused(this,n,e.message)'],
   // A list of chats that fails to come is no logout, which would end all tabs.
   ['this.tinode.disconnect(),localStorage.removeItem("auth-token"),', 'this.tinode.disconnect(),'],
 ]
@@ -146,7 +146,7 @@ const goneChange = [
 /** So that `once.js` can say under which key a message goes, also after the page was loaded again: `[of the SDK, ours]`. */
 const onceChanges = [
   ['{pub:e};return t&&(s.extra={', '{pub:e,extra:e._key};return t&&(s.extra={...e._key,'],
-  ['["topic","seq","ts","_status",', '["id","noecho","_key","topic","seq","ts","_status",'],
+  ['["topic","seq","ts","_status",', '["id","noecho","_key","_refused","topic","seq","ts","_status",'],
   // A message that was sent again may have come with the history meanwhile.
   ['objectStore("message").add(', 'objectStore("message").put('],
   // Messages that wait have high numbers of their own. The SDK took them for the last ones of the chat, so that it asked
@@ -156,6 +156,8 @@ const onceChanges = [
     'e.seq>=o?(e._noForwarding=e._failed=!0,this._queuedSeqId=Math.max(this._queuedSeqId,e.seq+1)):' +
       '(this._maxSeq=Math.max(this._maxSeq,e.seq),(e.seq<this._minSeq||0==this._minSeq)&&(this._minSeq=e.seq))',
   ],
+  // One that had failed stayed the latest in the list of chats, whatever was written behind it.
+  ['getLast(e=>!e._deleted)', 'getLast(e=>!e._deleted&&!(e._failed&&e.ts<this.touched))'],
 ]
 
 /**

@@ -142,6 +142,7 @@ function collectPage(version) {
     'expiry.js',
     'found.js',
     'later.js',
+    'memberships.js',
     'messages.js',
     'muted.js',
     'once.js',

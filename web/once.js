@@ -6,10 +6,11 @@
   'use strict'
   /**
    * @typedef {{ producer: string, n: number }} Key
-   * @typedef {{ topic: string, _key?: Key, head?: { webrtc?: string }, _cancelled?: boolean,
+   * @typedef {{ topic: string, seq?: number, _key?: Key, head?: { webrtc?: string }, _cancelled?: boolean,
    *   _refused?: boolean }} Message
    */
-  const { Tinode } = /** @type {any} */ (window).tinode
+  const { flotilla, tinode: sdk } = /** @type {any} */ (window)
+  const { Tinode } = sdk
   const { createMessage, hello, publishMessage } = Tinode.prototype
 
   /** Ids of producers begin with the time since then, ms since 1970 (docs/protocol-extensions.md). */
@@ -68,6 +69,18 @@
   /** Messages between two attempts. People can take them back. @type {WeakSet<Message>} */
   const held = new WeakSet()
 
+  /**
+   * Says why a message was refused. It stays in its chat, and goes again only if its author says so, also on a later page.
+   * @param {any} tinode @param {Message} message @param {Error & { code?: number }} error
+   */
+  const noteRefusal = (tinode, message, { code = 0, message: reason }) => {
+    // A call says itself what has failed.
+    if (!refusing.includes(code) || message._cancelled || message.head?.webrtc) return
+    message._refused = true
+    if (message.seq !== undefined) tinode._db.addMessage(message)
+    flotilla.app?.handleError(flotilla.say('Not sent: {reason}', { reason }), 'err')
+  }
+
   /** @param {any} tinode @param {Message} message @param {any[]} args @param {Attempt} attempt @param {Attempt[]} earlier */
   const sendOnce = async (tinode, message, args, attempt, earlier) => {
     const inTurn = () => Promise.allSettled(earlier.map(({ end }) => end))
@@ -90,7 +103,7 @@
           !tinode.isAuthenticated() ||
           !tinode.getTopic(message.topic)?.isSubscribed()
         const isPassing = passing.includes(error.code) && !message.head?.webrtc
-        message._refused = refusing.includes(error.code)
+        if (!isVoid) noteRefusal(tinode, message, error)
         if (!isVoid && (!isPassing || isOver())) throw error
         if (isVoid) {
           message._key = newProducer()
@@ -126,5 +139,5 @@
     return end
   }
 
-  Object.assign(/** @type {any} */ (window).flotilla, { serverNow, isHeld, newProducer })
+  Object.assign(flotilla, { serverNow, isHeld, newProducer, noteRefusal })
 })()

@@ -8,6 +8,8 @@
 
   /** In the storage of the page: whose chats the browser keeps, and the app's login token. */
   const [userItem, tokenItem] = ['kept-for', 'auth-token']
+  /** There as well, until somebody logs in: why the server has logged the last user out. */
+  const whyItem = 'logged-out'
   /** How long a logout waits for the browser to forget chats and notices, ms. Else the next login sees to both. */
   const forgetMs = 2_000
 
@@ -64,6 +66,7 @@
   /** After each login. `enter`: the app keeps the token, and asks for the chats. @param {any} app @param {() => void} enter */
   const loggedIn = async (app, enter) => {
     if (isOutdated()) return startAgain()
+    localStorage.removeItem(whyItem)
     const id = app.tinode.getCurrentUserID()
     if (id === user || id === app.state.myUserId) return enter()
     // A store that the browser refuses to delete stays closed, and the next login tries again.
@@ -84,9 +87,27 @@
     return startAgain(Promise.race([forgotten, late]))
   }
 
-  /** Another tab may have a better token, as after a new password. @param {any} app @param {string} token */
-  const tokenRefused = (app, token) =>
-    (keptToken() ?? token) === token ? app.handleLogout() : startAgain()
+  /** @param {any} tinode */
+  const hasUnsent = (tinode) => {
+    const isUnsent = (/** @type {any} */ it) =>
+      !it._deleted && !sdk.Tinode.isServerAssignedSeq(it.seq)
+    let isFound = false
+    tinode.mapTopics((/** @type {any} */ chat) => {
+      isFound ||= chat._messages.buffer.some(isUnsent)
+    })
+    return isFound
+  }
 
-  Object.assign(flotilla, { loggedIn, loggedOut, tokenRefused })
+  /** The device may be in other hands, so all chats go, with what waits in them. @param {any} app @param {string} token @param {string} reason */
+  const tokenRefused = (app, token, reason) => {
+    // Another tab may have a better token, as after a new password.
+    if ((keptToken() ?? token) !== token) return startAgain()
+    const why = flotilla.say('You were logged out: {reason}.', { reason })
+    const lost = flotilla.say('Messages that were not sent yet have been dropped.')
+    localStorage.setItem(whyItem, hasUnsent(app.tinode) ? `${why} ${lost}` : why)
+    return app.handleLogout()
+  }
+  const whyLoggedOut = () => localStorage.getItem(whyItem)
+
+  Object.assign(flotilla, { loggedIn, loggedOut, tokenRefused, whyLoggedOut })
 })()

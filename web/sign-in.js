@@ -14,6 +14,8 @@
    *   withInvitation(address: object[] | null): object[] | null,
    *   isReturning(panel: { errorLevel: string | null, tinode: { isConnected(): boolean } }): boolean,
    *   keepToken(tinode: { setAuthToken(token: object): void }, given: { token: string, expires: string }): void,
+   *   make(name: string, properties: object, text: string): Element,
+   *   whyLoggedOut(): string | null,
    *   app?: { tinode: { isAuthenticated(): boolean } },
    * }}
    */
@@ -60,6 +62,8 @@
 
   /** @param {HTMLFormElement} form */
   const completeLogin = (form) => {
+    const why = flotilla.whyLoggedOut()
+    if (why !== null) form.prepend(flotilla.make('p', { role: 'alert' }, why))
     if (signIn !== undefined)
       addButton(form, say('Sign in with {name}', { name: signIn.name }), () =>
         location.assign(signIn.address),

@@ -9,7 +9,7 @@
    * @typedef {{ isBusy?: boolean, upload: (...args: any[]) => Promise<string>, cancel: () => void }} Uploader
    * @typedef {{ ent?: { data?: { _processing?: boolean } }[] }} Content
    * @typedef {{ seq: number, head?: { webrtc?: string }, content?: Content, _uploader?: Uploader,
-   *   _failed?: boolean, _sending?: boolean, _refused?: boolean }} Message
+   *   _failed?: boolean, _sending?: boolean, _refused?: boolean, _key?: object }} Message
    */
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
@@ -80,9 +80,49 @@
     return uploader
   }
 
+  /** The SDK of this page. `flotilla.app` is there only after a login. @type {any} */
+  let client
+  /** A tab that opens loads what waits on the device. So each tells the others which message it has given up, by its key. */
+  const tabs = new BroadcastChannel('taken-back')
+  tabs.onmessage = ({ data: { name, key } }) => {
+    const topic = client?.cacheGetTopic(name)
+    const isIt = (/** @type {Message} */ it) => JSON.stringify(it._key) === key
+    const message = topic?._messages.buffer.find(isIt)
+    if (!message || message.seq < firstWaiting) return
+    if (message._sending && !flotilla.isHeld(message)) return // too late
+    // Before a login the SDK cancels nothing: it does not know whose messages it has.
+    message._cancelled = true
+    topic._messages.filter((/** @type {Message} */ it) => it !== message)
+    topic.onData?.()
+  }
+
+  /** @param {any} topic */
+  const watchTakingBack = (topic) => {
+    const { cancelSend, flushMessage } = topic
+    /** @param {Message} [message] */
+    const tell = (message) => {
+      if (message?._key && message.seq >= firstWaiting)
+        tabs.postMessage({ name: topic.name, key: JSON.stringify(message._key) })
+    }
+    /** @param {number} seq */
+    topic.cancelSend = (seq) => {
+      const message = topic.findMessage(seq)
+      // The app would ask the server to delete it.
+      if (message && flotilla.isHeld(message)) message._sending = false
+      const isCancelled = cancelSend.call(topic, seq)
+      if (isCancelled) tell(message)
+      return isCancelled
+    }
+    /** At "Retry" the app makes a new message in its place. @param {number} seq */
+    topic.flushMessage = (seq) => {
+      tell(topic.findMessage(seq))
+      return flushMessage.call(topic, seq)
+    }
+  }
+
   /** @param {any} topic */
   const watch = (topic) => {
-    const { cancelSend, publishDraft, publishMessage, queuedMessages } = topic
+    const { publishDraft, publishMessage, queuedMessages } = topic
     const isOpen = () => location.hash.includes(topic.name)
     const isReady = () => topic._tinode.isAuthenticated() && (topic.isSubscribed() || !isOpen())
 
@@ -122,13 +162,6 @@
       return sent
     }
 
-    /** The app would ask the server to delete it. @param {number} seq */
-    topic.cancelSend = (seq) => {
-      const message = topic.findMessage(seq)
-      if (message && flotilla.isHeld(message)) message._sending = false
-      return cancelSend.call(topic, seq)
-    }
-
     // The app sends what waits when somebody opens the chat. Who closes it in a tunnel does not know that.
     topic.sendWaiting = async () => {
       /** @type {Message[]} */
@@ -143,7 +176,7 @@
       try {
         if (isAway) await topic.subscribe(all())
       } catch (/** @type {any} */ error) {
-        for (const message of waiting) message._refused = [403, 404].includes(error.code)
+        for (const message of waiting) flotilla.noteRefusal(topic._tinode, message, error)
         throw error
       }
       await Promise.all(waiting.map((message) => topic.publishMessage(message)))
@@ -157,7 +190,7 @@
       queuedMessages.call(topic, (/** @type {Message} */ message) => waiting.push(message))
       let lost = 0
       for (const message of waiting) {
-        if (message._uploader?.isBusy) continue // goes by itself
+        if (message._uploader?.isBusy || message._refused) continue // goes by itself, or never
         if (!lacksFile(message)) callback(message)
         // The page that had the file was closed.
         else if (topic.cancelSend(message.seq)) lost++
@@ -174,10 +207,12 @@
   const watched = new WeakSet()
   /** @param {string} name */
   Tinode.prototype.getTopic = function (name) {
+    client = this
     const topic = getTopic.call(this, name)
     if (topic && !watched.has(topic)) {
       watched.add(topic)
       watch(topic)
+      watchTakingBack(topic)
     }
     return topic
   }

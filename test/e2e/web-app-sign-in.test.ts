@@ -39,8 +39,15 @@ test.runIf(hasBrowser)(
       expect(await page.evaluate('window.wasAsked')).toBeUndefined()
       // Unless the node does not know them any more.
       const login = { token: 'AAAA', expires: '2099-01-01T00:00:00.000Z' }
-      await page.evaluate(`localStorage.setItem('auth-token', '${JSON.stringify(login)}')`)
+      await page.evaluate(`{
+        const { _db: store } = flotilla.app.tinode
+        void store.updTopic({ name: 'slf' })
+        void store.addMessage({ topic: 'slf', seq: 0xfffffff, ts: new Date(), content: 'Unsent.' })
+        localStorage.setItem('auth-token', '${JSON.stringify(login)}')
+        store.readMessages('slf')
+      }`)
       await page.reload()
+      await page.getByText(/^You were logged out: .+ have been dropped/).waitFor()
       await page.getByRole('button', { name: 'Sign in' }).waitFor()
     } finally {
       await browser.close()

@@ -15,6 +15,8 @@ test('a button with an icon alone is called by what it does', () => {
   expect(usable('button', { children: icon('call_end') })).toMatchObject({
     'aria-label': 'Hang up',
   })
+  for (const name of ['attach_file', 'photo'])
+    expect(usable('a', { onClick, children: icon(name) })['aria-label']).toMatch(/^Attach a/)
   const named = usable('a', { onClick, children: [icon('edit'), 'Edit'] })
   expect(named['aria-label']).toBeUndefined()
   expect(usable('a', { onClick, title: 'Senden', children: icon('send') })).not.toHaveProperty(

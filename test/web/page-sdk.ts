@@ -27,3 +27,32 @@ export function pageClient(globals: object = {}, request: unknown = class {}): a
   Tinode.setNetworkProviders(class {}, request)
   return new Tinode({ appName: 'test', host: 'h', apiKey: 'k', transport: 'ws' })
 }
+
+/**
+ * A page with these scripts of ours, logged in, with `grpA` open. `sent`: its requests, to which the server says `answer.code`.
+ * `said`: what the app has shown of errors.
+ */
+export function loggedInPage(scripts: readonly string[], globals: object = {}) {
+  const [sent, said, answer] = [[] as any[], [] as string[], { code: 200, text: 'ok' }]
+  const flotilla: any = {
+    say: (text: string, values?: { reason: string }) =>
+      text.replace('{reason}', `${values?.reason}`),
+    explain: ({ text }: typeof answer) => text,
+    inShape: (it: unknown) => it,
+    openChat: () => 'grpA',
+  }
+  const tinode = pageClient({ flotilla })
+  Object.assign(tinode, { _authenticated: true, _myUID: 'usrAnn', _serverInfo: {} })
+  tinode._connection.sendText = (text: string) => {
+    sent.push(JSON.parse(text))
+    const [{ id, topic }] = Object.values<any>(sent.at(-1))
+    const ctrl = { id, topic, ...answer, params: { seq: sent.length } }
+    tinode._connection.onMessage(JSON.stringify({ ctrl }))
+  }
+  flotilla.app = { tinode, handleError: (text: string) => said.push(text) }
+  const window = { flotilla, tinode: { Tinode: tinode.constructor }, addEventListener: () => {} }
+  const page = { window, crypto, location: { hash: '#/grpA' }, setInterval: () => {}, ...globals }
+  for (const script of scripts)
+    runInNewContext(readFileSync(join(root, 'web', script), 'utf8'), page)
+  return { flotilla, tinode, sent, said, answer }
+}

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { root } from '../tidy-scan.ts'
+import { loggedInPage } from './page-sdk.ts'
 
 interface Message {
   readonly seq: number
@@ -54,6 +55,7 @@ async function look(messages: Message[]): Promise<string[]> {
     location: { hash: '#contacts' },
     setInterval: (task: () => Promise<void>) => void (next = task),
     console,
+    BroadcastChannel: class {},
   })
   await next()
   return did
@@ -79,4 +81,69 @@ test('what is on its way, was refused, rings late or has lost its file does not'
     { seq: 5, content: 'somebody writes it now' },
   ]
   expect(await look(messages)).toEqual([])
+})
+
+/** Two tabs with the same open chat. */
+function twoTabs() {
+  const channels: Channel[] = []
+  class Channel {
+    onmessage = (_event: object): void => undefined
+    constructor() {
+      channels.push(this)
+    }
+    postMessage(data: object): void {
+      for (const other of channels) if (other !== this) other.onmessage({ data })
+    }
+  }
+  const tab = () => {
+    const page = loggedInPage(['once.js', 'uploads.js'], { BroadcastChannel: Channel })
+    const chat = Object.assign(page.tinode.getTopic('grpA'), { _attached: true })
+    const write = async (text: string, code: number): Promise<Message> => {
+      const message = chat.createMessage(text)
+      Object.assign(page.answer, { code, text: 'because' })
+      await chat.publishDraft(message)
+      return message
+    }
+    /** What the app sends when the chat is connected again. */
+    const again = (): unknown[] => {
+      const contents: unknown[] = []
+      chat.queuedMessages(({ content }: Message) => contents.push(content))
+      return contents
+    }
+    return { ...page, chat, write, again }
+  }
+  return [tab(), tab()] as const
+}
+
+test.for(['cancelSend', 'flushMessage'])(
+  'what one tab gives up by %s, no other sends',
+  async (how) => {
+    const [first, second] = twoTabs()
+    const [one, two] = [await first.write('one', 500), await first.write('two', 500)]
+    second.flotilla.app = second.tinode._myUID = undefined // it has had no connection yet
+    second.chat._messages.put({ ...one })
+    second.chat._messages.put({ ...two, content: 'its own', _key: { producer: 'other', n: 1 } })
+    for (const { seq } of [one, two]) first.chat[how](seq)
+    expect(second.again()).toEqual(['its own'])
+  },
+)
+
+test('a refused message says why, and does not go again, also from a later page', async () => {
+  const [first, later] = twoTabs()
+  let stored: object = {}
+  const table = { put: (row: object) => (stored = row) }
+  first.tinode._db.db = { transaction: () => ({ objectStore: () => table, commit: () => {} }) }
+  await first.write('angry words', 403)
+  expect([first.said, first.again()]).toEqual([['Not sent: because (403)'], []])
+  later.tinode._db.readMessages = async () => [stored]
+  await later.chat._loadMessages(later.tinode._db)
+  expect([later.chat.messageCount(), later.again()]).toEqual([1, []])
+})
+
+test('a message that has failed is the latest of its chat only until there is a newer one', async () => {
+  const [{ chat, write }] = twoTabs()
+  await write('failed', 413)
+  expect(chat.latestMessage().content).toBe('failed')
+  chat._routeData({ seq: 1, ts: new Date(Date.now() + 1), from: 'usrBen', content: 'newer' })
+  expect(chat.latestMessage().content).toBe('newer')
 })

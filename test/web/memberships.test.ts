@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest'
+import { loggedInPage } from './page-sdk.ts'
+
+const removed = [{ topic: 'grpA', deleted: new Date(2) }]
+
+/** A page that has logged in, with `grpA` open. The list of chats will have `rows`, and has not come yet. */
+async function pageWith(rows: object[], type = 'reload') {
+  const page = loggedInPage(['memberships.js'], {
+    performance: { getEntriesByType: () => [{ type }] },
+  })
+  const { tinode, flotilla } = page
+  const [me, chat] = [tinode.getMeTopic(), tinode.getTopic('grpA')]
+  let shown: string | null = 'grpA'
+  flotilla.app.handleTopicSelected = (name: string | null) => (shown = name)
+  flotilla.chat = {
+    state: { topic: 'grpA' },
+    forceUpdate: (drawn: () => void) => drawn(),
+    subscribe: (it: any) => it.subscribe(),
+  }
+  tinode.getMeta = async () => me._processMetaSubs(rows)
+  delete chat._new // the device has it
+  await me.subscribe()
+  const joined = () => page.sent.filter(({ sub }) => sub?.topic === 'grpA').length
+  return { me, chat, joined, shown: () => shown }
+}
+
+test('a chat that the user is no longer in is closed, and not joined again', async () => {
+  const { chat, joined, shown } = await pageWith(removed)
+  await expect(chat.subscribe()).rejects.toThrow('no longer in this chat')
+  expect([joined(), shown()]).toEqual([0, null])
+})
+
+test('a member opens the chat', async () => {
+  const { chat, joined } = await pageWith([{ topic: 'grpA' }])
+  await chat.subscribe()
+  expect(joined()).toBe(1)
+})
+
+test.for([
+  ['that the device does not know', 'reload', true],
+  ['that the device still has', 'navigate', false],
+] as const)('a link joins a former group %s', async ([, type, isNew]) => {
+  const { me, chat, joined, shown } = await pageWith(removed, type)
+  chat._new = isNew
+  await chat.subscribe()
+  me._processMetaSubs(removed) // it is older than that
+  expect([joined(), shown(), me.getContact('grpA') === chat]).toEqual([1, 'grpA', true])
+})
+
+test('the open chat goes on when a ban is lifted, and not before', async () => {
+  const { me, chat, joined } = await pageWith([])
+  me._processMetaSubs([])
+  chat.setAccessMode({ want: 'JRW', given: 'N' })
+  me._routePres({ what: 'acs', src: 'grpA', dacs: { given: 'R' } })
+  expect(joined()).toBe(0)
+  me._routePres({ what: 'acs', src: 'grpA', dacs: { given: 'JRW' } })
+  expect(joined()).toBe(1)
+})

@@ -1,0 +1,73 @@
+// @ts-check
+// Only people join chats. To the server, opening a chat and joining it are the same request, and the app opens its chat again at
+// each connection: it joined groups that the user had left meanwhile, or had been removed from.
+;(() => {
+  'use strict'
+  const { flotilla, tinode: sdk } = /** @type {any} */ (window)
+  const { Tinode } = sdk
+  const { subscribe } = Tinode.prototype
+  const { openChat, say } = flotilla
+
+  const [visit] = /** @type {any[]} */ (performance.getEntriesByType('navigation'))
+  /** The chat to which a link has led, until the list of chats has come. To load the page again is no link. */
+  let linked = visit?.type === 'navigate' ? openChat() : undefined
+  /** The connection over which the list of chats has come last, by the server's greeting. @type {unknown} */
+  let listed
+
+  /** Somebody has asked for this chat, whether they are in it or not. @param {any} chat */
+  const isWanted = (chat) => chat._new || chat.name === linked
+  const ended = () => say('You are no longer in this chat.')
+
+  /** @param {any} chat */
+  const close = (chat) => {
+    if (openChat() !== chat.name) return
+    flotilla.app.handleTopicSelected(null)
+    flotilla.app.handleError(ended(), 'warn')
+  }
+
+  /** The server has detached the chat at a ban, and does not attach it when that is lifted. @param {any} chat */
+  const resume = (chat) => {
+    const view = flotilla.chat
+    // First the view has to see the new rights: it asks for messages only if it may read.
+    view?.forceUpdate(() => view.state.topic === chat.name && view.subscribe(chat))
+  }
+
+  /** @param {any} tinode @param {any} me */
+  const watch = (tinode, me) => {
+    const { _routePres, _processMetaSubs } = me
+    me._routePres = (/** @type {any} */ pres) => {
+      const chat = pres.what === 'acs' && tinode.cacheGetTopic(pres.src)
+      const wasBanned = chat && !chat._new && !chat.acs.isJoiner('given')
+      _routePres.call(me, pres)
+      if (wasBanned && chat.acs.isJoiner()) resume(chat)
+    }
+    me._processMetaSubs = (/** @type {{ topic: string, deleted?: Date }[]} */ rows) => {
+      const valid = []
+      for (const row of rows) {
+        const chat = row.deleted && tinode.cacheGetTopic(row.topic)
+        // It is being joined, or has been since the list was made.
+        if (chat && (chat.isSubscribed() || (isWanted(chat) && openChat() === chat.name))) continue
+        if (chat) close(chat)
+        valid.push(row)
+      }
+      listed = tinode.getServerInfo()
+      linked = undefined
+      _processMetaSubs.call(me, valid)
+    }
+  }
+
+  /** @type {WeakSet<object>} */
+  const watched = new WeakSet()
+  /** @param {string} name @param {any[]} args */
+  Tinode.prototype.subscribe = async function (name, ...args) {
+    const [me, chat] = [this.getMeTopic(), this.cacheGetTopic(name)]
+    if (!watched.has(me)) watch(this, me)
+    watched.add(me)
+    // The app does not wait for the list of chats.
+    if (chat?.isCommType() && !isWanted(chat) && listed !== this.getServerInfo()) {
+      await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())
+      if (this.cacheGetTopic(name) !== chat) throw new Error(ended())
+    }
+    return subscribe.call(this, name, ...args)
+  }
+})()
