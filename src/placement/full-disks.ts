@@ -5,6 +5,11 @@ import type { NodeReport } from '../meta/node-report.ts'
 import type { Cancel, Timers } from '../ports.ts'
 
 const lookEveryMs = 250
+/**
+ * Without a report for so many looks, 5 s, a node counts as dead. Until then its last report holds, so
+ * that a start or a short loss of a link changes nothing. Not a time: this node may be the one that stood still.
+ */
+const patientLooks = 20
 
 export interface FullDisksDeps {
   readonly self: NodeIndex
@@ -17,12 +22,15 @@ export interface FullDisksDeps {
 
 /**
  * Knows which nodes have a full disk, and so which partitions of this node may not grow: those
- * without a majority that has space. The others go on, and their full members wait.
+ * with a full voter, and without a majority that lives and has space. The others go on, and their
+ * full members wait.
  */
 export class FullDisks {
   readonly #deps: FullDisksDeps
   readonly #looking: Cancel
-  #full: ReadonlySet<NodeIndex> = new Set()
+  /** The nodes that count as alive: what each said last, and at which look. */
+  readonly #heard = new Map<NodeIndex, { readonly isFull: boolean; readonly at: number }>()
+  #looks = 0
   #closed: ReadonlySet<GroupId> = new Set()
 
   constructor(deps: FullDisksDeps) {
@@ -35,7 +43,8 @@ export class FullDisks {
   }
 
   has(node: NodeIndex): boolean {
-    return node === this.#deps.self ? this.#deps.space.isFull : this.#full.has(node)
+    if (node === this.#deps.self) return this.#deps.space.isFull
+    return this.#heard.get(node)?.isFull === true
   }
 
   /** For a partition that this node leads. */
@@ -44,20 +53,32 @@ export class FullDisks {
   }
 
   #look(): void {
-    const full = new Set<NodeIndex>()
-    for (const [node, report] of this.#deps.reports()) if (report.full === true) full.add(node)
-    this.#full = full
+    const at = ++this.#looks
+    for (const [node, { full }] of this.#deps.reports()) {
+      this.#heard.set(node, { isFull: full === true, at })
+    }
+    let isAnyFull = this.#deps.space.isFull
+    for (const [node, last] of this.#heard) {
+      if (at - last.at > patientLooks) this.#heard.delete(node)
+      else isAnyFull ||= last.isFull
+    }
     const closed = new Set<GroupId>()
-    if (full.size > 0 || this.#deps.space.isFull) {
+    if (isAnyFull) {
       for (const group of this.#deps.groups()) {
-        if (group.isLeader && !this.#hasMajority(group)) closed.add(group.id)
+        if (group.isLeader && this.#needsFullDisk(group)) closed.add(group.id)
       }
     }
     this.#closed = closed
   }
 
-  #hasMajority(group: Group): boolean {
+  #needsFullDisk(group: Group): boolean {
     const { voters } = group.status().config
-    return voters.filter((node) => !this.has(node)).length * 2 > voters.length
+    if (!voters.some((node) => this.has(node))) return false
+    const roomy = voters.filter((node) => this.#lives(node) && !this.has(node))
+    return roomy.length * 2 <= voters.length
+  }
+
+  #lives(node: NodeIndex): boolean {
+    return node === this.#deps.self || this.#heard.has(node) || this.#looks <= patientLooks
   }
 }

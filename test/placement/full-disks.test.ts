@@ -30,3 +30,33 @@ test.for<[string, number[], number[]]>([
   disks.close()
   expect(timers.waiting).toBe(0)
 })
+
+test('a node that stays silent has no space; for a short while its last report counts', () => {
+  const timers = new VirtualTime()
+  const reports = new Map([[3, { full: true }]])
+  const disks = new FullDisks({
+    self: 1,
+    space: { isFull: false },
+    groups: () => groups.slice(1),
+    reports: () => reports,
+    timers,
+  })
+  const closedAfter = (ms: number): number[] => {
+    timers.advance(ms)
+    return [1, 2, 3].filter((id) => !disks.mayGrow(id))
+  }
+  // After a start nobody is missed at once. Group 2 has no full disk, so that is not its trouble.
+  expect([closedAfter(4_000), closedAfter(2_000)]).toEqual([[], [1]])
+  for (const [full, meanwhile] of [
+    [false, []],
+    [true, [1]],
+  ] as const) {
+    reports.set(2, { full })
+    expect(closedAfter(250)).toEqual(meanwhile)
+    reports.delete(2)
+    expect([closedAfter(250), closedAfter(4_000)]).toEqual([meanwhile, meanwhile])
+    expect(closedAfter(2_000)).toEqual([1])
+  }
+  reports.set(3, { full: false })
+  expect(closedAfter(250)).toEqual([])
+})
