@@ -76,6 +76,12 @@ export function isUp(scene: Scene, led: Led, node: NodeIndex): boolean {
   return scene.reports.has(node) && memberOf(led, node)?.active === true
 }
 
+/** True if the node lives, and has space for the copy of a partition. */
+export function takesCopies({ reports }: Scene, node: NodeIndex): boolean {
+  const report = reports.get(node)
+  return report !== undefined && report.full !== true
+}
+
 /** True if a majority of these voters could decide now. */
 export function isHealthy(scene: Scene, led: Led, voters: readonly NodeIndex[]): boolean {
   const up = voters.filter((node) => isUp(scene, led, node)).length

@@ -1,5 +1,13 @@
 import type { NodeIndex } from '../ids/node-index.ts'
-import { isBusy, isCaughtUp, isHealthy, isInJointPhase, isMoving, steps } from './group-scene.ts'
+import {
+  isBusy,
+  isCaughtUp,
+  isHealthy,
+  isInJointPhase,
+  isMoving,
+  steps,
+  takesCopies,
+} from './group-scene.ts'
 import type { Led, Scene } from './group-scene.ts'
 import type { MoveBudget } from './move-budget.ts'
 import type { ConfStep } from './node-report.ts'
@@ -19,8 +27,8 @@ export interface Intent {
  * Returns the next step, or null if there is nothing to do, or nothing that can be done now. In
  * this order: end a joint phase that does not end by itself; remove learners that the table no
  * longer names; add nodes that are missing; and when all live nodes of the table have caught up,
- * change the voters at once. A node that is dead, or has no room for another copy, is not waited
- * for: the copies that fill its room may be waiting for this partition's learners in turn.
+ * change the voters at once. A node that is dead or has a full disk is not waited for. Nor is one
+ * without room for another copy: those that fill it may be waiting for this partition's learners in turn.
  */
 export function intentOf(
   scene: Scene,
@@ -41,7 +49,7 @@ export function intentOf(
   const coming = assigned.filter(
     (node) =>
       !conf.voters.includes(node) &&
-      scene.reports.has(node) &&
+      (takesCopies(scene, node) || isReady(scene, led, node)) &&
       (conf.learners.includes(node) || budget.hasRoom(node)),
   )
   const missing = coming.filter((node) => !conf.learners.includes(node) && mayAdd(scene, led, node))

@@ -6,7 +6,15 @@ import type { RingMember } from '../ring/assignment.ts'
 import { placed } from '../ring/table.ts'
 import type { Table } from '../ring/table.ts'
 import type { MetaCommand } from './command.ts'
-import { confMembers, isBusy, isCaughtUp, isCommitHeld, isMoving, sceneOf } from './group-scene.ts'
+import {
+  confMembers,
+  isBusy,
+  isCaughtUp,
+  isCommitHeld,
+  isMoving,
+  sceneOf,
+  takesCopies,
+} from './group-scene.ts'
 import type { Led, PlacementView, Scene } from './group-scene.ts'
 import { metaSteps } from './meta-voters.ts'
 import { dataMembers } from './meta-state.ts'
@@ -179,14 +187,14 @@ function granted(budget: MoveBudget, led: Led, intent: Intent): readonly ConfSte
   return steps
 }
 
-/** Nodes that died while they were catching up would hold up all others. They are turned back. */
+/** Nodes that died or got full while they were catching up would hold up all others. They are turned back. */
 function turnBacks(scene: Scene, waiting: number, orders: readonly Order[]): Order[] {
   const turned: Order[] = []
   const ordered = new Set(orders.map((order) => order.group))
   for (const led of ofPartitions(scene)) {
     if (turned.length >= waiting) break
     const { group, conf } = led.group
-    const isStuck = conf.learners.length > 0 && !conf.learners.some((it) => scene.reports.has(it))
+    const isStuck = conf.learners.length > 0 && !conf.learners.some((it) => takesCopies(scene, it))
     if (!isStuck || ordered.has(group) || conf.outgoing.length > 0 || isBusy(scene, led)) continue
     turned.push(
       change(
