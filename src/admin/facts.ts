@@ -196,6 +196,8 @@ export interface MemberProgress {
   readonly role?: NodeRole
   /** True if the node that answers has a link to it. */
   readonly up: boolean
+  /** Its disk is full. Nodes of 0.3.9 do not say. */
+  readonly full?: boolean
   /** The partitions that the table gives to the node, and how many of them it should lead. */
   readonly preferred: PartitionCounts
   /** The partitions in which the node votes, and how many of them it leads. */

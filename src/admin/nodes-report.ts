@@ -18,8 +18,11 @@ export interface LedPartition {
   }
 }
 
-/** By node: the groups that it leads, by its latest report. */
-export type LedBy = ReadonlyMap<NodeIndex, { readonly leads: readonly LedPartition[] }>
+/** By node: the groups that it leads and whether its disk is full, by its latest report. */
+export type LedBy = ReadonlyMap<
+  NodeIndex,
+  { readonly leads: readonly LedPartition[]; readonly full?: boolean }
+>
 
 /** Compares what the partition table wants with what the leaders of the partitions report. */
 export function nodesReport(
@@ -42,6 +45,7 @@ export function nodesReport(
       state: member.state,
       role: roleOf(member),
       up: isUp(index),
+      full: reports.get(index)?.full === true,
       preferred: {
         replicas: preferred.length,
         leads: preferred.filter(({ replicas }) => replicas[0] === index).length,

@@ -7,7 +7,7 @@ import { AdminRefused, refusesToken } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { askAll, reasonOf } from './find-cluster.ts'
 import type { KnownNode } from './find-cluster.ts'
-import { askForNodes, stayingFirst } from './members.ts'
+import { askForNodes, fullTargets, stayingFirst } from './members.ts'
 
 /** Shows people how a wait goes on. */
 export interface ProgressListener {
@@ -162,7 +162,9 @@ export class ClusterChange {
       const holds = left === 0 ? 'holds no partitions' : `still holds ${partitions(left)}`
       const waits =
         left === 0 && !isSettled ? `; waiting for ${partitions(report.moving)} to settle` : ''
-      this.#listener.progress(`${name} ${holds}${waits}`, most - left, most)
+      const line = `${name} ${holds}${waits}`
+      const full = isSettled ? [] : fullTargets(report)
+      this.#listener.progress([line, ...full].join('; '), most - left, most)
       return isSettled ? 'drained' : undefined
     })
   }

@@ -157,3 +157,12 @@ async function answerOf<T>(
   }
   return { error }
 }
+
+/** A sentence about the nodes that should hold partitions, and have no space for more; or none. */
+export function fullTargets({ nodes }: NodesReport): string[] {
+  const full = nodes.filter((it) => it.full === true && it.preferred.replicas > 0)
+  if (full.length === 0) return []
+  const names = full.map(({ name }) => name).join(', ')
+  const lack = full.length === 1 ? `the disk of ${names} is full` : `the disks of ${names} are full`
+  return [`${lack}, so nothing moves there: make space, or add nodes and drain ${names}`]
+}

@@ -5,7 +5,7 @@ import { fewCopies, moreNodes } from '../cluster/diagnosis.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
 import { askAll, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
-import { askForNodes } from '../cluster/members.ts'
+import { askForNodes, fullTargets } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { bar, print, printJson, ProgressLine, say, table } from '../output.ts'
 import { joinCommand, newToken, validOption } from './token.ts'
@@ -131,7 +131,9 @@ export const nodesCommand: CommandModule<object, Asked & { watch: boolean }> = {
     let last = ''
     for (;;) {
       const report = await askForNodes(nodes)
-      const text = argv.json ? JSON.stringify(report) : shown(report)
+      const text = argv.json
+        ? JSON.stringify(report)
+        : [shown(report), ...fullTargets(report)].join('\n')
       if (argv.watch && process.stdout.isTTY && !argv.json) print(`\x1b[2J\x1b[H${text}`)
       else if (argv.json && !argv.watch) printJson(report)
       else if (text !== last) print(text)
