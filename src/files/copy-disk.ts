@@ -1,4 +1,4 @@
-import { isDiskFailure } from '../errors.ts'
+import { isDiskFailure, isNoSpace } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import { Places } from './places.ts'
@@ -79,6 +79,8 @@ export interface CopyDiskDeps {
   readonly clock: Clock
   readonly timers: Timers
   readonly metrics: Metrics
+  /** Is told when a write finds no space, so that the cluster hears of a quota. */
+  readonly space: { refused(): void }
   /** Ends the node. */
   readonly fatal: (error: Error) => void
 }
@@ -168,6 +170,7 @@ export class CopyDisk {
     try {
       return await work()
     } catch (cause) {
+      if (isNoSpace(cause)) this.#deps?.space.refused()
       if (isDiskFailure(cause))
         this.#deps?.fatal(new Error('EIO: the disk has failed to write a file', { cause }))
       throw cause

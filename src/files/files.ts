@@ -72,9 +72,11 @@ export class Files implements ClientFiles {
   readonly #links: CopyLinks
   readonly #store: FileStore
   readonly #rounds: FileRounds
+  readonly #space: FilesDeps['space']
 
   constructor(deps: FilesDeps) {
     const { copies } = deps
+    this.#space = deps.space
     this.#links = new CopyLinks({
       ...deps,
       onDamaged: (file, error) => {
@@ -110,7 +112,7 @@ export class Files implements ClientFiles {
 
   /** What keeps files from being stored; empty: nothing that is known. */
   get problem(): string {
-    return this.#store.problem
+    return this.#space.isFull ? 'the disk is full' : this.#store.problem
   }
 
   start(): void {

@@ -1,7 +1,7 @@
 import { isNoSpace } from '../errors.ts'
 import type { Cancel, Clock, Gauge, Logger, Metrics, Timers } from '../ports.ts'
 import type { FreeSpace } from './free-space.ts'
-import type { Volume } from './volume.ts'
+import type { Free, Volume } from './volume.ts'
 
 /** How often the free space is looked at, ms. */
 const lookEveryMs = 250
@@ -34,6 +34,11 @@ const roomyAbove = 2.5
 const lowBelow = 0.5
 /** This part of the reserve is only given up when the node has to start on a full disk. */
 const keptForStart = 0.5
+/**
+ * For free inodes the bounds are in this unit: so many, or this part of all if that is less. Uploads
+ * use them up, and log and store need some to go on.
+ */
+const spareInodes = { most: 500, part: 0.005 } as const
 
 export interface DiskSpaceDeps {
   readonly volume: Volume
@@ -63,6 +68,9 @@ export class DiskSpace implements FreeSpace {
   /** Each writer waits for one write at a time. */
   #waiting: ((isWorthIt: boolean) => void)[] = []
   #free = Infinity
+  /** The file system has had free inodes, so it counts them. */
+  #countsInodes = false
+  #lacksInodes = false
   #reserved = 0
   /** The reserve is not made smaller than this, bytes. */
   #leastReserve = 0
@@ -118,17 +126,22 @@ export class DiskSpace implements FreeSpace {
   get reason(): string | null {
     if (!this.#isFull) return null
     const needed = roomyAbove * this.#deps.reserveBytes + this.#missing
-    const lack =
-      this.#free < needed
-        ? `${mebibytes(needed)} needed`
-        : 'but it refuses writes (a quota, or no inodes left: df -i)'
+    const other = this.#lacksInodes
+      ? 'but too few inodes (df -i)'
+      : 'but it refuses writes (a quota, or no inodes left: df -i)'
+    const lack = this.#free < needed ? `${mebibytes(needed)} needed` : other
     const waits = this.#waiting.length > 0 ? ', and writes wait' : ''
     return `the disk is full: ${mebibytes(this.#free)} free, ${lack}${waits}`
   }
 
+  /** A write has found no space, whatever the file system says. */
+  refused(): void {
+    this.#refusedAt = this.#deps.clock.monotonic()
+  }
+
   freed(): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false)
-    this.#refusedAt = this.#deps.clock.monotonic()
+    this.refused()
     return this.#nextSpace()
   }
 
@@ -181,14 +194,14 @@ export class DiskSpace implements FreeSpace {
 
   async #measure(): Promise<void> {
     const { clock, reserveBytes, volume } = this.#deps
-    this.#free = await volume.free()
+    this.#note(await volume.free())
     const isRefused = clock.monotonic() - this.#refusedAt < refusedMs
     if ((isRefused || this.#free < this.#low) && this.#reserved > this.#leastReserve) {
       await this.#reserve(this.#leastReserve)
-      this.#free = await volume.free()
+      this.#note(await volume.free())
     }
     const bound = (this.#isFull ? roomyAbove : fullBelow) * reserveBytes
-    let isFull = isRefused || this.#free - this.#missing < bound
+    let isFull = isRefused || this.#lacksInodes || this.#free - this.#missing < bound
     const isTime = clock.monotonic() > this.#settledAt && !this.#isClosed
     const until = clock.monotonic() + stepsMs
     while (!isFull && this.#missing > 0 && isTime) {
@@ -201,6 +214,14 @@ export class DiskSpace implements FreeSpace {
     if (this.#free >= this.#low) this.#wake(true)
   }
 
+  #note({ bytes, inodes }: Free): void {
+    this.#free = bytes
+    this.#countsInodes ||= inodes.free > 0
+    const spare = Math.min(spareInodes.most, spareInodes.part * inodes.all)
+    const bound = (this.#lacksInodes ? roomyAbove : fullBelow) * spare
+    this.#lacksInodes = this.#countsInodes && inodes.free < bound
+  }
+
   /** False: there is no space for it, whatever the file system says (a quota, for example). */
   async #reserve(bytes: number): Promise<boolean> {
     const { volume } = this.#deps
@@ -209,7 +230,7 @@ export class DiskSpace implements FreeSpace {
       return true
     } catch (error) {
       if (!isNoSpace(error)) throw error
-      this.#refusedAt = this.#deps.clock.monotonic()
+      this.refused()
       return false
     } finally {
       this.#reserved = await volume.reserved()

@@ -5,10 +5,16 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { alignedBytes, directBlockBytes } from './direct-file.ts'
 
+export interface Free {
+  /** That this process may still write. */
+  readonly bytes: number
+  /** Each file needs one. Some file systems need none, and always say that 0 are free. */
+  readonly inodes: { readonly free: number; readonly all: number }
+}
+
 /** The file system of the data folder, as far as its free space is concerned. */
 export interface Volume {
-  /** Bytes that this process may still write. */
-  free(): Promise<number>
+  free(): Promise<Free>
   /** Size of the reserve, bytes. */
   reserved(): Promise<number>
   /** Makes the reserve so large. Its space is taken, so that no other program can have it. */
@@ -33,9 +39,9 @@ export class NodeVolume implements Volume {
     this.#path = join(dir, 'reserve')
   }
 
-  async free(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.#dir)
-    return bavail * bsize
+  async free(): Promise<Free> {
+    const { bavail, bsize, ffree, files } = await statfs(this.#dir)
+    return { bytes: bavail * bsize, inodes: { free: ffree, all: files } }
   }
 
   async reserved(): Promise<number> {

@@ -67,6 +67,7 @@ function shared() {
   const time = new VirtualTime()
   const log = { writes: 0 }
   const fatal: Error[] = []
+  const space = { isFull: false, refused: () => void (space.isFull = true) }
   const disk = new CopyDisk({
     self: 3,
     log: { stats: () => ({ lastSequence: log.writes }) },
@@ -74,20 +75,22 @@ function shared() {
     timers: time,
     metrics: noMetrics,
     fatal: (error) => fatal.push(error),
+    space,
   })
-  return { time, log, disk, fatal }
+  return { time, log, disk, fatal, space }
 }
 
 test.each([
   ['EIO', 2],
   ['ENOSPC', 0],
 ])('P11: after %s in a write and in a piece the node is stopped %i times', async (code, times) => {
-  const { time, disk, fatal } = shared()
+  const { time, disk, fatal, space } = shared()
   const fail = (): Promise<void> => Promise.reject(Object.assign(new Error(code), { code }))
   const ends = Promise.allSettled([disk.run(fail), disk.piece(kib, fail)])
   await time.advance(1_000)
   expect(await ends).toMatchObject([{ reason: { code } }, { reason: { code } }])
   expect(fatal).toHaveLength(times)
+  expect(space.isFull).toBe(code === 'ENOSPC')
 })
 
 test.each([
@@ -190,6 +193,7 @@ test('a copy is the same whenever people begin and stop to write messages', asyn
     timers,
     metrics: noMetrics,
     fatal: (error) => expect.unreachable(String(error)),
+    space: { refused: () => expect.unreachable() },
   })
   const ways = [vi.spyOn(disk, 'piece'), vi.spyOn(disk, 'run')]
   const copies = await Copies.open(join(root, 'changing'), 4, disk)

@@ -10,7 +10,7 @@ import { LevelStore } from '../../src/store/level-store.ts'
 import { PlainLevel } from '../../src/store/plain-level.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { NodeVolume } from '../../src/store/volume.ts'
-import type { Volume } from '../../src/store/volume.ts'
+import type { Free, Volume } from '../../src/store/volume.ts'
 import { run, state, store } from '../conformance/log.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { FaultyDisk } from './faulty-disk.ts'
@@ -26,7 +26,10 @@ class FakeVolume implements Volume {
   /** What the user may have, whatever the disk has. */
   quota = Infinity
 
-  free = (): Promise<number> => Promise.resolve(2_048 * mib - this.used - this.size)
+  inodes = { free: 0, all: 0 }
+
+  free = (): Promise<Free> =>
+    Promise.resolve({ bytes: 2_048 * mib - this.used - this.size, inodes: this.inodes })
   reserved = (): Promise<number> => Promise.resolve(this.size)
   reserve(bytes: number): Promise<void> {
     if (bytes > this.quota) return Promise.reject(noSpace())
@@ -125,6 +128,28 @@ describe('the space of a disk', () => {
     expect([space.isFull, volume.size]).toEqual([false, reserveBytes])
   })
 
+  test.for<[string, number, number[], boolean[]]>([
+    [
+      'run out, and come back',
+      1e6,
+      [1_100, 900, 0, 1_100, 1_300],
+      [false, true, true, true, false],
+    ],
+    ['are few in all', 1_000, [900, 9], [false, true]],
+    ['are not counted', 0, [0], [false]],
+    ['are only counted when they are used', 1e6, [0], [false]],
+  ])('inodes that %s', async ([, all, frees, fulls]) => {
+    const volume = new FakeVolume()
+    const { space, pass } = await watch(volume)
+    const seen: boolean[] = []
+    for (const free of frees) {
+      volume.inodes = { free, all }
+      await pass(250)
+      seen.push(space.reason?.includes('few inodes') === true)
+    }
+    expect(seen).toEqual(fulls)
+  })
+
   test('a reserve that cannot be opened is told of once, and taken later', async () => {
     const volume = new FakeVolume()
     const lines: string[] = []
@@ -159,7 +184,7 @@ describe('the space of a disk', () => {
     }
     await volume.reserve(0)
     expect(await volume.reserved()).toBe(0)
-    expect(await volume.free()).toBeGreaterThan(0)
+    expect((await volume.free()).bytes).toBeGreaterThan(0)
     await rm(dir, { recursive: true })
   })
 })
