@@ -39,5 +39,6 @@ export function cureOf(error: unknown): string | undefined {
 export function withCure(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   const cure = cureOf(error)
-  return cure === undefined ? error.message : `${error.message}. ${cure}`
+  const isSaid = cure === undefined || error.message.includes(cure)
+  return isSaid ? error.message : `${error.message}. ${cure}`
 }

@@ -3,6 +3,7 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
 import { assert } from '../../src/assert.ts'
+import { withCure } from '../../src/config/machine-cure.ts'
 import { SeedMismatch } from '../../src/meta/seed.ts'
 import { Expelled } from '../../src/node/expelled.ts'
 import { lastingFault, Lifecycle, runStartPlan, runStopPlan } from '../../src/node/lifecycle.ts'
@@ -165,6 +166,13 @@ test('a start plan runs in order and ends at the first step that fails', async (
     'start step "b" failed: no disk',
   )
   expect(ran).toEqual(['a', 'c', 'd'])
+})
+
+test('the cure of a failed start is said once', async () => {
+  const readOnly = Object.assign(new Error('EROFS'), { code: 'EROFS' })
+  const plan = [step('node', () => Promise.reject(readOnly))]
+  const said = await runStartPlan(plan, silentLogger).catch(withCure)
+  expect(said?.match(/see dmesg/g)).toHaveLength(1)
 })
 
 test('an address that is taken: the error says by whom, most likely', async () => {
