@@ -28,6 +28,8 @@ export interface ClusterStoreDeps {
   partitionOf(file: FileId): GroupId
   /** All other members that can be reached. */
   reachable(): readonly NodeIndex[]
+  /** True if a member that may have copies cannot be reached. */
+  isAnyAway(): boolean
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
   readonly clock: Clock
   readonly logger: Logger
@@ -40,6 +42,13 @@ interface ContentRange {
   readonly from: number
   readonly to: number
   readonly blocksAtOnce: number
+}
+
+/** The copies of a partition that this node should have and lacks. */
+interface Missing {
+  readonly count: number
+  /** Those of them that no member has. Nobody waits for these. */
+  readonly lost: ReadonlySet<FileId>
 }
 
 /** When it was found, and from when on a good copy may be looked for, monotonic ms. */
@@ -57,14 +66,12 @@ export class ClusterStore implements FileStore {
   readonly #fetched: Counter
   readonly #damaged: Counter
   readonly #lacking: Gauge
-  /** How many copies are missing here, by partition. */
-  readonly #missing = new Map<GroupId, number>()
+  readonly #missing = new Map<GroupId, Missing>()
   /** Copies that are known to be damaged. Until a good one has come they count as missing, but are better than none. */
   readonly #toReplace = new Map<FileId, Damage>()
   /** Copies that would be given up, if a keeper had an intact one. */
   readonly #lastResorts = new Map<FileId, Damage>()
   #largeReads = 0
-  readonly problem = ''
 
   constructor(deps: ClusterStoreDeps) {
     const { metrics } = deps
@@ -83,9 +90,20 @@ export class ClusterStore implements FileStore {
     return [...copies.partitions].filter((it) => !this.#deps.keepersOf(it).includes(self))
   }
 
+  /** Partitions in which `tend` could not fetch a copy that another node may have. */
+  get lacking(): readonly GroupId[] {
+    return [...this.#missing].filter(([, it]) => it.count > it.lost.size).map(([id]) => id)
+  }
+
+  get problem(): string {
+    const lost = [...this.#missing.values()].flatMap((it) => [...it.lost])
+    if (lost.length === 0) return ''
+    return `files that no node has: ${lost.length}, first ${lost[0]}; the log names all. Bring them back from the folder of a removed node, or give them up: flotilla file delete`
+  }
+
   /** True if there are copies to fetch or to remove. */
   get isBehind(): boolean {
-    return this.#missing.size > 0 || this.left.length > 0
+    return this.lacking.length > 0 || this.left.length > 0
   }
 
   begin(file: FileId): EarlyCopies | null {
@@ -151,11 +169,13 @@ export class ClusterStore implements FileStore {
   async tend(partition: GroupId, known: ReadonlyMap<FileId, FileFacts>): Promise<void> {
     const here = await this.#deps.copies.of(partition)
     const isKeeper = this.#deps.keepersOf(partition).includes(this.#deps.self)
-    let missing = 0
+    const missing = { count: 0, lost: new Set<FileId>() }
     for (const [file, facts] of known) {
       if (!isKeeper) continue
       if (this.#toReplace.has(file) && here.has(file)) await this.#repair(file)
-      if (!here.has(file) && !(await this.#fetch(file, facts))) missing++
+      if (here.has(file) || (await this.#fetch(file, facts))) continue
+      missing.count++
+      if (await this.#isLost(file, partition)) missing.lost.add(file)
     }
     for (const file of here) {
       if (isKeeper && known.has(file)) continue
@@ -164,13 +184,28 @@ export class ClusterStore implements FileStore {
       this.#toReplace.delete(file)
       this.#lastResorts.delete(file)
     }
-    if (missing === 0) this.#missing.delete(partition)
+    if (missing.count === 0) this.#missing.delete(partition)
     else this.#missing.set(partition, missing)
     this.#countLacking()
   }
 
   #countLacking(): void {
-    this.#lacking.set([...this.#missing.values()].reduce((a, b) => a + b, this.#toReplace.size))
+    const missing = [...this.#missing.values()]
+    this.#lacking.set(missing.reduce((sum, { count }) => sum + count, this.#toReplace.size))
+  }
+
+  /** True if every member has said that it has no copy. Then it stays so until one says that it has. */
+  async #isLost(file: FileId, partition: GroupId): Promise<boolean> {
+    const { links, logger } = this.#deps
+    const isAnyAway = this.#deps.isAnyAway()
+    const answers = await Promise.all(this.#others(file).map((node) => links.has(node, file)))
+    if (answers.includes(true)) return false
+    if (this.#missing.get(partition)?.lost.has(file) === true) return true
+    if (isAnyAway || answers.includes(undefined)) return false
+    // It may have been deleted meanwhile.
+    if (!isFound(await this.#deps.ask(file, { kind: 'file-find' }))) return false
+    logger.error({ file }, 'no node has a copy of a file: docs/operating/files.md')
+    return true
   }
 
   async #repair(file: FileId): Promise<void> {
@@ -267,7 +302,7 @@ export class ClusterStore implements FileStore {
         this.#fetched.add()
         return true
       } catch (error) {
-        logger.warn({ node, error: String(error) }, 'a copy could not be fetched')
+        logger.warn({ node, file, error: String(error) }, 'a copy could not be fetched')
         await writer.abort()
       }
     }

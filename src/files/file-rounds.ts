@@ -4,10 +4,12 @@ import type { Manifest } from '../chat/file-manifest.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
+import type { FileChecks } from './file-checks.ts'
 import type { FileStore } from './file-store.ts'
 
 export interface FileRoundsDeps {
   readonly store: FileStore
+  readonly checks: Pick<FileChecks, 'open' | 'due'>
   /** Partitions of which this node has rows or copies. */
   partitions(): Iterable<GroupId>
   /** True if some work could not be done at once. */
@@ -37,6 +39,8 @@ export interface RoundPauses {
 }
 
 const defaultPauses: RoundPauses = { roundMs: 30_000, soonMs: 2_000, partitionMs: 20 }
+/** How often the node looks whether a round or a check is due, ms. */
+const lookEveryMs = 500
 
 /**
  * A visit reads all manifests of a partition and lists its copies. So that this takes the same share of a node however many
@@ -66,6 +70,8 @@ export class FileRounds {
   readonly #pauses: RoundPauses
   #cancel: Cancel = () => undefined
   #isClosed = false
+  /** When the last round over all partitions ended, monotonic ms. */
+  #roundAt = -Infinity
   readonly #lastVisits = new Map<GroupId, Visit>()
 
   constructor(deps: FileRoundsDeps) {
@@ -89,8 +95,8 @@ export class FileRounds {
   #after(ms: number): void {
     if (this.#isClosed) return
     this.#cancel = this.#deps.timers.after(ms, () => {
-      this.#round().then(
-        () => this.#after(this.#deps.isBehind() ? this.#pauses.soonMs : this.#pauses.roundMs),
+      this.#look().then(
+        () => this.#after(Math.min(lookEveryMs, this.#pauses.soonMs)),
         (error: unknown) => {
           if (this.#isClosed) return
           const about = 'the files of some partitions could not be tended'
@@ -101,12 +107,25 @@ export class FileRounds {
     })
   }
 
-  /** Visits all partitions, and throws afterwards if some could not be tended: others must not wait for them. */
-  async #round(): Promise<void> {
+  /** A check does not wait for the next round: until it is done, nobody can rely on this node's copies. */
+  async #look(): Promise<void> {
+    const { checks, clock } = this.#deps
+    const { soonMs, roundMs } = this.#pauses
+    const pauseMs = this.#deps.isBehind() ? soonMs : roundMs
+    const isRound = clock.monotonic() - this.#roundAt >= pauseMs
+    await this.#visitAll(
+      new Set([...checks.open, ...(isRound ? this.#deps.partitions() : [])]),
+      (partition) => checks.due(partition) !== null || (isRound && !this.#isResting(partition)),
+    )
+    if (isRound) this.#roundAt = clock.monotonic()
+  }
+
+  /** Throws afterwards if some partitions could not be tended: others must not wait for them. */
+  async #visitAll(partitions: Iterable<GroupId>, isDue: (it: GroupId) => boolean): Promise<void> {
     let failed: unknown = null
-    for (const partition of this.#deps.partitions()) {
+    for (const partition of partitions) {
       if (this.#isClosed) return
-      if (this.#isResting(partition)) continue
+      if (!isDue(partition)) continue
       const hasFiles = await this.#visit(partition).catch((error: unknown) => {
         failed ??= error
         return true
@@ -134,6 +153,7 @@ export class FileRounds {
   async #visit(partition: GroupId): Promise<boolean> {
     const { clock, graceMs, store } = this.#deps
     const isOwner = this.#deps.leads(partition)
+    const checked = this.#deps.checks.due(partition)
     const known = new Map<FileId, FileFacts>()
     const due: FileId[] = []
     const last = this.#lastVisits.get(partition)
@@ -156,6 +176,7 @@ export class FileRounds {
     this.#swept.add(swept.length)
     await store.tend(partition, known, isOwner, swept)
     this.#lastVisits.set(partition, visit)
+    checked?.()
     return visit.files > 0
   }
 }

@@ -16,6 +16,8 @@ import type { ClusterStoreDeps } from './cluster-store.ts'
 import type { Copies } from './copies.ts'
 import { CopyLinks } from './copy-links.ts'
 import { Downloads } from './download.ts'
+import { FileChecks } from './file-checks.ts'
+import type { FileChecksDeps } from './file-checks.ts'
 import { FileRounds } from './file-rounds.ts'
 import type { RoundPauses } from './file-rounds.ts'
 import type { FileStore } from './file-store.ts'
@@ -27,7 +29,8 @@ import type { UploadDeps } from './upload.ts'
 
 export interface FilesDeps
   extends
-    Pick<ClusterStoreDeps, 'self' | 'keepersOf' | 'reachable' | 'ask'>,
+    FileChecksDeps,
+    Pick<ClusterStoreDeps, 'reachable' | 'isAnyAway' | 'ask'>,
     Pick<UploadDeps, 'order' | 'limits'> {
   readonly copies: Copies
   /** The bucket that keeps the files; null: the nodes do. */
@@ -35,15 +38,11 @@ export interface FilesDeps
   readonly clusterId: string
   /** As for {@link S3Store}. */
   incarnations(): readonly string[]
-  /** How many there are in the cluster. */
-  readonly partitions: number
   readonly rows: Store
   /** While it is full, no new bytes are taken. */
   readonly space: { readonly isFull: boolean }
   /** Partitions whose rows this node has. */
   held(): readonly GroupId[]
-  /** Index of the last log entry of the partition that this node has applied. Undefined: it is not a replica. */
-  applied(partition: GroupId): number | undefined
   leads(partition: GroupId): boolean
   /** Pauses of the rounds over all partitions. Tests may have shorter ones. */
   readonly pauses?: RoundPauses
@@ -71,6 +70,7 @@ export class Files implements ClientFiles {
   readonly downloads: Downloads
   readonly #links: CopyLinks
   readonly #store: FileStore
+  readonly #checks: FileChecks
   readonly #rounds: FileRounds
   readonly #space: FilesDeps['space']
 
@@ -91,8 +91,10 @@ export class Files implements ClientFiles {
     this.stored = new StoredFiles(copies, this.#store)
     this.uploads = new Uploads({ ...deps, store: this.#store })
     this.downloads = new Downloads({ ...deps, store: this.#store })
+    this.#checks = new FileChecks(deps)
     this.#rounds = new FileRounds({
       ...deps,
+      checks: this.#checks,
       store: this.#store,
       partitions: () => new Set([...deps.held(), ...copies.partitions]),
       isBehind: () => this.#store.isBehind,
@@ -108,6 +110,12 @@ export class Files implements ClientFiles {
   /** Partitions that have moved away, while copies of their files are still here. */
   get left(): readonly GroupId[] {
     return this.#store.left
+  }
+
+  /** Partitions of this node in which it lacks copies that others may have, or has not checked that yet. */
+  get lacking(): readonly GroupId[] {
+    if (!(this.#store instanceof ClusterStore)) return []
+    return [...new Set([...this.#checks.open, ...this.#store.lacking])]
   }
 
   /** What keeps files from being stored; empty: nothing that is known. */

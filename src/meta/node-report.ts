@@ -17,6 +17,11 @@ export interface NodeReport {
    * none.
    */
   readonly files?: readonly GroupId[]
+  /**
+   * Partitions that the table gives the node, while it lacks copies of their files that others may have, or has not checked that
+   * yet. Missing: its version does not say, and it is taken to have all.
+   */
+  readonly lacks?: readonly GroupId[]
   /** The disk of the node is full. Missing: it is not. */
   readonly full?: boolean
   /** The node has much to catch up on (group/catch-up.ts). Missing: it has not. */

@@ -1,7 +1,6 @@
 import type { NodeConfig } from '../config/config.ts'
 import { countStart, type Identity } from '../config/identity.ts'
 import { metaGroup } from '../ids/group-id.ts'
-import type { GroupId } from '../ids/group-id.ts'
 import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
@@ -13,6 +12,7 @@ import { Handover } from '../placement/handover.ts'
 import type { MainWriters } from '../placement/main-writers.ts'
 import { listedOthers, type HeardAddresses } from '../placement/member-list.ts'
 import { PlacementLink } from '../placement/placement-link.ts'
+import type { PlacementLinkDeps } from '../placement/placement-link.ts'
 import { SecretSpread } from '../placement/secret-spread.ts'
 import type { Replicas } from '../placement/replicas.ts'
 import type { Cancel } from '../ports.ts'
@@ -29,8 +29,7 @@ export interface ClusterSideDeps {
   readonly writers: MainWriters
   /** The other members. */
   others(): NodeIndex[]
-  /** Partitions that have moved away, while copies of their files are still here. */
-  leftFiles(): readonly GroupId[]
+  readonly files: PlacementLinkDeps['files']
   /** The cluster has committed that this node is no member any more. */
   onRemoved(): void
 }
@@ -61,7 +60,7 @@ export class ClusterSide {
       meta,
       replicas,
       others: () => deps.others(),
-      leftFiles: () => deps.leftFiles(),
+      files: deps.files,
       isUp,
       isDraining: (node) => this.handover.isDraining(node),
       secrets,

@@ -7,9 +7,12 @@ import { keeperFile } from '../files/file-store.ts'
 import { Files } from '../files/files.ts'
 import { readS3Settings } from '../files/bucket.ts'
 import type { S3Settings } from '../files/bucket.ts'
+import type { Group } from '../group/group.ts'
 import { metaGroup } from '../ids/group-id.ts'
+import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
+import { dataMembers } from '../meta/meta-state.ts'
 import { fileManifests } from '../partition/file-rows.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { Replicas } from '../placement/replicas.ts'
@@ -69,6 +72,14 @@ async function hasFiles(store: Store, partitions: number): Promise<boolean> {
   return false
 }
 
+/** Only a voter is sure to have been given the partition's past. */
+function committedOf(group: Group | undefined): number | undefined {
+  if (group === undefined || group.isMuted) return undefined
+  const { id, lead, config, commit } = group.status()
+  const isVoter = lead !== noNode && config.voters.includes(id)
+  return isVoter ? Math.max(commit, group.leaderCommit) : undefined
+}
+
 /** The files of clients, on this node: copies lie where the table places the partitions of their manifests. */
 export function filesOf(deps: FileSideDeps): Files {
   const { meta, peers, replicas, topics } = deps
@@ -89,8 +100,14 @@ export function filesOf(deps: FileSideDeps): Files {
       return table === undefined ? [] : placed(table, partition).replicas
     },
     reachable: () => deps.others().filter((node) => peers.isUp(node)),
+    isAnyAway: () => {
+      const state = meta.state()
+      return state === null || dataMembers(state).some(({ index }) => !peers.isUp(index))
+    },
     held: () => replicas.held.filter((group) => group !== metaGroup),
     applied: (partition) => replicas.get(partition)?.appliedIndex,
+    opened: (partition) => replicas.get(partition)?.opened,
+    committed: (partition) => committedOf(replicas.get(partition)),
     leads: (partition) => topics.owner.owns(partition),
     ask: (entity, ask) => topics.hub.ask(entity, ask),
     order: (entity, ask) => topics.hub.order(entity, ask),

@@ -143,7 +143,7 @@ export class FlotillaNode implements RunningNode {
       peers: this.#peers,
       writers: this.#topics.writers,
       others: () => this.#others(),
-      leftFiles: () => this.#files.left,
+      files: () => this.#files,
       onRemoved: () => this.#expelled('removed', 'its own copy of the member list'),
     })
     this.#files = filesOf(this.#parts(opened))

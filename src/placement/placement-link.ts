@@ -220,11 +220,12 @@ export class PlacementLink {
     const { self, bootId, replicas } = this.#deps
     const { tableVersion, held: holds } = replicas
     const muted = [...replicas.groups()].filter((it) => it.isMuted).map((it) => it.id)
-    const files = this.#deps.leftFiles()
+    const { left: files, lacking: lacks } = this.#deps.files()
     const full = this.#deps.space.isFull
     const secrets = this.#deps.secrets.accepted.map(secretId)
     const behind = isBehind(replicas.groups())
-    const facts = { node: self, bootId, tableVersion, holds, muted, files, full, behind, secrets }
+    const stored = { holds, muted, files, lacks, full, behind }
+    const facts = { node: self, bootId, tableVersion, ...stored, secrets }
     return this.#deps.role === undefined ? facts : { ...facts, role: this.#deps.role }
   }
 
@@ -303,8 +304,8 @@ export interface PlacementLinkDeps {
   readonly replicas: Replicas
   /** The other members. */
   others(): Iterable<NodeIndex>
-  /** Partitions that have moved away, while copies of their files are still here. */
-  leftFiles(): readonly GroupId[]
+  /** What a report has as `files` and `lacks`. */
+  files(): { readonly left: readonly GroupId[]; readonly lacking: readonly GroupId[] }
   readonly isUp: (node: NodeIndex) => boolean
   /** The node, which may be this one, is about to stop. */
   readonly isDraining: (node: NodeIndex) => boolean

@@ -195,6 +195,25 @@ test('a node that is no keeper any more gives its copies up when the others have
   await expect.poll(() => third.files.left, soon).toEqual([])
 })
 
+test('a keeper lacks a file while a node that is away may have it; one that nobody has is named', async () => {
+  world.keepers = [1]
+  const { url } = await upload(some())
+  const first = world.nodes.get(1)!
+  const { files } = world.nodes.get(2)!
+  first.isUp = false
+  world.keepers = [1, 2]
+  expect(files.lacking).toEqual([1, 2, 3, 4])
+  files.start()
+  await expect.poll(() => files.lacking, soon).toHaveLength(1)
+  expect(files.problem).toBe('')
+  world.nodes.delete(1)
+  await expect.poll(() => files.lacking, soon).toEqual([])
+  expect(files.problem).toContain(`no node has: 1, first ${parseFileUrl(url)}`)
+  world.nodes.set(1, Object.assign(first, { isUp: true }))
+  await expect.poll(() => files.problem, soon).toBe('')
+  expect(await world.holders(url)).toEqual([2, 1])
+})
+
 test('the last good copy is not given up for a damaged one', async () => {
   const { url } = await keptByOthers(700_000)
   const isRepaired = damage(1, url, 100_000)

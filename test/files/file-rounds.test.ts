@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { FileChecks } from '../../src/files/file-checks.ts'
 import type { FileStore } from '../../src/files/file-store.ts'
 import { FileRounds } from '../../src/files/file-rounds.ts'
 import type { FileRoundsDeps } from '../../src/files/file-rounds.ts'
@@ -20,6 +21,7 @@ function roundsOf(changes: Rounds): FileRounds {
   })
   return new FileRounds({
     partitions: () => [1, 2, 3] as GroupId[],
+    checks: { open: [], due: () => null },
     isBehind: () => false,
     applied: () => undefined,
     leads: () => true,
@@ -87,6 +89,57 @@ test('a partition without files is read again when it has changed', async () => 
   rounds.close()
   // 2 has a file, and nobody knows of 3 whether it changes.
   expect(reads.slice(0, 9)).toEqual([1, 2, 3, 2, 3, 1, 2, 3, 2])
+})
+
+test('a partition is checked as soon as its rows are here, and again with other keepers or rows', async () => {
+  const time = new VirtualTime()
+  const now = { keepers: [2], opened: 1, applied: 0, committed: undefined as number | undefined }
+  const checks = new FileChecks({
+    self: 1,
+    partitions: 1,
+    keepersOf: () => now.keepers,
+    opened: () => now.opened,
+    applied: () => now.applied,
+    committed: () => now.committed,
+  })
+  const store = { tend: async () => undefined } as unknown as FileStore
+  const rounds = roundsOf({ store, checks, async *manifests() {}, clock: time, timers: time })
+  /** Whether it is unchecked at once, and a second later. */
+  const after = async (change: Partial<typeof now>): Promise<boolean[]> => {
+    Object.assign(now, change)
+    const atOnce = checks.open.includes(1)
+    await time.advance(1_000)
+    return [atOnce, checks.open.includes(1)]
+  }
+  rounds.start()
+  expect(await after({})).toEqual([false, false])
+  expect(await after({ keepers: [2, 1] })).toEqual([true, true])
+  expect(await after({ committed: 9 })).toEqual([true, true])
+  expect(await after({ applied: 9, committed: 12 })).toEqual([true, false])
+  expect(await after({ keepers: [1, 2], applied: 12 })).toEqual([false, false])
+  expect(await after({ keepers: [1, 3] })).toEqual([true, false])
+  expect(await after({ opened: 2 })).toEqual([true, false])
+  rounds.close()
+})
+
+test('work that turns up in a pause does not wait for its end', async () => {
+  const time = new VirtualTime()
+  let isBehind = false
+  let tended = 0
+  const rounds = roundsOf({
+    store: { tend: async () => void tended++ } as unknown as FileStore,
+    async *manifests() {},
+    isBehind: () => isBehind,
+    pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
+    clock: time,
+    timers: time,
+  })
+  rounds.start()
+  await time.advance(5_000)
+  isBehind = true
+  await time.advance(1_000)
+  rounds.close()
+  expect(tended).toBe(6)
 })
 
 test('while the clock is in doubt, a file that nothing names stays', async () => {
