@@ -41,7 +41,7 @@ const rotateBody = object({
   from: { type: 'integer', minimum: 1 },
   keepLoginsMs: { type: 'integer', minimum: 0, maximum: 400 * 24 * 3_600_000 },
 })
-const removeBody = object({ force: { type: 'boolean' } })
+const removeBody = object({ force: { type: 'boolean' }, loseFiles: { type: 'boolean' } }, ['force'])
 
 /**
  * Routes that change something. Every reply that is not 200 is `{error, says}`; `says` names the
@@ -84,9 +84,10 @@ function guarded(app: FastifyInstance, deps: ChangeRoutesDeps): void {
   route('POST', '/v1/nodes/:name/activate', null, (to, request) =>
     to.setState(named(request).name, 'active'),
   )
-  route('POST', '/v1/nodes/:name/remove', removeBody, (to, request) =>
-    to.remove(named(request).name, (request.body as { force: boolean }).force),
-  )
+  route('POST', '/v1/nodes/:name/remove', removeBody, (to, request) => {
+    const { force, loseFiles } = request.body as { force: boolean; loseFiles?: boolean }
+    return to.remove(named(request).name, force, loseFiles)
+  })
 }
 
 /** Open to anyone who knows the hash of a token. The reply is useless without the token itself. */

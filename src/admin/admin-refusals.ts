@@ -7,6 +7,7 @@ import { isExternalId } from '../session/external-ids.ts'
 export type AdminRefusal =
   | MetaRefusal
   | MetaFailure
+  | 'endangers-files'
   | 'bad-validity'
   | 'disk-full'
   | 'secret-spreads'
@@ -266,6 +267,12 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     passing: true,
     says: (what) =>
       `without ${what} some partitions would have no majority, or nobody leads them now. Bring the other nodes up first (flotilla nodes, flotilla ring)`,
+  },
+  'endangers-files': {
+    status: 409,
+    passing: true,
+    says: (what) =>
+      `no other node is known to have all files that ${what} may have. Wait until the others have checked theirs (flotilla nodes). If this lasts, start ${what} again; if it is gone for good: flotilla nodes remove ${what} --dead --lose-files`,
   },
   'too-few-copies': {
     status: 409,

@@ -27,10 +27,10 @@ export interface Administration {
    */
   setState(node: string, state: 'active' | 'draining'): Promise<AdminAnswer<MemberState>>
   /**
-   * Removes a node for ever. `force`: the node will not come back, so it is removed whatever it
-   * still holds.
+   * Removes a node for ever. `force`: the node will not come back, so it is removed although it
+   * still holds partitions. `loseFiles`: also if it may have the only copies of files.
    */
-  remove(node: string, force: boolean): Promise<AdminAnswer<null>>
+  remove(node: string, force: boolean, loseFiles?: boolean): Promise<AdminAnswer<null>>
 }
 
 export type AdminAnswer<T> =

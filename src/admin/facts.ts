@@ -178,7 +178,7 @@ export interface GroupDigest {
 
 export interface NodesReport {
   readonly tableVersion: number
-  /** Partitions that are not yet where the table wants them, as far as this node knows. */
+  /** Partitions that are not yet where the table wants them with all their files, as far as this node knows. */
   readonly moving: number
   /** All members that are not removed. */
   readonly nodes: readonly MemberProgress[]
@@ -204,6 +204,11 @@ export interface MemberProgress {
   readonly actual: PartitionCounts
   /** The partitions that the node still copies, without a vote. */
   readonly catchingUp: number
+  /**
+   * Partitions whose files the node, if it is up, still fetches or checks; and those of which files might be lost with it.
+   * Missing: the node that answers has an older version.
+   */
+  readonly files?: { readonly lacks: number; readonly holds: number }
 }
 
 export interface PartitionCounts {

@@ -1,4 +1,5 @@
 import type { AddMember, MetaCommand } from '../meta/command.ts'
+import { FileKeepers } from '../meta/file-keepers.ts'
 import { joinTokenHash } from '../meta/join-token.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { dataMembers, liveMembers, memberNamed } from '../meta/meta-state.ts'
@@ -115,7 +116,7 @@ export class NodeAdministration implements Administration {
     return this.#submit(command, node, () => state)
   }
 
-  async remove(node: string, force: boolean): Promise<AdminAnswer<null>> {
+  async remove(node: string, force: boolean, loseFiles = false): Promise<AdminAnswer<null>> {
     const found = this.#member(node)
     if ('ok' in found) return found
     const { index, state: expect, role } = found
@@ -126,7 +127,10 @@ export class NodeAdministration implements Administration {
     const view = { state: this.#deps.meta.state() as MetaState, reports: this.#deps.reports() }
     // The leader looks as well, unless it runs an older version.
     const fault = removalFault(view, command)
-    return fault === null ? this.#submit(command, node, () => null) : refusalOf(fault, node)
+    if (fault !== null) return refusalOf(fault, node)
+    const atRisk = new FileKeepers(view.state.table, view.reports).dependOn(found)
+    if (atRisk.length > 0 && !loseFiles) return refusalOf('endangers-files', node)
+    return this.#submit(command, node, () => null)
   }
 
   /**

@@ -1,6 +1,8 @@
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { FileKeepers } from '../meta/file-keepers.ts'
+import type { FileReport } from '../meta/file-keepers.ts'
 import { leadersOf } from '../meta/group-scene.ts'
 import { liveMembers, roleOf } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
@@ -18,10 +20,10 @@ export interface LedPartition {
   }
 }
 
-/** By node: the groups that it leads and whether its disk is full, by its latest report. */
+/** By node, of its latest report: the groups that it leads, the files that it has, and whether its disk is full. */
 export type LedBy = ReadonlyMap<
   NodeIndex,
-  { readonly leads: readonly LedPartition[]; readonly full?: boolean }
+  FileReport & { readonly leads: readonly LedPartition[]; readonly full?: boolean }
 >
 
 /** Compares what the partition table wants with what the leaders of the partitions report. */
@@ -32,6 +34,8 @@ export function nodesReport(
 ): NodesReport {
   const leaders = leadersOf([...reports].map(([node, { leads }]) => ({ node, leads })))
   leaders.delete(metaGroup)
+  const keepers = new FileKeepers(state.table, reports)
+  const lackedBy = (node: NodeIndex): GroupId[] => (isUp(node) ? keepers.lackedBy(node) : [])
   const nodes = liveMembers(state).map((member): MemberProgress => {
     const { index, name, address, clientAddress, zone } = member
     const preferred = state.table.partitions.filter(({ replicas }) => replicas.includes(index))
@@ -55,10 +59,15 @@ export function nodesReport(
         leads: all.filter(({ by }) => by.node === index).length,
       },
       catchingUp: all.filter(({ group }) => group.conf.learners.includes(index)).length,
+      files: {
+        lacks: lackedBy(index).length,
+        holds: keepers.dependOn(member).length,
+      },
     }
   })
+  const lacked = new Set(nodes.flatMap(({ index }) => lackedBy(index)))
   const moving = state.table.partitions.filter(
-    ({ replicas }, at) => !isThere(leaders.get(at + 1)?.group, replicas),
+    ({ replicas }, at) => lacked.has(at + 1) || !isThere(leaders.get(at + 1)?.group, replicas),
   ).length
   return { tableVersion: state.table.version, moving, nodes }
 }

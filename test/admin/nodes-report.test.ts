@@ -23,7 +23,8 @@ function wishing(replicas: readonly (readonly number[])[], nodes = 3): MetaState
 }
 
 const counts = (state: MetaState, told: Record<number, LedPartition[]>) => {
-  const map = new Map(Object.entries(told).map(([node, leads]) => [Number(node), { leads }]))
+  const tableVersion = state.table.version
+  const map = new Map([1, 2].map((node) => [node, { tableVersion, leads: told[node] ?? [] }]))
   const { moving, nodes } = nodesReport(state, map, (node) => node !== 3)
   const rows = nodes.map((it) => [
     it.preferred.replicas,
@@ -72,6 +73,24 @@ test.for([
 ] as const)('%s', ([, leads, moving, one, two]) => {
   const state = wishing([[1, 2]], 2)
   expect(counts(state, { 1: [...leads] })).toMatchObject({ moving, rows: [one, two] })
+})
+
+test.for([
+  ['all are there', {}, {}, 0, [0, 0], [0, 0]],
+  ['a new keeper lacks some', {}, { lacks: [1] }, 1, [0, 1], [1, 0]],
+  ['its report is from before the table', {}, { tableVersion: 0 }, 1, [0, 1], [1, 0]],
+  ['both lack some', { lacks: [1] }, { lacks: [1] }, 1, [1, 1], [1, 1]],
+] as const)('files: %s', ([, one, two, moving, lacks, holds]) => {
+  const state = wishing([[1, 2]], 2)
+  const tableVersion = state.table.version
+  const reports = new Map([
+    [1, { tableVersion, leads: [led(1, [1, 2])], ...one }],
+    [2, { tableVersion, leads: [], ...two }],
+  ])
+  expect(nodesReport(state, reports, () => true)).toMatchObject({
+    moving,
+    nodes: [0, 1].map((at) => ({ files: { lacks: lacks[at], holds: holds[at] } })),
+  })
 })
 
 test('of two leaders the one with the newer term counts; removed members are not shown', () => {
