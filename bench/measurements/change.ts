@@ -159,7 +159,9 @@ class Changes implements Record<ChangeKind, () => Promise<void>> {
   async join(): Promise<void> {
     const name = `n${this.#target.names.length + 1}`
     this.#joiner = await ownCluster(this.#target).join(name)
-    await this.#change.becomesActive((all) => all.find((node) => node.name === name))
+    await this.#change.watch(({ nodes }) =>
+      nodes.find((node) => node.name === name && node.state === 'active'),
+    )
     await this.#quietTable()
   }
 

@@ -2,13 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { AdminClient } from '../../src/cli/cluster/admin-client.ts'
-import { ClusterChange } from '../../src/cli/cluster/change-cluster.ts'
-import type { KnownNode } from '../../src/cli/cluster/find-cluster.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { program } from '../../src/cli/program.ts'
-import { metaGroup } from '../../src/ids/group-id.ts'
-import type { ClusterMember, MetaState } from '../../src/meta/meta-state.ts'
+import type { ClusterMember } from '../../src/meta/meta-state.ts'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import type { NodeFacts } from '../../src/admin/facts.ts'
@@ -26,6 +22,8 @@ let admin: AdminHttp
 let down: Set<number>
 /** No partition has a leader now. */
 let isElecting: boolean
+/** Every node lacks files of these partitions. */
+let lacks: number[]
 /** What happens in the cluster each time that somebody looks at it. */
 let looking: () => void
 let out: string
@@ -37,13 +35,14 @@ beforeEach(async () => {
   meta = new FakeMeta(foundedBy(4))
   down = new Set()
   isElecting = false
+  lacks = []
   looking = movesOn
   out = err = ''
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => ((out += String(text)), true))
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((err += String(text)), true))
   const administration = administrationOf(meta, secret, {
     profile: 'production',
-    reports: () => (isElecting ? new Map() : settledReports(meta.state())),
+    reports: () => (isElecting ? new Map() : reports()),
   })
   const usual = fakeFacts({ readiness: { ready: true, reasons: [] }, drains: 0 })
   const facts: NodeFacts = {
@@ -51,7 +50,7 @@ beforeEach(async () => {
     status: () => ({ ...usual.status(), members: meta.state().members.map(reported) }),
     nodes: async () => {
       looking()
-      return nodesReport(meta.state(), asWished(meta.state()), (node) => !down.has(node))
+      return nodesReport(meta.state(), reports(), (node) => !down.has(node))
     },
   }
   admin = await openAdminHttp({
@@ -82,20 +81,9 @@ const reported = ({ index, name, state }: ClusterMember) => ({
   rttMs: null,
 })
 
-/** Each partition has the members that the table names, led by the first. */
-function asWished(state: MetaState) {
-  const led = state.table.partitions.map(({ replicas }, at) => ({
-    group: at + 1,
-    term: 1,
-    lead: replicas[0]!,
-    conf: { voters: replicas, outgoing: [], learners: [], learnersNext: [] },
-  }))
-  return new Map(
-    state.members.map(({ index }) => [
-      index,
-      { leads: led.filter((it) => it.lead === index && it.group !== metaGroup) },
-    ]),
-  )
+function reports() {
+  const all = [...settledReports(meta.state())]
+  return new Map(all.map(([node, report]) => [node, { ...report, lacks }]))
 }
 
 /** One partition leaves a node that drains. */
@@ -153,21 +141,17 @@ describe('nodes', () => {
     expect(stateOf('n2')).toBe('active')
   })
 
-  test('who waits for a drain is told what for', async () => {
-    const reports = [2, 1, 0, 0].map((replicas, at) => {
-      const node = { name: 'n2', state: 'draining', actual: { replicas }, preferred: { replicas } }
-      return { moving: at < 3 ? 3 : 0, nodes: [node] }
-    })
-    const client = { nodes: async () => reports.shift() } as unknown as AdminClient
-    const lines: string[] = []
-    const listener = { progress: (line: string) => void lines.push(line) }
-    await new ClusterChange([{ admin: client } as KnownNode], listener).drained('n2')
-    expect(lines).toEqual([
-      'n2 still holds 2 partitions',
-      'n2 still holds 1 partition',
-      'n2 holds no partitions; waiting for 3 partitions to settle',
-      'n2 holds no partitions',
-    ])
+  test('a dead node that may have the only copies of files goes only if that is meant', async () => {
+    lacks = [1, 2, 3, 4]
+    down.add(3)
+    await run('nodes')
+    expect(out).toContain('on their way; files are still being fetched or checked by n1, n2, n4')
+    const waiting = run('nodes', 'remove', 'n3', '--dead')
+    await vi.waitFor(() => expect(err).toContain('n3 --dead --lose-files'), 10_000)
+    expect(stateOf('n3')).toBe('active')
+    expect(await run('nodes', 'remove', 'n3', '--lose-files')).toBe('usage')
+    expect(await run('nodes', 'remove', 'n3', '--dead', '--lose-files')).toBe('ok')
+    expect([await waiting, stateOf('n3')]).toEqual(['ok', 'removed'])
   })
 
   test('who waits for a drain that somebody ends is told', async () => {
@@ -180,12 +164,14 @@ describe('nodes', () => {
     expect(err).toContain('somebody has made n2 active')
   })
 
-  test('remove drains, waits and removes; again it is told that there is no such member', async () => {
+  test('remove drains, waits and removes; again there is nothing left to do', async () => {
     expect(await run('nodes', 'remove', 'n3')).toBe('ok')
     expect(stateOf('n3')).toBe('removed')
     expect(err).toContain('n3 still holds')
-    expect(await run('nodes', 'remove', 'n3')).toBe('refused')
-    expect(err).toContain('there are: n1, n2, n4')
+    expect(await run('nodes', 'remove', 'n3')).toBe('ok')
+    expect(err).toContain('n3 is removed already')
+    expect(await run('nodes', 'replace', 'n3', '--with', 'n4')).toBe('ok')
+    expect(await run('nodes', 'replace', 'n3')).toBe('ok')
   })
 
   test('remove may be interrupted, and ends well when somebody else has done it', async () => {
@@ -248,7 +234,7 @@ describe('nodes', () => {
     looking = () => {
       looks++
       const token = meta.state().tokens[0]
-      if (looks === 4 && token !== undefined) {
+      if (looks === 5 && token !== undefined) {
         void meta.submit({
           kind: 'add-member',
           name: 'n5',
@@ -261,10 +247,10 @@ describe('nodes', () => {
           nowMs: Date.now(),
         })
       }
-      if (looks === 6) {
+      if (looks === 7) {
         void meta.submit({ kind: 'set-state', index: 5, expect: 'joining', state: 'active' })
       }
-      movesOn()
+      if (err.includes('still holds')) movesOn()
     }
     expect(await run('nodes', 'replace', 'n2')).toBe('ok')
     expect(out).toMatch(/^flotilla serve --join 127\.0\.0\.1:\d+ --token join-\S{43}\n$/)
@@ -292,8 +278,8 @@ describe('nodes', () => {
     down.add(2)
     let looks = 0
     looking = () => {
-      if (++looks === 3) join(5, { role: 'edge' })
-      if (looks === 5) join(6, {})
+      if (++looks === 4) join(5, { role: 'edge' })
+      if (looks === 6) join(6, {})
     }
     expect(await run('nodes', 'replace', 'n2')).toBe('ok')
     expect(err).toContain('n6 is active')

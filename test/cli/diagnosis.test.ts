@@ -25,6 +25,7 @@ function node(
     },
     clock: { source: 'machine', aheadMs: 3 },
     ring: { partitions: [{ actual: name }] },
+    nodes: { nodes: [] },
     vitals: { syncs: { bounds: [0.001, 0.025], counts: [2_000, 0, 0] }, diskFreeBytes: 2 ** 36 },
     secretVersion: 2,
     ...changes,
@@ -292,4 +293,11 @@ test.each([
   const cureFor = (what: string) => diagnose(nodes, now).find((it) => it.what === what)!.cure
   expect(cureFor('refills').includes('lost-majority.md')).toBe(isStuck)
   expect(cureFor('readiness').startsWith('wait')).toBe(!isStuck)
+})
+
+test('copies are not in order while a node lacks files', () => {
+  const nodes = { nodes: [{ name: 'n2', files: { lacks: 3 } }] } as unknown as Said['nodes']
+  expect(worse(diagnose([node('n1', { nodes })], now))).toEqual([
+    { what: 'copies', grade: 'care', says: 'n1: files are still being fetched or checked by n2' },
+  ])
 })

@@ -224,8 +224,9 @@ export class AdminClient {
     await this.#change('POST', `/v1/nodes/${encodeURIComponent(node)}/${verb}`)
   }
 
-  async remove(node: string, force: boolean): Promise<void> {
-    await this.#change('POST', `/v1/nodes/${encodeURIComponent(node)}/remove`, { force })
+  async remove(node: string, force: boolean, loseFiles = false): Promise<void> {
+    const body = loseFiles ? { force, loseFiles } : { force } // older nodes know only `force`
+    await this.#change('POST', `/v1/nodes/${encodeURIComponent(node)}/remove`, body)
   }
 
   async #get(path: string, expected: readonly number[]): Promise<unknown> {

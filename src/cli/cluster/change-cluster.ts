@@ -86,6 +86,14 @@ export class ClusterChange {
     throw new CommandFailed('refused', `no member is called ${name}; there are: ${known}`)
   }
 
+  /** True if the cluster had a member of that name, and has none now. */
+  async wasRemoved(name: string): Promise<boolean> {
+    if ((await this.report()).nodes.some((node) => node.name === name)) return false
+    const all = await askAll(this.#nodes, (admin) => admin.status())
+    const members = all.flatMap((it) => ('value' in it ? it.value.members : []))
+    return members.some((it) => it.name === name && it.state === 'gone')
+  }
+
   /**
    * Asks one node after the other, again and again, until one does it, one refuses for good, or
    * time is up. Says what it waits for. Repeating the request must do no harm.
@@ -133,6 +141,15 @@ export class ClusterChange {
     return this.drained(name)
   }
 
+  /** The members, from a node that has heard of the drain of `name`, or of what came after it. */
+  whenDraining(name: string): Promise<readonly MemberProgress[]> {
+    const end = performance.now() + spreadsMs
+    return this.watch(({ nodes }) => {
+      const isActive = nodes.some((it) => it.name === name && it.state === 'active')
+      return isActive && performance.now() < end ? undefined : nodes
+    })
+  }
+
   /**
    * `gone`: somebody has removed the node meanwhile. Throws CommandFailed `refused` if somebody has
    * made it active again.
@@ -142,7 +159,7 @@ export class ClusterChange {
     let isSeen = false
     let most = 0
     let emptySince: number | null = null
-    return this.#watch((report) => {
+    return this.watch((report) => {
       const node = report.nodes.find((it) => it.name === name)
       if (node === undefined) return 'gone'
       isSeen ||= node.state === 'draining'
@@ -156,13 +173,13 @@ export class ClusterChange {
       }
       const left = Math.max(node.actual.replicas, node.preferred.replicas)
       most = Math.max(most, left)
-      emptySince = left === 0 ? (emptySince ?? performance.now()) : null
+      const isEmpty = left === 0 && (node.files?.holds ?? 0) === 0
+      emptySince = isEmpty ? (emptySince ?? performance.now()) : null
       const isSettled =
         emptySince !== null && (report.moving === 0 || performance.now() - emptySince > settleMs)
-      const holds = left === 0 ? 'holds no partitions' : `still holds ${partitions(left)}`
       const waits =
-        left === 0 && !isSettled ? `; waiting for ${partitions(report.moving)} to settle` : ''
-      const line = `${name} ${holds}${waits}`
+        isEmpty && !isSettled ? `; waiting for ${partitions(report.moving)} to settle` : ''
+      const line = `${name} ${holdings(node, left)}${waits}${isEmpty ? '' : deadTargets(report)}`
       const full = isSettled ? [] : fullTargets(report)
       this.#listener.progress([line, ...full].join('; '), most - left, most)
       return isSettled ? 'drained' : undefined
@@ -170,10 +187,10 @@ export class ClusterChange {
   }
 
   /** Removes a node for ever, unless that is done already. Throws RemovalUnconfirmed if nobody tells. */
-  async remove(name: string, force: boolean): Promise<void> {
+  async remove(name: string, force: boolean, loseFiles = false): Promise<void> {
     const { index } = await this.member(name)
     try {
-      await this.ask((admin) => admin.remove(name, force))
+      await this.ask((admin) => admin.remove(name, force, loseFiles))
     } catch (error) {
       if (!(error instanceof CommandFailed)) throw error
       // The answer may have been lost, so look at the state.
@@ -185,23 +202,11 @@ export class ClusterChange {
     }
   }
 
-  /** Waits until there is an active member that `find` accepts. */
-  becomesActive(
-    find: (nodes: readonly MemberProgress[]) => MemberProgress | undefined,
-  ): Promise<MemberProgress> {
-    return this.#watch((report) => {
-      const node = find(report.nodes)
-      if (node === undefined) this.#listener.progress('waiting for the new node to join')
-      else if (node.state !== 'active') this.#listener.progress(`${node.name} is ${node.state}`)
-      return node?.state === 'active' ? node : undefined
-    })
-  }
-
   /**
    * Asks again and again until `check` returns something. Throws CommandFailed `unreachable` if
    * nobody answers for long.
    */
-  async #watch<T>(check: (report: NodesReport) => T | undefined): Promise<T> {
+  async watch<T>(check: (report: NodesReport) => T | undefined): Promise<T> {
     for (;;) {
       const found = check(await this.report())
       if (found !== undefined) return found
@@ -224,6 +229,23 @@ export class ClusterChange {
       await pause(lookEveryMs)
     }
   }
+}
+
+/** `left`: the partitions that the node still holds. */
+function holdings({ name, up, files }: MemberProgress, left: number): string {
+  if (left > 0) return `still holds ${partitions(left)}`
+  if (files === undefined || files.holds === 0) return 'holds no partitions'
+  const of = `files of ${partitions(files.holds)}`
+  if (up) return `still holds ${of}`
+  return `may have the only copies of ${of}: start it, or flotilla nodes remove ${name} --dead --lose-files`
+}
+
+/** Nothing moves to a node that is down. */
+function deadTargets({ nodes }: NodesReport): string {
+  const dead = nodes.filter((it) => !it.up && it.state === 'active' && it.preferred.replicas > 0)
+  if (dead.length === 0) return ''
+  const names = dead.map(({ name }) => name).join(', ')
+  return `; no answer from ${names}, which should take some: start, or remove with --dead`
 }
 
 function partitions(count: number): string {

@@ -1,4 +1,4 @@
-import type { NodeStatus, RingReport } from '../../admin/facts.ts'
+import type { NodesReport, NodeStatus, RingReport } from '../../admin/facts.ts'
 import { percentile } from '../../admin/figures.ts'
 import type { Vitals } from '../../admin/vitals.ts'
 import { isInFuture } from '../../backup/manifest.ts'
@@ -84,10 +84,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
       ),
     }),
     restore,
-    finding('copies', 'care', witness, ({ ring }) => fewCopies(ring), {
-      good: 'every partition has as many replicas as it should',
-      cure: moreNodes,
-    }),
+    copiesOf(witness),
     ...upkeep(found, heard, now),
     closedPorts(nodes),
     clientCertificates(nodes, now),
@@ -153,6 +150,18 @@ function unfinishedRestore(found: readonly Found[]): Finding {
   return finding('restore', 'bad', found, closed, {
     good: 'none is unfinished',
     cure: restoreCure(harmless(backup)),
+  })
+}
+
+function copiesOf(witness: readonly Found[]): Finding {
+  const files = finding('copies', 'care', witness, ({ nodes }) => lackedFiles(nodes), {
+    good: '',
+    cure: 'stop no node until that is done; if it lasts: docs/operating/files.md',
+  })
+  if (files.grade !== 'good') return files
+  return finding('copies', 'care', witness, ({ ring }) => fewCopies(ring), {
+    good: 'every partition has as many replicas as it should',
+    cure: moreNodes,
   })
 }
 
@@ -281,6 +290,12 @@ export function fewCopies({ partitions, copies }: RingReport): string {
   const fewest = Math.min(...partitions.map(({ replicas }) => replicas.length))
   if (fewest >= copies) return ''
   return `there are partitions with ${fewest} of ${copies} replicas, so fewer nodes may be lost`
+}
+
+/** Says so if nodes are not known to have all the files that they should. */
+export function lackedFiles({ nodes }: NodesReport): string {
+  const names = nodes.filter(({ files }) => (files?.lacks ?? 0) > 0).map(({ name }) => name)
+  return names.length === 0 ? '' : `files are still being fetched or checked by ${names.join(', ')}`
 }
 
 function leaderless({ partitions }: RingReport): string {

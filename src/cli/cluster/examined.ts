@@ -1,6 +1,7 @@
 import type {
   ClockFacts,
   MemberReport,
+  NodesReport,
   NodeStatus,
   Readiness,
   RingReport,
@@ -17,6 +18,7 @@ export interface Examined {
     readonly status: NodeStatus
     readonly clock: ClockFacts
     readonly ring: RingReport
+    readonly nodes: NodesReport
     readonly vitals: Vitals | null
     /** Of the newest secret that it has. */
     readonly secretVersion: number

@@ -35,6 +35,7 @@ async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
     status: await admin.status(),
     clock: await admin.clock(),
     ring: await admin.ring(),
+    nodes: await admin.nodes(),
     secretVersion: (await admin.secret()).version,
   }))
   // Nodes that have lost their data know of no members. Then every node counts.

@@ -1,11 +1,12 @@
 import type { CommandModule } from 'yargs'
 import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
 import { ClusterChange, memberPatienceMs, RemovalUnconfirmed } from '../cluster/change-cluster.ts'
-import { fewCopies, moreNodes } from '../cluster/diagnosis.ts'
+import { fewCopies, lackedFiles, moreNodes } from '../cluster/diagnosis.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
 import { askAll, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { askForNodes, fullTargets } from '../cluster/members.ts'
+import { Replacement } from '../cluster/replacement.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { bar, print, printJson, ProgressLine, say, table } from '../output.ts'
 import { joinCommand, newToken, validOption } from './token.ts'
@@ -51,7 +52,7 @@ const activateCommand: CommandModule<object, Named> = {
     }),
 }
 
-const removeCommand: CommandModule<object, Named & { dead: boolean }> = {
+const removeCommand: CommandModule<object, Named & { dead: boolean; 'lose-files': boolean }> = {
   command: 'remove <name>',
   describe:
     'drain a node, wait, and take it out of the cluster for ever; may be interrupted and repeated',
@@ -64,9 +65,19 @@ const removeCommand: CommandModule<object, Named & { dead: boolean }> = {
         default: false,
         describe: 'at once and without asking it: it will not come back',
       })
+      .option('lose-files', {
+        type: 'boolean',
+        default: false,
+        describe: 'with --dead: although it may have the only copies of files',
+      })
       .option('json', jsonOption) as never,
   handler: (argv) =>
-    changing(argv, async (change, line) => removed(change, line, argv.name, argv.dead)),
+    changing(argv, async (change, line) => {
+      if (argv['lose-files'] && !argv.dead) {
+        throw new CommandFailed('usage', '--lose-files goes only with --dead')
+      }
+      return removed(change, line, argv.name, argv.dead, argv['lose-files'])
+    }),
 }
 
 const replaceCommand: CommandModule<object, Named & { valid: string; with: string | undefined }> = {
@@ -85,11 +96,11 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
       .option('json', jsonOption) as never,
   handler: (argv) =>
     changing(argv, async (change, line, nodes) => {
-      const before = (await change.report()).nodes.map((node) => node.index)
-      const { up, role } = await change.member(argv.name)
-      // Edges hold nothing, and join by themselves whenever a node starts with more of them.
-      const canReplace = (node: MemberProgress): boolean =>
-        node.name !== argv.name && (node.role !== 'edge' || role === 'edge')
+      if (argv.with !== undefined) await change.member(argv.with)
+      if (await change.wasRemoved(argv.name)) return `${argv.name} is removed already`
+      const before = (await change.report()).nodes
+      const old = await change.member(argv.name)
+      const replacement = new Replacement(change, line, old)
       if (argv.with === undefined) {
         const { token } = await newToken(nodes, argv.valid)
         say('On the new machine:\n')
@@ -97,20 +108,14 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
         if (argv.json) say(join)
         else print(join)
         say(`\nIf this is interrupted: flotilla nodes replace ${argv.name} --with NEW-NODE\n`)
-      } else if (!canReplace(await change.member(argv.with))) {
-        const says = `${argv.with} cannot take what ${argv.name} holds. Name the new node: flotilla nodes lists all`
-        throw new CommandFailed('refused', says)
       }
-      const fresh = await change.becomesActive((all) =>
-        all
-          .filter(canReplace)
-          .find((node) =>
-            argv.with === undefined ? !before.includes(node.index) : node.name === argv.with,
-          ),
-      )
+      const fresh = await (argv.with === undefined
+        ? replacement.joined(before)
+        : replacement.named(argv.with))
       line.end()
       say(`${fresh.name} is active`)
-      return removed(change, line, argv.name, !up && !(await change.member(argv.name)).up)
+      const isBack = (await change.report()).nodes.some((it) => it.index === old.index && it.up)
+      return removed(change, line, argv.name, !old.up && !isBack)
     }),
 }
 
@@ -179,7 +184,9 @@ async function removed(
   line: ProgressLine,
   name: string,
   isDead: boolean,
+  loseFiles = false,
 ): Promise<string> {
+  if (await change.wasRemoved(name)) return `${name} is removed already`
   const member = await change.member(name)
   if (isDead && member.up) {
     throw new CommandFailed(
@@ -196,7 +203,7 @@ async function removed(
     line.end()
   }
   const { nodes } = await change.report()
-  await change.remove(name, isDead)
+  await change.remove(name, isDead, loseFiles)
   const done = `${name} is removed, for ever; its folder still has the secret of the cluster, which flotilla secret rotate changes`
   return [done, ...(await removeEdgesOf(name, nodes, change))].join('\n')
 }
@@ -220,7 +227,8 @@ function shown(report: NodesReport): string {
     report.moving === 0
       ? 'everything is where the table wants it'
       : `${report.moving} partitions are on their way`
-  return `${table(isTerminal ? [...head, ''] : head, rows)}\n\ntable version ${report.tableVersion}; ${moving}`
+  const files = lackedFiles(report)
+  return `${table(isTerminal ? [...head, ''] : head, rows)}\n\ntable version ${report.tableVersion}; ${moving}${files === '' ? '' : `; ${files}`}`
 }
 
 /**

@@ -1,0 +1,97 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import type { MemberProgress } from '../../admin/facts.ts'
+import { CommandFailed } from '../exit-codes.ts'
+import type { ClusterChange, ProgressListener } from './change-cluster.ts'
+
+/** Two commands that have both stepped back try again at random moments within this time, ms. */
+const stepBackMs = 2_000
+
+/** Finds the node that takes the place of `old`. */
+export class Replacement {
+  readonly #change: ClusterChange
+  readonly #listener: ProgressListener
+  readonly #old: MemberProgress
+
+  constructor(change: ClusterChange, listener: ProgressListener, old: MemberProgress) {
+    this.#change = change
+    this.#listener = listener
+    this.#old = old
+  }
+
+  /** Waits until the member of that name is active. Throws CommandFailed `refused` if it cannot take the place. */
+  named(name: string): Promise<MemberProgress> {
+    return this.#change.watch(({ nodes }) => {
+      const node = nodes.find((it) => it.name === name)
+      if (node === undefined || !this.#canReplace(node)) {
+        const says = `${name} cannot take what ${this.#old.name} holds. Name the new node: flotilla nodes lists all`
+        throw new CommandFailed('refused', says)
+      }
+      if (node.state === 'joining' || node.up) return this.#ifFit(node)
+      throw new CommandFailed('refused', `${name} does not answer. Start it, or name another node`)
+    })
+  }
+
+  /**
+   * Waits for an active member that is not one of `before`, and that no other node has left for. Nothing says for whom
+   * a node has joined. But the cluster puts drains in an order: so drain, count again, and step back if another was first.
+   */
+  async joined(before: readonly MemberProgress[]): Promise<MemberProgress> {
+    const { name, index, role, state } = this.#old
+    for (;;) {
+      const fresh = await this.#change.watch(({ nodes }) => this.#spare(before, nodes))
+      if (role === 'edge' || state !== 'active') return fresh
+      await this.#change.ask((admin) => admin.setState(name, 'draining'))
+      const nodes = await this.#change.whenDraining(name)
+      if (nodes.every((it) => it.index !== index) || this.#spare(before, nodes)) return fresh
+      await this.#change.ask((admin) => admin.setState(name, 'active'))
+      await pause(Math.random() * stepBackMs)
+    }
+  }
+
+  #spare(
+    before: readonly MemberProgress[],
+    now: readonly MemberProgress[],
+  ): MemberProgress | undefined {
+    const staying = (nodes: readonly MemberProgress[]): MemberProgress[] =>
+      nodes.filter((it) => this.#canReplace(it) && it.state !== 'draining')
+    const fresh = without(staying(now), before)
+    // An edge says that it is one only after it has joined.
+    const active = staying(before).filter((it) => it.state === 'active')
+    const left = without(active, staying(now))
+    const spare = fresh.toSorted((a, b) => Number(isFit(b)) - Number(isFit(a)))[left.length]
+    if (spare !== undefined) return this.#ifFit(spare)
+    this.#listener.progress(
+      fresh.length === 0
+        ? 'waiting for the new node to join'
+        : `waiting for another new node: ${namesOf(fresh)} came, but ${namesOf(left)} went`,
+    )
+    return undefined
+  }
+
+  /** Otherwise says what it waits for. */
+  #ifFit(node: MemberProgress): MemberProgress | undefined {
+    if (isFit(node)) return node
+    this.#listener.progress(`${node.name} ${node.up ? `is ${node.state}` : 'does not answer'}`)
+    return undefined
+  }
+
+  /** Edges hold nothing, and join by themselves whenever a node starts with more of them. */
+  #canReplace({ name, role }: MemberProgress): boolean {
+    return name !== this.#old.name && (role !== 'edge' || this.#old.role === 'edge')
+  }
+}
+
+function isFit({ state, up }: MemberProgress): boolean {
+  return state === 'active' && up
+}
+
+function without(
+  nodes: readonly MemberProgress[],
+  others: readonly MemberProgress[],
+): MemberProgress[] {
+  return nodes.filter(({ index }) => others.every((it) => it.index !== index))
+}
+
+function namesOf(nodes: readonly MemberProgress[]): string {
+  return nodes.map(({ name }) => name).join(', ')
+}
