@@ -72,6 +72,8 @@ export class FileRounds {
   #isClosed = false
   /** When the last round over all partitions ended, monotonic ms. */
   #roundAt = -Infinity
+  /** No look begins before, monotonic ms: one is under way, or the last has failed. */
+  #restsUntil = -Infinity
   readonly #lastVisits = new Map<GroupId, Visit>()
 
   constructor(deps: FileRoundsDeps) {
@@ -84,7 +86,9 @@ export class FileRounds {
   }
 
   start(): void {
-    this.#after(0)
+    // A periodic task runs with the others, and so does not wake an idle node.
+    const ms = Math.min(lookEveryMs, this.#pauses.soonMs)
+    this.#cancel = this.#deps.timers.every(ms, () => void this.#tick())
   }
 
   close(): void {
@@ -92,19 +96,18 @@ export class FileRounds {
     this.#cancel()
   }
 
-  #after(ms: number): void {
-    if (this.#isClosed) return
-    this.#cancel = this.#deps.timers.after(ms, () => {
-      this.#look().then(
-        () => this.#after(Math.min(lookEveryMs, this.#pauses.soonMs)),
-        (error: unknown) => {
-          if (this.#isClosed) return
-          const about = 'the files of some partitions could not be tended'
-          this.#deps.logger.warn({ error: String(error) }, about)
-          this.#after(this.#pauses.roundMs)
-        },
-      )
-    })
+  async #tick(): Promise<void> {
+    const { clock, logger } = this.#deps
+    if (clock.monotonic() < this.#restsUntil) return
+    this.#restsUntil = Infinity
+    try {
+      await this.#look()
+      this.#restsUntil = -Infinity
+    } catch (error) {
+      if (this.#isClosed) return
+      logger.warn({ error: String(error) }, 'the files of some partitions could not be tended')
+      this.#restsUntil = clock.monotonic() + this.#pauses.roundMs
+    }
   }
 
   /** A check does not wait for the next round: until it is done, nobody can rely on this node's copies. */
