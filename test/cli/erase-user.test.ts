@@ -63,7 +63,9 @@ async function answer(method: string, path: string[], { query = {} }: { query?: 
     'GET topics': () => node.messages(name, page, admin),
     'DELETE topics': () => node.deleteMessages(name, seqs.split(',').map(Number), admin),
   }
-  return ((await calls[`${method} ${what}`]!()) as { value: unknown }).value
+  const answered = (await calls[`${method} ${what}`]!()) as { ok: boolean; value: unknown }
+  if (!answered.ok) throw new CommandFailed('refused', JSON.stringify(answered))
+  return answered.value
 }
 
 vi.mock('../../src/cli/commands/people-call.ts', () => ({
@@ -139,6 +141,14 @@ test('files that cannot be listed hold up nothing else, and the command says tha
   }
   await expect(erase()).rejects.toThrow('but files of theirs may be left: a node is old')
   expect(w.ask(ben, { kind: 'account' })).toMatchObject({ state: 'del', erased: true })
+})
+
+test('the command is repeated for an account that is erased, and goes on to the files', async () => {
+  await erase()
+  uploads = () => {
+    throw new Error('as far as the files')
+  }
+  await expect(erase()).rejects.toThrow('as far as the files')
 })
 
 test('with a whole list only its topics are read, open groups, and reports', async () => {

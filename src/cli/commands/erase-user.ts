@@ -42,8 +42,11 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     if (state === 'ok') await askPeople(where, (it) => it.people('POST', ['users', uid, 'suspend']))
     const { messages, topics, unreadable } = await removeAllWritten(account, where, line)
     const query = { forget: 'yes' }
-    const { changed } = await askPeople(where, (it) =>
-      it.people<Changed>('DELETE', ['users', uid], { query }),
+    // Whoever repeats this command finds the account erased, and the cluster would say that there is none.
+    const { changed } = await askPeople(where, async (it) =>
+      account.erased === true
+        ? { changed: false }
+        : it.people<Changed>('DELETE', ['users', uid], { query }),
     )
     const files = await deleteUploads(uid, where, line)
     if (account.isListWhole !== true) unreadable.push(...(await tellAllGroups(uid, where, line)))
@@ -101,7 +104,7 @@ async function deleteUploads(uid: string, where: Whereabouts, line: ProgressLine
   try {
     for await (const { file } of uploadedBy(uid, where)) {
       await deleteFile(file, where)
-      if (++files % shownAtOnce === 0) line.progress(`${files} files`)
+      if (++files % shownAtOnce === 0) line.progress(`${files} files of ${uid}`)
     }
     return files
   } catch (error) {
