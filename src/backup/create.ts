@@ -7,6 +7,7 @@ import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import type { Clock } from '../ports.ts'
 import { chunksOf } from './chunks.ts'
+import { refuseStranger } from './descent.ts'
 import { eraseFromBackup, isErasedFile } from './erase.ts'
 import { hasItsHash } from './file-content.ts'
 import { backupId } from './manifest.ts'
@@ -68,6 +69,8 @@ export async function createBackup(
 ): Promise<BackupManifest> {
   const began = clock.monotonic()
   const before = await lastBackup(to, backupId(source.at), cluster)
+  // What is left of a lost cluster may lack any account, and removes no backup.
+  if (source.isRescued !== true) await refuseStranger(source, to)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   const partitions: string[][] = Array.from({ length: source.partitions }, () => [])
   const found = new Map<FileId, FoundFile>()
@@ -95,7 +98,6 @@ export async function createBackup(
     }
     listener.progress(counts, ++done, partitions.length)
   })
-  refuseEmpty(counts, before, to)
   const wanted = [...found.values()].filter((file) => !isErasedFile(file, erased))
   const { files, missingFiles } = await storeFiles(wanted, {
     source,
@@ -175,14 +177,6 @@ async function storeFiles(
   }
   counts.bytes = bytes
   return { files, missingFiles: [...missing.keys()] }
-}
-
-/** Deleted accounts keep a row. So a cluster without any is a new one with the file and secret of a lost one. */
-function refuseEmpty(counts: Counts, before: BackupManifest | null, to: Repository): void {
-  if (counts.users > 0 || before === null || before.counts.users === 0) return
-  throw new BackupUnusable(
-    `the cluster is empty, and the backups in ${to.storage.name} are not. Restore one of them, or give this cluster a place of its own`,
-  )
 }
 
 /**

@@ -52,12 +52,17 @@ export function countRow(row: Effect, counts: Counts): void {
   else if (kind !== 'fnd') counts.topics++ // that is only the search text of a user
 }
 
-/** The user whom a row tells to be erased. Null: none. */
-export function erasedUserIn(row: Effect): UserId | null {
+/** The user whose account a row is, also a deleted one. Null: it is another row. */
+export function userIn(row: Effect): UserId | null {
   const found = topicRowOf(row)
   if (found === null || found.table !== tables.self || found.key.length > 0) return null
-  const uid = parseUserId(nameOf(found))
-  if (uid === null) return null
+  return parseUserId(nameOf(found))
+}
+
+/** The user whom a row tells to be erased. Null: none. */
+export function erasedUserIn(row: Effect): UserId | null {
+  const [uid, found] = [userIn(row), topicRowOf(row)]
+  if (uid === null || found === null) return null
   return ifReadable(() => new UserRecord([found]).account?.erased) === true ? uid : null
 }
 

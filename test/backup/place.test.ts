@@ -9,7 +9,7 @@ import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { verifyBackup } from '../../src/backup/verify.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
-import { anna, people, World } from '../chat/world.ts'
+import { anna, ben, people, World } from '../chat/world.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { cutOf } from './cut-of.ts'
 
@@ -69,8 +69,24 @@ test('chunks that were removed from the place are written again by the next back
 test('a cluster that waits for its restore does not put an empty backup before the real ones', async () => {
   await backup(new World())
   const real = await backup(people())
-  await expect(backup(new World())).rejects.toThrow('the cluster is empty')
+  await expect(backup(new World())).rejects.toThrow('founded anew')
   expect((await opened().manifest('latest')).id).toBe(real.id)
+})
+
+test('a place refuses a cluster with other accounts, and takes one that was restored from an older backup', async () => {
+  const without = (...users: readonly string[]): World => {
+    const w = people()
+    for (const name of w.rows.keys()) if (users.includes(name)) w.rows.delete(name)
+    return w
+  }
+  const everybody = [...people().rows.keys()].filter((name) => name.startsWith('usr'))
+  const only = (user: string) => without(...everybody.filter((it) => it !== user))
+  await backup(only(ben))
+  const chunks = await opened().storage.list('chunks')
+  await expect(backup(without(ben))).rejects.toThrow('accounts that this cluster has never had')
+  expect(await opened().storage.list('chunks')).toEqual(chunks)
+  await backup(people())
+  await backup(only(ben))
 })
 
 test('a backup says who has uploaded a file, also if the one before did not', async () => {

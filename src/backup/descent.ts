@@ -1,0 +1,47 @@
+import { partitionOf } from '../ids/routing-key.ts'
+import type { UserId } from '../ids/user-id.ts'
+import type { BackupSource } from './create.ts'
+import type { BackupManifest } from './manifest.ts'
+import type { Repository } from './repository.ts'
+import { rowsIn, userIn } from './row-facts.ts'
+import { BackupUnusable } from './seal.ts'
+
+/**
+ * Throws BackupUnusable unless the cluster has made one of the backups in the place, or was restored from one. Its id does not
+ * prove that: one that is founded with the same file and secret has the same. Accounts do, because no other cluster makes their ids
+ * again, and deleted ones keep a row. So one account of each backup is looked for, until one is found.
+ */
+export async function refuseStranger(source: BackupSource, at: Repository): Promise<void> {
+  const lacking = new Set<UserId>()
+  for (const id of (await at.ids()).toReversed()) {
+    const user = await at.ifUsable(id, (manifest) => firstUserIn(manifest, at))
+    // It proves nothing if it is damaged. The new backup may mend it, and later steps name it if not.
+    at.unusable.delete(id)
+    if (user === null || lacking.has(user)) continue
+    if (await hasUser(source, user)) return
+    lacking.add(user)
+  }
+  if (lacking.size === 0) return
+  throw new BackupUnusable(
+    `the backups in ${at.storage.name} have accounts that this cluster has never had: it was founded anew, or is another one with the same name and secret. Restore one of them into an empty cluster, or give this one a place of its own`,
+  )
+}
+
+/** Null: it has none. */
+async function firstUserIn(manifest: BackupManifest, at: Repository): Promise<UserId | null> {
+  if (manifest.counts.users === 0) return null
+  for (const chunk of manifest.partitions.flat()) {
+    for (const row of rowsIn(await at.get(chunk))) {
+      const user = userIn(row)
+      if (user !== null) return user
+    }
+  }
+  return null
+}
+
+async function hasUser(source: BackupSource, user: UserId): Promise<boolean> {
+  for await (const rows of source.rows(partitionOf(user, source.partitions))) {
+    if (rows.some((row) => userIn(row) === user)) return true
+  }
+  return false
+}
