@@ -75,7 +75,8 @@ export interface NodeStatus {
     readonly version: string
     readonly uptimeS: number
   }
-  readonly cluster: { readonly id: string; readonly name: string }
+  /** `disk`: the incarnation of this node. It tells apart two clusters with one id. Nodes up to 0.3.9 do not say it. */
+  readonly cluster: { readonly id: string; readonly name: string; readonly disk?: string }
   /**
    * Data formats: the newest one that this node reads, the one that all nodes write, and that of its own store
    * (docs/operating/upgrading.md).

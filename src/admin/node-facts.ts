@@ -205,7 +205,7 @@ export class NodeFactsReader implements NodeFacts {
         version: this.#of.version,
         uptimeS: Math.floor((clock.monotonic() - startedAt) / 1000),
       },
-      cluster: { id: identity.clusterId, name: this.#of.clusterName },
+      cluster: { id: identity.clusterId, name: this.#of.clusterName, disk: identity.incarnation },
       format: {
         reads: dataFormat,
         cluster: state?.formatVersion ?? dataFormat,

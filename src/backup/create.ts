@@ -126,6 +126,7 @@ export async function createBackup(
   }
   const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
   await to.save(cleaned)
+  if (cluster !== undefined) await to.sign(cluster)
   return cleaned
 }
 

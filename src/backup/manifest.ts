@@ -59,6 +59,8 @@ export interface BackupManifest {
 export interface ClusterName {
   readonly id: string
   readonly name: string
+  /** The incarnation of one of its members. Missing: the node was too old to say it. */
+  readonly disk?: string
 }
 
 export interface Counts {

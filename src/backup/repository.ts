@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { NewerFormat, refuseNewer } from '../errors.ts'
 import type { Clock } from '../ports.ts'
 import { backupTime, futureText, isInFuture } from './manifest.ts'
-import type { BackupManifest } from './manifest.ts'
+import type { BackupManifest, ClusterName } from './manifest.ts'
 import { backupFormat, BackupUnusable, damaged } from './seal.ts'
 import type { Seal } from './seal.ts'
 import type { BackupStorage } from './storage.ts'
@@ -11,6 +11,8 @@ import type { BackupStorage } from './storage.ts'
 const manifestFolder = 'backups'
 const chunkFolder = 'chunks'
 const markPath = 'running'
+/** Names a disk of the cluster that has made the last backup. Nodes read this, because manifests are large and may be encrypted. */
+const diskPath = 'flotilla-disk'
 /** A backup whose mark is as far from now as that has died, ms. */
 const deadAfterMs = 5 * 60_000
 /** Longer than it takes to write a mark, ms. */
@@ -121,6 +123,17 @@ export class Repository {
     const packed = await this.#seal.pack(Buffer.from(JSON.stringify(manifest)))
     await this.#confirm()
     await this.storage.write(`${manifestFolder}/${manifest.id}`, packed)
+  }
+
+  /** Notes which cluster has made the last backup. */
+  sign({ disk = '' }: ClusterName): Promise<void> {
+    return this.storage.write(diskPath, Buffer.from(disk))
+  }
+
+  /** True if the last backup is known to be of a cluster that has none of these disks. */
+  async isOfAnother(disks: readonly string[]): Promise<boolean> {
+    const disk = (await this.storage.read(diskPath))?.toString() ?? ''
+    return disk !== '' && disks.length > 0 && !disks.includes(disk)
   }
 
   /**

@@ -4,11 +4,18 @@ import { backupTime, futureText, isInFuture } from './manifest.ts'
 /** Each node looks this often how old the newest backup is, ms. */
 const lookEveryMs = 60_000
 
+const ofAnother =
+  'the newest backup is of another cluster. If this one was restored from it, take one now: flotilla backup create PLACE. Otherwise give each a place of its own'
+const vanished =
+  'the backups that were in the place are gone. Is it mounted? If they were removed on purpose, take the first new one by hand: flotilla backup create PLACE'
+
 export interface BackupScheduleDeps {
   /** A new backup is due when the newest is this old, ms. */
   readonly everyMs: number
   /** The ids of all backups, the oldest first. */
   ids(): Promise<readonly string[]>
+  /** True if another cluster has made the newest of them. */
+  isOfAnother(): Promise<boolean>
   /** True at one node of the cluster at most: it takes the backups. */
   isInCharge(): boolean
   /** Takes one. Rejects with what an operator must know. */
@@ -22,7 +29,7 @@ export interface BackupScheduleDeps {
 /** How the backups go that the cluster takes by itself, as one node sees it. */
 export interface ScheduleFacts {
   readonly everyMs: number
-  /** The moment that the newest backup shows, ms since 1970. Null: there is none, or nobody has looked yet. */
+  /** The moment that the newest backup shows, ms since 1970. Null: there is none of this cluster, or nobody has looked yet. */
   readonly newestAt: number | null
   /** Why the last look or the last backup of this node failed, or what is wrong in the place. Empty: nothing. */
   readonly failure: string
@@ -42,8 +49,9 @@ export class BackupSchedule {
   #failure = ''
   /** A backup may be saved and fail all the same. That is told until there is a later one. `at`: ms since 1970. */
   #failedBackup: { readonly at: number; readonly why: string } | null = null
-  /** Names backups that are dated in the future. They do not count. */
-  #future = ''
+  /** What is wrong with the backups in the place. Empty: nothing. */
+  #doubt = ''
+  #hasSeenBackups = false
   #isBusy = false
 
   constructor(deps: BackupScheduleDeps) {
@@ -76,14 +84,14 @@ export class BackupSchedule {
     this.#isBusy = true
     const { everyMs, clock, logger } = this.#deps
     try {
-      await this.#findNewest()
-      const isDue = (this.#newestAt ?? -Infinity) + everyMs <= clock.now()
+      // That of another cluster counts here. Or two that share a place would take turns, until no old backup is left.
+      const isDue = ((await this.#findNewest()) ?? -Infinity) + everyMs <= clock.now()
       if (isDue && this.#deps.isInCharge()) {
         await this.#create()
         await this.#findNewest()
         logger.info({ newestAt: this.#newestAt }, 'the cluster has backed itself up')
       }
-      this.#failure = this.#failedBackup?.why ?? this.#future
+      this.#failure = this.#failedBackup?.why ?? this.#doubt
     } catch (error) {
       this.#failure = reasonOf(error)
       this.#failures.add()
@@ -105,14 +113,21 @@ export class BackupSchedule {
     }
   }
 
-  async #findNewest(): Promise<void> {
+  /** Returns the moment of the newest backup, whoever has made it. Throws if the place has lost its backups. */
+  async #findNewest(): Promise<number | null> {
     const [ids, now] = [await this.#deps.ids(), this.#deps.clock.now()]
     const newest = ids.findLast((id) => !isInFuture(backupTime(id), now))
-    this.#future = futureText(ids, now)
-    this.#newestAt = newest === undefined ? null : backupTime(newest)
+    const at = newest === undefined ? null : backupTime(newest)
+    const isOfAnother = at !== null && (await this.#deps.isOfAnother())
+    this.#doubt = isOfAnother ? ofAnother : futureText(ids, now)
+    this.#newestAt = isOfAnother ? null : at
     this.#newest.set((this.#newestAt ?? 0) / 1_000)
     // Whoever has taken a later one tells how that went.
     if ((this.#newestAt ?? 0) > (this.#failedBackup?.at ?? Infinity)) this.#failedBackup = null
+    // A share that is not mounted looks like a new place, on the disk of this node.
+    if (ids.length === 0 && this.#hasSeenBackups) throw new Error(vanished)
+    this.#hasSeenBackups = ids.length > 0
+    return at
   }
 }
 

@@ -34,6 +34,8 @@ export function ownBackups(
   const schedule = new BackupSchedule({
     everyMs: options['backup-every-s'] * 1_000,
     ids: () => repository.ids(),
+    isOfAnother: () =>
+      repository.isOfAnother((meta.state()?.members ?? []).map((it) => it.incarnation)),
     isInCharge: () => meta.isLeader,
     create: () => run(words, secrets.adminToken, ending.signal),
     clock,

@@ -36,7 +36,7 @@ function withFile(): World {
   return w
 }
 
-function backup(w: World, to = opened()) {
+function backup(w: World, to = opened(), disk?: string) {
   time.advance(60_000)
   const source = {
     ...cutOf(w, time.now()),
@@ -44,7 +44,8 @@ function backup(w: World, to = opened()) {
       yield picture
     },
   }
-  return createBackup(source, to, { version: 'test', clock: time }, quiet)
+  const cluster = { id: '1', name: 'chat', ...(disk !== undefined && { disk }) }
+  return createBackup(source, to, { version: 'test', cluster, clock: time }, quiet)
 }
 
 test('an encrypted backup does not build on a plain one, whose files its key cannot read', async () => {
@@ -87,6 +88,15 @@ test('a place refuses a cluster with other accounts, and takes one that was rest
   expect(await opened().storage.list('chunks')).toEqual(chunks)
   await backup(people())
   await backup(only(ben))
+})
+
+test('a place tells without its key whose the last backup is, unless the node was too old to say it', async () => {
+  const sealed = opened(Buffer.alloc(32, 7))
+  await backup(people(), sealed, 'a')
+  expect(await opened().isOfAnother(['b', 'a'])).toBe(false)
+  expect(await opened().isOfAnother(['b'])).toBe(true)
+  await backup(people(), sealed)
+  expect(await opened().isOfAnother(['b'])).toBe(false)
 })
 
 test('a backup says who has uploaded a file, also if the one before did not', async () => {

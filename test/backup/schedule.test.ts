@@ -12,6 +12,7 @@ class Cluster {
   readonly made: string[] = []
   readonly by: number[] = []
   leader = 1
+  isOfAnother = false
   fault: Error | null = null
   /** Comes when the backup is saved. */
   lateFault: Error | null = null
@@ -19,10 +20,12 @@ class Cluster {
     return new BackupSchedule({
       everyMs: 24 * hour,
       ids: async () => this.made.toSorted(),
+      isOfAnother: async () => this.isOfAnother,
       isInCharge: () => this.leader === node,
       create: async () => {
         if (this.fault !== null) throw this.fault
         this.by.push(node)
+        this.isOfAnother = false
         this.made.push(backupId(this.time.now()))
         if (this.lateFault !== null) throw this.lateFault
       },
@@ -36,7 +39,7 @@ class Cluster {
   async pass(hours: number): Promise<void> {
     for (let minute = 0; minute < hours * 60; minute++) {
       this.time.advance(60_000)
-      for (let i = 0; i < 10; i++) await Promise.resolve()
+      for (let i = 0; i < 20; i++) await Promise.resolve()
     }
   }
 }
@@ -73,6 +76,30 @@ test('a backup that is dated in the future is named, and keeps no other from bei
   await cluster.pass(25)
   expect(cluster.by).toEqual([1, 1])
   expect(cluster.nodes[1]!.facts().failure).toContain(future)
+})
+
+test('the backup of another cluster is none of this one, and the next is not due before its time', async () => {
+  const cluster = new Cluster()
+  cluster.made.push(backupId(cluster.time.now()))
+  cluster.isOfAnother = true
+  await cluster.pass(23)
+  expect(cluster.by).toEqual([])
+  const failure = expect.stringContaining('another cluster')
+  for (const node of cluster.nodes) expect(node.facts()).toMatchObject({ newestAt: null, failure })
+  await cluster.pass(2)
+  expect(cluster.nodes[1]!.facts()).toMatchObject({ newestAt: expect.any(Number), failure: '' })
+})
+
+test('a place that has lost its backups is not begun anew, until somebody takes one there', async () => {
+  const cluster = new Cluster()
+  await cluster.pass(1)
+  cluster.made.length = 0
+  await cluster.pass(25)
+  expect(cluster.made).toEqual([])
+  expect(cluster.nodes[0]!.facts().failure).toContain('Is it mounted?')
+  cluster.made.push(backupId(cluster.time.now()))
+  await cluster.pass(1)
+  expect(cluster.nodes[0]!.facts().failure).toBe('')
 })
 
 test('the id of a backup says its time', () => {
