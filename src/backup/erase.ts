@@ -33,10 +33,8 @@ import type { Pages } from './chunks.ts'
 import type { BackupSource } from './create.ts'
 import type { BackupManifest } from './manifest.ts'
 import type { Repository } from './repository.ts'
-import { erasedUserIn, nameOf, rowsIn, topicRowOf } from './row-facts.ts'
+import { erasedUserIn, nameOf, rowsIn, topicRowOf, userKeyBytes } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
-
-const userKeyBytes = 8
 
 /**
  * Takes what these users were and wrote out of a backup: account, login name and password, messages, files, notes. Stores

@@ -11,6 +11,8 @@ import { fileIdFromBytes } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
+import { userIdFromBytes } from '../ids/user-id.ts'
+import type { UserId } from '../ids/user-id.ts'
 import type { Effect } from '../partition/effect.ts'
 import { decodeOutboxItem, encodeOutboxItem } from '../partition/outbox.ts'
 import {
@@ -24,7 +26,8 @@ import {
   outboxItemKey,
   readMailRow,
 } from '../partition/rows.ts'
-import { nameOf, topicRowOf } from './row-facts.ts'
+import { nameOf, topicRowOf, userKeyBytes } from './row-facts.ts'
+import type { TopicRow } from './row-facts.ts'
 
 const monthMs = 31 * 86_400_000
 
@@ -44,14 +47,16 @@ interface UnderWay {
 export class NewPlaces {
   readonly #from: number
   readonly #to: number
+  readonly #erased: ReadonlySet<UserId>
   /** The partitions of entities whose names do not follow from their keys, by key. Only if the number grows. */
   readonly #named = new Map<string, GroupId>()
   /** Outbox messages that had not been taken, by the partitions between which they were. */
   readonly #sent = new Map<string, UnderWay[]>()
   readonly #taken = new Map<string, number>()
 
-  /** `now`: wall time, ms. */
-  constructor(from: number, to: number, now: number) {
+  /** `now`: wall time, ms. `erased`: the users who were taken out of the backup. */
+  constructor(from: number, to: number, now: number, erased: readonly UserId[] = []) {
+    this.#erased = new Set(erased)
     this.#from = from
     this.#to = to
     if (!this.#grows) return
@@ -61,8 +66,9 @@ export class NewPlaces {
 
   /** Takes a row of the backup. Rows of a partition come in the order of their keys. */
   take(partition: GroupId, row: Effect): void {
-    const found = this.#grows ? topicRowOf(row) : null
-    if (found?.table === tables.self) {
+    const found = topicRowOf(row)
+    if (found?.table === tables.member) this.#tellIfErased(partition, found)
+    if (this.#grows && found?.table === tables.self) {
       for (const name of ifReadable(() => namesInRow(nameOf(found), found)) ?? []) this.#know(name)
     }
     if (isEntityRow(row.key) || row.value === null) return
@@ -70,12 +76,9 @@ export class NewPlaces {
     if (mail.kind === 'inbox') this.#taken.set(`${mail.source} ${partition}`, mail.counter)
     if (mail.kind !== 'item') return
     const { counter, target } = mail
-    const lane = `${partition} ${target}`
     const item = decodeOutboxItem(row.value)
     if (this.#grows) for (const name of namesInFact(item)) this.#know(name)
-    const waiting = this.#sent.get(lane) ?? []
-    waiting.push({ source: partition, counter, item })
-    this.#sent.set(lane, waiting)
+    this.#send(`${partition} ${target}`, { source: partition, counter, item })
   }
 
   /** The partition of an entity's row that was in `old`. Null: it is left out. */
@@ -111,6 +114,21 @@ export class NewPlaces {
       }
     }
     return rows
+  }
+
+  /** An account that was erased in the backup has not told its topics. They hear it after the restore, as from a living cluster. */
+  #tellIfErased(source: GroupId, row: TopicRow): void {
+    if (this.#erased.size === 0 || row.key.length !== userKeyBytes) return
+    const uid = userIdFromBytes(row.key)
+    if (!this.#erased.has(uid)) return
+    const fact = { kind: 'user-state', uid, state: 'del', erased: true } as const
+    this.#send('erased', { source, counter: 1, item: { to: nameOf(row), fact } })
+  }
+
+  #send(lane: string, message: UnderWay): void {
+    const waiting = this.#sent.get(lane) ?? []
+    waiting.push(message)
+    this.#sent.set(lane, waiting)
   }
 
   get #grows(): boolean {

@@ -18,6 +18,9 @@ import type { Effect } from '../partition/effect.ts'
 import { entityOf, isEntityRow, isFileRow, isTopicRow, rowKeyOffset } from '../partition/rows.ts'
 import type { Counts } from './manifest.ts'
 
+/** The key of a member's row begins with the user, and that of the row with the rights is no longer. */
+export const userKeyBytes = 8
+
 /** Rows as they stand in a chunk of a backup, and in a Raft entry. */
 export function rowsIn(content: Uint8Array): Effect[] {
   return decodeEffects(content, new Uint8Array(0))

@@ -133,8 +133,8 @@ function upload(w: World, n: number, uid: UserId | ''): FileId {
 
 /** The entities that `w` knows, as a backup has them, after its outbox has been sent. */
 async function restored(id: string, w: World): Promise<World> {
-  const [back, places] = [new World(), new NewPlaces(1, 1, w.now)]
   const manifest = await at.manifest(id)
+  const [back, places] = [new World(), new NewPlaces(1, 1, w.now, manifest.erased)]
   expect((await verifyBackup(manifest, at, quiet, places)).faults).toEqual([])
   const rows = (await Promise.all(manifest.partitions.flat().map((it) => at.get(it)))).flatMap(
     rowsIn,
@@ -155,6 +155,21 @@ async function restored(id: string, w: World): Promise<World> {
   }
   return back
 }
+
+test('after a restore an erased user is in no group, an admin has theirs, and their chats are gone', async () => {
+  const w = people()
+  w.run(ben, team, { kind: 'sub', create: 'grp' })
+  w.run(anna, team, { kind: 'sub' })
+  w.run(ben, team, { kind: 'set', sub: { user: anna, mode: 'JRWPAS' } })
+  w.run(anna, team, { kind: 'set', sub: { mode: 'JRWPAS' } })
+  w.run(anna, chat, { kind: 'sub' })
+  const { id } = await backup(w)
+  await eraseFromAll([ben], at)
+  const back = await restored(id, w)
+  expect(back.ask(team, { kind: 'topic' })).toMatchObject({ owner: anna })
+  expect(back.ask(team, { kind: 'row', uid: ben })).toBeNull()
+  expect(back.ask(chat, { kind: 'row', uid: anna })).toBeNull()
+})
 
 test('what an erased user has named and stored is released, with the picture of the sign-up', async () => {
   const w = people()

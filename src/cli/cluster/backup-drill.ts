@@ -75,7 +75,7 @@ async function compared(
   const now = Date.now()
   const to = new EmptyCluster(node.admin)
   const prepared = await to.prepare(manifest.id)
-  const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now)
+  const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now, manifest.erased)
   const backup = await verifyBackup(manifest, from, listener, places)
   await restoreBackup(backup.usable, from, to, { places, now }, listener)
   const restoreMs = Date.now() - now

@@ -80,7 +80,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       await tellOrigin(found, admin)
       const to = new EmptyCluster(admin)
       const { partitions } = await to.prepare(found.id)
-      const places = new NewPlaces(found.partitions.length, partitions, began)
+      const places = new NewPlaces(found.partitions.length, partitions, began, found.erased)
       // First all of it, because nobody can use half a cluster.
       const { usable, faults, wrongFiles } = await verifyBackup(found, from, shownOn(line), places)
       refuseFaults(found, faults)
