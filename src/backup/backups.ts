@@ -106,7 +106,7 @@ export class Backups {
       case 'hold':
         return cuts.hold(request[1], request[2])
       case 'take':
-        return cuts.take(request[1])
+        return [...(await restorer.written()), ...(await cuts.take(request[1]))]
       case 'release':
         return cuts.release(request[1])
       case 'rows':
@@ -128,7 +128,7 @@ export class Backups {
   async cut(): Promise<NewCut> {
     const { clock, partitions, logger, restorer } = this.#deps
     const restore = restorer.unfinished()
-    if (restore !== null) {
+    if (restore !== null && (await restorer.written()).length === 0) {
       throw new BackupFailed(`a restore is not finished; ${restoreCure(restore.backup)}`)
     }
     const id = randomBytes(9).toString('base64url')

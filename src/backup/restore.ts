@@ -21,8 +21,6 @@ export interface RestoreTarget {
   /** `rows`: as in a Raft entry. */
   put(partition: GroupId, rows: Uint8Array): Promise<void>
   file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void>
-  /** People may come in. */
-  finish(): Promise<void>
 }
 
 export interface RestoreOptions {
@@ -51,8 +49,8 @@ export function leapAfter(at: number, now: number): number {
 }
 
 /**
- * Writes a backup into an empty cluster. Returns what it has written. `manifest`: what `verifyBackup` has
- * found usable, while `places` has seen all rows.
+ * Writes a backup into an empty cluster. Returns what it has written. The cluster serves nobody until it is told to finish.
+ * `manifest`: what `verifyBackup` has found usable, while `places` has seen all rows.
  */
 export async function restoreBackup(
   manifest: BackupManifest,
@@ -64,10 +62,7 @@ export async function restoreBackup(
   const { partitions, files, id } = manifest
   const { partitions: count, isComplete } = await to.prepare(id)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
-  if (isComplete) {
-    await to.finish()
-    return manifest.counts
-  }
+  if (isComplete) return manifest.counts
   const all = Array.from({ length: count }, (_, i) => i + 1)
   const mark = (text: string) => [{ key: restoringKey, value: Buffer.from(text) }]
   await inLanes(all, (partition) => writeRows(to, partition, mark(id)))
@@ -99,7 +94,6 @@ export async function restoreBackup(
   await inLanes(places.mail(), ([partition, rows]) => writeRows(to, partition, rows))
   // From here on a repeated restore writes nothing: outboxes are sent, and people change rows.
   await inLanes(all, (partition) => writeRows(to, partition, mark(completeMark(id))))
-  await to.finish()
   return counts
 }
 

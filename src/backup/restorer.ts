@@ -8,7 +8,7 @@ import { backupRange, dueRowFor, restoringKey } from '../partition/rows.ts'
 import type { Timers } from '../ports.ts'
 import type { Index, Term } from '../raft/entry.ts'
 import type { Store } from '../store/store.ts'
-import type { PutResult, RestoreState } from './cut-messages.ts'
+import type { LedPartitions, PutResult, RestoreState } from './cut-messages.ts'
 
 export { restoreCure } from '../partition/restore-marks.ts'
 
@@ -61,6 +61,16 @@ export class Restorer {
   unfinished(): UnfinishedRestore | null {
     const led = this.#deps.held().filter(({ group }) => group.isLeader)
     return this.#deps.marks.unfinished(led.map(({ partition }) => partition.id))
+  }
+
+  /** The partitions that this node leads, and that have all rows of a restore. Nothing changes there until it is finished. */
+  async written(): Promise<LedPartitions> {
+    const led = this.#deps.held().filter(({ group }) => group.isLeader)
+    const waiting = led.filter(({ partition }) => !partition.isOwner)
+    const marks = await Promise.all(waiting.map(({ partition }) => this.#markOf(partition.id)))
+    return waiting
+      .filter((_, i) => marks[i]?.endsWith(completeSuffix) === true)
+      .map(({ partition, group }) => [partition.id, group.term])
   }
 
   /** The same backup may be restored again after an interruption; then nothing counts as occupied. */

@@ -137,6 +137,15 @@ describe('a restore', () => {
     expect(seen.lines).toEqual([expect.stringMatching(/^warn .*restore PLACE backup 1"/)])
   })
 
+  test('can be read when all its rows are written, before any timed work begins', async () => {
+    for (const id of ids) await put(id, [mark, ...backup.get(id)!])
+    expect(await settled(restorer.written())).toEqual([])
+    for (const id of ids) await put(id, [complete])
+    expect((await settled(restorer.written())).map(([id]) => id)).toEqual(ids)
+    await settled(restorer.finish())
+    expect(await settled(restorer.written())).toEqual([])
+  })
+
   test('is refused where somebody lives already', async () => {
     await account(world, 1, anna, 'anna')
     const [, occupied] = await settled(restorer.prepare('backup 1'))

@@ -145,6 +145,7 @@ export class EmptyCluster implements RestoreTarget {
     await sendFile(this.#parts, this.#path, file, parts)
   }
 
+  /** People may come in. */
   async finish(): Promise<void> {
     await this.#parts.call('POST', `${this.#path}/finish`)
     this.#parts.close()

@@ -78,8 +78,10 @@ async function compared(
   const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now, manifest.erased)
   const backup = await verifyBackup(manifest, from, listener, places)
   await restoreBackup(backup.usable, from, to, { places, now }, listener)
-  const restoreMs = Date.now() - now
+  // Once the cluster serves, it does what has become due: it sends scheduled messages, and removes old and deleted ones.
   const cut = await ClusterCut.take(node.admin)
+  await to.finish()
+  const restoreMs = Date.now() - now
   const restored = await verifyRows(cut, listener)
   await cut.end()
   const faults = [...backup.faults, ...restored.faults]

@@ -87,6 +87,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       tellWrongFiles(wrongFiles)
       const options = { places, leap, now: began }
       const counts = await restoreBackup(usable, from, to, options, shownOn(line))
+      await to.finish()
       return { manifest: usable, counts }
     })
     line.end()
