@@ -160,6 +160,7 @@ export class Repository {
     for (const path of await this.storage.list(chunkFolder)) {
       if (!needed.has(path)) await this.#remove(path)
     }
+    for (const chunk of this.#known) if (!needed.has(pathOf(chunk))) this.#known.delete(chunk)
     return old
   }
 

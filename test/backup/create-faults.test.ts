@@ -179,3 +179,21 @@ test.for(['manifest', 'chunk'])(
     expect(await at.storage.list('chunks')).toHaveLength(3 + 1)
   },
 )
+
+test('a full place loses what is more than --keep, and no more', async () => {
+  const { create } = await scene()
+  for (let n = 0; n < 3; n++) await create()
+  const before = await at.ids()
+  const storage = Object.getPrototypeOf(at.storage) as typeof at.storage
+  const { write } = storage
+  vi.spyOn(storage, 'write').mockImplementation(async (path, bytes) => {
+    const isFull = path.startsWith('chunks') && (await at.storage.list('chunks')).length >= 4
+    if (isFull) throw Object.assign(new Error('full'), { code: 'ENOSPC' })
+    return write.call(at.storage, path, bytes)
+  })
+  await expect(create(3)).rejects.toThrow('no room left')
+  expect(await at.ids()).toEqual(before)
+  await create(2)
+  expect(await at.ids()).toEqual([before[2], expect.any(String)])
+  for (const id of await at.ids()) await run('verify', id)
+})

@@ -110,7 +110,7 @@ export async function explained<T>(work: () => Promise<T>): Promise<T> {
     if (isNoSpace(error)) {
       throw new CommandFailed(
         'failed',
-        'there is no room left for the backup. Make some and start it again: what is written already counts. Older backups are whole',
+        'there is no room left for the backup. Make some, or keep fewer backups (--keep, backup-keep), and start it again. Those that are kept are whole',
       )
     }
     throw error

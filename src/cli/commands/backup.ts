@@ -2,13 +2,13 @@ import { existsSync } from 'node:fs'
 import type { CommandModule } from 'yargs'
 import { createBackup } from '../../backup/create.ts'
 import { eraseFromAll } from '../../backup/erase.ts'
-import { futureText } from '../../backup/manifest.ts'
+import { backupId, futureText } from '../../backup/manifest.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { BackupUnusable } from '../../backup/seal.ts'
 import { exportBackup, showFromBackup } from '../../backup/show.ts'
 import type { BackupLine } from '../../backup/show.ts'
 import { verifyBackup } from '../../backup/verify.ts'
-import { NewerFormat } from '../../errors.ts'
+import { isNoSpace, NewerFormat } from '../../errors.ts'
 import { parseTopicName } from '../../ids/topic-name.ts'
 import { realClock } from '../../node/system.ts'
 import { packageVersion } from '../../node/version.ts'
@@ -63,11 +63,14 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
         try {
           const { cluster } = await admin.status()
           const about = { version: packageVersion(), cluster, clock: realClock }
-          const manifest = await createBackup(cut, to, about, shownOn(line))
-          const erasedFrom = await eraseFromAll(manifest.erased ?? [], to)
+          const removed: string[] = []
+          const prune = async (): Promise<void> => {
+            removed.push(...(await to.prune(keep ?? Infinity, backupId(cut.at))))
+          }
+          const manifest = await withRoom(() => createBackup(cut, to, about, shownOn(line)), prune)
+          const erasedFrom = await withRoom(() => eraseFromAll(manifest.erased ?? [], to), prune)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
-          const isCleaned = keep !== undefined || (manifest.erased ?? []).length > 0
-          const removed = isCleaned ? await to.prune(keep ?? Infinity, manifest.id) : []
+          if (keep !== undefined || (manifest.erased ?? []).length > 0) await prune()
           const faults = [missingFilesText(manifest, cut.fileProblems), unusableText(to.unusable)]
           const future = futureText(await to.ids(), manifest.at)
           return { manifest, removed, erasedFrom, future, failure: faults.join('\n').trim() }
@@ -83,6 +86,17 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
     if (future !== '') say(future)
     if (failure !== '') throw new CommandFailed('failed', failure)
   },
+}
+
+/** If the place is full, `write` gets a second try. A cluster that may not use the place is refused before it writes. */
+async function withRoom<T>(write: () => Promise<T>, makeRoom: () => Promise<void>): Promise<T> {
+  try {
+    return await write()
+  } catch (error) {
+    if (!isNoSpace(error)) throw error
+    await makeRoom()
+    return write()
+  }
 }
 
 function tellCreated(
