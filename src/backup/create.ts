@@ -151,7 +151,7 @@ async function storeFiles(
     const found = file === null ? undefined : missing.get(file.id)
     if (file === null || found === undefined) return
     missing.delete(file.id)
-    files.push({ ...file, uid: found.uid })
+    files.push({ ...file, uid: found.uid, at: found.facts.at })
     bytes += file.size
     listener.progress({ ...counts, bytes }, files.length, wanted.length)
   }

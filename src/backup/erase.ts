@@ -50,13 +50,20 @@ export async function eraseFromBackup(
   const partitions = [...manifest.partitions]
   const files = new Set<FileId>()
   const released = new Map<FileId, number>()
-  let { messages } = manifest.counts
+  let { messages, bytes } = manifest.counts
   const clean = async (partition: number): Promise<void> => {
     const chunks = partitions[partition] ?? []
     const erasure = new Erasure(users, released)
-    for (const chunk of chunks) for (const row of rowsIn(await at.get(chunk))) erasure.look(row)
+    let bytesBefore = 0
+    for (const chunk of chunks) {
+      const content = await at.get(chunk)
+      bytesBefore += content.length
+      for (const row of rowsIn(content)) erasure.look(row)
+    }
     if (!erasure.isNeeded) return
-    partitions[partition] = await rewrite(chunks, at, erasure, partitions.length)
+    const written = await rewrite(chunks, at, erasure, partitions.length)
+    partitions[partition] = written.map(({ name }) => name)
+    bytes += written.reduce((sum, chunk) => sum + chunk.bytes, 0) - bytesBefore
     messages -= erasure.messageCount
     for (const file of erasure.files) files.add(file)
     for (const { to, fact } of erasure.outbox) {
@@ -72,9 +79,10 @@ export async function eraseFromBackup(
   for (const group of new Set(ofSignUps.map(({ id }) => partitionOf(id, partitions.length)))) {
     await clean(group - 1)
   }
+  for (const { id, size } of manifest.files) if (files.has(id)) bytes -= size
   return {
     ...manifest,
-    counts: { ...manifest.counts, messages },
+    counts: { ...manifest.counts, messages, bytes },
     partitions,
     files: manifest.files.filter(({ id }) => !files.has(id)),
     missingFiles: manifest.missingFiles.filter((id) => !files.has(id)),
@@ -149,12 +157,18 @@ export async function* withoutUsers(
   yield* changed.end()
 }
 
+interface WrittenChunk {
+  readonly name: string
+  /** Before it is compressed. */
+  readonly bytes: number
+}
+
 async function rewrite(
   chunks: readonly string[],
   at: Repository,
   erasure: Erasure,
   partitions: number,
-): Promise<string[]> {
+): Promise<WrittenChunk[]> {
   const mail: Effect[] = []
   const changed = new ChangedRows((name, rows) => erasure.hide(name, rows))
   const pages = async function* (): AsyncGenerator<readonly Effect[]> {
@@ -170,9 +184,12 @@ async function rewrite(
   return [...(await putRows([withMail(mail, erasure.outbox, partitions)], at)), ...entities]
 }
 
-async function putRows(pages: Pages, at: Repository): Promise<string[]> {
-  const written: string[] = []
-  for await (const rows of chunksOf(pages)) written.push((await at.put(encodeEffects(rows))).name)
+async function putRows(pages: Pages, at: Repository): Promise<WrittenChunk[]> {
+  const written: WrittenChunk[] = []
+  for await (const rows of chunksOf(pages)) {
+    const content = encodeEffects(rows)
+    written.push({ name: (await at.put(content)).name, bytes: content.length })
+  }
   return written
 }
 

@@ -82,4 +82,6 @@ export interface StoredFile {
   readonly chunks: readonly string[]
   /** Who has uploaded it. Empty: it was at sign-up. Missing: the program was too old to say it. */
   readonly uid?: string
+  /** When it was uploaded, ms. Missing: the program was too old to say it. */
+  readonly at?: number
 }

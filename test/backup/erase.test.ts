@@ -198,6 +198,9 @@ test('what an erased user has named and stored is released, with the picture of 
     forwarded,
     later,
   ])
+  const { partitions, counts } = await at.manifest(old.id)
+  const rows = Buffer.concat(await Promise.all(partitions.flat().map((chunk) => at.get(chunk))))
+  expect(counts.bytes).toBe(rows.length + 9)
   const back = await restored(old.id, w)
   const find = (file: FileId) => back.ask(file, { kind: 'file-find' })
   expect(find(face)).toBeNull()

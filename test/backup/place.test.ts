@@ -99,10 +99,10 @@ test('a place tells without its key whose the last backup is, unless the node wa
   expect(await opened().isOfAnother(['b'])).toBe(false)
 })
 
-test('a backup says who has uploaded a file, also if the one before did not', async () => {
+test('a backup says who has uploaded a file and when, also if the one before did not', async () => {
   const w = withFile()
   const first = await backup(w)
-  expect(first.files).toMatchObject([{ uid: anna }])
-  await opened().save({ ...first, files: first.files.map(({ uid: _uid, ...file }) => file) })
+  expect(first.files).toMatchObject([{ uid: anna, at: 1 }])
+  await opened().save({ ...first, files: first.files.map(({ uid: _uid, at: _at, ...file }) => file) })
   expect((await backup(w)).files).toEqual(first.files)
 })

@@ -73,9 +73,9 @@ export class ClusterInUse implements RunningCluster {
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
-    const { id, at } = this.#manifest
+    const { id } = this.#manifest
     await sendFile(this.#parts, `/v1/restores/${encodeURIComponent(id)}`, file, parts)
-    const { size, type, hash, uid = '' } = file
+    const { size, type, hash, uid = '', at = this.#manifest.at } = file
     const facts = new URLSearchParams({ size: String(size), type, hash, at: String(at), uid })
     await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, noRows)
   }
