@@ -3,7 +3,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import type { Partition } from '../partition/partition.ts'
-import { backupRange } from '../partition/rows.ts'
+import { backupRange, restoringKey } from '../partition/rows.ts'
 import type { Cancel, Logger, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Store, StoreSnapshot } from '../store/store.ts'
@@ -160,7 +160,9 @@ async function readPage(
   let bytes = 0
   await view.iterate({ gte, lt }, maxBytes, async (pairs) => {
     for (const [key, value] of pairs) {
-      rows.push({ key: key.subarray(prefix.length), value })
+      const row = { key: key.subarray(prefix.length), value }
+      if (Buffer.compare(row.key, restoringKey) === 0) continue
+      rows.push(row)
       bytes += key.length + value.length
       if (bytes >= maxBytes) return false
     }

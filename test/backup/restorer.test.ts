@@ -1,4 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { Backups } from '../../src/backup/backups.ts'
+import { NodeCuts } from '../../src/backup/node-cuts.ts'
+import { rowsIn } from '../../src/backup/row-facts.ts'
 import { completeMark, Restorer } from '../../src/backup/restorer.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { ChangedRows } from '../../src/backup/changed-rows.ts'
@@ -82,6 +85,23 @@ function restorerOf(of: World): Restorer {
   })
 }
 
+function backupsOf(of: World): Backups {
+  const { store, topics } = of.node(1)
+  const { logger } = seen
+  const backups: Backups = new Backups({
+    partitions,
+    cuts: new NodeCuts({ store, gate: topics.gate, owned: () => [], timers: of.time, logger }),
+    restorer,
+    files: {} as never,
+    members: () => [1],
+    nameOf: String,
+    ask: (_, request) => backups.serve(request),
+    clock: of.time,
+    logger,
+  })
+  return backups
+}
+
 async function settled<T>(work: Promise<T>): Promise<T> {
   await world.settle(200)
   return work
@@ -139,11 +159,14 @@ describe('a restore', () => {
 
   test('can be read when all its rows are written, before any timed work begins', async () => {
     for (const id of ids) await put(id, [mark, ...backup.get(id)!])
-    expect(await settled(restorer.written())).toEqual([])
+    await expect(backupsOf(world).cut()).rejects.toThrow('a restore is not finished')
     for (const id of ids) await put(id, [complete])
-    expect((await settled(restorer.written())).map(([id]) => id)).toEqual(ids)
-    await settled(restorer.finish())
-    expect(await settled(restorer.written())).toEqual([])
+    const backups = backupsOf(world)
+    const cut = await settled(backups.cut())
+    for (const id of ids) {
+      const [rows] = await settled(backups.rows(cut.id, id, null, 1e9))
+      expect(rowsIn(rows)).toHaveLength(backup.get(id)!.length)
+    }
   })
 
   test('is refused where somebody lives already', async () => {
