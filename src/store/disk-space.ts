@@ -40,6 +40,11 @@ const keptForStart = 0.5
  */
 const spareInodes = { most: 500, part: 0.005 } as const
 
+/** With so much free space a new node counts its disk as roomy, bytes. */
+export function spaceToBegin(reserveBytes: number): number {
+  return (roomyAbove + 1) * reserveBytes
+}
+
 export interface DiskSpaceDeps {
   readonly volume: Volume
   readonly reserveBytes: number

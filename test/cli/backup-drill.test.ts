@@ -14,12 +14,16 @@ afterEach(() => {
 })
 
 /** A drill that gets as far as the start of its nodes. */
-function drillUntil(start: (cluster: LocalCluster) => Promise<void>): Promise<unknown> {
+function drillUntil(
+  start: (cluster: LocalCluster) => Promise<void>,
+  fileBytes = 0,
+): Promise<unknown> {
   vi.spyOn(LocalCluster.prototype, 'start').mockImplementation(function (this: LocalCluster) {
     return start(this)
   })
   const size = { nodes: 1, partitions: 4 }
-  return drill({} as BackupManifest, {} as Repository, size, { progress: () => {} })
+  const manifest = { files: [{ size: fileBytes }] } as unknown as BackupManifest
+  return drill(manifest, {} as Repository, size, { progress: () => {} })
 }
 
 test('the nodes of a drill do not get the options of the cluster that people use', async () => {
@@ -50,4 +54,9 @@ test('a drill that is interrupted removes its cluster', async () => {
   })
   await expect(ended).rejects.toThrow('interrupted')
   expect(existsSync(dir)).toBe(false)
+})
+
+test('a drill that has no room says so before it starts a node', async () => {
+  const ended = drillUntil(() => Promise.reject(new Error('started')), 2 ** 60)
+  await expect(ended).rejects.toThrow('Name a larger folder with TMPDIR')
 })

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { BackupProgress } from '../../backup/create.ts'
@@ -8,6 +8,9 @@ import { NewPlaces } from '../../backup/new-places.ts'
 import type { Repository } from '../../backup/repository.ts'
 import { restoreBackup } from '../../backup/restore.ts'
 import { verifyBackup, verifyRows } from '../../backup/verify.ts'
+import { defaultOptions } from '../../config/options.ts'
+import { spaceToBegin } from '../../store/disk-space.ts'
+import { sizeText } from '../commands/backup-texts.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { ClusterCut, EmptyCluster } from './backup-client.ts'
 import { freeBlock } from './cluster-folder.ts'
@@ -30,6 +33,7 @@ export async function drill(
   { nodes, partitions }: { readonly nodes: number; readonly partitions?: number | undefined },
   listener: BackupProgress,
 ): Promise<DrillResult> {
+  refuseSmallDisk(manifest, nodes)
   // Our own variables are about the cluster that people use: its backups, its bucket, its hooks, its admin token.
   const others = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'))
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-drill-'))
@@ -61,6 +65,19 @@ export async function drill(
   }
 }
 
+/** Nodes on a full disk would wait for space. Rows are compressed there, so only files are certain to need their size. */
+function refuseSmallDisk({ files }: BackupManifest, nodes: number): void {
+  const reserve = defaultOptions()['disk-reserve-bytes']
+  const forNodes = spaceToBegin(reserve) + (nodes - 1) * reserve
+  const needed = files.reduce((sum, { size }) => sum + size, forNodes)
+  const { bavail, bsize } = statfsSync(tmpdir())
+  if (bavail * bsize >= needed) return
+  throw new CommandFailed(
+    'failed',
+    `the drill needs at least ${sizeText(needed)} in ${tmpdir()}, and ${sizeText(bavail * bsize)} are free. Name a larger folder with TMPDIR`,
+  )
+}
+
 async function compared(
   cluster: LocalCluster,
   manifest: BackupManifest,
@@ -75,7 +92,12 @@ async function compared(
   const now = Date.now()
   const to = new EmptyCluster(node.admin)
   const prepared = await to.prepare(manifest.id)
-  const places = new NewPlaces(manifest.partitions.length, prepared.partitions, now, manifest.erased)
+  const places = new NewPlaces(
+    manifest.partitions.length,
+    prepared.partitions,
+    now,
+    manifest.erased,
+  )
   const backup = await verifyBackup(manifest, from, listener, places)
   await restoreBackup(backup.usable, from, to, { places, now }, listener)
   // Once the cluster serves, it does what has become due: it sends scheduled messages, and removes old and deleted ones.
