@@ -1,3 +1,4 @@
+import { unescape } from 'node:querystring'
 import { Readable } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { S3mini, S3NetworkError, S3ServiceError } from 's3mini'
@@ -5,7 +6,7 @@ import { readSettingsFile } from '../config/settings-file.ts'
 
 /** Where a bucket is. The files of `file-s3` and `backup-s3` hold this as JSON. */
 export interface S3Settings {
-  /** With the bucket: `https://s3.example.org/bucket`. */
+  /** With the bucket, and perhaps a folder in it: `https://s3.example.org/bucket`. */
   readonly endpoint: string
   readonly region?: string
   readonly accessKeyId: string
@@ -61,17 +62,16 @@ export class Bucket {
   readonly #settings: S3Settings
   readonly #patience: BucketPatience
   readonly #client: S3mini
+  /** Where the bucket may end in the endpoint. Once a list has been given, only that one is left. */
+  #roots: readonly Root[]
   /** Why the last request failed; empty: it did not. */
   failure = ''
 
   constructor(settings: S3Settings, its = patience) {
     this.#settings = settings
     this.#patience = its
-    this.#client = new S3mini({
-      region: 'us-east-1',
-      ...settings,
-      fetch: (input, init) => this.#fetch(input, init),
-    })
+    this.#client = clientOf(settings, (input, init) => this.#fetch(input, init))
+    this.#roots = rootsOf(settings.endpoint)
   }
 
   async put(key: string, content: Uint8Array, type: string): Promise<void> {
@@ -148,9 +148,30 @@ export class Bucket {
 
   /** The keys that begin so. */
   async list(prefix: string): Promise<string[]> {
-    const objects = await this.#tried(() => this.#client.listObjects('/', prefix))
-    if (objects === null) throw this.#failed('NoSuchBucket')
-    return objects.map(({ Key }) => Key)
+    const keys = await this.#tried(() => this.#listAtRoot(prefix))
+    if (keys === null) throw this.#failed('NoSuchBucket')
+    return keys
+  }
+
+  /** Objects are reached through a folder, but only the bucket itself gives a list. Null: there is none. */
+  async #listAtRoot(prefix: string): Promise<string[] | null> {
+    let refusal: S3ServiceError | null = null
+    for (const root of this.#roots) {
+      const { endpoint, folder } = root
+      const client = clientOf({ ...this.#settings, endpoint }, async (input, init) =>
+        onlyList(await this.#fetch(input, init)),
+      )
+      const objects = await client.listObjects('/', folder + prefix).catch((error: unknown) => {
+        if (!(error instanceof S3ServiceError)) throw error
+        refusal ??= error
+        return null
+      })
+      if (objects === null) continue
+      this.#roots = [root]
+      return objects.map(({ Key }) => Key.slice(folder.length))
+    }
+    if (refusal !== null) throw refusal
+    return null
   }
 
   /** May be called twice. */
@@ -198,6 +219,34 @@ export class Bucket {
     }
     throw new Error('unreachable')
   }
+}
+
+/** An endpoint, as a bucket and a folder in it. `folder`: empty, or with `/` at its end. */
+interface Root {
+  readonly endpoint: string
+  readonly folder: string
+}
+
+/** The longest first. A URL does not tell which is right: the bucket may be in the name of the host, or behind a path of the server. */
+function rootsOf(endpoint: string): Root[] {
+  const { origin, pathname } = new URL(endpoint)
+  const names = pathname.split('/').filter((name) => name !== '')
+  return Array.from({ length: names.length + 1 }, (_, depth) => {
+    const end = names.length - depth
+    const folder = names.slice(end).map((name) => `${unescape(name)}/`)
+    return { endpoint: [origin, ...names.slice(0, end)].join('/'), folder: folder.join('') }
+  })
+}
+
+function clientOf(settings: S3Settings, its: typeof fetch): S3mini {
+  return new S3mini({ region: 'us-east-1', ...settings, fetch: its })
+}
+
+/** What is no bucket may answer with something else, which the client would take for an empty list. That counts as not found. */
+async function onlyList(answer: Response): Promise<Response> {
+  if (answer.status !== 200) return answer
+  const body = await answer.text()
+  return new Response(body, { status: /ListBucketResult/i.test(body) ? 200 : 404 })
 }
 
 const settingsCure = 'in the file that file-s3 or backup-s3 names'

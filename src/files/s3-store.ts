@@ -61,6 +61,8 @@ export class S3Store implements FileStore {
   /** Null: it is not certain yet. */
   #owned: Promise<void> | null = null
   readonly #looked = new Map<GroupId, Looked>()
+  /** Why partitions could not be tended. Other requests may succeed all the while: a key may read, and not list or delete. */
+  readonly #untended = new Map<GroupId, string>()
 
   constructor(deps: S3StoreDeps) {
     this.#deps = deps
@@ -70,7 +72,8 @@ export class S3Store implements FileStore {
   }
 
   get problem(): string {
-    return this.#refusal || this.#bucket.failure || this.#loss
+    const [untended = ''] = this.#untended.values()
+    return this.#refusal || this.#bucket.failure || untended || this.#loss
   }
 
   get #loss(): string {
@@ -129,9 +132,23 @@ export class S3Store implements FileStore {
     isOwner: boolean,
     swept: readonly FileId[],
   ): Promise<void> {
+    try {
+      if (isOwner) await this.#compare(partition, known, swept)
+      else this.#looked.delete(partition)
+      this.#untended.delete(partition)
+    } catch (error) {
+      if (error instanceof BucketFailed) this.#untended.set(partition, error.message)
+      throw error
+    }
+  }
+
+  async #compare(
+    partition: GroupId,
+    known: ReadonlyMap<FileId, FileFacts>,
+    swept: readonly FileId[],
+  ): Promise<void> {
     const before = this.#looked.get(partition)
     const now = this.#deps.clock.monotonic()
-    if (!isOwner) return void this.#looked.delete(partition)
     await this.#own()
     const isDue =
       before === undefined || now - before.at > listEveryMs || (await this.#isBack(before.lost[0]))

@@ -266,6 +266,42 @@ test('a bucket that lacks a file is a problem, which names it, until the object 
   expect(store.problem).toBe('')
 })
 
+test.for([
+  ['is not found', says(404, 'NoSuchKey')],
+  ['is refused', says(403, 'AccessDenied')],
+  ['is empty', takes],
+] as const)('a folder in a bucket is listed, though as an object it %s', async ([, asObject]) => {
+  const endpoint = await serverOf((request, response) => {
+    const { pathname, searchParams } = new URL(request.url!, 'http://a')
+    if (pathname !== '/files/') return asObject(request, response)
+    const found = `<Contents><Key>${searchParams.get('prefix')}a</Key></Contents>`
+    expect(found).toContain('>my chat/new/1/a<')
+    response.end(`<ListBucketResult>${found}</ListBucketResult>`)
+  })
+  const settings = { endpoint: `${endpoint}/my chat/new`, accessKeyId: 'a', secretAccessKey: 'b' }
+  expect(await new Bucket(settings).list('1/')).toEqual(['1/a'])
+})
+
+test('the list of all buckets is not taken for an empty one', async () => {
+  const bucket = await bucketOf(says(404, 'NoSuchBucket'), (_, response) =>
+    response.end('<ListAllMyBucketsResult><Buckets></Buckets></ListAllMyBucketsResult>'),
+  )
+  await expect(bucket.list('1/')).rejects.toThrow('Make the bucket')
+})
+
+test('a bucket that cannot be listed stays a problem when a file is read', async () => {
+  const endpoint = await serverOf((request, response) => {
+    if (request.url!.includes('list-type')) return says(403, 'AccessDenied')(request, response)
+    response.end(request.url!.includes(key) ? 'ab' : 'us')
+  })
+  const store = storeOf({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' })
+  await expect(store.tend(1, new Map(), true, [])).rejects.toThrow('AccessDenied')
+  await buffer(store.read(file, facts, 0, 2))
+  expect(store.problem).toContain('AccessDenied')
+  await store.tend(1, new Map(), false, [])
+  expect(store.problem).toBe('')
+})
+
 test('a place for backups says the same', async () => {
   const path = join(folder, 's3.json')
   const endpoint = await serverOf(says(404, 'NoSuchBucket'))
