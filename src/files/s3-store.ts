@@ -17,6 +17,8 @@ const partBytes = 8 * 1024 * 1024
 const atOnce = 16
 /** Listing a bucket costs money. Objects that nobody knows, which broken uploads leave, are looked for this often, ms. */
 const listEveryMs = 6 * 3_600_000
+/** A partition that could not be tended is tried again much sooner than this, ms. Above: it has left this node, and is no problem here. */
+const untendedMs = 30 * 60_000
 
 /** Lost files that one line of the log names. Above: it only counts them. */
 const maxLogged = 100
@@ -62,7 +64,7 @@ export class S3Store implements FileStore {
   #owned: Promise<void> | null = null
   readonly #looked = new Map<GroupId, Looked>()
   /** Why partitions could not be tended. Other requests may succeed all the while: a key may read, and not list or delete. */
-  readonly #untended = new Map<GroupId, string>()
+  readonly #untended = new Map<GroupId, { readonly why: string; readonly at: number }>()
 
   constructor(deps: S3StoreDeps) {
     this.#deps = deps
@@ -72,7 +74,8 @@ export class S3Store implements FileStore {
   }
 
   get problem(): string {
-    const [untended = ''] = this.#untended.values()
+    const since = this.#deps.clock.monotonic() - untendedMs
+    const untended = [...this.#untended.values()].find(({ at }) => at > since)?.why
     return this.#refusal || this.#bucket.failure || untended || this.#loss
   }
 
@@ -137,7 +140,8 @@ export class S3Store implements FileStore {
       else this.#looked.delete(partition)
       this.#untended.delete(partition)
     } catch (error) {
-      if (error instanceof BucketFailed) this.#untended.set(partition, error.message)
+      const at = this.#deps.clock.monotonic()
+      if (error instanceof BucketFailed) this.#untended.set(partition, { why: error.message, at })
       throw error
     }
   }
