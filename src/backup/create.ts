@@ -98,6 +98,7 @@ export async function createBackup(
     }
     listener.progress(counts, ++done, partitions.length)
   })
+  refuseEmpty(counts, before, to)
   const wanted = [...found.values()].filter((file) => !isErasedFile(file, erased))
   const { files, missingFiles } = await storeFiles(wanted, {
     source,
@@ -178,6 +179,14 @@ async function storeFiles(
   }
   counts.bytes = bytes
   return { files, missingFiles: [...missing.keys()] }
+}
+
+/** For where `refuseStranger` has not looked, or could read nothing. An empty backup would count as the newest. */
+function refuseEmpty(counts: Counts, before: BackupManifest | null, to: Repository): void {
+  if (counts.users > 0 || before === null || before.counts.users === 0) return
+  throw new BackupUnusable(
+    `the cluster is empty, and the backups in ${to.storage.name} are not. Restore one of them, or give this cluster a place of its own`,
+  )
 }
 
 /**

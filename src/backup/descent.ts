@@ -15,8 +15,6 @@ export async function refuseStranger(source: BackupSource, at: Repository): Prom
   const lacking = new Set<UserId>()
   for (const id of (await at.ids()).toReversed()) {
     const user = await at.ifUsable(id, (manifest) => firstUserIn(manifest, at))
-    // It proves nothing if it is damaged. The new backup may mend it, and later steps name it if not.
-    at.unusable.delete(id)
     if (user === null || lacking.has(user)) continue
     if (await hasUser(source, user)) return
     lacking.add(user)
@@ -31,12 +29,18 @@ export async function refuseStranger(source: BackupSource, at: Repository): Prom
 async function firstUserIn(manifest: BackupManifest, at: Repository): Promise<UserId | null> {
   if (manifest.counts.users === 0) return null
   for (const chunk of manifest.partitions.flat()) {
-    for (const row of rowsIn(await at.get(chunk))) {
+    for (const row of await at.get(chunk).then(rowsIn, noneIfDamaged)) {
       const user = userIn(row)
       if (user !== null) return user
     }
   }
   return null
+}
+
+/** Another chunk will do. The new backup may mend this one, and `verify` names it if not. */
+function noneIfDamaged(error: unknown): [] {
+  if (error instanceof BackupUnusable) return []
+  throw error
 }
 
 async function hasUser(source: BackupSource, user: UserId): Promise<boolean> {

@@ -185,11 +185,11 @@ test('a full place loses what is more than --keep, and no more', async () => {
   for (let n = 0; n < 3; n++) await create()
   const before = await at.ids()
   const storage = Object.getPrototypeOf(at.storage) as typeof at.storage
-  const { write } = storage
+  const write = storage.write.bind(at.storage)
   vi.spyOn(storage, 'write').mockImplementation(async (path, bytes) => {
     const isFull = path.startsWith('chunks') && (await at.storage.list('chunks')).length >= 4
     if (isFull) throw Object.assign(new Error('full'), { code: 'ENOSPC' })
-    return write.call(at.storage, path, bytes)
+    return write(path, bytes)
   })
   await expect(create(3)).rejects.toThrow('no room left')
   expect(await at.ids()).toEqual(before)

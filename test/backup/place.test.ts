@@ -103,6 +103,9 @@ test('a backup says who has uploaded a file and when, also if the one before did
   const w = withFile()
   const first = await backup(w)
   expect(first.files).toMatchObject([{ uid: anna, at: 1 }])
-  await opened().save({ ...first, files: first.files.map(({ uid: _uid, at: _at, ...file }) => file) })
+  await opened().save({
+    ...first,
+    files: first.files.map(({ uid: _uid, at: _at, ...file }) => file),
+  })
   expect((await backup(w)).files).toEqual(first.files)
 })

@@ -72,7 +72,6 @@ test.each<[string, string, number, number | null, string[] | undefined]>([
     prepare: async () => ({ partitions: 2, isComplete: false }),
     put: async (_partition, entry) => void written.push(...rowsIn(entry)),
     file: async () => undefined,
-    finish: async () => undefined,
   }
   await restoreBackup(made, at, to, { places, leap: 1_000, now: w.now }, quiet)
   expect(written.filter(({ value }) => value?.length === 1 && value[0] === 1)).toHaveLength(1)
