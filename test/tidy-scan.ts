@@ -50,6 +50,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
     'ring',
     'chat',
     'wire',
+    'tcp',
     'store',
     'types:peer',
     'types:group',

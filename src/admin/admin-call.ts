@@ -1,6 +1,8 @@
 import { request } from 'node:http'
 import type { Agent } from 'node:http'
 import { splitAddress } from '../config/address.ts'
+import type { Timers } from '../ports.ts'
+import { afterLookup, sharedLookup } from '../tcp/name-lookups.ts'
 
 /** One request to the admin address of a node. */
 export interface AdminCall {
@@ -15,6 +17,7 @@ export interface AdminCall {
   readonly operator?: string | undefined
   /** The same again is a repetition of this call. */
   readonly key?: string | undefined
+  /** Begins when the name has been looked up. */
   readonly timeoutMs: number
 }
 
@@ -39,6 +42,13 @@ const bytesType = 'application/octet-stream'
 /** The longest reply that is read. No node sends a longer one. */
 const maxReplyBytes = 16 * 1024 * 1024
 
+const timers: Pick<Timers, 'after'> = {
+  after(ms, task) {
+    const timer = setTimeout(task, ms)
+    return () => clearTimeout(timer)
+  },
+}
+
 /** Resolves with any reply, whatever its status. Rejects when none comes in time. */
 export function adminCall(address: string, call: AdminCall): Promise<AdminReply> {
   const { host, port } = splitAddress(address)
@@ -53,7 +63,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
   }
   return new Promise((resolve, reject) => {
     const sent = request(
-      { host, port, path, method, headers, agent: call.agent ?? false },
+      { host, port, path, method, headers, agent: call.agent ?? false, lookup: sharedLookup },
       (answer) => {
         const parts: Buffer[] = []
         let bytes = 0
@@ -76,11 +86,13 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
         })
       },
     )
-    const late = setTimeout(
-      () => sent.destroy(new Error(`${address} did not answer in ${timeoutMs} ms`)),
-      timeoutMs,
-    )
-    sent.on('close', () => clearTimeout(late))
+    sent.once('socket', (socket) => {
+      const cancel = afterLookup({ socket, host }, timers, timeoutMs, (why) => {
+        const says = why === 'deadline' ? `${address} did not answer in ${timeoutMs} ms` : why
+        sent.destroy(new Error(says))
+      })
+      sent.on('close', cancel)
+    })
     sent.on('error', (error: NodeJS.ErrnoException) => {
       // The node had closed a connection that nobody used, so it has not seen the request.
       const isUnseen = sent.reusedSocket && error.code === 'ECONNRESET'

@@ -136,6 +136,7 @@ function announcerOf(deps: ClusterSideDeps): AddressAnnouncer {
     meta,
     lead: () => replicas.get(metaGroup)?.lead ?? noNode,
     linked: () => deps.others().filter((node) => peers.isUp(node)),
+    unlinked: () => peers.unlinked(),
     post: (to, m) => peers.post(to, m),
     beforeTelling: () => countStart(data, identity),
     onHeard: (announced) => {

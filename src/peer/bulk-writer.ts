@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Cancel } from '../ports.ts'
+import { afterLookup } from '../tcp/name-lookups.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { FrameSocket } from './frame-socket.ts'
@@ -49,14 +50,15 @@ export class BulkWriter {
       this.#broken = 'unknown-member'
       return
     }
-    this.#socket = new FrameSocket(deps.transport.dial(address), {
+    const dialled = { socket: deps.transport.dial(address), host: address.host }
+    this.#socket = new FrameSocket(dialled.socket, {
       message: (message) => this.#receive(message),
       closed: (why) => this.#lost(why),
       drained: () => this.#wake(),
     })
     this.#socket.send(this.#handshake.hello())
-    this.#cancelDeadline = deps.timers.after(deps.settings.handshakeMs, () => {
-      this.#socket?.close('deadline')
+    this.#cancelDeadline = afterLookup(dialled, deps.timers, deps.settings.handshakeMs, (why) => {
+      this.#socket?.close(why)
     })
   }
 

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { sometimes } from '../assert.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Cancel, Clock, Random, Timers } from '../ports.ts'
+import { afterLookup } from '../tcp/name-lookups.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { Backoff } from './backoff.ts'
@@ -66,6 +67,7 @@ export class PeerLink {
   #lastTick = 0
   #lastPing = 0
   #rttMs: number | undefined
+  #whyLost: string | undefined
   /** How far the log of the peer had come at its last pong. It outlives connections. */
   #witnessed: LogReach | null = null
 
@@ -88,6 +90,11 @@ export class PeerLink {
     return this.#rttMs
   }
 
+  /** Why the link is not up, for people: how its last connection ended. */
+  get whyDown(): string {
+    return this.#whyLost ?? 'no answer yet, from it or from the name servers'
+  }
+
   get waitingBytes(): number {
     return this.#peer === null ? 0 : (this.#socket?.waitingBytes ?? 0)
   }
@@ -101,16 +108,19 @@ export class PeerLink {
   dial(): void {
     if (this.#isClosed || this.#socket !== null) return
     this.#cancelTimer()
-    const { settings, timers, context } = this.#deps
+    const { settings, timers, context, transport } = this.#deps
     const handshake = new DialerHandshake(context, this.target, 'link', randomBytes(nonceBytes))
     handshake.witnessed = this.#witnessed
-    const socket: FrameSocket = new FrameSocket(this.#deps.transport.dial(this.#address), {
+    const dialled = { socket: transport.dial(this.#address), host: this.#address.host }
+    const socket: FrameSocket = new FrameSocket(dialled.socket, {
       message: (message) => this.#receive(socket, handshake, message),
       closed: (why) => this.#lost(why),
     })
     this.#socket = socket
     socket.send(handshake.hello())
-    this.#cancelTimer = timers.after(settings.handshakeMs, () => socket.close('deadline'))
+    this.#cancelTimer = afterLookup(dialled, timers, settings.handshakeMs, (why) =>
+      socket.close(why),
+    )
   }
 
   /**
@@ -239,6 +249,7 @@ export class PeerLink {
 
   #lost(why: string): void {
     const wasUp = this.#peer !== null
+    this.#whyLost = why
     this.#socket = null
     this.#peer = null
     this.#rttMs = undefined

@@ -4,7 +4,7 @@ export interface PeerSettings {
   readonly pingEveryMs: number
   /** A connection without a sign of life for this long is closed, ms. */
   readonly deadAfterMs: number
-  /** Longest time for connecting and the handshake, ms. */
+  /** Longest time for connecting and the handshake, ms. It begins when the name has been looked up. */
   readonly handshakeMs: number
   /**
    * Pause before the next attempt to connect, ms. It doubles from min to max, less up to half at

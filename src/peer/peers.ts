@@ -239,6 +239,17 @@ export class Peers {
     return node === this.#self.index || this.#peers.get(node)?.isUp === true
   }
 
+  /** For people: the nodes that are not up, by name, and why. */
+  unlinked(): Record<string, string> {
+    const down = [...this.#peers.values()].filter((peer) => !peer.isUp)
+    return Object.fromEntries(
+      down.map(({ address: { name, host, port }, link }) => [
+        name,
+        `${host}:${port}: ${link.whyDown}`,
+      ]),
+    )
+  }
+
   /** Average round trip, ms. 0 for this node itself, undefined if it is not known. */
   rtt(node: NodeIndex): number | undefined {
     return node === this.#self.index ? 0 : this.#peers.get(node)?.link.rttMs

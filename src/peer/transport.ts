@@ -2,6 +2,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import type { TLSSocket } from 'node:tls'
 import type { CertificateSource, Clock } from '../ports.ts'
+import { sharedLookup as lookup } from '../tcp/name-lookups.ts'
 import { socketName } from '../tcp/socket-name.ts'
 
 /** How connections between nodes are made. The handshake and all frames are the same over each. */
@@ -15,7 +16,7 @@ export interface Transport {
 }
 
 export const plainTransport: Transport = {
-  dial: ({ host, port }) => connect({ host, port }),
+  dial: ({ host, port }) => connect({ host, port, lookup }),
   serve: (accept) => createServer(accept),
 }
 
@@ -97,7 +98,7 @@ function encryptedTransport(credentials: CertificateSource, handshakeMs: number)
   const common = { minVersion: 'TLSv1.3', rejectUnauthorized: true } as const
   return {
     dial: ({ host, port }) => {
-      const options = { ...common, ...credentials.current(), host, port }
+      const options = { ...common, ...credentials.current(), host, port, lookup }
       return connectTls({ ...options, checkServerIdentity: () => undefined })
     },
     serve: (accept) => {

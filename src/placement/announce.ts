@@ -31,6 +31,8 @@ export interface AnnounceDeps {
   lead(): NodeIndex
   /** The other nodes to which messages can be posted now. */
   linked(): readonly NodeIndex[]
+  /** The names of the others, and why each is not linked. */
+  unlinked(): Record<string, string>
   post(to: NodeIndex, m: PeerMessage): boolean
   /** Called once, before anybody is told. From then on the cluster may know this start. */
   beforeTelling(): void
@@ -102,7 +104,7 @@ export class AddressAnnouncer {
     const nodes = this.#deps.linked()
     if (++this.#tries === patientTries) {
       this.#deps.logger.warn(
-        { address: self.address, linked: nodes.length, lead },
+        { address: self.address, linked: nodes.length, unlinked: this.#deps.unlinked(), lead },
         lead === noNode
           ? 'this node waits for the others: a majority of the nodes must run and reach each other'
           : 'the cluster has not taken the address of this node yet; the log of its leader says why',

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import { defaultPeerSettings } from '../../src/peer/peer-settings.ts'
 import { lullMs } from '../../src/ports.ts'
+import { lookupMs } from '../../src/tcp/name-lookups.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import {
   allUp,
@@ -13,6 +14,7 @@ import {
   until,
   type TestNode,
 } from './surroundings.ts'
+import { VirtualTime } from './virtual-time.ts'
 
 const open: { close(): void }[] = []
 afterEach(() => {
@@ -262,5 +264,45 @@ describe('bounds', () => {
     expect(two.got).toEqual([]) // the queue was dropped as a whole
     one.peers.post(2, [20, 777])
     await until(() => numbersOf(two).includes(777), 'a message after the reset')
+  })
+})
+
+describe('the time for a handshake', () => {
+  /** Node 1 has begun to dial node 2. No lookup ends before the caller waits for something. */
+  async function dialling(host: string) {
+    const time = new VirtualTime()
+    const bulk = async () => {}
+    const one = await startNode({ index: 1 }, { timers: time, settings: defaultPeerSettings })
+    const two = await startNode(
+      { index: 2 },
+      { handlers: { message() {}, up() {}, down() {}, bulk } },
+    )
+    open.push(one, two)
+    two.members.set(1, { name: 'n1', host: '127.0.0.1', port: 1 })
+    two.peers.refresh()
+    one.members.set(2, { name: 'n2', host, port: two.peers.port })
+    return { time, peers: one.peers }
+  }
+
+  test('begins after the lookup of a name, for links and bulk streams', async () => {
+    const { time, peers } = await dialling('localhost')
+    peers.refresh()
+    const stream = peers.openBulk(2, null)
+    time.advance(5_000)
+    await stream.write(Buffer.from('chunk'))
+    await until(() => peers.isUp(2), 'the link')
+    expect(peers.unlinked()).toEqual({})
+  })
+
+  test.for([
+    ['127.0.0.1', defaultPeerSettings.handshakeMs, 'deadline'],
+    ['localhost', lookupMs, 'no answer from the name servers'],
+  ] as const)('of %s is over after %i ms, and the node knows why', async ([host, ms, why]) => {
+    const { time, peers } = await dialling(host)
+    peers.refresh()
+    time.advance(ms - 1)
+    expect(peers.unlinked()['n2']).toContain('no answer yet')
+    time.advance(1)
+    expect(peers.unlinked()['n2']).toContain(why)
   })
 })

@@ -6,7 +6,7 @@ import type { AnnounceDeps } from '../../src/placement/announce.ts'
 import { membersToLink, type HeardAddresses } from '../../src/placement/member-list.ts'
 import type { PeersOptions } from '../../src/peer/peers.ts'
 import { silentLogger } from '../../src/ports.ts'
-import { realTimers, startNode, until } from '../peer/surroundings.ts'
+import { realTimers, Seen, startNode, until } from '../peer/surroundings.ts'
 import type { TestNode } from '../peer/surroundings.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { FakeMeta, foundedBy } from '../admin/fake-meta.ts'
@@ -62,6 +62,7 @@ async function start(index: number, state: MetaState, bootId = 10): Promise<Memb
     meta,
     lead: () => leader,
     linked: () => others().filter((it) => it !== index && node.peers.isUp(it)),
+    unlinked: () => node.peers.unlinked(),
     post: (to, m) => node.peers.post(to, m),
     beforeTelling: () => undefined,
     onHeard: (announced) => {
@@ -165,6 +166,7 @@ test('nodes that were linked before the address was committed are told, too, and
     meta,
     lead: () => leader,
     linked: () => [1, 2],
+    unlinked: () => ({}),
     post: (to) => told.push(to) > 0,
     beforeTelling: () => undefined,
     onHeard: () => undefined,
@@ -179,6 +181,26 @@ test('nodes that were linked before the address was committed are told, too, and
   await meta.submit({ kind: 'set-address', ...self })
   time.advance(1_000)
   expect(told.filter((it) => it === 2)).toEqual([2])
+})
+
+test('a node that waits for the others says why each is not linked', () => {
+  const [time, seen] = [new VirtualTime(), new Seen()]
+  const announcer = new AddressAnnouncer({
+    self: { index: 3, address: 'new:1', clientAddress: '', bootId: 20, incarnation: disk(3) },
+    meta: new FakeMeta(foundedBy(3)),
+    lead: () => 0,
+    linked: () => [],
+    unlinked: () => ({ n1: 'n1:6062: ENOTFOUND' }),
+    post: () => false,
+    beforeTelling: () => undefined,
+    onHeard: () => undefined,
+    onRemoved: () => undefined,
+    timers: time,
+    logger: seen.logger,
+  })
+  open.push(announcer)
+  time.advance(10_000)
+  expect(seen.lines).toEqual([expect.stringMatching(/waits for the others.*n1:6062: ENOTFOUND/)])
 })
 
 test('an address that was heard gives way to the committed one of the same or a later start', () => {
