@@ -30,6 +30,7 @@ import type { SessionOptions } from './session-options.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
 import { tlsServer } from './tls-server.ts'
+import { UntrustedProxies } from './untrusted-proxies.ts'
 import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Where stock clients open their WebSocket (protocol.md 1.1). */
@@ -80,6 +81,7 @@ export class HttpServer {
   readonly #websockets: WebSocketServer
   readonly #gate: AddressGate
   readonly #proxies: TrustedProxies
+  readonly #untrusted: UntrustedProxies
   readonly #proxyProtocol: ProxyProtocol
   readonly #routes: HttpRoutes
   readonly #open = new Set<ClientSocket>()
@@ -89,6 +91,7 @@ export class HttpServer {
     this.#deps = deps
     this.#gate = new AddressGate(options.upgradesPerAddress, 1, deps.limits('connections'))
     this.#proxies = new TrustedProxies(options.trustedProxies)
+    this.#untrusted = new UntrustedProxies(this.#proxies, deps)
     this.#proxyProtocol = new ProxyProtocol(this.#proxies, deps.timers, options.handshakeMs, () =>
       deps.metrics.badProxyHeaders.add(),
     )
@@ -225,6 +228,7 @@ export class HttpServer {
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const network = socket as Socket
+    this.#untrusted.notice(this.#proxyProtocol.sourceOf(network), request.headers)
     const address = this.addressOf(request)
     const status = this.#upgradeStatus(request, address)
     if (status !== 101) return this.#refuse(socket, status)

@@ -2,6 +2,9 @@ import { connect } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { isNetwork, TrustedProxies } from '../../src/session/client-address.ts'
 import { readProxyHeader } from '../../src/session/proxy-header.ts'
+import { UntrustedProxies } from '../../src/session/untrusted-proxies.ts'
+import { Seen } from '../peer/surroundings.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { TestClient, TestEdge } from './edge-fixture.ts'
 import { RawClient, upgradeRequest } from './raw-client.ts'
 
@@ -184,5 +187,33 @@ describe('behind a trusted proxy', () => {
       413,
     )
     client.close()
+  })
+})
+
+describe('a proxy that is not trusted', () => {
+  function watch() {
+    const [clock, { logger, lines }] = [new VirtualTime(), new Seen()]
+    const proxies = new UntrustedProxies(new TrustedProxies(['10.0.0.7']), { clock, logger })
+    const flood = (from: string): void => {
+      for (let n = 0; n < 100; n++) proxies.notice(from, plain('203.0.113.66'))
+    }
+    return { clock, lines, proxies, flood }
+  }
+
+  test('is named once an hour, without what its headers say', () => {
+    const { clock, lines, flood } = watch()
+    for (const from of ['10.0.0.8', '10.0.0.9']) flood(from)
+    expect(lines).toEqual([expect.stringMatching(/^warn .*10\.0\.0\.8.*trusted-proxies/)])
+    expect(lines[0]).not.toContain('203.0.113.66')
+    clock.advance(3_600_000)
+    flood('fd00::1')
+    expect(lines).toHaveLength(2)
+  })
+
+  test('is no public address, no trusted one, and none through which clients come without a header', () => {
+    const { lines, proxies, flood } = watch()
+    proxies.notice('172.17.0.1', {})
+    for (const from of ['198.51.100.1', '2001:db8::1', '10.0.0.7', '172.17.0.1']) flood(from)
+    expect(lines).toEqual([])
   })
 })
