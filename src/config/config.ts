@@ -124,7 +124,8 @@ export function nodeConfig(
     name === undefined && nodes.length === 1 ? nodes[0] : nodes.find((node) => node.name === name)
   if (self === undefined) {
     const says = name === undefined ? 'the file lists several nodes' : `there is no node "${name}"`
-    throw new ConfigRefused(path, [{ at: 'nodes', says, cure: `say --node with one of: ${names}` }])
+    const cure = `say --node with one of: ${names}. A further node is not added to this file: it joins, with flotilla token new and flotilla serve --join`
+    throw new ConfigRefused(path, [{ at: 'nodes', says, cure }])
   }
   return { cluster, nodes, self, options, joined: null }
 }

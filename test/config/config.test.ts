@@ -91,6 +91,7 @@ describe('a good file', () => {
     expect(nodeConfig(resolved, 'n2', 'f').self.peer).toBe('127.0.0.1:7002')
     expect(complaints(() => nodeConfig(resolved, undefined, 'f'))[0]?.cure).toContain('n1, n2, n3')
     expect(complaints(() => nodeConfig(resolved, 'n9', 'f'))[0]?.says).toContain('"n9"')
+    expect(complaints(() => nodeConfig(resolved, 'n9', 'f'))[0]?.cure).toContain('serve --join')
     const alone = load({ ...good(), nodes: [node(1)] })
     expect(nodeConfig(alone, undefined, 'f').self.name).toBe('n1')
   })
