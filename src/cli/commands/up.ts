@@ -179,10 +179,12 @@ function announce(cluster: LocalCluster, argv: UpArguments, certificate: string 
   print(`\n${strong('Or in another terminal:')}`)
   const trust = folder.isTls ? ` --ca ${certificate}` : ''
   const chat = certificate === undefined ? where : ` --node ${nodes[0]?.seed.client}${trust}`
-  print(`  npx flotilla chat${chat}      sign up and talk; a second one talks with the first`)
-  print(`  npx flotilla status${where}    which nodes are there and what they hold`)
-  print(`  npx flotilla ring${where}      who leads what; kill -9 a node and look again`)
-  print(`  npx flotilla token new${where} how another node joins; flotilla nodes shows it catch up`)
+  // Where Flotilla is not installed as a package, npx would fetch somebody else's.
+  const run = process.env['npm_command'] === undefined ? 'flotilla' : 'npx flotilla'
+  print(`  ${run} chat${chat}      sign up and talk; a second one talks with the first`)
+  print(`  ${run} status${where}    which nodes are there and what they hold`)
+  print(`  ${run} ring${where}      who leads what; kill -9 a node and look again`)
+  print(`  ${run} token new${where} how another node joins; flotilla nodes shows it catch up`)
   print('\nCtrl-C drains and stops all nodes. The next start finds the data again.')
 }
 
