@@ -1,7 +1,16 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { parseClusterFile } from '../src/config/cluster-file.ts'
 import { noOverrides, resolveCluster } from '../src/config/config.ts'
@@ -76,6 +85,54 @@ test('the image has the program on its PATH, for commands in a container that ru
 test('a new pod leaves the modes of the files in its volume as they are', () => {
   const { securityContext } = ofKind('StatefulSet').spec.template.spec
   expect(securityContext.fsGroupChangePolicy).toBe('OnRootMismatch')
+})
+
+test('only evictions start pods anew, because only they ask the budget', () => {
+  expect(ofKind('StatefulSet').spec.updateStrategy?.type).toBe('OnDelete')
+  expect(ofKind('PodDisruptionBudget').spec.maxUnavailable).toBe(1)
+  expect(read('kubernetes/restart.sh')).toContain('/eviction')
+})
+
+test.for([
+  [[], /^serve --config \S+ --node flotilla-1$/],
+  [['run/join/flotilla-2'], /^serve --config/],
+  [['run/join/flotilla-1'], /^serve --data .*--peer flotilla-1.flotilla:6062 .*--token T --join/],
+  [['run/join/flotilla-1', 'data/membership.json'], /^serve --data (?!.*--join)/],
+] as const)('with the files %j the pod flotilla-1 runs %s', ([files, expected]) => {
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-pod-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  for (const file of files) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true })
+    writeFileSync(join(folder, file), '--token T')
+  }
+  const [{ command }] = ofKind('StatefulSet').spec.template.spec.containers
+  const script = command[2].replaceAll('exec flotilla', 'echo').replaceAll(' /', ' ./')
+  const env = { ...process.env, POD_NAME: 'flotilla-1' }
+  const { stdout } = spawnSync('sh', ['-c', script], { cwd: folder, env, encoding: 'utf8' })
+  expect(stdout.trim()).toMatch(expected)
+})
+
+test('pods trust the Ingress, can drill, and get nothing that they do not need', () => {
+  const { containers, automountServiceAccountToken } = ofKind('StatefulSet').spec.template.spec
+  const [{ env, volumeMounts, image }] = containers
+  expect(env.map((it: any) => it.name)).toContain('FLOTILLA_TRUSTED_PROXIES')
+  expect(volumeMounts.map((it: any) => it.mountPath)).toContain('/tmp')
+  expect(image).toMatch(/^registry\.example\.com\//)
+  expect(automountServiceAccountToken).toBe(false)
+})
+
+test('the services of compose are built here, can drill, and come back after a reboot', () => {
+  const [{ services }] = documents('docker/compose.yaml')
+  for (const { image, volumes, restart } of Object.values<any>(services)) {
+    expect([image, restart]).toEqual([undefined, 'unless-stopped'])
+    expect(volumes).toContain('/tmp')
+  }
+})
+
+test('no operator is told to run npx, which would fetch the package of somebody else', () => {
+  const pages = readdirSync(join(root, 'docs/operating')).map((it) => `../docs/operating/${it}`)
+  const files = [...pages, 'docker/compose.yaml', 'kubernetes/flotilla.yaml']
+  expect(files.filter((file) => /(^|  )npx flotilla/m.test(read(file)))).toEqual([])
 })
 
 const analyze = '/usr/bin/systemd-analyze'

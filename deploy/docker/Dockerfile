@@ -14,7 +14,7 @@ COPY --from=build /build/node_modules ./node_modules
 COPY --from=build /build/dist ./dist
 COPY --from=build /build/src/grpc/model.proto ./src/grpc/
 RUN ln -s /opt/flotilla/dist/src/cli/flotilla.cjs /usr/local/bin/flotilla
-# Nothing but the data folder is written to: the root may be read-only.
+# A node writes to its data folder only, and backup drill to /tmp: the root may be read-only.
 RUN mkdir /data && chown node:node /data
 USER node
 VOLUME /data

@@ -1,13 +1,13 @@
 # Three nodes on one machine, to try it in containers. On machines of your own run one node on each.
-#   npx flotilla key new --secret-file deploy/docker/secret && docker compose -f deploy/docker/compose.yaml up
+#   (umask 077; set -C; head -c 32 /dev/urandom > deploy/docker/secret)
+#   docker compose -f deploy/docker/compose.yaml up --build
 # People need an invitation. See Let people in, in docs/operating/deploying.md.
 # It takes no backups: cluster.json names no place for them. See Backups in docs/operating/deploying.md.
 x-node: &node
-  image: flotilla
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile
-  restart: on-failure
+  restart: unless-stopped
   read_only: true
   stop_grace_period: 60s
   ulimits:
@@ -18,22 +18,23 @@ x-node: &node
   secrets:
     - flotilla
 
+# The volume at /tmp is for flotilla backup drill.
 services:
   n1:
     <<: *node
     command: [serve, --config, /etc/flotilla/cluster.json, --node, n1]
     ports: ['127.0.0.1:6060:6060']
-    volumes: ['n1:/data']
+    volumes: ['n1:/data', /tmp]
   n2:
     <<: *node
     command: [serve, --config, /etc/flotilla/cluster.json, --node, n2]
     ports: ['127.0.0.1:6070:6060']
-    volumes: ['n2:/data']
+    volumes: ['n2:/data', /tmp]
   n3:
     <<: *node
     command: [serve, --config, /etc/flotilla/cluster.json, --node, n3]
     ports: ['127.0.0.1:6080:6060']
-    volumes: ['n3:/data']
+    volumes: ['n3:/data', /tmp]
 
 configs:
   cluster:

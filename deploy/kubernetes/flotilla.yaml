@@ -1,7 +1,11 @@
-# A cluster of three in the namespace `chat`:
+# A cluster of three in the namespace `chat`. No image is published: build one, and push it to a registry of yours.
+#   docker build -f deploy/docker/Dockerfile -t registry.example.com/flotilla:VERSION .
+#   docker push registry.example.com/flotilla:VERSION
+# Set `image` and FLOTILLA_TRUSTED_PROXIES below. Then:
 #   kubectl create namespace chat
-#   npx flotilla key new --secret-file secret && kubectl -n chat create secret generic flotilla --from-file=secret
+#   (umask 077; set -C; head -c 32 /dev/urandom > secret) && kubectl -n chat create secret generic flotilla --from-file=secret
 #   kubectl -n chat apply -f deploy/kubernetes/flotilla.yaml
+# Pods that run take a later change only when restart.sh starts them anew.
 # People need an invitation. See Let people in, in docs/operating/deploying.md.
 # It takes no backups: cluster.json names no place for them. See Backups in docs/operating/deploying.md.
 apiVersion: v1
@@ -77,7 +81,7 @@ spec:
       port: 80
       targetPort: client
 ---
-# Never takes away the majority.
+# No eviction takes away the majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -99,8 +103,10 @@ spec:
   replicas: 3
   # All must run before the first is ready: the cluster begins with a majority.
   podManagementPolicy: Parallel
-  # A node may learn only after some seconds that it needs snapshots. The next one must not stop before.
-  minReadySeconds: 30
+  # A rolling update does not ask the budget: it would stop a pod while another is down. Use restart.sh.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null
   selector:
     matchLabels:
       app: flotilla
@@ -109,6 +115,7 @@ spec:
       labels:
         app: flotilla
     spec:
+      automountServiceAccountToken: false
       # Draining, and half a minute more.
       terminationGracePeriodSeconds: 60
       securityContext:
@@ -129,13 +136,31 @@ spec:
                   app: flotilla
       containers:
         - name: flotilla
-          image: flotilla
-          args: [serve, --config, /etc/flotilla/cluster.json, --node, $(POD_NAME)]
+          image: registry.example.com/flotilla:VERSION
+          # A pod is a node of the cluster file, unless it has joined or the secret flotilla-join tells it to.
+          command:
+            - sh
+            - -c
+            - |
+              host=$POD_NAME.flotilla
+              own="--data /data --peer $host:6062 --client $host:6060 --admin $host:6061"
+              own="$own --listen-peer 0.0.0.0:6062 --listen-client 0.0.0.0:6060 --listen-admin 0.0.0.0:6061"
+              if [ -e /data/membership.json ]; then
+                exec flotilla serve $own
+              elif [ -e /run/join/$POD_NAME ]; then
+                exec flotilla serve $own $(cat /run/join/$POD_NAME) \
+                  --join flotilla-0.flotilla:6061 --join flotilla-1.flotilla:6061 --join flotilla-2.flotilla:6061
+              else
+                exec flotilla serve --config /etc/flotilla/cluster.json --node $POD_NAME
+              fi
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # Where the pods of your Ingress are. If this is wrong, all clients count as one and share its limits.
+            - name: FLOTILLA_TRUSTED_PROXIES
+              value: 10.244.0.0/16
           ports:
             - name: client
               containerPort: 6060
@@ -186,6 +211,12 @@ spec:
             - name: secret
               mountPath: /run/flotilla
               readOnly: true
+            - name: join
+              mountPath: /run/join
+              readOnly: true
+            # For flotilla backup drill.
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: config
           configMap:
@@ -194,6 +225,13 @@ spec:
           secret:
             secretName: flotilla
             defaultMode: 0440
+        - name: join
+          secret:
+            secretName: flotilla-join
+            optional: true
+            defaultMode: 0440
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data
