@@ -1,8 +1,7 @@
 import { request } from 'node:http'
 import type { Agent } from 'node:http'
 import { splitAddress } from '../config/address.ts'
-import type { Timers } from '../ports.ts'
-import { afterLookup, sharedLookup } from '../tcp/name-lookups.ts'
+import { afterLookup, machineTimers, sharedLookup } from '../tcp/name-lookups.ts'
 
 /** One request to the admin address of a node. */
 export interface AdminCall {
@@ -42,13 +41,6 @@ const bytesType = 'application/octet-stream'
 /** The longest reply that is read. No node sends a longer one. */
 const maxReplyBytes = 16 * 1024 * 1024
 
-const timers: Pick<Timers, 'after'> = {
-  after(ms, task) {
-    const timer = setTimeout(task, ms)
-    return () => clearTimeout(timer)
-  },
-}
-
 /** Resolves with any reply, whatever its status. Rejects when none comes in time. */
 export function adminCall(address: string, call: AdminCall): Promise<AdminReply> {
   const { host, port } = splitAddress(address)
@@ -87,7 +79,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
       },
     )
     sent.once('socket', (socket) => {
-      const cancel = afterLookup({ socket, host }, timers, timeoutMs, (why) => {
+      const cancel = afterLookup({ socket, host }, machineTimers, timeoutMs, (why) => {
         const says = why === 'deadline' ? `${address} did not answer in ${timeoutMs} ms` : why
         sent.destroy(new Error(says))
       })

@@ -27,6 +27,14 @@ export function sharing(lookUp: LookupFunction): LookupFunction {
 /** For the option `lookup` of connections that all ask in the same way: they name no `family` and no `hints`. */
 export const sharedLookup = sharing(lookup)
 
+/** For callers of `afterLookup` that are given no timers. */
+export const machineTimers: Pick<Timers, 'after'> = {
+  after(ms, task) {
+    const timer = setTimeout(task, ms)
+    return () => clearTimeout(timer)
+  },
+}
+
 /**
  * Calls `late` after `ms`, counted from when the address of `host` is known; or after `lookupMs`, if it is not known by
  * then. `socket` has just begun to connect.

@@ -1,6 +1,7 @@
 import { connect } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { splitAddress } from '../../config/address.ts'
+import { afterLookup, machineTimers } from '../../tcp/name-lookups.ts'
 import type { ClientPort } from './examined.ts'
 
 const timeoutMs = 2_000
@@ -16,7 +17,7 @@ export async function examinePort(address: string): Promise<ClientPort> {
 function certificateEnd(address: string): Promise<number | null> {
   const { host, port } = splitAddress(address)
   return new Promise((resolve) => {
-    const socket = connectTls({ host, port, rejectUnauthorized: false, timeout: timeoutMs }, () => {
+    const socket = connectTls({ host, port, rejectUnauthorized: false }, () => {
       const ends = Date.parse(socket.getPeerCertificate().valid_to)
       socket.destroy()
       resolve(Number.isNaN(ends) ? null : ends)
@@ -25,18 +26,20 @@ function certificateEnd(address: string): Promise<number | null> {
       socket.destroy()
       resolve(null)
     }
-    socket.on('error', fail).on('timeout', fail)
+    const cancel = afterLookup({ socket, host }, machineTimers, timeoutMs, fail)
+    socket.on('error', fail).on('close', cancel)
   })
 }
 
 function answers(address: string): Promise<boolean> {
   const { host, port } = splitAddress(address)
   return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: timeoutMs })
+    const socket = connect({ host, port })
     const end = (isOpen: boolean) => (): void => {
       socket.destroy()
       resolve(isOpen)
     }
-    socket.on('connect', end(true)).on('error', end(false)).on('timeout', end(false))
+    const cancel = afterLookup({ socket, host }, machineTimers, timeoutMs, end(false))
+    socket.on('connect', end(true)).on('error', end(false)).on('close', cancel)
   })
 }

@@ -11,6 +11,7 @@ import type { Options } from '../../config/options.ts'
 import type { Membership } from '../../config/membership.ts'
 import { realClock } from '../../node/system.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
+import { afterLookup, machineTimers } from '../../tcp/name-lookups.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { say } from '../output.ts'
 import { claimedName, earlierName, leaveFolder, machineName } from './chosen-folder.ts'
@@ -34,6 +35,8 @@ export interface JoinHere {
 const firstPort = 6160
 /** How often to choose other names and ports when they turn out to be taken. */
 const maxChoices = 8
+/** How long a member may take to accept a connection, ms. */
+const connectMs = 2_000
 const nodeName = /^[a-z0-9][a-z0-9-]{0,31}$/
 const localHost = '127.0.0.1'
 
@@ -142,7 +145,8 @@ async function chosen(member: string, turn: number): Promise<Addresses> {
 }
 
 function addressTowards(member: string): Promise<string | undefined> {
-  const socket = connect({ ...splitAddress(member), timeout: 2_000 })
+  const { host, port } = splitAddress(member)
+  const socket = connect({ host, port })
   return new Promise((done) => {
     const end = (address: string | undefined): void => {
       socket.destroy()
@@ -150,7 +154,8 @@ function addressTowards(member: string): Promise<string | undefined> {
     }
     socket.once('connect', () => end(socket.localAddress?.replace(/^::ffff:/, '')))
     socket.once('error', () => end(undefined))
-    socket.once('timeout', () => end(undefined))
+    const cancel = afterLookup({ socket, host }, machineTimers, connectMs, () => end(undefined))
+    socket.once('close', cancel)
   })
 }
 
