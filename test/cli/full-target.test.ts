@@ -11,7 +11,7 @@ test.for([
 ] as const)('who waits for a drain is told of the full disks %j', async ([full, says]) => {
   const state = foundedBy(4)
   const members = state.members.with(3, { ...state.members[3]!, state: 'draining' })
-  const heard = new Map(full.map((node) => [node, { leads: [], full: true }]))
+  const heard = new Map(full.map((node) => [node, { tableVersion: 0, leads: [], full: true }]))
   const reports = [members, members.slice(0, 3)].map((it) =>
     nodesReport({ ...state, members: it }, heard, () => true),
   )
