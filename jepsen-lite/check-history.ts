@@ -21,6 +21,7 @@ const signs: Readonly<Record<ModelName, readonly string[]>> = {
   kv: kv.names,
   names: nameModel.names,
   ids: ['mint'],
+  recovery: ['disaster'],
 }
 
 /** The history in a file, or in the folder of a run. Throws CouldNotRun. */
@@ -45,7 +46,9 @@ export function checkHistory(
 ): Judgement {
   const present = new Set([...history.names, ...history.facts.map((op) => op.f)])
   const fits = (name: ModelName): boolean => signs[name].some((f) => present.has(f))
-  const chosen = model ? [model] : (Object.keys(models) as ModelName[]).filter(fits)
+  // After a disaster, what the other models ask of the same operations is not promised.
+  const only = model ?? (fits('recovery') ? 'recovery' : undefined)
+  const chosen = only ? [only] : (Object.keys(models) as ModelName[]).filter(fits)
   const checkers: Checker[] = chosen.flatMap((name) => models[name])
   if (!chosen.some(fits)) checkers.push(nothingToCheck(chosen))
   try {

@@ -3,6 +3,7 @@ import yargs from 'yargs'
 import { hideBin } from 'yargs/helpers'
 import { attachCommand } from './commands/attach.ts'
 import { checkCommand } from './commands/check.ts'
+import { disasterCommand } from './commands/disaster.ts'
 import { listCommand } from './commands/list.ts'
 import { matrixCommand } from './commands/matrix.ts'
 import { reportCommand } from './commands/report.ts'
@@ -33,6 +34,7 @@ try {
     .command(checkCommand)
     .command(reportCommand)
     .command(matrixCommand)
+    .command(disasterCommand)
     .command(selftestCommand)
     .command(listCommand)
     .demandCommand(1, 'say what to do')

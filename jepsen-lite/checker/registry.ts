@@ -31,6 +31,7 @@ import { order } from './order.ts'
 import { pages } from './pages.ts'
 import { phantom } from './phantom.ts'
 import { realTime } from './real-time.ts'
+import { recovery } from './recovery.ts'
 import { register } from './register.ts'
 import { resume } from './resume.ts'
 import { revocation } from './revocation.ts'
@@ -104,6 +105,7 @@ export const models = {
   kv: [texts],
   names: [names, nameHolders],
   ids: [idsUnique],
+  recovery: [recovery],
 } as const satisfies Record<string, readonly Checker[]>
 
 export type ModelName = keyof typeof models

@@ -186,6 +186,11 @@ export function fields(op: Op): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
 }
 
+/** The fields of what became of an operation; none when the history ends before. */
+export function answerOf({ complete }: Operation): Readonly<Record<string, unknown>> {
+  return complete ? fields(complete) : {}
+}
+
 function subscriberOf(op: Op): string {
   return textOf(fields(op)['subscriber']) ?? String(op.process)
 }

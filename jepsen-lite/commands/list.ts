@@ -1,8 +1,10 @@
 import type { CommandModule } from 'yargs'
 import { kv } from '../checker/kv.ts'
 import { nameModel } from '../checker/name-model.ts'
+import { recovery } from '../checker/recovery.ts'
 import { register } from '../checker/register.ts'
 import { checkers } from '../checker/registry.ts'
+import { disasters } from '../disaster/disasters.ts'
 import { nemeses } from '../nemesis/registry.ts'
 import { recommendedRuns } from '../recommended-runs.ts'
 import { workloads } from '../workload/registry.ts'
@@ -15,6 +17,7 @@ interface Row {
 const lists: Readonly<Record<string, readonly Row[]>> = {
   workloads,
   nemeses,
+  disasters,
   checkers,
   models: [
     {
@@ -25,6 +28,7 @@ const lists: Readonly<Record<string, readonly Row[]>> = {
     kv,
     nameModel,
     { name: 'ids', says: 'mint → id or ids.' },
+    recovery,
   ],
   options: [
     {
@@ -41,7 +45,7 @@ const lists: Readonly<Record<string, readonly Row[]>> = {
 export const listCommand: CommandModule<object, { readonly json: boolean }> = {
   command: 'list',
   describe:
-    'workloads, nemeses, checkers, models, options that hurt and recommended runs, one line each',
+    'workloads, nemeses, disasters, checkers, models, options that hurt and recommended runs, one line each',
   builder: (y) =>
     y.option('json', { type: 'boolean', default: false, describe: 'as JSON' }) as never,
   handler: ({ json }) => {

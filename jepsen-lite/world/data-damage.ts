@@ -70,7 +70,7 @@ export function setAside(folder: string): string[] {
 }
 
 /** Up to the last byte that is not zero: files may be allocated ahead. */
-function writtenBytes(path: string): number {
+export function writtenBytes(path: string): number {
   if (statSync(path).size === 0) return 0
   const bytes = readFileSync(path)
   let end = bytes.length

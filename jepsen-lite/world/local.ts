@@ -51,6 +51,8 @@ export interface LocalOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** Of another cluster, whose logins are to count here. Missing: a new one. */
   readonly secretFile?: string
+  /** The names of the founders begin with it. Missing: n. */
+  readonly prefix?: string
 }
 
 const startDeadlineMs = 60_000
@@ -82,7 +84,7 @@ export class LocalWorld implements World {
     this.#options = options
     this.#replicas = Math.min(3, options.nodes)
     this.tolerates = Math.floor((this.#replicas - 1) / 2)
-    this.nodes = Array.from({ length: options.nodes }, (_, i) => `n${i + 1}`)
+    this.nodes = Array.from({ length: options.nodes }, (_, i) => `${options.prefix ?? 'n'}${i + 1}`)
     this.edges = options.uses?.has('edges') ? ['e1', 'e2'] : []
     this.#files = findFiles(options.uses ?? new Set(), options.folder.path)
     const own = { program: this.#program, secretFile: this.#secretFile }
@@ -391,5 +393,5 @@ export class LocalWorld implements World {
 
 // Both lie where the build puts them: dist/jepsen-lite/world and dist/src/cli.
 const dist = fileURLToPath(new URL('../../', import.meta.url)).replace(/(\/dist)?\/$/, '/dist/')
-const builtServer = join(dist, 'src/cli/flotilla.cjs')
+export const builtServer = join(dist, 'src/cli/flotilla.cjs')
 const redirectModule = join(dist, 'jepsen-lite/world/redirect.js')
