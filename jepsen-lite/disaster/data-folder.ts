@@ -14,6 +14,8 @@ export interface LogEnd {
 
 /** Every write to a log ends with a sector of this size. */
 const sectorBytes = 4096
+/** Bytes of a segment behind its head and that of the first frame (docs/internals/store.md). */
+const firstRecord = [104, 128] as const
 /** The files in which a store has its rows: tables, and its own log. */
 const rowFile = /^\d+\.(ldb|log)$/
 
@@ -66,7 +68,7 @@ export class DataFolder {
   /** In the first record of the oldest segment: behind that there are always others, so it is no torn end. */
   spoilLog(): string {
     const segment = this.#segments()[0] ?? this.#lacks('log')
-    return this.#flip(segment, 104, 128)
+    return this.#flip(segment, ...firstRecord)
   }
 
   /** In the first half of the largest one, which holds rows and no index. */

@@ -120,7 +120,7 @@ function laneOf(context: WorkloadContext, name: string, seat: Seat): Lane {
 /** A topic that is not there has no messages. */
 async function read(client: ChatClient, topic: string): Promise<Answer> {
   const attached = await client.subscribe(topic)
-  if (attached.code === 404) return { outcome: 'ok', told: { messages: [] } }
+  if (isRefusal(attached)) return { outcome: 'ok', told: { messages: [] } }
   if (attached.outcome !== 'ok') return attached
   const { outcome, error, messages } = await client.history(topic)
   return { outcome, error, told: { messages: messages.map(messageRow) } }
@@ -129,12 +129,11 @@ async function read(client: ChatClient, topic: string): Promise<Answer> {
 /** Nobody can write to a topic that is not there. */
 async function goOn(client: ChatClient, topic: string): Promise<Answer> {
   const attached = await client.subscribe(topic)
-  if (attached.code === 404) return { outcome: 'ok', told: {} }
+  if (isRefusal(attached)) return { outcome: 'ok', told: {} }
   const { outcome, error, params } = await client.publish(topic, messageBody('newcomer'))
   return { outcome, error, told: { seq: params['seq'] } }
 }
 
-/** Only a refusal by rules says that somebody does not get in. */
 async function getIn({ world, callDeadlineMs }: WorkloadContext, seat: Seat): Promise<Answer> {
   const ways: Readonly<Record<string, (client: ChatClient) => Promise<CallResult>>> = {
     password: (client) => client.login(seat.account),
@@ -144,10 +143,15 @@ async function getIn({ world, callDeadlineMs }: WorkloadContext, seat: Seat): Pr
   for (const [way, logIn] of Object.entries(ways)) {
     const client = await ChatClient.open(world.clientAddress(world.nodes[0] ?? ''), callDeadlineMs)
     if (!client) return { outcome: 'fail', error: 'not connected' }
-    const { outcome, code = 0, error } = await logIn(client)
+    const result = await logIn(client)
     client.close()
-    if (outcome === 'ok') by.push(way)
-    else if (![401, 403, 404].includes(code)) return { outcome: 'fail', error }
+    if (result.outcome === 'ok') by.push(way)
+    else if (!isRefusal(result)) return { outcome: 'fail', error: result.error }
   }
   return { outcome: 'ok', told: { by } }
+}
+
+/** That is how the server says that a topic or account is not there. After all other failures it is asked again. */
+function isRefusal({ code = 0 }: CallResult): boolean {
+  return [401, 403, 404].includes(code)
 }

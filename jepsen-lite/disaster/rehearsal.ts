@@ -59,7 +59,10 @@ export class Rehearsal {
     this.#options = options
     this.#history = new HistoryWriter({ path: folder.history })
     this.#world = new LocalWorld({
-      ...{ program, partitions, folder, environment },
+      program,
+      partitions,
+      folder,
+      environment,
       nodes: disaster.nodes,
       prng: prng.split('world'),
       uses: new Set(disaster.hasEdges ? ['edges'] : []),
@@ -152,8 +155,10 @@ export class Rehearsal {
     const world = this.#world
     const nodes = this.#left.map(({ node }) => node).filter((node) => !world.out.has(node))
     const runs = (node: string): boolean => world.endOf(node) === undefined
+    // A node is alive before it has looked at its folder.
+    const isOpen = async (node: string) => (await world.view(node).status()) !== undefined
     for (let start = 1; start <= maxStarts; start++) {
-      await Promise.all(nodes.map((node) => this.#start(node, () => world.isAlive(node))))
+      await Promise.all(nodes.map((node) => this.#start(node, () => isOpen(node))))
       if (nodes.some(runs)) await sleep(damagedRunMs)
       for (const node of nodes) {
         const value = world.endOf(node) ?? { isReady: await world.isReady(node) }
