@@ -24,7 +24,7 @@ interface RescueArguments extends PlaceArguments {
 
 const nameBucket = 'Add --file-s3 FILE, with the file that the option file-s3 of the nodes named'
 const fromOldStore =
-  'can be had only from a folder damaged-TIME whose node has gone on since: all after that time is missing, and what was deleted or erased comes back'
+  'can be had only from a folder damaged-TIME whose node may have gone on since: then all after that time is missing, and what was deleted or erased comes back'
 const fromDoubtfulStore =
   'can be had only from a store that lost power or was damaged, without its log: rows may be missing anywhere, not only the last ones'
 
