@@ -41,6 +41,8 @@ class OpenDelivery implements Errand {
   readonly #courier: Courier
   tries = 0
   why = ''
+  /** A replay will bring it again, behind the events before it. */
+  isWithdrawn = false
 
   constructor(record: NumberedRecord, courier: Courier) {
     this.record = record
@@ -48,7 +50,8 @@ class OpenDelivery implements Errand {
   }
 
   get isWanted(): boolean {
-    return !this.#courier.isClosed && this.record.number >= this.#courier.log.first
+    const { isClosed, log } = this.#courier
+    return !isClosed && !this.isWithdrawn && this.record.number >= log.first
   }
 
   get isInTheWay(): boolean {
@@ -74,7 +77,7 @@ export class Courier {
   readonly #broken: (error: unknown) => void
   readonly #open = new Map<number, OpenDelivery>()
   /** Those that the owner before had handed over, and that were not accepted. They become open one after the other. */
-  readonly #left: number[]
+  #left: number[]
   /** Those that wait behind another one of their topic or user. */
   readonly #behind = new Map<string, OpenDelivery[]>()
   #next: number
@@ -103,7 +106,8 @@ export class Courier {
     this.#changed = deps.changed
     this.#broken = deps.broken
     this.#next = deps.saved?.next ?? deps.log.next
-    this.#left = [...(deps.saved?.open ?? [])]
+    // An owner of 0.3.9 may have left some that its replay has yet to come to.
+    this.#left = (deps.saved?.open ?? []).filter((number) => number < this.#next)
     this.#lost = deps.saved?.lost ?? 0
     this.#reported = deps.saved?.reported ?? 0
   }
@@ -141,9 +145,11 @@ export class Courier {
     for (let number = this.#left[0]; number !== undefined; number = this.#left[0]) {
       const [record] = await this.log.read(number, 1)
       if (this.isClosed) return
+      if (this.#left[0] !== number) break // a replay has taken over the rest
       this.#left.shift()
-      if (record?.number === number) this.#begin(record)
-      else this.#lose(1)
+      if (record?.number !== number) this.#lose(1)
+      else if (this.receiver.wants(record.event)) this.#begin(record)
+      else this.#changed()
     }
     this.#isReading = false
     this.wake()
@@ -174,9 +180,19 @@ export class Courier {
     )
   }
 
-  /** Hands over everything from `number` on again. */
+  /** Hands over everything from `number` on again. What is open of that is withdrawn: it would pass the earlier ones. */
   replay(number: number): void {
     this.#next = Math.min(this.#next, number)
+    this.#left = this.#left.filter((it) => it < number)
+    for (const delivery of this.#open.values()) {
+      delivery.isWithdrawn = delivery.record.number >= number
+      if (delivery.isWithdrawn) this.#open.delete(delivery.record.number)
+    }
+    // One that the receiver has got keeps its line waiting until the receiver lets go of it.
+    for (const [entity, behind] of this.#behind) {
+      const rest = behind.filter(({ isWithdrawn }) => !isWithdrawn)
+      this.#behind.set(entity, rest)
+    }
     this.#changed()
     this.wake()
   }
@@ -202,7 +218,6 @@ export class Courier {
   }
 
   #begin(record: NumberedRecord): void {
-    if (this.#open.has(record.number)) return
     const delivery = new OpenDelivery(record, this)
     this.#open.set(record.number, delivery)
     if (!this.receiver.isOrdered) return this.#hand(delivery)
@@ -228,8 +243,10 @@ export class Courier {
   #done(delivery: OpenDelivery, isTaken: boolean): void {
     if (this.isClosed) return
     const { number, entity } = delivery.record
-    this.#open.delete(number)
-    if (!isTaken) this.#lose(1)
+    if (!delivery.isWithdrawn) {
+      this.#open.delete(number)
+      if (!isTaken) this.#lose(1)
+    }
     const behind = this.#behind.get(entity)
     const next = behind?.shift()
     if (next !== undefined) this.#hand(next)

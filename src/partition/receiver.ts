@@ -11,7 +11,7 @@ export interface EventDelivery extends DeliveryRecord {
 
 /** How the courier and the receiver keep in touch about one delivery. */
 export interface Errand {
-  /** False: this node has lost the partition, or the delivery was dropped. Stop trying. */
+  /** False: this node has lost the partition, the delivery was dropped, or a replay brings it anew. Stop trying. */
   readonly isWanted: boolean
   /** True: as many deliveries are open as may be, and further ones wait for their end. */
   readonly isInTheWay?: boolean

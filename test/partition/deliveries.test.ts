@@ -145,6 +145,39 @@ test('a replay sends everything since a time again, under the same ids', async (
   expect(taken[3]!.delivery.id).toBe(taken[1]!.delivery.id)
 })
 
+test('a replay keeps the order while events wait, and loses none of them', async () => {
+  const { it: one, taken, losses } = receiver()
+  const it = await withGroup({ ...kept, receivers: [one] })
+  for (let n = 1; n <= 3; n++) it.ask(`${n}`, publish(n))
+  await settle(it)
+  taken[0]!.done(true)
+  await settle(it)
+  await it.partition.deliveries!.replay(0)
+  await settle(it)
+  expect(seqs(taken)).toEqual([1, 2])
+  for (let at = 1; at < taken.length; at++) {
+    taken[at]!.done(taken[at]!.errand.isWanted)
+    await settle(it)
+  }
+  expect(seqs(taken.filter(({ errand }) => errand.isWanted))).toEqual([1, 1, 2, 3])
+  expect(losses).toEqual([])
+  expect(it.partition.deliveries!.status).toMatchObject([{ waiting: 0 }])
+})
+
+test('what waited does not go to a receiver that wants it no longer', async () => {
+  let isWanting = true
+  const { it: one, taken } = receiver({ wants: ({ kind }) => isWanting && kind === 'message' })
+  const it = await withGroup({ ...kept, receivers: [one] })
+  it.ask('a', publish(1))
+  await settle(it)
+  it.partition.follow(2, 9)
+  isWanting = false
+  await it.lead(3)
+  await settle(it)
+  expect(seqs(taken)).toEqual([1])
+  expect(it.partition.deliveries!.status).toMatchObject([{ waiting: 0, lost: 0 }])
+})
+
 test('rows that nobody can want again are removed, and the numbers go on', async () => {
   const { it: one, taken } = receiver({ isOrdered: false })
   const it = await withGroup({ ...kept, receivers: [one] })
