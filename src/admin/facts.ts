@@ -1,3 +1,4 @@
+import type { Profile } from '../config/cluster-file.ts'
 import type { ScheduleFacts } from '../backup/schedule.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -107,6 +108,8 @@ export interface NodeStatus {
   readonly peerCertificateFault?: string | undefined
   /** Options that must be the same on every node, but for defaults. Missing: an older version. */
   readonly settings?: Readonly<Record<string, string>>
+  /** It decides which API keys count, and who may sign up. Missing: an older version. */
+  readonly profile?: Profile
 }
 
 /** A program outside the cluster that has not taken an event for a while. */

@@ -1,4 +1,4 @@
-import type { Options } from '../config/options.ts'
+import type { NodeConfig } from '../config/config.ts'
 import { sharedSettings } from '../config/shared-options.ts'
 import type { GroupHost } from '../group/group-host.ts'
 import type { GroupStatus } from '../group/group-status.ts'
@@ -57,7 +57,7 @@ const readyForMs = 100
 
 export interface NodeFactsDeps {
   readonly identity: Identity
-  readonly clusterName: string
+  readonly config: Pick<NodeConfig, 'cluster' | 'options'>
   readonly version: string
   readonly clock: Clock
   readonly timers: Timers
@@ -87,7 +87,6 @@ export interface NodeFactsDeps {
   stalled(): readonly StalledReceiver[]
   peerCertificateEnds(): number | null
   peerCertificateFault(): string | undefined
-  readonly options: Options
   drain(): Promise<void>
 }
 
@@ -194,7 +193,7 @@ export class NodeFactsReader implements NodeFacts {
   }
 
   status(): NodeStatus {
-    const { identity, clock, startedAt, meta, groups, peers } = this.#of
+    const { identity, config, clock, startedAt, meta, groups, peers } = this.#of
     const state = meta.state()
     const voters = new Set(groups.statuses().find((it) => it.group === metaGroup)?.voters ?? [])
     return {
@@ -205,7 +204,7 @@ export class NodeFactsReader implements NodeFacts {
         version: this.#of.version,
         uptimeS: Math.floor((clock.monotonic() - startedAt) / 1000),
       },
-      cluster: { id: identity.clusterId, name: this.#of.clusterName, disk: identity.incarnation },
+      cluster: { id: identity.clusterId, name: config.cluster.name, disk: identity.incarnation },
       format: {
         reads: dataFormat,
         cluster: state?.formatVersion ?? dataFormat,
@@ -241,7 +240,8 @@ export class NodeFactsReader implements NodeFacts {
       stalled: this.#of.stalled(),
       peerCertificateEnds: this.#of.peerCertificateEnds(),
       peerCertificateFault: this.#of.peerCertificateFault(),
-      settings: sharedSettings(this.#of.options),
+      settings: sharedSettings(config.options),
+      profile: config.cluster.profile,
     }
   }
 

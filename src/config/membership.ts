@@ -71,7 +71,10 @@ export function readMembership(data: string): Membership | undefined {
     typeof value.self?.name === 'string' &&
     typeof value.cluster?.name === 'string' &&
     Array.isArray(value.members)
-  return isWhole ? value : refuse('it is not what a join writes')
+  if (!isWhole) return refuse('it is not what a join writes')
+  // People edit it, and any other word would leave the stock API key valid.
+  const isKnown = ['development', 'production'].includes(value.cluster.profile)
+  return isKnown ? value : refuse('cluster.profile is neither development nor production')
 }
 
 export function writeMembership(data: string, membership: Membership): void {
@@ -128,6 +131,13 @@ export function rememberAddresses({ joined, self: { data, ...seed } }: NodeConfi
   const self = { ...known.self, ...seed }
   const isMoved = JSON.stringify(self) !== JSON.stringify(known.self)
   if (isMoved) writeMembership(data, { ...known, self })
+}
+
+/** For an edge beside a node, which has the profile of that node. Does nothing before the edge has joined. */
+export function rememberProfile(data: string, profile: Profile): void {
+  const known = readMembership(data)
+  if (known === undefined || known.cluster.profile === profile) return
+  writeMembership(data, { ...known, cluster: { ...known.cluster, profile } })
 }
 
 /** `prefix`: that of the command-line flags that set the addresses. */

@@ -21,8 +21,6 @@ export function nodeFactsOf(
     | 'digest'
     | 'vitals'
     | 'trace'
-    | 'clusterName'
-    | 'options'
     | 'peerCertificateEnds'
     | 'peerCertificateFault'
   > & {
@@ -59,8 +57,6 @@ export function nodeFactsOf(
   })
   const facts: NodeFactsReader = new NodeFactsReader({
     ...deps,
-    clusterName: config.cluster.name,
-    options: config.options,
     peerCertificateEnds: () => node.certificates.peerEnds(),
     peerCertificateFault: () => node.certificates.peerFault(),
     clock,

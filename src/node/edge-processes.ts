@@ -8,7 +8,7 @@ import { isEveryNetwork, splitAddress } from '../config/address.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { storedIdentity } from '../config/identity.ts'
 import { edgeHeapBytes } from '../config/machine-limits.ts'
-import { membershipFile, readMembership } from '../config/membership.ts'
+import { membershipFile, readMembership, rememberProfile } from '../config/membership.ts'
 import { environmentName, optionNames } from '../config/options.ts'
 import type { Options } from '../config/options.ts'
 import { Backoff } from '../peer/backoff.ts'
@@ -154,6 +154,7 @@ export class EdgeProcesses {
     try {
       if (edge.isRefused) await this.#forget(edge)
       edge.isRefused = false
+      rememberProfile(edge.data, this.#deps.config.cluster.profile)
       const words = await this.#wordsFor(edge)
       const token = isMember(edge) ? '' : await this.#newToken()
       if (!this.#isStopping) this.#fork(edge, words, token)

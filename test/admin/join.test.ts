@@ -259,6 +259,9 @@ test('the membership: addresses may change, what is wrong is told', async () => 
     JSON.stringify({ ...known, options: { 'tick-msec': 1 } }),
   )
   expect(() => memberConfig(data, {}, noOverrides)).toThrow('tick-ms')
+  const misspelt = { ...known, cluster: { ...known.cluster, profile: 'prod' } }
+  writeFileSync(join(data, 'membership.json'), JSON.stringify(misspelt))
+  expect(() => memberConfig(data, {}, noOverrides)).toThrow('neither development nor production')
   writeFileSync(join(data, 'membership.json'), '{')
   expect(() => memberConfig(data, {}, noOverrides)).toThrow('the file ends too early')
 })

@@ -196,6 +196,18 @@ test('an option that differs is named with what each node has', () => {
   ])
 })
 
+test('profiles that differ are bad, and a node that does not tell its own differs from none', () => {
+  const found = (...profiles: (string | undefined)[]) => {
+    const nodes = profiles.map((profile, i) => node(`n${i + 1}`, { status: status({ profile }) }))
+    return worse(diagnose(nodes, now))
+  }
+  expect(found('production', undefined)).toEqual([])
+  const says = 'n1: its profile is production\nn3: its profile is development'
+  expect(found('production', undefined, 'development')).toEqual([
+    { what: 'options', grade: 'bad', says },
+  ])
+})
+
 test('during an upgrade each node says its version, and options that only one tells of do not differ', () => {
   const first = node('n1', {
     status: status({ node: { name: 'n1', version: '1.0.0' }, settings: {} }),

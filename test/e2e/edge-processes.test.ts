@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { NodesReport } from '../../src/admin/facts.ts'
 import type { VitalsReport } from '../../src/admin/vitals.ts'
+import { readMembership, rememberProfile } from '../../src/config/membership.ts'
 import { TestCluster, until } from './cluster.ts'
 import { RawClient } from './raw-client.ts'
 import { stockApiKey } from './stock-client.ts'
@@ -77,12 +78,14 @@ test('two edges beside a node take its clients at one address', async () => {
   expect(await finishUpload()).toBe(200)
   expect(await stopped).toBe(0)
 
-  // With one edge less the other is no member any more.
+  // With one edge less the other is no member any more. The one that stays takes the profile of the node.
+  rememberProfile(join(data, 'edges/1'), 'production')
   ;(node as { serve: readonly string[] }).serve = [...node!.serve, '--edges', '1']
   await cluster.restart(0)
   await until('no folder of the second', () => !existsSync(join(data, 'edges/2')), 60_000)
   const { nodes } = (await cluster.admin(0, '/v1/nodes')).body as NodesReport
   expect(nodes.map(({ name }) => name)).toEqual(['n1', 'n1-e1'])
+  expect(readMembership(join(data, 'edges/1'))?.cluster.profile).toBe('development')
 
   // An edge that stands still is replaced.
   process.kill(pidsBelow(node!.process!.pid!)[0]!, 'SIGSTOP')

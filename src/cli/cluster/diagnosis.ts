@@ -67,10 +67,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
       good: `all run ${heard[0]?.version ?? '–'}`,
       cure: 'finish the upgrade: docs/operating/upgrading.md',
     }),
-    finding('options', 'care', found, ({ status }) => ownSettings(status, found), {
-      good: 'those that must be the same on every node are',
-      cure: 'give all nodes the same cluster file and environment, and restart those that differ one by one',
-    }),
+    otherOptions(found),
     secret,
     finding('links', 'bad', found, ({ status }) => brokenLinks(status), {
       good: `a message takes ${slowestLink(found)} ms at most between any two nodes and back`,
@@ -124,6 +121,22 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
       cure: 'raise the limit of open files (ulimit -n, LimitNOFILE) to 65,536',
     }),
   ]
+}
+
+/** Profiles come first: a node that is left in development lets anybody in. */
+function otherOptions(found: readonly Found[]): Finding {
+  const good = 'those that must be the same on every node are'
+  if (new Set(found.flatMap(({ status }) => status.profile ?? [])).size > 1) {
+    const own = ({ status: { profile } }: Said) => (profile ? `its profile is ${profile}` : '')
+    return finding('options', 'bad', found, own, {
+      good,
+      cure: 'in development a node takes the stock API key, and anybody may sign up. Set "profile" in the cluster file, and in membership.json of each node that has joined; restart those that differ',
+    })
+  }
+  return finding('options', 'care', found, ({ status }) => ownSettings(status, found), {
+    good,
+    cure: 'give all nodes the same cluster file and environment, and restart those that differ one by one',
+  })
 }
 
 export const copySecrets =
