@@ -91,6 +91,7 @@ async function token(deps: SessionDeps, secret: Buffer): Promise<Person | Refusa
   if (facts === null || (facts.features & noLoginFeature) !== 0) return refusal('auth-failed')
   const card = await cardOf(deps, facts.uid)
   if (card && card.serial !== facts.serial) return refusal('auth-failed')
+  if (card?.level === 'root' && facts.isOfOlderSecret === true) return refusal('auth-failed')
   const who = personBehind(card, facts.level, facts.login || (card?.login ?? ''))
   const isLimited = (facts.features & limitedFeature) !== 0
   return isLimited && !isRefusal(who) ? { ...who, limit: facts.expires } : who

@@ -17,6 +17,11 @@ export interface TokenFacts {
   readonly login: string
 }
 
+export interface ReadToken extends TokenFacts {
+  /** An older secret has signed it. Somebody may have copied that one, so it opens no account of an administrator. */
+  readonly isOfOlderSecret?: true
+}
+
 export const validatedFeature = 1
 export const noLoginFeature = 2
 export const limitedFeature = 4
@@ -57,7 +62,7 @@ export class TokenMint {
   }
 
   /** Null if the token was not issued here, was altered or has expired. Nobody learns which. */
-  read(token: Buffer, now: number): TokenFacts | null {
+  read(token: Buffer, now: number): ReadToken | null {
     const bodyBytes = token.length - macBytes
     if (bodyBytes < fixedBytes || bodyBytes > fixedBytes + maxLoginBytes) return null
     const body = token.subarray(0, bodyBytes)
@@ -75,6 +80,7 @@ export class TokenMint {
       serial: body.readUInt32BE(14),
       features: body[18] as number,
       login: body.toString('utf8', fixedBytes),
+      ...(signer > 0 && { isOfOlderSecret: true }),
     }
   }
 }

@@ -25,6 +25,8 @@ import { cardOf, MemoryTopics } from './memory-topics.ts'
 export const stockSalt = Buffer.from('T713/rYYgW7g4m3vG6zGRh7+FM1t0T8j13koXScOAj4=', 'base64')
 export const stockKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
 export const tokenKey = Buffer.alloc(32, 7)
+/** Of the secret before, whose logins are kept. */
+export const olderTokenKey = Buffer.alloc(32, 6)
 /** Cheap on purpose: what it costs to guess is not what these tests are about. */
 export const testCost = { costLog2: 4, blockSize: 8, parallel: 1 }
 /** Of a node on which nobody has to wait for others. */
@@ -62,7 +64,7 @@ export class TestEdge {
       topics: this.topics,
       options: { ...defaultSessionOptions, passwordCostLog2: testCost.costLog2, ...options },
       apiKeySalt: stockSalt,
-      tokenKeys: () => [tokenKey],
+      tokenKeys: () => [tokenKey, olderTokenKey],
       mint: {
         user: () => granted(userIdFromBigInt(1_000n + this.#minted++)),
         group: () => granted(grpTopic(77, Number(this.#minted++))),

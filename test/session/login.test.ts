@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { eventually, TestClient, TestEdge } from './edge-fixture.ts'
+import { TokenMint } from '../../src/session/token.ts'
+import { eventually, olderTokenKey, TestClient, TestEdge } from './edge-fixture.ts'
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const time = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/
@@ -150,6 +151,20 @@ describe('login', () => {
     edge.topics.cards.delete(uid)
     expect(await codeOf(edge.token(uid))).toBe(404)
   })
+
+  test.for([
+    ['auth', 200],
+    ['root', 401],
+  ] as const)(
+    'an ordinary token of an older secret, for an account of level %s: %i',
+    async ([level, code]) => {
+      await using edge = await TestEdge.open()
+      const token = Buffer.from(edge.token(await edge.user('ann', level)), 'base64')
+      const secret = new TokenMint(() => [olderTokenKey]).issue(edge.tokens.read(token, 0)!)
+      const client = await greeted(edge)
+      expect((await client.ask({ login: { scheme: 'token', secret } })).code).toBe(code)
+    },
+  )
 
   test('a token does not outlive the loss of a rank', async () => {
     await using edge = await TestEdge.open()

@@ -19,7 +19,7 @@ test('what an older secret has signed is read, except for administrators', () =>
   const [older, newer] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)]
   const changed = new TokenMint((nowMs) => (nowMs < 5_000 ? [newer, older] : [newer]))
   const token = Buffer.from(mint.issue(facts), 'base64')
-  expect(changed.read(token, 4_000)).toEqual(facts)
+  expect(changed.read(token, 4_000)).toEqual({ ...facts, isOfOlderSecret: true })
   expect(changed.read(token, 5_000)).toBeNull()
   const administrator = Buffer.from(mint.issue({ ...facts, level: 'root' }), 'base64')
   expect(mint.read(administrator, 4_000)?.level).toBe('root')
