@@ -31,7 +31,7 @@ export interface FilesDeps
   extends
     FileChecksDeps,
     Pick<ClusterStoreDeps, 'reachable' | 'isAnyAway' | 'ask'>,
-    Pick<UploadDeps, 'order' | 'limits'> {
+    Pick<UploadDeps, 'order' | 'limits' | 'otherKeepers'> {
   readonly copies: Copies
   /** The bucket that keeps the files; null: the nodes do. */
   readonly s3: S3Settings | null
@@ -72,11 +72,11 @@ export class Files implements ClientFiles {
   readonly #store: FileStore
   readonly #checks: FileChecks
   readonly #rounds: FileRounds
-  readonly #space: FilesDeps['space']
+  readonly #deps: FilesDeps
 
   constructor(deps: FilesDeps) {
     const { copies } = deps
-    this.#space = deps.space
+    this.#deps = deps
     this.#links = new CopyLinks({
       ...deps,
       onDamaged: (file, error) => {
@@ -120,7 +120,14 @@ export class Files implements ClientFiles {
 
   /** What keeps files from being stored; empty: nothing that is known. */
   get problem(): string {
-    return this.#space.isFull ? 'the disk is full' : this.#store.problem
+    const others = this.#deps.otherKeepers().join(', ')
+    const problems = [
+      this.#deps.space.isFull && 'the disk is full (docs/operating/full-disk.md)',
+      others !== '' &&
+        `it takes no uploads, because it differs from ${others} in whether file-s3 is set. Give all nodes the same; one that has joined has its options in membership.json`,
+      this.#store.problem,
+    ]
+    return problems.filter(Boolean).join('; ')
   }
 
   start(): void {

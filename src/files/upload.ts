@@ -57,6 +57,8 @@ export interface UploadDeps {
   readonly store: FileStore
   readonly space: { readonly isFull: boolean }
   readonly limits: FileLimits
+  /** Data nodes that differ from this one in whether a bucket keeps the files. They would not find what it stores. */
+  otherKeepers(): readonly string[]
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
   order(entity: string, ask: EntityRequest): Promise<EntityResponse | Unanswered>
   readonly clock: Clock
@@ -135,6 +137,7 @@ export class Uploads {
     if (!this.#shares.admits(address, maxUploads - this.#count)) return 'queue-full'
     if (declared > this.#deps.limits.maxFileBytes + formBytes) return 'too-large'
     if (this.#deps.space.isFull) return 'disk-full'
+    if (this.#deps.otherKeepers().length > 0) return 'no-owner'
     this.#open.set(++this.#count)
     this.#shares.take(address)
     let arrival: Arrival | undefined

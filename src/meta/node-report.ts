@@ -22,6 +22,8 @@ export interface NodeReport {
    * yet. Missing: its version does not say, and it is taken to have all.
    */
   readonly lacks?: readonly GroupId[]
+  /** Whether the node looks for files in a bucket. Missing: an older version. */
+  readonly hasBucket?: boolean
   /** The disk of the node is full. Missing: it is not. */
   readonly full?: boolean
   /** The node has much to catch up on (group/catch-up.ts). Missing: it has not. */

@@ -61,6 +61,7 @@ export class ClusterSide {
       replicas,
       others: () => deps.others(),
       files: deps.files,
+      hasBucket: config.options['file-s3'] !== '',
       isUp,
       isDraining: (node) => this.handover.isDraining(node),
       secrets,

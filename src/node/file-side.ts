@@ -12,9 +12,10 @@ import { metaGroup } from '../ids/group-id.ts'
 import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import { dataMembers } from '../meta/meta-state.ts'
+import { dataMembers, memberAt } from '../meta/meta-state.ts'
 import { fileManifests } from '../partition/file-rows.ts'
 import type { Peers } from '../peer/peers.ts'
+import type { PlacementLink } from '../placement/placement-link.ts'
 import type { Replicas } from '../placement/replicas.ts'
 import { placed } from '../ring/table.ts'
 import type { Store } from '../store/store.ts'
@@ -32,6 +33,7 @@ export interface FileSideDeps {
   readonly store: Store
   readonly meta: MetaGroup
   readonly replicas: Replicas
+  readonly placement: Pick<PlacementLink, 'reports'>
   readonly peers: Peers
   readonly topics: TopicLayer
   /** The other members. */
@@ -80,6 +82,22 @@ function committedOf(group: Group | undefined): number | undefined {
   return isVoter ? Math.max(commit, group.leaderCommit) : undefined
 }
 
+/**
+ * Names the data nodes that look for files in the other kind of place. `checkKeeper` cannot tell: an edge has no
+ * manifests, and before the first upload nobody has.
+ */
+export function otherKeepers({
+  config,
+  meta,
+  placement,
+}: Pick<FileSideDeps, 'config' | 'meta' | 'placement'>): string[] {
+  const state = meta.state()
+  const other = config.options['file-s3'] === ''
+  return [...placement.reports()]
+    .filter(([, { role, hasBucket }]) => role !== 'edge' && hasBucket === other)
+    .flatMap(([node]) => (state && memberAt(state, node)?.name) ?? [])
+}
+
 /** The files of clients, on this node: copies lie where the table places the partitions of their manifests. */
 export function filesOf(deps: FileSideDeps): Files {
   const { meta, peers, replicas, topics } = deps
@@ -92,6 +110,7 @@ export function filesOf(deps: FileSideDeps): Files {
       (meta.state()?.members ?? []).map((it) => it.incarnation).filter((it) => it !== ''),
     copies: deps.copies,
     s3: s3SettingsOf(deps.config),
+    otherKeepers: () => otherKeepers(deps),
     partitions: deps.partitions,
     rows: deps.store,
     limits: fileLimits(deps.config),

@@ -146,7 +146,7 @@ export class FlotillaNode implements RunningNode {
       files: () => this.#files,
       onRemoved: () => this.#expelled('removed', 'its own copy of the member list'),
     })
-    this.#files = filesOf(this.#parts(opened))
+    this.#files = filesOf({ ...this.#parts(opened), placement: this.#cluster.placement })
     this.#backups = backupSideOf({ ...this.#parts(opened), files: this.#files })
     this.administration = this.#makeAdministration()
     const newUser = () => this.#mint.user()

@@ -217,16 +217,15 @@ export class PlacementLink {
   }
 
   #facts(): Omit<NodeReport, 'leads'> {
-    const { self, bootId, replicas } = this.#deps
+    const { self, bootId, replicas, role, hasBucket } = this.#deps
     const { tableVersion, held: holds } = replicas
     const muted = [...replicas.groups()].filter((it) => it.isMuted).map((it) => it.id)
     const { left: files, lacking: lacks } = this.#deps.files()
     const full = this.#deps.space.isFull
     const secrets = this.#deps.secrets.accepted.map(secretId)
     const behind = isBehind(replicas.groups())
-    const stored = { holds, muted, files, lacks, full, behind }
-    const facts = { node: self, bootId, tableVersion, ...stored, secrets }
-    return this.#deps.role === undefined ? facts : { ...facts, role: this.#deps.role }
+    const stored = { holds, muted, files, lacks, hasBucket, full, behind }
+    return { node: self, bootId, tableVersion, ...stored, secrets, ...(role && { role }) }
   }
 
   #ledGroups(): LedGroup[] {
@@ -306,6 +305,7 @@ export interface PlacementLinkDeps {
   others(): Iterable<NodeIndex>
   /** What a report has as `files` and `lacks`. */
   files(): { readonly left: readonly GroupId[]; readonly lacking: readonly GroupId[] }
+  readonly hasBucket: boolean
   readonly isUp: (node: NodeIndex) => boolean
   /** The node, which may be this one, is about to stop. */
   readonly isDraining: (node: NodeIndex) => boolean

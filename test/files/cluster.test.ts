@@ -35,6 +35,14 @@ async function bytesFrom(node: number, url: string): Promise<Buffer> {
 const some = (): Buffer<ArrayBuffer> => randomBytes(700_000)
 const soon = { timeout: 10_000 }
 
+test('a node takes no upload that others would look for elsewhere, and says why', async () => {
+  world.otherKeepers = ['n7']
+  expect((await upload(randomBytes(9))).status).toBe(503)
+  expect(world.nodes.get(1)!.files.problem).toMatch(/differs from n7 .*file-s3/)
+  world.otherKeepers = []
+  expect((await upload(randomBytes(9))).status).toBe(200)
+})
+
 test('all keepers get a copy, and a node without one serves it, too', async () => {
   await world.add(4)
   const bytes = some()

@@ -61,6 +61,8 @@ export class FileWorld {
   /** Where the table places every partition. */
   keepers: readonly NodeIndex[] = []
   isCutOff = false
+  /** Names of nodes that look for files elsewhere. */
+  otherKeepers: readonly string[] = []
   /** Of all nodes. */
   readonly space = { isFull: false }
   /** Ahead of the clock, ms. */
@@ -164,6 +166,7 @@ export class FileWorld {
       self,
       copies,
       s3: this.#s3,
+      otherKeepers: () => this.otherKeepers,
       clusterId: this.#clusterId,
       incarnations: () => [this.#clusterId],
       partitions,

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { otherKeepers } from '../../src/node/file-side.ts'
 import { startNode } from '../../src/node/start-node.ts'
 
 test('a node does not start where its files are not', { timeout: 60_000 }, async () => {
@@ -26,4 +27,19 @@ test('a node does not start where its files are not', { timeout: 60_000 }, async
   )
   await (await startNode({ data })).close()
   rmSync(data, { recursive: true })
+})
+
+test.for([
+  ['', 'n1'],
+  ['s3.json', 'n2'],
+])('with file-s3 "%s" %s differs; edges and older nodes never do', ([path, name]) => {
+  const edges = [true, false].map((hasBucket) => ({ hasBucket, role: 'edge' }))
+  const reports = [{ hasBucket: true }, { hasBucket: false }, {}, ...edges]
+  const members = reports.map((_, i) => ({ index: i + 1, name: `n${i + 1}` }))
+  const deps = {
+    config: { options: { 'file-s3': path } },
+    meta: { state: () => ({ members }) },
+    placement: { reports: () => new Map(reports.map((it, i) => [i + 1, it])) },
+  }
+  expect(otherKeepers(deps as never)).toEqual([name])
 })
