@@ -2,7 +2,7 @@ import type { DeliveryEvent } from '../chat/delivery-event.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../partition/receiver.ts'
 import type { Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { eventBody, groupOf, lossBody } from './event-body.ts'
-import { HttpSender } from './http-sender.ts'
+import { HttpSender, isRefusing } from './http-sender.ts'
 import { Pacer } from './pacer.ts'
 import type { Try } from './pacer.ts'
 import { secretsOf } from './settings.ts'
@@ -19,8 +19,6 @@ const maxRefusals = 10
 const maxFailingMs = 3_600_000
 /** Pause before a refused event is tried again, ms; it doubles up to the second. */
 const retryMs = [500, 60_000] as const
-/** These say something about the hook or the network. Other 4xx are about the event. */
-const passing4xx: ReadonlySet<number> = new Set([401, 403, 404, 407, 408, 410, 421, 425, 429])
 const standardEvents: readonly HookEvents[] = ['message', 'member', 'topic', 'account']
 
 export interface HookDeps {
@@ -131,12 +129,12 @@ export class HookReceiver implements Receiver {
       const options = { headers: { ...headers, ...signed }, body, withinMs: answerMs }
       const { status, retryAfterMs } = await this.#sender.post(url, options)
       if (status >= 200 && status < 300) {
-        this.#pacer.leave(kind, 'accepted', retryAfterMs)
+        this.#pacer.leave(kind, 'accepted')
         this.#sent.add()
         this.#note(null)
         return null
       }
-      const isRefusal = status >= 400 && status < 500 && !passing4xx.has(status)
+      const isRefusal = isRefusing(status)
       this.#pacer.leave(kind, isRefusal ? 'refused' : 'failed', retryAfterMs)
       return this.#failure(`it answered ${status}`, isRefusal)
     } catch (error) {

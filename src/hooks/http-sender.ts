@@ -10,6 +10,12 @@ import ipaddr from 'ipaddr.js'
 const answerStartBytes = 64 * 1024
 /** Idle connections that are kept for the next request. */
 const maxIdleSockets = 16
+/** A body that nobody needs may take so long to end, ms. Above: its connection is given up. */
+const skipBodyMs = 100
+/** Errors of a connection that the other side has ended. */
+const endedCodes: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE'])
+/** These say something about the program or the network. Other 4xx are about the request. */
+const passing4xx: ReadonlySet<number> = new Set([401, 403, 404, 407, 408, 410, 421, 425, 429])
 
 export interface HttpAnswer {
   readonly status: number
@@ -23,7 +29,7 @@ export interface PostOptions {
   readonly body: string | Buffer
   /** The whole request may take this long, ms. */
   readonly withinMs: number
-  /** For a caller who needs the whole body: a longer one is no answer. Missing: its beginning is enough. */
+  /** For a caller who needs the whole body: a longer one is no answer. Missing: a 2xx has none, others its beginning. */
   readonly maxAnswerBytes?: number
 }
 
@@ -35,6 +41,7 @@ export class HttpSender {
   readonly #allowsPrivate: boolean
   readonly #http: HttpAgent
   readonly #https: HttpsAgent
+  #isClosed = false
 
   /** `allowsPrivate`: false if users name the addresses. Then nothing inside the operator's network can be reached. */
   constructor(options: {
@@ -60,26 +67,12 @@ export class HttpSender {
     const url = new URL(address)
     const host = url.hostname.replace(/^\[|\]$/g, '')
     if (!this.#allowsPrivate && isIP(host) !== 0 && !isPublic(host)) throw new PrivateAddress(host)
-    const isTls = url.protocol === 'https:'
     const signal = AbortSignal.timeout(options.withinMs)
-    const { headers } = options
     try {
-      const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-        const sent = isTls
-          ? httpsRequest(url, { method: 'POST', headers, signal, agent: this.#https })
-          : httpRequest(url, { method: 'POST', headers, signal, agent: this.#http })
-        sent.once('response', resolve)
-        sent.once('error', reject)
-        // A request tells of no error while it waits for a connection, nor after status 101.
-        const late = (): void => reject(new Error('too late'))
-        signal.addEventListener('abort', late)
-        const forget = (): void => signal.removeEventListener('abort', late)
-        sent.once('response', forget).once('error', forget)
-        sent.end(options.body)
-        makeRoom(isTls ? this.#https : this.#http)
-      })
-      const body = await bodyOf(answer, options.maxAnswerBytes)
+      const answer = await this.#send(url, options, signal, maxIdleSockets)
       const status = answer.statusCode ?? 0
+      const isAllSaid = status >= 200 && status < 300 && options.maxAnswerBytes === undefined
+      const body = await (isAllSaid ? skipBody(answer) : bodyOf(answer, options.maxAnswerBytes))
       return { status, retryAfterMs: retryAfter(answer.headers['retry-after']), body }
     } catch (error) {
       if (signal.aborted) throw new Error(`no answer within ${options.withinMs} ms`)
@@ -88,9 +81,49 @@ export class HttpSender {
   }
 
   close(): void {
+    this.#isClosed = true
     this.#http.destroy()
     this.#https.destroy()
   }
+
+  /**
+   * The other side may end an idle connection just when a request sets out on it. That says nothing about its health, so
+   * the request takes the next connection, `again` times at most.
+   */
+  #send(
+    url: URL,
+    options: PostOptions,
+    signal: AbortSignal,
+    again: number,
+  ): Promise<IncomingMessage> {
+    const [request, agent] =
+      url.protocol === 'https:' ? [httpsRequest, this.#https] : [httpRequest, this.#http]
+    return new Promise((resolve, reject) => {
+      const sent = request(url, { method: 'POST', headers: options.headers, signal, agent })
+      let isAnswered = false
+      sent.once('response', (answer) => {
+        isAnswered = true
+        resolve(answer)
+      })
+      sent.once('error', (error: NodeJS.ErrnoException) => {
+        const isStale = sent.reusedSocket && !isAnswered && endedCodes.has(error.code)
+        if (!isStale || again === 0 || this.#isClosed) reject(error)
+        else resolve(this.#send(url, options, signal, again - 1))
+      })
+      // A request tells of no error while it waits for a connection, nor after status 101.
+      const late = (): void => reject(new Error('too late'))
+      signal.addEventListener('abort', late)
+      const forget = (): void => signal.removeEventListener('abort', late)
+      sent.once('response', forget).once('error', forget)
+      sent.end(options.body)
+      makeRoom(agent)
+    })
+  }
+}
+
+/** True: a program of the operator will not take this very request. False: it has, or may when somebody has mended it. */
+export function isRefusing(status: number): boolean {
+  return status >= 400 && status < 500 && !passing4xx.has(status)
 }
 
 /** Ends an idle connection if a request waits. Idle ones count towards the bound, and the other side may keep them for ever. */
@@ -111,6 +144,14 @@ async function bodyOf(answer: IncomingMessage, maxBytes: number | undefined): Pr
     return Buffer.concat(chunks, answerStartBytes).toString('utf8')
   }
   return Buffer.concat(chunks).toString('utf8')
+}
+
+/** Reads it only so that its connection can be used again. The status holds, whatever becomes of the body. */
+async function skipBody(answer: IncomingMessage): Promise<''> {
+  const late = setTimeout(() => answer.destroy(), skipBodyMs)
+  await Promise.allSettled([bodyOf(answer, undefined)])
+  clearTimeout(late)
+  return ''
 }
 
 /** Seconds, or a date (RFC 9110, 10.2.3). */

@@ -12,6 +12,8 @@ import type { ServiceAccount } from './settings.ts'
 const scope = 'https://www.googleapis.com/auth/firebase.messaging'
 const google = 'https://fcm.googleapis.com'
 const answerMs = 10_000
+/** A longer answer brings no access token. */
+const maxTokenAnswerBytes = 64 * 1024
 const atOnce = 64
 /** An access token is replaced so long before it ends, ms. */
 const spareMs = 60_000
@@ -88,6 +90,7 @@ export class Fcm implements PushWay {
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
       body: new URLSearchParams({ grant_type: grant, assertion }).toString(),
       withinMs: answerMs,
+      maxAnswerBytes: maxTokenAnswerBytes,
     })
     const { access_token: token } = status === 200 ? (JSON.parse(body) as TokenAnswer) : {}
     if (token === undefined) throw new Error(`no access token: ${uri} answered ${status}`)

@@ -1,6 +1,6 @@
 import type { Device } from '../chat/devices.ts'
 import { bodyText } from '../hooks/event-body.ts'
-import { HttpSender } from '../hooks/http-sender.ts'
+import { HttpSender, isRefusing } from '../hooks/http-sender.ts'
 import { signedHeaders } from '../hooks/signature.ts'
 import { murmur3 } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -13,7 +13,7 @@ import type { PushSettings } from './settings.ts'
 const answerMs = 10_000
 const atOnce = 64
 
-/** A program of the operator that knows how to reach the devices. Its requests are signed like those of hooks. */
+/** A program of the operator that knows how to reach the devices. Its requests are signed and repeated like those of hooks. */
 export class PushWebhook implements PushWay {
   readonly name = 'webhook'
   readonly #settings: NonNullable<PushSettings['webhook']>
@@ -46,7 +46,7 @@ export class PushWebhook implements PushWay {
       body,
     )
     const options = { headers: { ...headers, ...signed }, body, withinMs: answerMs }
-    return sentOf(await this.#sender.post(url, options))
+    return sentOf(await this.#sender.post(url, options), isRefusing)
   }
 
   close(): void {

@@ -27,14 +27,17 @@ export interface PushWay {
   close(): void
 }
 
-/** What the status of a push service means (RFC 8030; FCM and our webhook are alike). */
-export function sentOf(answer: HttpAnswer): Sent {
+/** What the status of a push service means (RFC 8030; FCM and our webhook are alike). `isFinal`: no other try can help. */
+export function sentOf(answer: HttpAnswer, isFinal = isFinalAtService): Sent {
   const { status, retryAfterMs } = answer
   if (status >= 200 && status < 300) return { kind: 'sent' }
   if (status === 404 || status === 410) return { kind: 'gone' }
-  if (status === 429 || status >= 500)
-    return { kind: 'failed', why: `it answered ${status}`, retryAfterMs }
-  return { kind: 'refused', why: whyRefused(answer) }
+  if (isFinal(status)) return { kind: 'refused', why: whyRefused(answer) }
+  return { kind: 'failed', why: `it answered ${status}`, retryAfterMs }
+}
+
+function isFinalAtService(status: number): boolean {
+  return status < 500 && status !== 408 && status !== 429
 }
 
 /** For operators, with what the push service says about it. */

@@ -124,3 +124,20 @@ test('events that always get 500 hold up no others', async () => {
   expect(await waited).toBe(0)
   receiver.close()
 })
+
+test('Retry-After beside a 2xx pauses nothing', async () => {
+  using post = vi.spyOn(HttpSender.prototype, 'post')
+  post.mockResolvedValue({ status: 200, retryAfterMs: 60_000, body: '' })
+  const time = new VirtualTime()
+  const receiver = new HookReceiver(
+    { url: '', secret: 'whsec_AAAA' },
+    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics: noMetrics },
+  )
+  const errand = { isWanted: true, failed: () => undefined }
+  await receiver.take(delivery('first'), errand)
+  const takenAt = receiver.take(delivery('second'), errand).then(() => time.monotonic())
+  await time.advance(0)
+  await time.advance(120_000)
+  expect(await takenAt).toBe(0)
+  receiver.close()
+})

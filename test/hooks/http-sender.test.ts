@@ -1,14 +1,20 @@
 import { createServer } from 'node:net'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { HttpSender } from '../../src/hooks/http-sender.ts'
 
 const created = 'HTTP/1.1 201 Created\r\ncontent-length: 0\r\n\r\n'
 
 /** The address of a server that says this to each request, and never ends a connection. */
-async function saying(answer: string): Promise<string> {
+function saying(answer: string): Promise<string> {
+  return serving((socket) => socket.write(answer))
+}
+
+/** `before`: how many requests have come by that connection. */
+async function serving(answer: (socket: Socket, before: number) => void): Promise<string> {
   const server = createServer((socket) => {
-    socket.on('data', () => socket.write(answer))
+    let before = 0
+    socket.on('data', () => answer(socket, before++))
     socket.on('error', () => socket.destroy())
   })
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
@@ -46,8 +52,39 @@ test('idle connections give way to requests for other servers', async () => {
 
 test('a long answer is cut off, and its status counts', async () => {
   const post = poster()
-  const url = await saying(`HTTP/1.1 200 OK\r\ncontent-length: 70000\r\n\r\n${'x'.repeat(70_000)}`)
+  const url = await saying(`HTTP/1.1 400 No\r\ncontent-length: 70000\r\n\r\n${'x'.repeat(70_000)}`)
   for (const { status, body } of [await post(url), await post(url)]) {
-    expect([status, body.length]).toEqual([200, 64 * 1024])
+    expect([status, body.length]).toEqual([400, 64 * 1024])
   }
+})
+
+test.for(['write', 'end'] as const)(
+  'a 2xx counts without the rest of its body: %s',
+  async (how) => {
+    const post = poster()
+    const url = await serving((socket) =>
+      socket[how]('HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nok'),
+    )
+    expect([await post(url), await post(url)]).toMatchObject([{ status: 200 }, { status: 200 }])
+  },
+)
+
+test('a request goes again if its connection was an idle one that has ended, and only then', async () => {
+  const post = poster()
+  const url = await serving((socket, before) => (before > 0 ? socket.end() : socket.write(created)))
+  expect([await post(url), await post(url)]).toMatchObject([{ status: 201 }, { status: 201 }])
+  let requests = 0
+  const broken = await serving((socket) => (requests++, socket.end()))
+  await expect(post(broken)).rejects.toThrow('socket hang up')
+  expect(requests).toBe(1)
+})
+
+test('a request that a stop breaks off does not go again', async () => {
+  const sender = new HttpSender({ allowsPrivate: true, perHost: 1, inAll: 1 })
+  const url = await serving((socket, before) =>
+    before > 0 ? sender.close() : socket.write(created),
+  )
+  const post = () => sender.post(url, { headers: {}, body: '{}', withinMs: 3_000 })
+  await post()
+  await expect(post()).rejects.toThrow('socket hang up')
 })

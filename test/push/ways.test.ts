@@ -162,6 +162,11 @@ test("the operator's webhook gets signed notices, and says which devices are gon
   expect(other).not.toBe(first)
   hook.answer = () => 410
   expect(await way.send(user, device, notice)).toEqual({ kind: 'gone' })
+  const kinds = { 308: 'failed', 400: 'refused', 401: 'failed', 403: 'failed', 408: 'failed' }
+  for (const [status, kind] of Object.entries(kinds)) {
+    hook.answer = () => Number(status)
+    expect(await way.send(user, device, notice), status).toMatchObject({ kind })
+  }
   way.close()
 })
 
