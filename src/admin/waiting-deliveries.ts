@@ -14,7 +14,7 @@ const shortAbsenceMs = 60_000
 
 /** What hooks and push have not taken yet, of the partitions that one node owns. */
 export interface DeliveriesReport {
-  /** False: there are neither hooks nor push. */
+  /** False: there is neither a hook `after` nor push. */
   readonly isConfigured: boolean
   /** Partitions that this report is about, and all of the cluster. */
   readonly seen: number
@@ -68,7 +68,8 @@ export class WaitingDeliveries {
   /** Sends the hook every event since then again, ms, as far as they are kept. The audit log has it first. */
   async replay(since: number, by: string): Promise<AdminAnswer<{ readonly events: number }>> {
     const { clock, topics, node, isConfigured } = this.#deps
-    if (!isConfigured) return refusalOf('bad-request', 'this cluster has no hooks to replay for')
+    if (!isConfigured)
+      return refusalOf('bad-request', 'this cluster has no hook "after" to replay for')
     const at = clock.now()
     const detail = `since ${new Date(since).toISOString()}`
     const entry: AuditEntry = { at, by, what: 'replay hooks', whom: node, detail }

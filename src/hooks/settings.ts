@@ -1,4 +1,4 @@
-import { readSettingsFile } from '../config/settings-file.ts'
+import { httpHeaders, httpUrl, readSettingsFile } from '../config/settings-file.ts'
 
 /** Events that a receiver may want, as they are named in the settings. */
 export const hookEvents = ['message', 'member', 'topic', 'account', 'presence'] as const
@@ -34,11 +34,11 @@ export const webhookSecret = {
   description: 'whsec_ and 32 random bytes; make one with: echo whsec_$(openssl rand -base64 32)',
 } as const
 const address = {
-  url: { type: 'string', pattern: '^https?://' },
+  url: httpUrl,
   secret: {
     anyOf: [webhookSecret, { type: 'array', items: webhookSecret, minItems: 1, maxItems: 2 }],
   },
-  headers: { type: 'object', additionalProperties: { type: 'string' } },
+  headers: httpHeaders,
 }
 const schema = {
   type: 'object',

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path'
-import { readSettingsFile } from '../config/settings-file.ts'
+import { httpHeaders, httpUrl, readSettingsFile } from '../config/settings-file.ts'
 import { isExternalSource } from '../session/external-ids.ts'
 
 /** Another system signs tokens that say who somebody is. */
@@ -49,7 +49,6 @@ export interface ProviderSettings {
 }
 
 const text = { type: 'string', minLength: 1 }
-const url = { type: 'string', pattern: '^https?://' }
 const only = { type: 'object', additionalProperties: false }
 /** Only those of key pairs: whoever checks a shared secret could sign with it as well. */
 const algorithms = 'RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519'.split(' ')
@@ -75,9 +74,9 @@ const schema = {
       ...only,
       required: ['url'],
       properties: {
-        url,
+        url: httpUrl,
         useSeparateEndpoints: { type: 'boolean' },
-        headers: { type: 'object', additionalProperties: { type: 'string' } },
+        headers: httpHeaders,
       },
     },
     openid: {
@@ -86,7 +85,7 @@ const schema = {
       properties: {
         name: text,
         source: text,
-        issuer: url,
+        issuer: httpUrl,
         clientId: text,
         clientSecret: text,
         page: text,

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path'
-import { readSettingsFile } from '../config/settings-file.ts'
+import { httpHeaders, httpUrl, readSettingsFile } from '../config/settings-file.ts'
 import { webhookSecret } from '../hooks/settings.ts'
 
 /** How notices reach the devices of people who are away. The file of the option `push` holds this as JSON. */
@@ -54,9 +54,9 @@ const schema = {
       ...only,
       required: ['url', 'secret'],
       properties: {
-        url: { type: 'string', pattern: '^https?://' },
+        url: httpUrl,
         secret: webhookSecret,
-        headers: { type: 'object', additionalProperties: { type: 'string' } },
+        headers: httpHeaders,
       },
     },
     stdout: flag,

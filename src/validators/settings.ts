@@ -1,4 +1,4 @@
-import { readSettingsFile } from '../config/settings-file.ts'
+import { httpHeaders, httpUrl, readSettingsFile } from '../config/settings-file.ts'
 import type { CodeTexts } from './texts.ts'
 
 /** How codes reach people. The file of the option `code-delivery` holds this as JSON. */
@@ -45,8 +45,8 @@ const schema = {
       ...only,
       required: ['webhook'],
       properties: {
-        webhook: { type: 'string', pattern: '^https?://' },
-        headers: { type: 'object', additionalProperties: { type: 'string' } },
+        webhook: httpUrl,
+        headers: httpHeaders,
       },
     },
     texts: {

@@ -51,6 +51,21 @@ test('a secret that is none: how to make one, and nothing else', () => {
   expect(readHookSettings(path).after?.secret).toHaveLength(2)
 })
 
+test.for([
+  [{ url: 'https://example.org:port/' }, 'before.url in the file must be a URL such as'],
+  [{ url: 'ftp://example.org/' }, 'before.url in the file must be a URL such as'],
+  [{ headers: { authorization: 'abc\n' } }, 'authorization in the file must be one line'],
+  [{ headers: { 'x key': 'abc' } }, 'before.headers in the file has an unknown field "x key"'],
+] as const)('a hook to which no request could go is refused: %j', ([change, fault]) => {
+  const path = join(dir, 'hooks.json')
+  const good = { url: 'http://[::1]:80', headers: { 'X-Key': 'a b' }, onFailure: 'accept' }
+  const before = { ...good, secret: `whsec_${'a'.repeat(44)}` }
+  writeFileSync(path, JSON.stringify({ before }))
+  expect(readHookSettings(path)).toEqual({ before })
+  writeFileSync(path, JSON.stringify({ before: { ...before, ...change } }))
+  expect(() => readHookSettings(path)).toThrow(fault)
+})
+
 test('a file that is not there is named', () => {
   const path = join(dir, 'none.json')
   expect(() => readSettingsFile(path, schema)).toThrow(path)

@@ -62,7 +62,7 @@ const listCommand: CommandModule<object, PeopleArguments> = {
     const found = summary(answers)
     if (json) printJson({ ...found, missing })
     else if (answers.some(({ isConfigured }) => isConfigured)) show(found)
-    else print('This cluster has neither hooks nor push (docs/integrating.md).')
+    else print('No events are kept: there is no hook "after", and no push (docs/integrating.md).')
     if (missing.length > 0) throw new CommandFailed('unhealthy', missing.join('\n'))
   },
 }
