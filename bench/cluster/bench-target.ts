@@ -10,7 +10,7 @@ import { CommandFailed, exitCodes } from '../../src/cli/exit-codes.ts'
 import { say } from '../../src/cli/output.ts'
 import { loadCluster, noOverrides } from '../../src/config/config.ts'
 import type { Options } from '../../src/config/options.ts'
-import { newestSecret } from '../../src/config/secret-versions.ts'
+import { currentSecrets } from '../../src/config/secret-versions.ts'
 import { accessKeys, lastingKeys, readSecret } from '../../src/config/secrets.ts'
 import { familyOf } from '../peers/machine-usage.ts'
 import { MeasuredCluster } from './measured-cluster.ts'
@@ -112,14 +112,14 @@ function attached(file: string): BenchTarget {
   const secret = readSecret(cluster.secret)
   const { apiKey } = lastingKeys(secret, cluster.name, cluster.profile)
   const folders = nodes.map(({ data }) => data)
-  const { adminToken } = accessKeys(newestSecret(secret, folders), cluster.name)
+  const { adminToken } = accessKeys(currentSecrets(secret, folders)[0]!, cluster.name)
   return {
     apiKey,
     urls: nodes.map(
       (node) => `${scheme}://${node.client}/v0/channels?apikey=${encodeURIComponent(apiKey)}`,
     ),
     names: nodes.map((node) => node.name),
-    admins: nodes.map((node) => new AdminClient(node.admin, adminTimeoutMs, () => adminToken)),
+    admins: nodes.map((node) => new AdminClient(node.admin, adminTimeoutMs, () => [adminToken])),
     pids: () =>
       familyOf(
         nodes.flatMap((node) => livingProcess(join(dirname(file), `${node.name}.pid`)) ?? []),

@@ -11,6 +11,7 @@ export type AdminRefusal =
   | 'bad-validity'
   | 'disk-full'
   | 'secret-spreads'
+  | 'secret-of-minority'
   | 'old-program'
   | 'bad-uses'
   | 'too-many-invitations'
@@ -338,6 +339,12 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     passing: true,
     says: (what) =>
       `${what} does not have the present secret yet. If somebody has just changed it, that takes a second or two: flotilla secret status. If ${what} is down, start it; if it will not come back: flotilla nodes remove ${what} --dead`,
+  },
+  'secret-of-minority': {
+    status: 409,
+    passing: true,
+    says: (what) =>
+      `that would shut out ${what}, and leave no majority. Start the nodes that are down: they get the new secret by themselves`,
   },
   'old-program': {
     status: 409,

@@ -1,7 +1,7 @@
 import type { ClusterSecrets } from '../config/secret-versions.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import { memberAt } from '../meta/meta-state.ts'
+import { dataMembers, memberAt } from '../meta/meta-state.ts'
 import type { NodeReport } from '../meta/node-report.ts'
 import type { Clock } from '../ports.ts'
 import { refusalOf } from './admin-refusals.ts'
@@ -72,13 +72,21 @@ export class SecretRotation {
       if (!outcome.ok && !('error' in outcome)) return refusalOf(outcome.failed, 'the secret')
     }
     if (from !== secrets.newest.version) return refusalOf('conflict', 'the secret')
-    secrets.rotate(clock.now(), keepLoginsMs)
+    secrets.rotate(clock.now(), keepLoginsMs, this.#deps.missing().length)
     return { ok: true, value: { ...this.report(), adminToken: secrets.adminToken } }
   }
 
-  /** Nodes that lack the newest secret are shut out from now on. */
+  /** Nodes that lack the newest secret are shut out from now on. Refused unless a majority of the data nodes stays. */
   endOlder(): AdminAnswer<SecretReport> {
-    this.#deps.secrets.endOlder()
+    const { secrets, meta } = this.#deps
+    const state = meta.state()
+    const all = (state === null ? [] : dataMembers(state)).filter((it) => it.state !== 'joining')
+    const missing = this.#deps.missing()
+    const out = all.filter(({ index }) => missing.includes(index))
+    if (secrets.accepted.length > 1 && out.length * 2 >= all.length) {
+      return refusalOf('secret-of-minority', out.map(({ name }) => name).join(', '))
+    }
+    secrets.endOlder()
     return { ok: true, value: this.report() }
   }
 

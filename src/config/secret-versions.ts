@@ -21,7 +21,7 @@ const idDigits = 16
 
 /** One secret of the cluster. The newest counts for everything, older ones as far as they say. */
 export interface SecretVersion {
-  /** From 1, which is the secret that the cluster was founded with. */
+  /** From 1, which is the secret that the cluster was founded with. Numbers may be left out. */
   readonly version: number
   readonly secret: Uint8Array
   /** Nodes do not accept it from each other any more. */
@@ -123,13 +123,19 @@ function storedVersions(data: string): readonly SecretVersion[] | undefined {
 
 const copyCure = `copy ${secretsFile} from the data folder of another node, as it is`
 
+/** Of those that are known, newest first. */
+function notEnded(versions: readonly SecretVersion[]): SecretVersion[] {
+  return versions.filter((it, at) => at === 0 || !it.isEnded)
+}
+
 /**
- * The secret that counts now. `bytes`: the first secret, or a file with all of them. `folders`: data
- * folders that may be on this machine, and may know of a newer one.
+ * The secrets that may count now, newest first: a node may have died before it told anybody of the newest. `bytes`: the
+ * first secret, or a file with all of them. `folders`: data folders that may be on this machine, and may know of newer ones.
  */
-export function newestSecret(bytes: Uint8Array, folders: readonly string[]): Uint8Array {
+export function currentSecrets(bytes: Uint8Array, folders: readonly string[]): Uint8Array[] {
   const known = folders.flatMap((folder) => storedVersions(folder) ?? [])
-  return mergeSecrets(versionsIn(bytes, 'the file with the secret'), known)[0]!.secret
+  const all = mergeSecrets(versionsIn(bytes, 'the file with the secret'), known)
+  return notEnded(all).map(({ secret }) => secret)
 }
 
 /**
@@ -165,7 +171,7 @@ export class ClusterSecrets {
 
   /** Those that nodes accept from each other, newest first. */
   get accepted(): readonly SecretVersion[] {
-    return this.#versions.filter((it) => it === this.newest || !it.isEnded)
+    return notEnded(this.#versions)
   }
 
   /** Nodes prove with one of these that they belong to the cluster. */
@@ -197,10 +203,13 @@ export class ClusterSecrets {
     return secretId(this.newest) !== before
   }
 
-  /** Makes a new secret. Login tokens that older ones have signed are accepted for `keepLoginsMs` at most. */
-  rotate(nowMs: number, keepLoginsMs: number): void {
+  /**
+   * Makes a new secret. Login tokens that older ones have signed are accepted for `keepLoginsMs` at most. `unheard`: members
+   * that may have made one of which nobody knows. A version is left out for each, so that theirs does not overrule this one.
+   */
+  rotate(nowMs: number, keepLoginsMs: number, unheard = 0): void {
     const secret = new Uint8Array(randomBytes(secretBytes))
-    const next = { ...firstVersion(secret), version: this.newest.version + 1 }
+    const next = { ...firstVersion(secret), version: this.newest.version + unheard + 1 }
     const untilMs = nowMs + keepLoginsMs
     const older = this.#versions.map((it) => {
       return { ...it, loginsUntilMs: Math.min(it.loginsUntilMs ?? untilMs, untilMs) }

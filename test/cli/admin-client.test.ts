@@ -16,7 +16,7 @@ test('requests that begin together all get the token that the node asks for', as
   }).listen(0, '127.0.0.1')
   await once(node, 'listening')
   const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
-  const admin = new AdminClient(address, 2_000, (name) => (name === 'c' ? 'right' : undefined))
+  const admin = new AdminClient(address, 2_000, (name) => (name === 'c' ? ['right'] : []))
   const answers = Promise.all([admin.status(), admin.ring(), admin.vitals()])
   await expect(answers).resolves.toEqual([{}, {}, {}])
   node.closeAllConnections()

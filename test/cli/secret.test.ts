@@ -7,6 +7,7 @@ import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import type { NodesReport } from '../../src/admin/facts.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { VitalsReport } from '../../src/admin/vitals.ts'
+import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { ClusterChange } from '../../src/cli/cluster/change-cluster.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
 import { program } from '../../src/cli/program.ts'
@@ -127,6 +128,11 @@ describe('the first node of the file was shut out', () => {
       exit: 'refused',
       message: expect.stringMatching(/^this cluster does not take the admin token/),
     })
+  })
+
+  test('of several tokens a node gets the one that it takes', async () => {
+    const asked = nodes.map(({ address }) => new AdminClient(address, 2_000, () => ['new', 'old']))
+    expect(await Promise.all(asked.map((it) => it.token()))).toEqual(['old', 'new', 'new'])
   })
 
   test('changes are watched through a node that has links', async () => {

@@ -5,8 +5,8 @@ import fc from 'fast-check'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import {
   ClusterSecrets,
+  currentSecrets,
   mergeSecrets,
-  newestSecret,
   readBundle,
   secretsFile,
   writeBundle,
@@ -109,12 +109,14 @@ test('what a node that joins gets has the first secret and the newest', () => {
   expect(readBundle(writeBundle(bundle))).toEqual(bundle)
 })
 
-test('commands find the newest secret in the folders of nodes on this machine', () => {
-  expect(newestSecret(first, [dir, '/nowhere'])).toEqual(first)
+test('commands find the secrets that may count in the folders of nodes on this machine', () => {
+  expect(currentSecrets(first, [dir, '/nowhere'])).toEqual([first])
   const secrets = open()
   secrets.rotate(1_000, 500)
-  expect(newestSecret(first, ['/nowhere', dir])).toEqual(secrets.newest.secret)
-  expect(newestSecret(secrets.bundle(), [])).toEqual(secrets.newest.secret)
+  expect(currentSecrets(first, ['/nowhere', dir])).toEqual([secrets.newest.secret, first])
+  secrets.endOlder()
+  expect(currentSecrets(first, [dir])).toEqual([secrets.newest.secret])
+  expect(currentSecrets(secrets.bundle(), [])).toEqual([secrets.newest.secret])
 })
 
 test.for([0, 10, 60])('a file of which %i bytes are left is refused, and is no secret', (left) => {
@@ -122,5 +124,5 @@ test.for([0, 10, 60])('a file of which %i bytes are left is refused, and is no s
   const path = join(dir, secretsFile)
   writeFileSync(path, readFileSync(path).subarray(0, left))
   expect(open).toThrow(`${path} cannot be used`)
-  expect(() => newestSecret(first, [dir])).toThrow('another node')
+  expect(() => currentSecrets(first, [dir])).toThrow('another node')
 })

@@ -43,7 +43,7 @@ test('users, nodes and newcomers go on, and the old secret opens nothing', async
   expect(await joinTokenWith(first, 0)).toBe(200)
 
   const rotated = await flotilla('secret', 'rotate', '--keep-logins', '14d', '--json')
-  expect(rotated).toMatchObject({ code: 0, json: { version: 2, missing: [], acceptsOlder: false } })
+  expect(rotated).toMatchObject({ code: 0, json: { missing: [], acceptsOlder: false } })
   await until('the end of the old secret on every node', async () => {
     const codes = await Promise.all([0, 1, 2].map((node) => joinTokenWith(first, node)))
     return codes.every((code) => code === 401)
@@ -70,7 +70,7 @@ test('users, nodes and newcomers go on, and the old secret opens nothing', async
 test('a node that was down gets in with the old secret, and it ends when all have the new one', async () => {
   await cluster.stop(2, 'SIGTERM')
   const rotated = await flotilla('secret', 'rotate', '--json')
-  expect(rotated).toMatchObject({ code: 5, json: { version: 3, missing: ['n3'] } })
+  expect(rotated).toMatchObject({ code: 5, json: { missing: ['n3'] } })
   expect(rotated.error).toContain('flotilla secret end')
   await cluster.restart(2)
   await until(

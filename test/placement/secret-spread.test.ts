@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { SecretRotation } from '../../src/admin/secret-rotation.ts'
 import { ClusterSecrets, secretId } from '../../src/config/secret-versions.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { SecretSpread } from '../../src/placement/secret-spread.ts'
@@ -46,6 +47,23 @@ class Scene {
 
   secrets(node: number): ClusterSecrets {
     return this.nodes.get(node)!.secrets
+  }
+
+  /** What an administrator asks. */
+  rotation(node: number): SecretRotation {
+    const { secrets, spread } = this.nodes.get(node)!
+    const members = [...this.nodes.keys()].map((index) => ({
+      index,
+      name: `n${index}`,
+      state: 'active',
+    }))
+    return new SecretRotation({
+      secrets,
+      meta: { state: () => ({ members }) } as never,
+      missing: () => spread.missing(),
+      reports: () => new Map(),
+      clock: this.time,
+    })
   }
 
   accepted(node: number): string[] {
@@ -112,4 +130,27 @@ test('two changes at the same moment end in one secret', () => {
   scene.time.advance(5_000)
   const found = new Set([1, 2, 3, 4].map((it) => scene.accepted(it).join()))
   expect([...found]).toEqual([secretId(scene.secrets(2).newest)])
+})
+
+test('a change that its node took along when it died does not overrule the repeated one', async () => {
+  const scene = new Scene(3)
+  await scene.rotation(1).rotate(1, 0)
+  scene.up.delete(1)
+  await scene.rotation(2).rotate(1, 0)
+  const repeated = scene.secrets(2).newest
+  expect(repeated.version).toBeGreaterThan(scene.secrets(1).newest.version)
+  scene.time.advance(3_000)
+  scene.up.add(1)
+  scene.time.advance(3_000)
+  for (const node of [1, 2, 3]) expect(scene.accepted(node)).toEqual([secretId(repeated)])
+})
+
+test('an administrator cannot shut out the majority', async () => {
+  const scene = new Scene(3)
+  for (const node of [2, 3]) scene.up.delete(node)
+  await scene.rotation(1).rotate(1, 0)
+  expect(scene.rotation(1).endOlder()).toMatchObject({ error: 'secret-of-minority' })
+  scene.up.add(2)
+  scene.time.advance(3_000)
+  expect(scene.rotation(1).endOlder()).toMatchObject({ value: { acceptsOlder: false } })
 })

@@ -24,9 +24,9 @@ import type {
 } from '../../admin/facts.ts'
 
 /**
- * Returns the admin token, if it can be had. `realm`: the name of the cluster, as the node gave it.
+ * Returns the admin tokens that can be had, the most likely first. `realm`: the name of the cluster, as the node gave it.
  */
-export type Credentials = (realm: string) => string | undefined
+export type Credentials = (realm: string) => readonly string[]
 
 /** A node answered, but did not do it. The message has the cure. */
 export class AdminRefused extends Error {
@@ -79,7 +79,7 @@ export class AdminClient {
   /** Known once a node has wanted it. */
   #adminToken: string | undefined
 
-  constructor(address: string, timeoutMs = 2_000, credentials: Credentials = () => undefined) {
+  constructor(address: string, timeoutMs = 2_000, credentials: Credentials = () => []) {
     this.address = address
     this.#timeoutMs = timeoutMs
     this.#credentials = credentials
@@ -92,11 +92,9 @@ export class AdminClient {
 
   /** The admin token, if it can be had. Rejects if the node does not take it. */
   async token(): Promise<string | undefined> {
-    this.#adminToken ??= this.#credentials((await this.status()).cluster.name)
-    if (this.#adminToken === undefined) return undefined
     // This needs the token even on this machine, and no majority.
     const reply = await this.#call('GET', '/v1/deliveries', undefined, changeTimeoutMs)
-    if (reply.code === 401) throw this.#refusal(reply)
+    if (reply.code === 401 && this.#adminToken !== undefined) throw this.#refusal(reply)
     return this.#adminToken
   }
 
@@ -256,11 +254,15 @@ export class AdminClient {
   ): Promise<AdminReply> {
     const call = { method, path, body, timeoutMs, ...more, operator: operatorName() }
     const sent = this.#adminToken // another call may set it meanwhile
-    const reply = await adminCall(this.address, { ...call, adminToken: sent })
+    let reply = await adminCall(this.address, { ...call, adminToken: sent })
     if (reply.code !== 401 || reply.realm === null || sent !== undefined) return reply
-    this.#adminToken ??= this.#credentials(reply.realm)
-    if (this.#adminToken === undefined) return reply
-    return adminCall(this.address, { ...call, adminToken: this.#adminToken })
+    const known = this.#adminToken
+    for (const adminToken of known === undefined ? this.#credentials(reply.realm) : [known]) {
+      reply = await adminCall(this.address, { ...call, adminToken })
+      this.#adminToken = adminToken
+      if (reply.code !== 401) break
+    }
+    return reply
   }
 
   #refusal({ code, body }: AdminReply): Error {

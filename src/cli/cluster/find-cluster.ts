@@ -6,7 +6,7 @@ import type { NodeSeed } from '../../config/cluster-file.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
 import type { SecretSource } from '../../config/config.ts'
 import { withCure } from '../../config/machine-cure.ts'
-import { newestSecret } from '../../config/secret-versions.ts'
+import { currentSecrets } from '../../config/secret-versions.ts'
 import { accessKeys, readSecret } from '../../config/secrets.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { AdminClient, AdminRefused, AdminUnclear, refusesToken } from './admin-client.ts'
@@ -141,10 +141,10 @@ function credentialsOf(
   const path = where['secret-file']
   const secret: SecretSource | undefined = path === undefined ? known : { kind: 'file', path }
   return (clusterName) => {
-    if (given !== undefined && given !== '' && path === undefined) return given
-    if (secret === undefined) return undefined
-    const newest = newestSecret(readSecret(secret), path === undefined ? folders : [])
-    return accessKeys(newest, clusterName).adminToken
+    if (given !== undefined && given !== '' && path === undefined) return [given]
+    if (secret === undefined) return []
+    const secrets = currentSecrets(readSecret(secret), path === undefined ? folders : [])
+    return secrets.map((it) => accessKeys(it, clusterName).adminToken)
   }
 }
 
