@@ -12,7 +12,7 @@ const manifestFolder = 'backups'
 const chunkFolder = 'chunks'
 const markPath = 'running'
 /** Names a disk of the cluster that has made the last backup. Nodes read this, because manifests are large and may be encrypted. */
-const diskPath = 'flotilla-disk'
+const diskPath = 'made-by'
 /** A backup whose mark is as far from now as that has died, ms. */
 const deadAfterMs = 5 * 60_000
 /** Longer than it takes to write a mark, ms. */

@@ -92,11 +92,11 @@ export class ClusterStore implements FileStore {
 
   /** Partitions in which `tend` could not fetch a copy that another node may have. */
   get lacking(): readonly GroupId[] {
-    return [...this.#missing].filter(([, it]) => it.count > it.lost.size).map(([id]) => id)
+    return this.#stillMissing().flatMap(([id, it]) => (it.count > it.lost.size ? [id] : []))
   }
 
   get problem(): string {
-    const lost = [...this.#missing.values()].flatMap((it) => [...it.lost])
+    const lost = this.#stillMissing().flatMap(([, it]) => [...it.lost])
     if (lost.length === 0) return ''
     return `files that no node has: ${lost.length}, first ${lost[0]}; the log names all. Bring them back from the folder of a removed node, or give them up: flotilla file delete`
   }
@@ -189,21 +189,30 @@ export class ClusterStore implements FileStore {
     this.#countLacking()
   }
 
+  /** A partition that has moved away may never be tended here again. */
+  #stillMissing(): [GroupId, Missing][] {
+    return [...this.#missing].filter(([id]) => this.#deps.keepersOf(id).includes(this.#deps.self))
+  }
+
   #countLacking(): void {
-    const missing = [...this.#missing.values()]
-    this.#lacking.set(missing.reduce((sum, { count }) => sum + count, this.#toReplace.size))
+    const missing = this.#stillMissing()
+    this.#lacking.set(missing.reduce((sum, [, { count }]) => sum + count, this.#toReplace.size))
   }
 
   /** True if every member has said that it has no copy. Then it stays so until one says that it has. */
   async #isLost(file: FileId, partition: GroupId): Promise<boolean> {
-    const { links, logger } = this.#deps
+    const { copies, links, logger, space } = this.#deps
+    const wasLost = this.#missing.get(partition)?.lost.has(file) === true
+    if (space.isFull) return wasLost // it has not tried to fetch it
     const isAnyAway = this.#deps.isAnyAway()
+    if (!wasLost) {
+      // It may have been deleted meanwhile. During a restore the answer waits until the copies have come.
+      if (isAnyAway || !isFound(await this.#deps.ask(file, { kind: 'file-find' }))) return false
+    }
     const answers = await Promise.all(this.#others(file).map((node) => links.has(node, file)))
     if (answers.includes(true)) return false
-    if (this.#missing.get(partition)?.lost.has(file) === true) return true
-    if (isAnyAway || answers.includes(undefined)) return false
-    // It may have been deleted meanwhile.
-    if (!isFound(await this.#deps.ask(file, { kind: 'file-find' }))) return false
+    if (wasLost) return true
+    if (answers.includes(undefined) || (await copies.of(partition)).has(file)) return false
     logger.error({ file }, 'no node has a copy of a file: docs/operating/files.md')
     return true
   }

@@ -121,7 +121,8 @@ export function filesOf(deps: FileSideDeps): Files {
     reachable: () => deps.others().filter((node) => peers.isUp(node)),
     isAnyAway: () => {
       const state = meta.state()
-      return state === null || dataMembers(state).some(({ index }) => !peers.isUp(index))
+      if (state === null) return true
+      return dataMembers(state).some((it) => it.state !== 'joining' && !peers.isUp(it.index))
     },
     held: () => replicas.held.filter((group) => group !== metaGroup),
     applied: (partition) => replicas.get(partition)?.appliedIndex,

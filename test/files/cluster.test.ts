@@ -217,9 +217,29 @@ test('a keeper lacks a file while a node that is away may have it; one that nobo
   world.nodes.delete(1)
   await expect.poll(() => files.lacking, soon).toEqual([])
   expect(files.problem).toContain(`no node has: 1, first ${parseFileUrl(url)}`)
+  world.keepers = [3]
+  expect(files.problem).toBe('')
+  world.keepers = [1, 2]
   world.nodes.set(1, Object.assign(first, { isUp: true }))
   await expect.poll(() => files.problem, soon).toBe('')
   expect(await world.holders(url)).toEqual([2, 1])
+})
+
+test('a copy that a restore brings while the node looks for it is not named as lost', async () => {
+  world.keepers = [1]
+  const { url } = await upload(some())
+  const { files, copies } = world.nodes.get(1)!
+  const listed = copies.of.bind(copies)
+  const problems: string[] = []
+  copies.of = async (partition) => {
+    const here = await listed(partition)
+    if (!here.has(parseFileUrl(url)!)) return here
+    // The first listing is from before the copy came.
+    return problems.push(files.problem) === 1 ? new Set() : here
+  }
+  files.start()
+  await expect.poll(() => problems.length, soon).toBeGreaterThan(2)
+  expect(problems.join('')).toBe('')
 })
 
 test('the last good copy is not given up for a damaged one', async () => {

@@ -199,7 +199,7 @@ describe('uploads', () => {
     try {
       const refused = await post([file('x')])
       expect(refused).toMatchObject({ status: 507, ctrl: { params: { error: 'disk-full' } } })
-      expect(world.nodes.get(1)?.files.problem).toBe('the disk is full')
+      expect(world.nodes.get(1)?.files.problem).toMatch(/^the disk is full/)
       const url = world.url(1, before.ctrl['params'].url as string)
       expect((await fetch(url, { headers: signedIn })).status).toBe(200)
     } finally {
