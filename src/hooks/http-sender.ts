@@ -69,7 +69,7 @@ export class HttpSender {
     if (!this.#allowsPrivate && isIP(host) !== 0 && !isPublic(host)) throw new PrivateAddress(host)
     const signal = AbortSignal.timeout(options.withinMs)
     try {
-      const answer = await this.#send(url, options, signal, maxIdleSockets)
+      const answer = await this.#send(url, options, signal, true)
       const status = answer.statusCode ?? 0
       const isAllSaid = status >= 200 && status < 300 && options.maxAnswerBytes === undefined
       const body = await (isAllSaid ? skipBody(answer) : bodyOf(answer, options.maxAnswerBytes))
@@ -88,13 +88,13 @@ export class HttpSender {
 
   /**
    * The other side may end an idle connection just when a request sets out on it. That says nothing about its health, so
-   * the request takes the next connection, `again` times at most.
+   * the request goes once more, and not by another one that was idle.
    */
   #send(
     url: URL,
     options: PostOptions,
     signal: AbortSignal,
-    again: number,
+    isFirst: boolean,
   ): Promise<IncomingMessage> {
     const [request, agent] =
       url.protocol === 'https:' ? [httpsRequest, this.#https] : [httpRequest, this.#http]
@@ -107,8 +107,9 @@ export class HttpSender {
       })
       sent.once('error', (error: NodeJS.ErrnoException) => {
         const isStale = sent.reusedSocket && !isAnswered && endedCodes.has(error.code)
-        if (!isStale || again === 0 || this.#isClosed) reject(error)
-        else resolve(this.#send(url, options, signal, again - 1))
+        if (!isStale || !isFirst || this.#isClosed) return reject(error)
+        endIdle(agent, sent.host)
+        resolve(this.#send(url, options, signal, false))
       })
       // A request tells of no error while it waits for a connection, nor after status 101.
       const late = (): void => reject(new Error('too late'))
@@ -131,6 +132,13 @@ function makeRoom(agent: HttpAgent): void {
   if (Object.keys(agent.requests).length === 0) return
   const idle = Object.values(agent.freeSockets).flat()
   idle.find((socket) => socket?.destroyed === false)?.destroy()
+}
+
+/** An agent keeps idle connections under names that begin with their host. */
+function endIdle(agent: HttpAgent, host: string): void {
+  for (const [name, idle = []] of Object.entries(agent.freeSockets)) {
+    if (name.startsWith(`${host}:`)) for (const socket of idle) socket.destroy()
+  }
 }
 
 async function bodyOf(answer: IncomingMessage, maxBytes: number | undefined): Promise<string> {

@@ -79,6 +79,19 @@ test('a request goes again if its connection was an idle one that has ended, and
   expect(requests).toBe(1)
 })
 
+test('a request that ends every connection goes twice, however many are idle', async () => {
+  const sender = new HttpSender({ allowsPrivate: true, perHost: 4, inAll: 4 })
+  onTestFinished(() => sender.close())
+  const befores: number[] = []
+  const url = await serving((socket, before) =>
+    befores.push(before) > 4 ? socket.end() : socket.write(created),
+  )
+  const post = () => sender.post(url, { headers: {}, body: '{}', withinMs: 3_000 })
+  await Promise.all([post(), post(), post(), post()])
+  await expect(post()).rejects.toThrow('socket hang up')
+  expect(befores.slice(4)).toEqual([1, 0])
+})
+
 test('a request that a stop breaks off does not go again', async () => {
   const sender = new HttpSender({ allowsPrivate: true, perHost: 1, inAll: 1 })
   const url = await serving((socket, before) =>
