@@ -124,7 +124,7 @@ export class Files implements ClientFiles {
     const problems = [
       this.#deps.space.isFull && 'the disk is full (docs/operating/full-disk.md)',
       others !== '' &&
-        `it takes no uploads, because it differs from ${others} in whether file-s3 is set. Give all nodes the same; one that has joined has its options in membership.json`,
+        `it takes no uploads, because it differs from ${others} in whether file-s3 is set. Give all nodes the same; one that has joined has its options in membership.json (docs/operating/files.md)`,
       this.#store.problem,
     ]
     return problems.filter(Boolean).join('; ')

@@ -83,8 +83,8 @@ function committedOf(group: Group | undefined): number | undefined {
 }
 
 /**
- * Names the data nodes that look for files in the other kind of place. `checkKeeper` cannot tell: an edge has no
- * manifests, and before the first upload nobody has.
+ * Names the data nodes that look for files in the other kind of place, unless more agree with this node. `checkKeeper`
+ * cannot tell: an edge has no manifests, and before the first upload nobody has.
  */
 export function otherKeepers({
   config,
@@ -92,10 +92,11 @@ export function otherKeepers({
   placement,
 }: Pick<FileSideDeps, 'config' | 'meta' | 'placement'>): string[] {
   const state = meta.state()
-  const other = config.options['file-s3'] === ''
-  return [...placement.reports()]
-    .filter(([, { role, hasBucket }]) => role !== 'edge' && hasBucket === other)
-    .flatMap(([node]) => (state && memberAt(state, node)?.name) ?? [])
+  const own = config.options['file-s3'] !== ''
+  const data = [...placement.reports()].filter(([, { role }]) => role !== 'edge')
+  const others = data.filter(([, { hasBucket }]) => hasBucket === !own)
+  if (others.length < data.filter(([, { hasBucket }]) => hasBucket === own).length) return []
+  return others.flatMap(([node]) => (state && memberAt(state, node)?.name) ?? [])
 }
 
 /** The files of clients, on this node: copies lie where the table places the partitions of their manifests. */

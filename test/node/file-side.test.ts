@@ -42,4 +42,6 @@ test.for([
     placement: { reports: () => new Map(reports.map((it, i) => [i + 1, it])) },
   }
   expect(otherKeepers(deps as never)).toEqual([name])
+  reports.push({ hasBucket: path !== '' })
+  expect(otherKeepers(deps as never)).toEqual([])
 })
