@@ -64,6 +64,9 @@ export class SecretRotation {
     if (secrets.accepted.length > 1 && missing !== undefined) {
       return refusalOf('secret-spreads', this.#nameOf(missing))
     }
+    // A minority would leave out the most numbers, and overrule the command that is repeated elsewhere.
+    const refusal = this.#refuseMinority()
+    if (refusal !== null) return refusal
     for (const [node, { secrets: known }] of this.#deps.reports()) {
       if (known === undefined) return refusalOf('old-program', this.#nameOf(node))
     }
@@ -78,16 +81,21 @@ export class SecretRotation {
 
   /** Nodes that lack the newest secret are shut out from now on. Refused unless a majority of the data nodes stays. */
   endOlder(): AdminAnswer<SecretReport> {
-    const { secrets, meta } = this.#deps
-    const state = meta.state()
+    const { secrets } = this.#deps
+    const refusal = secrets.accepted.length > 1 ? this.#refuseMinority() : null
+    if (refusal !== null) return refusal
+    secrets.endOlder()
+    return { ok: true, value: this.report() }
+  }
+
+  /** Null: a majority of the data nodes is known to have the newest secret. */
+  #refuseMinority(): AdminAnswer<never> | null {
+    const state = this.#deps.meta.state()
     const all = (state === null ? [] : dataMembers(state)).filter((it) => it.state !== 'joining')
     const missing = this.#deps.missing()
     const out = all.filter(({ index }) => missing.includes(index))
-    if (secrets.accepted.length > 1 && out.length * 2 >= all.length) {
-      return refusalOf('secret-of-minority', out.map(({ name }) => name).join(', '))
-    }
-    secrets.endOlder()
-    return { ok: true, value: this.report() }
+    if (out.length * 2 < all.length) return null
+    return refusalOf('secret-of-minority', out.map(({ name }) => name).join(', '))
   }
 
   #nameOf(node: NodeIndex): string {

@@ -148,7 +148,8 @@ test('a change that its node took along when it died does not overrule the repea
 test('an administrator cannot shut out the majority', async () => {
   const scene = new Scene(3)
   for (const node of [2, 3]) scene.up.delete(node)
-  await scene.rotation(1).rotate(1, 0)
+  expect(await scene.rotation(1).rotate(1, 0)).toMatchObject({ error: 'secret-of-minority' })
+  scene.secrets(1).rotate(0, 0)
   expect(scene.rotation(1).endOlder()).toMatchObject({ error: 'secret-of-minority' })
   scene.up.add(2)
   scene.time.advance(3_000)

@@ -94,7 +94,8 @@ export class AdminClient {
   async token(): Promise<string | undefined> {
     // This needs the token even on this machine, and no majority.
     const reply = await this.#call('GET', '/v1/deliveries', undefined, changeTimeoutMs)
-    if (reply.code === 401 && this.#adminToken !== undefined) throw this.#refusal(reply)
+    // Without a token only 401 is expected, and with one anything else.
+    if ((reply.code === 401) === (this.#adminToken !== undefined)) throw this.#refusal(reply)
     return this.#adminToken
   }
 
