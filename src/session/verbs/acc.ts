@@ -172,13 +172,14 @@ async function create(
   if (uid === null) return refusal('no-id')
   const uninvited = await deps.signUp.refuseUninvited(request, { uid, login }, until)
   if (uninvited !== null) return uninvited
-  const addresses = isBasic ? await addressesOf(session, body, uid) : []
+  const addresses = isBasic ? (deps.codes?.given(body.cred ?? [], request.isByRoot) ?? []) : []
   if (isRefusal(addresses)) return addresses
   const needs = isBasic && !request.isByRoot ? (deps.codes?.required ?? []) : []
   const who = { uid, level, login, at: deps.clock.now(), needs, addresses }
   const account = newAccountOf(body, who, deps.options, extra)
   if (isRefusal(account)) return account
-  const made = await make(session, request, account, password, until)
+  const by = request.isByRoot ? { admin: session.uid } : {}
+  const made = await make(session, request, { ...account, ...by }, password, until)
   if (isRefusal(made)) return made
   if (addresses.length > 0) sendCodes(session, made.uid, addresses)
   if (body.login === true) return admitNew(session, id, made, until)
@@ -196,6 +197,10 @@ async function make(
 ): Promise<MadeAccount | Refusal> {
   const { deps } = session
   const before = await madeBefore(session, account, password, until)
+  if (before !== null && isRefusal(before)) return before
+  // Only now: an invitation that is used up has let anybody come this far who knows a login name that was made with it.
+  const held = await deps.codes?.refuseTaken(account.addresses ?? [], (before ?? account).uid)
+  if (held) return held
   if (before !== null) return before
   const giveBack = await deps.signUp.take(request, account.uid, until)
   if (typeof giveBack === 'object') return giveBack
@@ -236,18 +241,6 @@ async function madeBefore(
   if (!isRight) return taken
   const refused = await refuseOldPassword(deps, login, known, taken, until)
   return refused ?? { ...account, uid: known.uid, at: card.created, serial: card.serial }
-}
-
-/** The addresses that the new user is going to prove, or why there can be no account with them. */
-async function addressesOf(
-  { deps, level }: Session,
-  { cred }: AccBody,
-  uid: UserId,
-): Promise<readonly Proved[] | Refusal> {
-  const { codes } = deps
-  if (codes === null) return []
-  const given = codes.given(cred ?? [], level === 'root')
-  return isRefusal(given) ? given : ((await codes.refuseTaken(given, uid)) ?? given)
 }
 
 /** The account appears a moment after the answer. It knows its addresses, so a later login sends a code that is refused now. */
