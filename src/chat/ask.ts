@@ -144,8 +144,13 @@ export type EntityRequest =
   | { readonly kind: 'give-topic'; readonly to: UserId; readonly admin: string }
   /** Audit log: adds an entry. → true */
   | { readonly kind: 'audit-add'; readonly entry: AuditEntry }
-  /** Audit log: the newest entries behind `skip`. → AuditEntry[] */
-  | { readonly kind: 'audit-list'; readonly skip: number; readonly limit: number }
+  /** Audit log: the newest entries `below` a number. If that is 0, or the owner is of 0.3.9: behind `skip`. → AuditEntry[] */
+  | {
+      readonly kind: 'audit-list'
+      readonly skip: number
+      readonly below?: number
+      readonly limit: number
+    }
   /** User without a login name (scheme anonymous): begins the account. → 'ok' */
   | { readonly kind: 'account-create'; readonly account: NewAccount }
   /** `fnd` of a user: the stored search text. → string | null */

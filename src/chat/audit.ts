@@ -1,3 +1,4 @@
+import { sysTopic } from '../ids/topic-name.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest } from './ask.ts'
 import type { Actor, Command } from './command.ts'
@@ -19,6 +20,8 @@ export interface AuditEntry {
   /** The user or topic that it was done to. */
   readonly whom: string
   readonly detail?: string
+  /** In lists only: its place in the month, from 1. Owners up to 0.3.9 do not say it. */
+  readonly number?: number
 }
 
 /** The entity with the entries of that month: `aud:2026-12`. */
@@ -57,15 +60,22 @@ export function withAudit(
 ): Outcome {
   if (command.kind !== 'set' && command.kind !== 'del') return outcome
   const behind = command.admin ?? actor.realUser
-  const by = behind ?? (actor.uid === whom || actor.level !== 'root' ? undefined : actor.uid)
+  const by = behind ?? (isAsRoot(actor, command, whom) ? actor.uid : undefined)
   if (by === undefined) return outcome
   const isDone = outcome.parts.some((part) => part.kind === 'ctrl' && part.code < 300)
   if (!isDone) return outcome
   const what = command.kind === 'del' ? `delete ${command.what}` : 'set'
   const member = command.kind === 'set' ? command.sub?.user : command.user
   const about = member === undefined ? '' : `, member ${member}`
-  const detail = behind === undefined ? undefined : `as ${actor.uid}${about}`
+  const detail = behind === undefined ? member && `member ${member}` : `as ${actor.uid}${about}`
   return { ...outcome, outbox: [...outcome.outbox, audited(env, by, what, whom, detail)] }
+}
+
+/** In groups and chats root is a member like others, except that it gives badges. */
+function isAsRoot({ level, uid }: Actor, command: Command, whom: string): boolean {
+  if (level !== 'root' || whom === uid) return false
+  if (whom === sysTopic || whom.startsWith('usr')) return true
+  return command.kind === 'set' && command.desc?.trusted !== undefined
 }
 
 /**
@@ -94,9 +104,10 @@ export class AuditLog implements Entity {
       this.#entries.push(jsonRow(ask.entry))
       return respond(true)
     }
-    const end = Math.max(0, this.#entries.length - ask.skip)
+    const { length } = this.#entries
+    const end = Math.max(0, ask.below ? Math.min(length, ask.below - 1) : length - ask.skip)
     const page = this.#entries.slice(Math.max(0, end - ask.limit), end).toReversed()
-    return respond(page.map((row) => fromJsonRow(row) as AuditEntry))
+    return respond(page.map((row, i) => ({ ...(fromJsonRow(row) as AuditEntry), number: end - i })))
   }
 
   fact(fact: Fact): EntityResult {

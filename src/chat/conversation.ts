@@ -70,7 +70,7 @@ export class Conversation implements Entity {
     let outcome = this.#tellingFiles(this.#evaluate(actor, command, env))
     if (outcome.outbox.length > 0)
       outcome = namedAt(outcome, env.now, actor.uid, isByAdmin(actor, command))
-    return actor.realUser === undefined && !('admin' in command)
+    return actor.level !== 'root' && actor.realUser === undefined && !('admin' in command)
       ? outcome
       : withAudit(outcome, actor, command, this.name, env)
   }

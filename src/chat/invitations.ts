@@ -1,6 +1,7 @@
 import type { UserId } from '../ids/user-id.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, EntityResponse } from './ask.ts'
+import { audited } from './audit.ts'
 import type { Entity, EntityResult, Env, Row } from './entity.ts'
 import type { Outcome, Write } from './outcome.ts'
 import { draft, replies, respond } from './replies.ts'
@@ -14,6 +15,9 @@ export const invitationsName = 'inv:all'
 export const maxInvitations = 1_024
 /** Accounts that one invitation may make. */
 export const maxInvitationUses = 1_000
+
+/** Digits of a hash by which people name an invitation. */
+const idDigits = 12
 
 /** Lets people sign up. Whoever has the code may use it; only its hash is stored. */
 export interface Invitation {
@@ -29,14 +33,18 @@ export interface Invitation {
   readonly usedBy: readonly UserId[]
 }
 
-/** What the cluster asks of the invitations. */
+export function invitationId(hash: string): string {
+  return hash.slice(0, idDigits)
+}
+
+/** What the cluster asks of the invitations. `admin`: for the audit log; nodes up to 0.3.9 neither send nor note it. */
 export type InvitationRequest =
   /** Invitations: adds one. → boolean: there was room */
-  | { readonly kind: 'invitation-create'; readonly invitation: Invitation }
+  | { readonly kind: 'invitation-create'; readonly invitation: Invitation; readonly admin?: string }
   /** Invitations: those that have not expired. → Invitation[] */
   | { readonly kind: 'invitation-list' }
-  /** Invitations: ends one. → boolean: there was one */
-  | { readonly kind: 'invitation-revoke'; readonly hash: string }
+  /** Invitations: ends one. → Invitation[]: it, as it was at its end, or none. Owners up to 0.3.9 answer a boolean. */
+  | { readonly kind: 'invitation-revoke'; readonly hash: string; readonly admin?: string }
   /** Invitations: what `invitation-use` would answer. Owners up to 0.3.7 answer null. */
   | { readonly kind: 'invitation-check'; readonly hash: string; readonly uid: UserId }
   /** Invitations: `uid` signs up with one. → boolean: it is good for that */
@@ -68,11 +76,11 @@ export class Invitations implements Entity {
     if (!isRequestOf('invitations', ask)) return respond(null)
     switch (ask.kind) {
       case 'invitation-create':
-        return respond(this.#create(ask.invitation, now))
+        return this.#create(ask.invitation, ask.admin, now)
       case 'invitation-list':
         return respond([...this.#open.values()].filter(({ expiresAt }) => expiresAt > now))
       case 'invitation-revoke':
-        return respond(this.#remove(ask.hash))
+        return this.#revoke(ask.hash, ask.admin, now)
       case 'invitation-check':
         return respond(isGoodFor(this.#open.get(ask.hash), ask.uid, now))
       case 'invitation-use':
@@ -100,12 +108,24 @@ export class Invitations implements Entity {
     return 400 * (1 + this.#open.size)
   }
 
-  #create(invitation: Invitation, now: number): EntityResponse {
+  #create(invitation: Invitation, admin = 'operator', now: number): EntityResult {
     for (const { hash, expiresAt } of this.#open.values()) if (expiresAt <= now) this.#remove(hash)
-    if (this.#open.has(invitation.hash)) return true // a repeated request
-    if (this.#open.size >= maxInvitations) return false
+    if (this.#open.has(invitation.hash)) return respond(true) // a repeated request
+    if (this.#open.size >= maxInvitations) return respond(false)
     this.#set(invitation)
-    return true
+    const { hash, uses, note } = invitation
+    const detail = `for ${uses}${note && `: ${note}`}`
+    return respond(true, [audited({ now }, admin, 'create invitation', invitationId(hash), detail)])
+  }
+
+  /** From now on only the audit log knows who came by it. */
+  #revoke(hash: string, admin = 'operator', now: number): EntityResult {
+    const invitation = this.#open.get(hash)
+    if (invitation === undefined) return respond([])
+    this.#remove(hash)
+    const detail = `used by ${invitation.usedBy.join(' ') || 'nobody'}`
+    const entry = audited({ now }, admin, 'revoke invitation', invitationId(hash), detail)
+    return respond([invitation], [entry])
   }
 
   #use(hash: string, uid: UserId, now: number): EntityResponse {
@@ -129,9 +149,9 @@ export class Invitations implements Entity {
     this.#dirty.add(invitation.hash)
   }
 
-  #remove(hash: string): boolean {
+  #remove(hash: string): void {
+    this.#open.delete(hash)
     this.#dirty.add(hash)
-    return this.#open.delete(hash)
   }
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { AuditEntry } from '../../src/chat/audit.ts'
+import type { Command } from '../../src/chat/command.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { anna, ben, carl, chat, codes, own, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
@@ -110,6 +111,50 @@ test('what root does to others by an app is noted, and what they do to themselve
   w.run(carl, own(carl), { kind: 'set', desc }, { level: 'root' })
   w.run(ben, own(anna), { kind: 'set', desc })
   expect(audit(w)).toHaveLength(1)
+})
+
+test('in topics, what only root can do is noted, and what any member does is not', () => {
+  const w = withReport()
+  const asRoot = (topic: string, command: Command) =>
+    expect(codes(w.run(anna, topic, command, { level: 'root' }))).toEqual([200])
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  asRoot(team, { kind: 'set', desc: { private: { arch: true } } })
+  asRoot(team, { kind: 'set', desc: { trusted: { staff: true } } })
+  asRoot('sys', { kind: 'del', what: 'msg', hard: true, delseq: [{ low: 1 }] })
+  expect(audit(w).slice(0, -1)).toEqual([`${anna}: delete msg sys`, `${anna}: set ${team}`])
+})
+
+test('a page of the audit log follows the one before, whatever was added between them', () => {
+  const w = people()
+  const add = (what: string) =>
+    w.ask(month, { kind: 'audit-add', entry: { at: w.now, by: admin, what, whom: ben } })
+  for (const what of ['one', 'two']) add(what)
+  const list = { kind: 'audit-list', limit: 1 } as const
+  expect(w.ask(month, { ...list, skip: 0 })).toMatchObject([{ what: 'two', number: 2 }])
+  add('three')
+  expect(w.ask(month, { ...list, skip: 1, below: 2 })).toMatchObject([{ what: 'one', number: 1 }])
+  expect(w.ask(month, { ...list, skip: 2, below: 1 })).toEqual([])
+})
+
+test('an invitation is noted once when it is made, and with who came by it when it is revoked', () => {
+  const w = people()
+  const hash = '0123456789ab'.padEnd(32, 'c')
+  const invitation = {
+    hash,
+    uses: 5,
+    createdAt: w.now,
+    expiresAt: w.now + 60_000,
+    note: 'team',
+    usedBy: [],
+  }
+  const create = { kind: 'invitation-create', invitation, admin } as const
+  const revoke = { kind: 'invitation-revoke', hash, admin } as const
+  const use = { kind: 'invitation-use', hash, uid: ben } as const
+  for (const request of [create, create, use, revoke, revoke]) w.ask('inv:all', request)
+  expect(audit(w)).toEqual([
+    `${admin}: revoke invitation 0123456789ab used by ${ben}`,
+    `${admin}: create invitation 0123456789ab for 5: team`,
+  ])
 })
 
 test('nothing removes an entry of the audit log', () => {

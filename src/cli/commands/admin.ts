@@ -122,7 +122,9 @@ const auditCommand: CommandModule<object, PeopleArguments & { month: string }> =
     }
     const entries: AuditEntry[] = []
     for (;;) {
-      const query = { month, skip: String(entries.length) }
+      // New entries move what `skip` means, so it is only for nodes up to 0.3.9.
+      const below = String(entries.at(-1)?.number ?? 0)
+      const query = { month, below, skip: String(entries.length) }
       const page = await askPeople(where, (admin) =>
         admin.people<readonly AuditEntry[]>('GET', ['audit'], { query }),
       )
