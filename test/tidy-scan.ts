@@ -109,6 +109,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   cli: [
     'ids',
     'types:chat',
+    'wire',
     'tcp',
     'store',
     'import',

@@ -2,6 +2,7 @@ import { request } from 'node:http'
 import type { Agent } from 'node:http'
 import { splitAddress } from '../config/address.ts'
 import { afterLookup, machineTimers, sharedLookup } from '../tcp/name-lookups.ts'
+import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
 
 /** One request to the admin address of a node. */
 export interface AdminCall {
@@ -115,7 +116,8 @@ export function whyUnanswered(error: unknown): string {
 
 function parsed(text: string): unknown {
   try {
-    return JSON.parse(text)
+    const value: unknown = JSON.parse(text)
+    return parseKeepingNumbers(text) ?? value
   } catch {
     return text
   }

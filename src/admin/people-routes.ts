@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { appScopes } from '../chat/app-keys.ts'
+import { writeKeptNumbers } from '../wire/exact-numbers.ts'
 import type { AdminAnswer } from './administration.ts'
 import { sendRefusal } from './admin-changes.ts'
 import { adminRefusals } from './admin-refusals.ts'
@@ -43,10 +44,15 @@ const routes: readonly Route[] = [
   [
     'POST',
     '/v1/invitations',
-    (to, { body }) => to.invitations.create(body as Parameters<typeof to.invitations.create>[0]),
+    (to, { body, by }) =>
+      to.invitations.create(body as Parameters<typeof to.invitations.create>[0], by),
     { uses: count, validForMs: count, note: text(200) },
   ],
-  ['DELETE', '/v1/invitations/:id', (to, { params }) => to.invitations.revoke(params['id'] ?? '')],
+  [
+    'DELETE',
+    '/v1/invitations/:id',
+    (to, it) => to.invitations.revoke(it.params['id'] ?? '', it.by),
+  ],
   ['GET', '/v1/apps', (to) => to.apps.list()],
   [
     'POST',
@@ -76,6 +82,11 @@ const routes: readonly Route[] = [
   ['GET', '/v1/users', (to, it) => find(to, 'users', it)],
   ['GET', '/v1/users/:who', (to, { params }) => to.account(who(params))],
   ['GET', '/v1/users/:who/scheduled', (to, { params, by }) => to.scheduled(who(params), by)],
+  [
+    'GET',
+    '/v1/users/:who/private/:topic',
+    (to, { params, by }) => to.privateNotes.read(who(params), params['topic'] ?? '', by),
+  ],
   [
     'GET',
     '/v1/users/:who/files',
@@ -142,7 +153,12 @@ const routes: readonly Route[] = [
     },
   ],
   ['DELETE', '/v1/files/:file', (to, { params, by }) => to.files.delete(params['file'] ?? '', by)],
-  ['GET', '/v1/audit', (to, { query }) => to.audit(query['month'] ?? '', whole(query['skip'], 0))],
+  [
+    'GET',
+    '/v1/audit',
+    (to, { query }) =>
+      to.audit(query['month'] ?? '', whole(query['skip'], 0), whole(query['below'], 0)),
+  ],
 ]
 
 function find(
@@ -192,7 +208,8 @@ export function peopleRoutes(app: FastifyInstance, deps: PeopleRoutesDeps): void
         const orderer =
           typeof key === 'string' && key.length <= 64 ? { admin: by, key } : { admin: by }
         const answer = await run(people, { body: request.body, params, query, by, orderer })
-        if (answer.ok) return reply.send(answer.value ?? {})
+        if (answer.ok)
+          return reply.type('application/json').send(writeKeptNumbers(answer.value ?? {}))
         const { error, says } = answer
         return reply.code(adminRefusals[error].status).send({ error, says })
       },

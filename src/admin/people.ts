@@ -22,13 +22,15 @@ import type { Clock } from '../ports.ts'
 import { endLogins, loginKey } from '../session/accounts.ts'
 import { hasExternalSource } from '../session/external-ids.ts'
 import { faultOfLogin } from '../session/secret.ts'
-import type { PageMessage } from '../wire/topic-messages.ts'
 import type { AdminAnswer } from './administration.ts'
 import { refusalOf, refusalOfUnanswered } from './admin-refusals.ts'
 import { randomPassword } from './random-password.ts'
 import { orderFrom } from './order-from.ts'
 import { Restorations } from './restorations.ts'
 import { Apps } from './apps.ts'
+import { PrivateNotes } from './private-notes.ts'
+import { asWritten, seenMessage } from './seen-message.ts'
+import type { SeenMessage } from './seen-message.ts'
 import { SignUpInvitations } from './sign-up-invitations.ts'
 import { UploadedFiles } from './uploaded-files.ts'
 import { WaitingDeliveries } from './waiting-deliveries.ts'
@@ -69,16 +71,6 @@ export interface Changed {
   readonly changed: boolean
 }
 
-export interface SeenMessage {
-  readonly topic: TopicName
-  readonly seq: number
-  readonly from: string
-  /** Wall time, ms. */
-  readonly ts: number
-  readonly head: unknown
-  readonly content: unknown
-}
-
 export interface MessagesPage {
   readonly messages: readonly SeenMessage[]
   /** The first message that was not looked at. Null: there are no more. */
@@ -98,14 +90,17 @@ export class People {
   readonly restorations: Restorations
   readonly apps: Apps
   readonly files: UploadedFiles
+  readonly privateNotes: PrivateNotes
   readonly deliveries: WaitingDeliveries
   readonly #deps: PeopleDeps
 
   constructor(deps: PeopleDeps) {
     this.invitations = new SignUpInvitations(deps)
     this.restorations = new Restorations(deps.topics)
-    this.apps = new Apps({ ...deps, find: (who) => this.#find(who) })
-    this.files = new UploadedFiles({ ...deps, find: (who) => this.#find(who) })
+    const find = this.#find.bind(this)
+    this.apps = new Apps({ ...deps, find })
+    this.files = new UploadedFiles({ ...deps, find })
+    this.privateNotes = new PrivateNotes({ ...deps, find, note: this.#note.bind(this) })
     this.deliveries = new WaitingDeliveries({ ...deps, ...deps.deliveries })
     this.#deps = deps
   }
@@ -283,6 +278,11 @@ export class People {
     if (topic === null) return refusalOf('no-such-topic', name)
     const page = await this.#deps.inspection.messages(topic, since, Number.MAX_SAFE_INTEGER)
     if (page instanceof Unanswered) return refusalOfUnanswered(page.why, topic)
+    // Who looks for the messages of a user also asks topics that are gone.
+    if (page.length === 0 && from === '' && topic !== sysTopic) {
+      const found = await this.#toTopic(name, { kind: 'topic', withoutMembers: true })
+      if (!found.ok) return found
+    }
     const last = page.at(-1)
     const messages = page.filter(([, uid]) => from === '' || uid === from)
     // An erasure may look through all groups, and gets nothing out of most.
@@ -304,15 +304,18 @@ export class People {
     const found = await scheduledOf(this.#deps.topics, from)
     if (found instanceof Unanswered)
       return refusalOfUnanswered(found.why, `${from} or one of their topics`)
-    const value = found.messages.map((it) => seenScheduled(it.topic, { ...it, from }))
+    const value = found.messages.map((it) => ({
+      ...seenScheduled(it.topic, { ...it, from }),
+      ...asWritten(it),
+    }))
     return { ok: true, value }
   }
 
-  /** `month`: `2026-12`; '': this one. Newest first, behind the first `skip`. */
-  async audit(month: string, skip: number): Promise<AdminAnswer<readonly AuditEntry[]>> {
+  /** `month`: `2026-12`; '': this one. Newest first: those `below` a number, or with 0 behind the first `skip`. */
+  async audit(month: string, skip: number, below = 0): Promise<AdminAnswer<readonly AuditEntry[]>> {
     if (!/^(\d{4}-\d\d)?$/.test(month)) return refusalOf('bad-request', 'a month is YYYY-MM')
     const name = month === '' ? auditName(this.#deps.clock.now()) : `aud:${month}`
-    const ask = { kind: 'audit-list', skip, limit: pageRows } as const
+    const ask = { kind: 'audit-list', skip, below, limit: pageRows } as const
     const list = await orderFrom(this.#deps.topics, name, ask)
     return list.ok ? { ok: true, value: (list.value ?? []) as readonly AuditEntry[] } : list
   }
@@ -385,11 +388,6 @@ export class People {
     if (account instanceof Unanswered) return account
     return (account as AccountFacts | null)?.tags.includes(said) === true ? uid : null
   }
-}
-
-function seenMessage(topic: TopicName, [seq, from, ts, head, content]: PageMessage): SeenMessage {
-  const read = (text: string | null): unknown => (text === null ? null : JSON.parse(text))
-  return { topic, seq, from, ts, head: read(head), content: read(content) }
 }
 
 /** Users are no topics here: `me` has no messages. */

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
-import { invitationsName, maxInvitationUses } from '../chat/invitations.ts'
+import { invitationId, invitationsName, maxInvitationUses } from '../chat/invitations.ts'
 import type { Invitation } from '../chat/invitations.ts'
 import type { Topics } from '../edge/topics.ts'
 import type { Clock } from '../ports.ts'
@@ -32,10 +32,10 @@ export interface KnownInvitation {
   readonly usedBy: readonly string[]
 }
 
+export type RevokedInvitation = Pick<KnownInvitation, 'id' | 'usedBy'>
+
 const minValidMs = 60_000
 const maxValidMs = 366 * 24 * 3_600_000
-/** Digits of a hash by which people name an invitation. */
-const idDigits = 12
 /** Without letters that look like digits. 31^12 codes: nobody guesses one. */
 const alphabet = 'abcdefghjkmnpqrstuvwxyz23456789'
 const codeGroups = 3
@@ -49,12 +49,14 @@ export class SignUpInvitations {
     this.#deps = deps
   }
 
-  async create(options: {
-    readonly uses: number
-    readonly validForMs: number
-    readonly note: string
-  }): Promise<AdminAnswer<NewInvitation>> {
-    const { uses, validForMs, note } = options
+  async create(
+    {
+      uses,
+      validForMs,
+      note,
+    }: { readonly uses: number; readonly validForMs: number; readonly note: string },
+    admin: string,
+  ): Promise<AdminAnswer<NewInvitation>> {
     if (!(validForMs >= minValidMs && validForMs <= maxValidMs)) return refusalOf('bad-validity')
     if (!(uses >= 1 && uses <= maxInvitationUses)) return refusalOf('bad-uses')
     const code = newCode()
@@ -62,10 +64,10 @@ export class SignUpInvitations {
     const createdAt = this.#deps.clock.now()
     const expiresAt = createdAt + Math.floor(validForMs)
     const invitation: Invitation = { hash, uses, createdAt, expiresAt, note, usedBy: [] }
-    const made = await this.#order({ kind: 'invitation-create', invitation })
+    const made = await this.#order({ kind: 'invitation-create', invitation, admin })
     if (!made.ok) return made
     return made.value === true
-      ? { ok: true, value: { id: idOf(hash), code, uses, expiresAtMs: expiresAt } }
+      ? { ok: true, value: { id: invitationId(hash), code, uses, expiresAtMs: expiresAt } }
       : refusalOf('too-many-invitations')
   }
 
@@ -73,7 +75,7 @@ export class SignUpInvitations {
     const list = await this.#all()
     if (!list.ok) return list
     const known = list.value.map((it) => ({
-      id: idOf(it.hash),
+      id: invitationId(it.hash),
       uses: it.uses,
       note: it.note,
       expiresAtMs: it.expiresAt,
@@ -82,15 +84,19 @@ export class SignUpInvitations {
     return { ok: true, value: known }
   }
 
-  /** `id` as in `list`. Accounts that were made with it stay. */
-  async revoke(id: string): Promise<AdminAnswer<null>> {
+  /** `said`: its id as in `list`, or its code. Accounts that were made with it stay. */
+  async revoke(said: string, admin: string): Promise<AdminAnswer<RevokedInvitation>> {
     const list = await this.#all()
     if (!list.ok) return list
-    const found = list.value.find(({ hash }) => id.length >= idDigits && hash.startsWith(id))
-    if (found === undefined) return refusalOf('no-such-invitation', id)
+    const ofCode = invitationHash(said.replace(/@invite$/i, ''))
+    const found = list.value.find(({ hash }) => hash === ofCode || invitationId(hash) === said)
+    if (found === undefined) return refusalOf('no-such-invitation', said)
     const { hash } = found
-    const revoked = await this.#order({ kind: 'invitation-revoke', hash })
-    return revoked.ok ? { ok: true, value: null } : revoked
+    const revoked = await this.#order({ kind: 'invitation-revoke', hash, admin })
+    if (!revoked.ok) return revoked
+    // Somebody may have signed up since the list was made.
+    const [last = found] = Array.isArray(revoked.value) ? (revoked.value as Invitation[]) : []
+    return { ok: true, value: { id: invitationId(hash), usedBy: last.usedBy } }
   }
 
   async #all(): Promise<AdminAnswer<readonly Invitation[]>> {
@@ -107,8 +113,4 @@ function newCode(): string {
   const letter = (): string => alphabet[randomInt(alphabet.length)] ?? ''
   const group = (): string => Array.from({ length: groupLetters }, letter).join('')
   return Array.from({ length: codeGroups }, group).join('-')
-}
-
-function idOf(hash: string): string {
-  return hash.slice(0, idDigits)
 }

@@ -2,6 +2,7 @@ import type { FileId } from '../ids/file-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AuthLevel, Json } from './command.ts'
+import type { Device } from './devices.ts'
 import type { Span } from './seq-ranges.ts'
 
 /** An account as administrators see it. */
@@ -19,6 +20,10 @@ export interface AccountFacts {
   readonly tags: readonly string[]
   readonly public: Json | undefined
   readonly private: Json | undefined
+  /** Missing: none, or the owner is of 0.3.9. So it is with `devices`. */
+  readonly trusted?: Json
+  /** Those that get notices, without the tokens and keys by which anybody could send them some. */
+  readonly devices?: readonly Pick<Device, 'platform' | 'lang' | 'at'>[]
   readonly topics: readonly TopicName[]
   /** Topics that they have left, as far as their devices may still have to hear of it. */
   readonly leftTopics: readonly TopicName[]

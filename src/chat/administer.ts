@@ -123,7 +123,8 @@ function close(
 export function accountFacts(uid: UserId, record: UserRecord): AccountFacts | null {
   const { account, seen, list } = record
   if (account === null) return null
-  const { state, level, created, tags, login, externalId } = account
+  const { state, level, created, tags, login, externalId, trusted } = account
+  const devices = record.devices.all.map(({ platform, lang, at }) => ({ platform, lang, at }))
   return {
     uid,
     state,
@@ -136,6 +137,8 @@ export function accountFacts(uid: UserId, record: UserRecord): AccountFacts | nu
     tags,
     public: account.public,
     private: account.private,
+    ...(trusted !== undefined && { trusted }),
+    ...(devices.length > 0 && { devices }),
     topics: [...list].filter(([, { left }]) => left === 0).map(([topic]) => topic),
     leftTopics: [...list].filter(([, { left }]) => left > 0).map(([topic]) => topic),
     ...(isListWhole(account, list.size) && { isListWhole: true }),

@@ -1,13 +1,17 @@
-import { expect, test } from 'vitest'
+import Fastify from 'fastify'
+import { expect, onTestFinished, test } from 'vitest'
+import { adminCall } from '../../src/admin/admin-call.ts'
+import { peopleRoutes } from '../../src/admin/people-routes.ts'
 import { People } from '../../src/admin/people.ts'
 import type { PeopleDeps } from '../../src/admin/people.ts'
 import type { EntityRequest } from '../../src/chat/ask.ts'
+import { harmlessJson } from '../../src/cli/harmless.ts'
 import type { Calls } from '../../src/edge/calls.ts'
 import { Inspection } from '../../src/edge/inspection.ts'
-import { meTopic } from '../../src/ids/topic-name.ts'
+import { fndTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
-import { anna, ben, people as fourPeople } from '../chat/world.ts'
+import { anna, ben, own, people as fourPeople } from '../chat/world.ts'
 
 test('a tag that anybody may set names no user', async () => {
   const eve = userIdFromBigInt(1_000n)
@@ -82,4 +86,34 @@ test('an owner of 0.3.8 is not taken to have no files, or to have deleted one', 
   const refusal = { error: 'files-unanswered' }
   expect(await files.list(anna, '')).toMatchObject(refusal)
   expect(await files.delete(`fil:${'A'.repeat(22)}`, 'operator')).toMatchObject(refusal)
+})
+
+test('long numbers keep their digits from the store to what a command prints', async () => {
+  const content = '{"order":12345678901234567891,"far":1e400}'
+  const inspection = { messages: async () => [[1, anna, 0, null, content]] }
+  const people = new People({ inspection, deliveries: {} } as unknown as PeopleDeps)
+  const app = Fastify()
+  onTestFinished(() => app.close())
+  peopleRoutes(app, { people: () => people, refuse: () => null })
+  const { host } = new URL(await app.listen({ host: '127.0.0.1', port: 0 }))
+  const call = { method: 'GET', path: '/v1/topics/sys/messages', timeoutMs: 5_000 } as const
+  const { bytes, body } = await adminCall(host, call)
+  expect(Buffer.from(bytes).toString()).toContain(content)
+  expect(harmlessJson(body)).toContain(content)
+})
+
+test('an export gets contacts, badges and devices, but not their tokens', async () => {
+  const w = fourPeople()
+  w.run(anna, fndTopic(anna), { kind: 'sub' })
+  w.run(anna, fndTopic(anna), { kind: 'set', desc: { private: 'tel:+4930123456' } })
+  w.run(ben, own(anna), { kind: 'set', desc: { trusted: { staff: true } } }, { level: 'root' })
+  const phone = { platform: 'ios', lang: 'de', at: w.now }
+  w.ask(anna, { kind: 'device-add', device: { ...phone, id: 'token', sid: 's' } })
+  const order = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const deps = { topics: { order }, clock: { now: () => w.now }, deliveries: {} }
+  const operator = new People(deps as unknown as PeopleDeps)
+  const value = expect.objectContaining({ trusted: { staff: true }, devices: [phone] })
+  expect(await operator.account(anna)).toEqual({ ok: true, value })
+  const contacts = await operator.privateNotes.read(anna, 'fnd', 'operator')
+  expect(contacts).toMatchObject({ value: { private: 'tel:+4930123456' } })
 })

@@ -42,7 +42,9 @@ beforeAll(async () => {
   })
   ;[anna, ben] = (await Promise.all(people)) as [StockClient, StockClient]
   const topic = anna.tinode.getTopic(anna.tinode.newGroupTopicName())
-  const ctrl = await topic.subscribe(undefined, { desc: { public: { fn: 'Lunch' } } })
+  const ctrl = await topic.subscribe(undefined, {
+    desc: { public: { fn: 'Lunch' }, private: { comment: 'no fish' } },
+  })
   group = ctrl.topic
   for (const text of ['one', 'two', 'three']) {
     await topic.publishMessage(topic.createMessage(text, true))
@@ -185,9 +187,18 @@ test('the data of one user as a file', async () => {
   const read = lines.map((line) => JSON.parse(line))
   expect(read).toMatchObject([
     { kind: 'account', login: 'anna' },
+    { kind: 'private', topic: group, private: { comment: 'no fish' } },
     { kind: 'message', topic: group, content: 'one' },
     { kind: 'message', topic: group, content: 'three' },
   ])
+})
+
+test('a group that is not there is named so, and the audit log says nothing of it', async () => {
+  const none = 'chnAAAAAAAAAAE'
+  const lines = [`topic messages ${none}`, `topic remove-all-of ${none} anna`, `trace ${none}`]
+  const ends = await Promise.all(lines.map((line) => cluster.flotilla(...line.split(' '))))
+  for (const end of ends)
+    expect(end).toMatchObject({ code: 9, error: expect.stringContaining('there is no topic') })
 })
 
 /** With progress on stderr. */
@@ -225,8 +236,9 @@ test('deleting wants a confirmation, and all of it is in the audit log', async (
     'set password',
     'give topic',
     'give topic',
-    'read messages',
     'read messages', // those that wait to be sent
+    'read private',
+    'read messages',
     'delete user',
   ])
   expect(entries[0].by).toMatch(/^operator ./)

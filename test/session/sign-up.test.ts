@@ -6,11 +6,12 @@ import { noMetrics } from '../../src/ports.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
 import { SignUpPolicy } from '../../src/session/sign-up.ts'
+import { acc } from '../../src/session/verbs/acc.ts'
 import { realClock } from '../../src/node/system.ts'
 import { anna, ben, carl, dora, World } from '../chat/world.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, TestClient, TestEdge } from './edge-fixture.ts'
-import { nodeOf } from './login-scene.ts'
+import { annasWorld, nodeOf } from './login-scene.ts'
 import { MemoryTopics, SetPressure } from './memory-topics.ts'
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
@@ -62,6 +63,8 @@ describe('who may make an account', () => {
     for (const login of ['ann', 'ben', 'carl']) {
       expect((await client.ask(basic(login))).code).toBe(201)
     }
+    await eventually(() => edge.topics.accounts.length === 3)
+    expect(edge.topics.accounts.map(({ admin }) => admin)).toEqual([uid, uid, uid])
   })
 
   test('an administrator whose login is revoked makes none, also if the node has not heard of it', async () => {
@@ -78,7 +81,7 @@ describe('an invitation', () => {
   async function invited(uses: number) {
     const edge = await TestEdge.open({ signUp: 'invitation' })
     const invitations = new SignUpInvitations({ topics: edge.topics, clock: realClock })
-    const made = await invitations.create({ uses, validForMs: 3_600_000, note: 'team' })
+    const made = await invitations.create({ uses, validForMs: 3_600_000, note: 'team' }, 'operator')
     if (!made.ok) throw new Error(made.says)
     return { edge, invitations, code: made.value.code, id: made.value.id }
   }
@@ -120,14 +123,28 @@ describe('an invitation', () => {
     await edge.edge.close()
   })
 
-  test('can be ended', async () => {
-    const { edge, invitations, code, id } = await invited(5)
-    expect(await invitations.revoke('0123')).toMatchObject({ error: 'no-such-invitation' })
-    expect(await invitations.revoke(id)).toEqual({ ok: true, value: null })
+  test.for(['id', 'code'] as const)('can be ended by its %s, and tells who came', async (by) => {
+    const made = await invited(5)
+    const { edge, invitations, code, id } = made
     const client = await greeted(edge)
+    await client.ask(basic('ann', [{ meth: 'invite', val: code }]))
+    const usedBy = [edge.topics.logins.get('nam:basic:ann')?.uid]
+    const revoke = (said: string) => invitations.revoke(said, 'operator')
+    expect(await revoke('0123')).toMatchObject({ error: 'no-such-invitation' })
+    expect(await revoke(made[by])).toEqual({ ok: true, value: { id, usedBy } })
     expect((await client.ask(basic('ben', [{ meth: 'invite', val: code }]))).code).toBe(422)
     await edge.edge.close()
   })
+})
+
+test('who names a login without its password does not learn which addresses are taken', async () => {
+  const { session } = nodeOf(await annasWorld())
+  const signUp = (login: string, val: string) => {
+    const body = basic(login, [{ meth: 'email', val }])['acc']
+    return acc.run(session as never, body as never, {} as never, '')
+  }
+  expect(await signUp('anna', 'a@b.com')).toEqual(await signUp('anna', 'free@b.com'))
+  expect(await signUp('dora', 'a@b.com')).toMatchObject({ params: { what: 'email' } })
 })
 
 describe('the first code', () => {

@@ -185,10 +185,6 @@ export class AdminClient {
     return (await this.#change('GET', '/v1/invitations')) as readonly KnownInvitation[]
   }
 
-  async revokeInvitation(id: string): Promise<void> {
-    await this.#change('DELETE', `/v1/invitations/${encodeURIComponent(id)}`)
-  }
-
   /**
    * A request about users, topics or messages. docs/operating/admin-endpoints.md lists them. `path`: its
    * parts behind `/v1`. `key`: so that a repetition is known as one.

@@ -91,7 +91,7 @@ export const appCommand: CommandModule = {
         revokeCommand({
           describe: 'end a key, on every node within seconds',
           list: 'app list',
-          revoke: (admin, id) => admin.people('DELETE', ['apps', id]),
+          revoke: (admin, id) => admin.people<void>('DELETE', ['apps', id]),
           ended: (id) => `no program calls with ${id} any more`,
         }),
       )

@@ -72,7 +72,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       'Other places with backups: run flotilla backup erase PLACE for each, also for those of a cluster from which this one was restored',
     )
     say(
-      'Not reached: copies of backups elsewhere, what other people have saved or quoted, and a picture from the sign-up that others name (flotilla file delete URL)',
+      'Not reached: copies of backups elsewhere, what other people have saved or quoted, the id in the audit log and in the invitation that they came by, and a picture from the sign-up that others name (flotilla file delete URL)',
     )
   },
 }

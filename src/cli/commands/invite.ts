@@ -1,4 +1,5 @@
 import type { CommandModule } from 'yargs'
+import type { RevokedInvitation } from '../../admin/sign-up-invitations.ts'
 import { ClusterChange } from '../cluster/change-cluster.ts'
 import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
@@ -71,13 +72,14 @@ const listCommand: CommandModule<object, Asked> = {
       return
     }
     printList(
-      ['id', 'used', 'of', 'expires in', 'note'],
+      ['id', 'used', 'of', 'expires in', 'note', 'used by'],
       invitations.map((it) => [
         it.id,
         it.usedBy.length,
         it.uses,
         durationText(it.expiresAtMs - Date.now()),
         it.note,
+        it.usedBy.join(' '),
       ]),
       'no invitation is open; flotilla invite new makes one',
     )
@@ -93,10 +95,13 @@ export const inviteCommand: CommandModule = {
       .command(listCommand)
       .command(
         revokeCommand({
-          describe: 'end an invitation; accounts that were made with it stay',
+          describe: 'end an invitation, named by id or code; accounts that were made with it stay',
           list: 'invite list',
-          revoke: (admin, id) => admin.revokeInvitation(id),
-          ended: (id) => `nobody signs up with ${id} any more`,
+          // Nodes up to 0.3.9 answer with nothing.
+          revoke: (admin, id) =>
+            admin.people<Partial<RevokedInvitation>>('DELETE', ['invitations', id]),
+          ended: (id, { usedBy = [] }) =>
+            `nobody signs up with ${id} any more${usedBy.length === 0 ? '' : `. These came by it, and stay: ${usedBy.join(' ')}`}`,
         }),
       )
       .demandCommand(1, 'Say what to do: new, list or revoke.'),

@@ -8,11 +8,11 @@ import { printJson, say } from '../output.ts'
 type Arguments = Whereabouts & { readonly json: boolean; readonly id: string }
 
 /** The command `revoke <id>` of what `list` shows. `ended`: what is true when it is done. */
-export function revokeCommand(options: {
+export function revokeCommand<T extends object | void>(options: {
   readonly describe: string
   readonly list: string
-  revoke(admin: AdminClient, id: string): Promise<void>
-  ended(id: string): string
+  revoke(admin: AdminClient, id: string): Promise<T>
+  ended(id: string, answer: T): string
 }): CommandModule<object, Arguments> {
   const { describe, list } = options
   return {
@@ -25,9 +25,9 @@ export function revokeCommand(options: {
         .option('json', { type: 'boolean', default: false, describe: 'print JSON' }) as never,
     handler: async (argv) => {
       const change = new ClusterChange(findCluster(argv), { progress: () => undefined })
-      await change.ask((admin) => options.revoke(admin, argv.id))
-      if (argv.json) printJson({ revoked: argv.id })
-      else say(options.ended(argv.id))
+      const answer = await change.ask((admin) => options.revoke(admin, argv.id))
+      if (argv.json) printJson({ revoked: argv.id, ...answer })
+      else say(options.ended(argv.id, answer))
     },
   }
 }

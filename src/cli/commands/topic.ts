@@ -132,6 +132,7 @@ const removeAllCommand: CommandModule<object, OneTopic & { user: string }> = {
     const { uid } = await askPeople(where, (admin) =>
       admin.people<AccountFacts>('GET', ['users', user]),
     )
+    await lookAt(where, ['topics', name])
     const removed = await removeWritten(uid, name, where)
     await removeTraces(uid, name, where)
     if (json) printJson({ topic: name, user: uid, removed })

@@ -1,9 +1,11 @@
 import type { CommandModule } from 'yargs'
 import type { Hop, TracedMessage } from '../../admin/trace.ts'
+import { AdminRefused } from '../cluster/admin-client.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { print, printJson, say, strong } from '../output.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
+import { askPeople } from './people-call.ts'
 
 const everyMs = 500
 /** A message is shown when it has had this long to reach everybody, in looks. */
@@ -31,7 +33,9 @@ export const traceCommand: CommandModule<object, Arguments> = {
         default: false,
         describe: 'print JSON, a line each',
       }) as never,
-  handler: async ({ topic, count, json, ...where }) => {
+  handler: async ({ topic: said, count, json, ...where }) => {
+    const topic = said.replace(/^chn/, 'grp')
+    if (topic.startsWith('grp')) await refuseMissing(topic, where)
     const nodes = findCluster(where)
     const seen = new Map<number, number>()
     let shown = 0
@@ -49,6 +53,15 @@ export const traceCommand: CommandModule<object, Arguments> = {
       await new Promise((go) => setTimeout(go, everyMs))
     }
   },
+}
+
+/** Other topics may begin with their next message. Without the admin token one may trace, but not ask this. */
+async function refuseMissing(group: string, where: Whereabouts): Promise<void> {
+  await askPeople(where, (admin) =>
+    admin.people('GET', ['topics', group]).catch((error: unknown) => {
+      if (!(error instanceof AdminRefused && error.code === 'not-allowed')) throw error
+    }),
+  )
 }
 
 const says: Readonly<Record<Hop, string>> = {

@@ -5,8 +5,10 @@ import { finished } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { CommandModule, Options } from 'yargs'
 import type { Changed, FoundPage, NewPassword } from '../../admin/people.ts'
+import type { PrivateNote } from '../../admin/private-notes.ts'
 import type { AccountFacts, FoundAccount } from '../../chat/admin-views.ts'
 import type { SeenScheduled } from '../../chat/scheduled.ts'
+import { writeKeptNumbers } from '../../wire/exact-numbers.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -198,7 +200,7 @@ async function writeZipped(
   written.catch(() => {}) // told below
   try {
     await fill(async (value) => {
-      if (!zip.write(`${JSON.stringify(value)}\n`))
+      if (!zip.write(`${writeKeptNumbers(value)}\n`))
         await Promise.race([once(zip, 'drain'), written])
     })
     zip.end()
@@ -210,14 +212,18 @@ async function writeZipped(
   }
 }
 
+const notExported =
+  'Left out: reactions and votes, the content of files (flotilla file list), rights and read marks, descriptions of their groups, addresses that are no tags, password, and tokens of devices'
+
 const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?: string }> = {
   command: 'export <who>',
-  describe: 'write all that a user has stored into a file: account, topics, own messages',
+  describe: "write a user's account, private notes, contacts and messages into a file",
   builder: (y) =>
     y
       .positional('who', whoOption)
       .options(whereaboutsOptions)
       .option('out', { type: 'string', requiresArg: true, describe: 'default: ID.jsonl.gz' })
+      .epilogue(notExported)
       .option('json', jsonOption) as never,
   handler: async ({ who, out, json, ...where }) => {
     const line = new ProgressLine()
@@ -231,6 +237,11 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
         admin.people<readonly SeenScheduled[]>('GET', ['users', account.uid, 'scheduled']),
       )
       for (const message of waiting) await write(message)
+      for (const topic of ['fnd', ...account.topics]) {
+        // A topic that cannot be read is named below.
+        const note = await lookAt<PrivateNote>(where, ['users', account.uid, 'private', topic])
+        if (note !== null && note.private !== null) await write({ kind: 'private', topic, ...note })
+      }
       unreadable = await visitWrittenIn(account, where, async (topic) => {
         for await (const page of writtenBy(account.uid, topic, where)) {
           for (const message of page) await write({ kind: 'message', ...message })
@@ -241,8 +252,9 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     })
     line.end()
     if (unreadable.length > 0) throw new TopicsUnreadable(unreadable, `${file} is written, but `)
-    if (json) printJson({ file, user: account.uid, messages })
-    else say(`${file} has the account of ${account.login || account.uid} and ${messages} messages`)
+    if (json) return printJson({ file, user: account.uid, messages })
+    say(`${file} has the account of ${account.login || account.uid} and ${messages} messages`)
+    say(notExported)
   },
 }
 

@@ -1,0 +1,31 @@
+import type { TopicName } from '../ids/topic-name.ts'
+import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
+import type { PageMessage } from '../wire/topic-messages.ts'
+
+/** A message as administrators see it. */
+export interface SeenMessage {
+  readonly topic: TopicName
+  readonly seq: number
+  readonly from: string
+  /** Wall time, ms. */
+  readonly ts: number
+  readonly head: unknown
+  readonly content: unknown
+}
+
+export function seenMessage(
+  topic: TopicName,
+  [seq, from, ts, head, content]: PageMessage,
+): SeenMessage {
+  return { topic, seq, from, ts, ...asWritten({ head, content }) }
+}
+
+/** The values of these JSON texts. Long numbers keep their digits. */
+export function asWritten(texts: {
+  readonly head: string | null
+  readonly content: string | null
+}) {
+  const read = (text: string | null): unknown =>
+    text === null ? null : (parseKeepingNumbers(text) ?? JSON.parse(text))
+  return { head: read(texts.head), content: read(texts.content) }
+}
