@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Names } from '../../src/cli/chat/names.ts'
 import { StreamTerminal } from '../../src/cli/chat/terminal.ts'
 import { harmless } from '../../src/cli/harmless.ts'
 import { chat, type ChatArguments } from '../../src/cli/commands/chat.ts'
@@ -184,6 +185,25 @@ test('where one is needed, an invitation lets people sign up', async () => {
   zoe.types('secret', '/quit')
   await zoe.ended
   expect(zoe.text).toContain('your account is new')
+})
+
+test('where nobody may sign up, a wrong password is still named', async () => {
+  cluster.invitation = 'abcd-efgh'
+  const zoe = new Person('zoe')
+  zoe.types('mistyped')
+  expect(await zoe.ended).toMatchObject({
+    message: expect.stringMatching(/^wrong password for zoe.* Or there is no such account/),
+  })
+})
+
+test("a name that would look like one's own lines is shown as the id", () => {
+  const shown = (fn: string): string => {
+    const names = new Names()
+    names.learn('usreve', { fn })
+    return names.of('usreve')
+  }
+  for (const fn of ['me', 'me\u200b', 'm\u0435', 'me: yes']) expect(shown(fn)).toBe('usreve')
+  expect(shown('Mel')).toBe('Mel')
 })
 
 test('on a terminal the password is not shown', async () => {

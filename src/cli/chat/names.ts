@@ -9,7 +9,8 @@ export class Names {
     if (id === undefined || typeof publicPart !== 'object' || publicPart === null) return
     const { fn } = publicPart as { fn?: unknown }
     if (typeof fn !== 'string' || fn === '' || this.#names.size >= maxNames) return
-    this.#names.set(id, harmless(fn).slice(0, 40))
+    const name = harmless(fn).slice(0, 40)
+    if (!readsAsMe(name)) this.#names.set(id, name)
   }
 
   learnRows(rows: readonly SubRow[]): void {
@@ -24,6 +25,12 @@ export class Names {
   of(id: string): string {
     return this.#names.get(id) ?? harmless(id)
   }
+}
+
+/** One's own lines begin with `me:`. U+0435 is the Cyrillic e. */
+function readsAsMe(name: string): boolean {
+  const [start = ''] = name.normalize('NFKC').split(':')
+  return /^m[e\u0435]$/iu.test(start.replaceAll(/[^\p{L}\p{N}]/gu, ''))
 }
 
 /** Above: later names are shown as ids. */

@@ -150,19 +150,17 @@ async function enterAs(
   })
   if (made.kind === 'ok')
     return `* welcome, ${login}: your account is new. /help shows what you can do`
-  if (made.code === 409) {
-    const hint = isFirstLine ? ': the first line of the input was taken for it' : ''
-    throw new CommandFailed('failed', `wrong password for ${login}${hint}`)
-  }
-  if (made.code === 422) {
-    const { creds } = made.kind === 'fail' ? made.params : {}
-    const cure = Array.isArray(creds) && creds.includes('invite') ? ' (--invitation CODE)' : ''
-    throw new CommandFailed(
-      'failed',
-      `there is no ${login} yet, and no such account can be made: ${whyOf(made)}${cure}`,
-    )
-  }
-  throw new CommandFailed('failed', `cannot sign up: ${made.text}`)
+  const hint = isFirstLine ? ': the first line of the input was taken for it' : ''
+  const wrong = `wrong password for ${login}${hint}`
+  if (made.code === 409) throw new CommandFailed('failed', wrong)
+  if (made.kind !== 'fail') throw new CommandFailed('failed', `cannot sign up: ${made.text}`)
+  // The server does not tell strangers which of the two it is.
+  const { creds } = made.params
+  const cure = Array.isArray(creds) && creds.includes('invite') ? ' (--invitation CODE)' : ''
+  throw new CommandFailed(
+    'failed',
+    `${wrong}. Or there is no such account, and none can be made: ${whyOf(made)}${cure}`,
+  )
 }
 
 function targetOf(argv: ChatArguments): ClientTarget & { apiKey: string } {
