@@ -159,7 +159,9 @@ describe('the option table', () => {
 describe('README', () => {
   const help = (...words: string[]) =>
     new Promise<string>((resolve) => {
-      void program(words).parse([...words, '--help'], {}, (_error, _argv, text) => resolve(text))
+      void program([...words, '--help']).parse([...words, '--help'], {}, (_error, _argv, text) =>
+        resolve(text),
+      )
     })
   const codeOf = (text: string) =>
     [...text.matchAll(/^ {4}(\S.*)$|`([^`\n]+)`/gm)].map(([, a, b]) => (a ?? b)!)

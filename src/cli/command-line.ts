@@ -4,28 +4,27 @@ import { packageVersion } from '../node/version.ts'
 import { exitCodes } from './exit-codes.ts'
 import { say } from './output.ts'
 
-const helpWords = ['help', '--help', '-h']
-
 /** Reads the words that a person typed as one of `commands`. A mistake in them ends the process. */
 export function commandLine(words: readonly string[], commands: readonly CommandModule[]): Argv {
   const width = Math.min(110, process.stdout.columns ?? 110)
-  // yargs prepares the help of every command that runs. Without lines to break that takes less long.
-  const isHelp = words.length === 0 || words.some((it) => helpWords.includes(it))
+  const isHelp = asksForHelp(words)
   const all = yargs([...words])
     .scriptName('flotilla')
     .usage(
       '$0 <command>\n\nAn instant-messaging server that survives the loss of machines and has no other parts.',
     )
   for (const command of commands) all.command(command)
+  // yargs takes any last word `help` for the option, also the login of a user.
+  if (isHelp) all.help().alias('help', 'h')
+  else all.help(false)
+  // It prepares the help of every command that runs. Without lines to break that takes less long.
+  all.wrap(isHelp ? width : null)
   return all
     .demandCommand(1, 'Say which command.')
     .recommendCommands()
     .strict()
     .check((argv, declared) => unheard(words, argv, declared as unknown as Declared) ?? true)
     .version(packageVersion())
-    .help()
-    .alias('help', 'h')
-    .wrap(isHelp ? width : null)
     .epilogue('Exit codes: docs/operating/exit-codes.md')
     .fail((message, error, self) => {
       // Its own errors are about the command line, too.
@@ -36,6 +35,12 @@ export function commandLine(words: readonly string[], commands: readonly Command
       self.showHelp((help) => say(usageFault(fault, help)))
       process.exit(exitCodes.usage.code)
     })
+}
+
+/** Behind `users suspend` and the like, `help` is a name. */
+function asksForHelp(words: readonly string[]): boolean {
+  if (words.length === 0 || words.slice(0, 2).includes('help')) return true
+  return words.includes('--help') || words.includes('-h')
 }
 
 /** The names of the options of a command, by their kind. */

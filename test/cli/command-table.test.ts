@@ -2,6 +2,7 @@ import type { Argv, CommandModule, Options } from 'yargs'
 import { expect, test } from 'vitest'
 import { optionNames } from '../../src/config/options.ts'
 import type { OptionName } from '../../src/config/options.ts'
+import { commandLine } from '../../src/cli/command-line.ts'
 import { commands } from '../../src/cli/program.ts'
 
 interface Leaf {
@@ -63,4 +64,28 @@ test('whatever a script may want to know, a command prints as JSON', () => {
   expect(leaves.map(({ line }) => line)).toContain('users reset-password')
   const without = leaves.filter(({ options }) => !options.has('json'))
   expect(without.map(({ line }) => line).toSorted()).toEqual(notForScripts)
+})
+
+test.for([
+  ['users suspend help', 'help'],
+  ['users suspend help --help', 'usage'],
+  ['users suspend anna -h', 'usage'],
+  ['users help', 'usage'],
+  ['help', 'usage'],
+] as const)('%s is about: %s', async ([line, about]) => {
+  let got: unknown
+  const suspend: CommandModule = {
+    command: 'suspend <who>',
+    handler: ({ who }) => void (got = who),
+  }
+  const users: CommandModule = {
+    command: 'users <command>',
+    builder: (y) => y.command(suspend),
+    handler() {},
+  }
+  const words = line.split(' ')
+  await commandLine(words, [users]).parseAsync(words, {}, (_error, _argv, output) => {
+    if (output.includes('Show help')) got = 'usage'
+  })
+  expect(got).toBe(about)
 })
