@@ -101,11 +101,10 @@ function decoded(session: Session, payload: Buffer, codec: ClientCodec): Message
   const result = decodeClient(codec, payload, bounds(session.deps.options.maxMessageBytes))
   if (result.ok) return result
   countFault(session, result.fault)
-  if (result.id === undefined) unreadable(session, faultCures[result.fault](codec))
-  else {
-    session.refuse(result.id, undefined, cures.asArray)
-    session.fault()
-  }
+  const { id, fault } = result
+  const isArray = fault === 'not-an-object' && id !== undefined
+  session.refuse(id, undefined, isArray ? cures.asArray : malformed(faultCures[fault](codec)))
+  session.fault()
   return null
 }
 
@@ -229,10 +228,11 @@ const faultCures: Readonly<Record<ClientFault, (codec: ClientCodec) => string>> 
   'too-large': () => 'the message is too large',
   'too-deep': () => 'the message has too many levels; nest less',
   'too-many-keys': () => 'the message has too many values; split it',
-  malformed: (codec) =>
-    codec === 'json'
-      ? 'this is no JSON'
-      : 'this is no MessagePack, or has values that JSON cannot carry',
+  malformed: (codec) => (codec === 'json' ? 'this is no JSON' : 'this is no MessagePack'),
+  'not-finite': () => 'JSON cannot carry NaN and Infinity; send null or a text',
+  'key-not-text': () => 'the keys of a map are texts; write numbers as texts there',
+  extension: () =>
+    'of the extensions of MessagePack only times are read; send plain maps and arrays (msgpackr: useRecords: false)',
   'not-an-object': () => 'a message is an object, such as {"hi": {"id": "1", "ver": "0.25"}}',
 }
 

@@ -1,6 +1,6 @@
 import { parse } from 'lossless-json'
 import { Packr } from 'msgpackr'
-import { measure } from './json-text.ts'
+import { measure, withWholeCharacters } from './json-text.ts'
 import { MsgpackReader } from './msgpack-reader.ts'
 import { JsonRequestId, MsgpackRequestId } from './request-id.ts'
 import type { RequestIdReader } from './request-id.ts'
@@ -43,8 +43,12 @@ export type ClientFault =
   | 'too-large' // not even parsed
   | 'too-deep'
   | 'too-many-keys'
-  | 'malformed' // neither JSON nor msgpack, or a value that JSON cannot carry
+  | 'malformed' // neither JSON nor msgpack
   | 'not-an-object'
+  | UnfitValue
+
+/** What msgpack can carry and JSON cannot. */
+export type UnfitValue = 'not-finite' | 'key-not-text' | 'extension'
 
 export type JsonObject = { [key: string]: unknown }
 
@@ -61,7 +65,7 @@ export type DecodedObject =
   | {
       readonly ok: false
       readonly fault: ClientFault
-      /** For `not-an-object`: what may be the id of the request. */
+      /** For `not-an-object` and unfit values: what may be the id of the request. */
       readonly id?: string
     }
 
@@ -80,7 +84,7 @@ export const codecs = {
     isBinary: true,
     decode: (frame, bounds) => decodeMsgpack(frame, bounds),
     encode: (value) => packClient(value),
-    fromJson: (json) => packClient(parseExactly(json)),
+    fromJson: (json) => packClient(parseExactly(withWholeCharacters(json))),
     requestId: () => new MsgpackRequestId(),
   },
 } as const satisfies Record<string, Codec>
@@ -137,7 +141,12 @@ function decodeJson(json: string, limits: ClientObjectLimits): DecodedObject {
 function decodeMsgpack(frame: Buffer, limits: ClientObjectLimits): DecodedObject {
   const reader = new MsgpackReader(frame, limits.maxDepth)
   const json = reader.readWhole()
-  return reader.fault === null ? decodeJson(json, limits) : refuse(reader.fault)
+  const { unfit, fault } = reader
+  if (unfit === null) return fault === null ? decodeJson(json, limits) : refuse(fault)
+  const request = new JsonRequestId()
+  request.take(Buffer.from(json))
+  const { id } = request.found
+  return { ...refuse(unfit), ...(id !== undefined && { id }) }
 }
 
 /**

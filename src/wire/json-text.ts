@@ -52,6 +52,20 @@ export function membersOf(json: string): Map<string, string> {
   }
 }
 
+/** Cheap, and also true for whole pairs. */
+const surrogate = /\\ud[89a-f]/i
+/** An escaped backslash, a whole pair, or (in the group) half of one. */
+const pairOrHalf = /\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)/gi
+
+/**
+ * Half of a surrogate pair becomes U+FFFD. JSON can carry it, as an escape, but UTF-8 cannot: msgpackr would write it
+ * all the same, and strict readers would lose the whole frame.
+ */
+export function withWholeCharacters(json: string): string {
+  if (!surrogate.test(json)) return json
+  return json.replace(pairOrHalf, (whole, half?: string) => (half === undefined ? whole : '\ufffd'))
+}
+
 /** JSON has four characters of white space, and no other character of JSON has a lower code. */
 function skipSpace(json: string, from: number): number {
   let at = from

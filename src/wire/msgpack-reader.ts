@@ -1,4 +1,4 @@
-import type { ClientFault } from './client-codec.ts'
+import type { ClientFault, UnfitValue } from './client-codec.ts'
 import { timestampText } from './msgpack-time.ts'
 
 /**
@@ -11,6 +11,8 @@ import { timestampText } from './msgpack-time.ts'
 export class MsgpackReader {
   /** The first thing that was wrong. What was read is worthless then. */
   fault: ClientFault | null = null
+  /** The first value that JSON cannot carry. Reading goes on behind it, because the id of the request may come later. */
+  unfit: UnfitValue | null = null
   readonly #bytes: Buffer
   readonly #maxDepth: number
   #at = 0
@@ -79,14 +81,16 @@ export class MsgpackReader {
       case 0xdf:
         return this.#map(this.#unsigned(token === 0xde ? 2 : 4), depth)
       case 0xc7:
-        return this.#extension(this.#unsigned(1))
+      case 0xc8:
+      case 0xc9:
+        return this.#extension(this.#unsigned(1 << (token - 0xc7)))
       case 0xd4:
       case 0xd5:
       case 0xd6:
       case 0xd7:
       case 0xd8:
         return this.#extension(1 << (token - 0xd4))
-      default: // 0xc1 is not used; longer extensions hold nothing that we know
+      default: // 0xc1 is not used
         return this.#fail('malformed')
     }
   }
@@ -97,7 +101,7 @@ export class MsgpackReader {
     const at = this.#skip(length)
     if (type === 0 && length === 1 && this.#bytes[at] === 0) return 'null'
     const time = type === -1 ? timestampText(this.#bytes.subarray(at, at + length)) : null
-    return time === null ? this.#fail('malformed') : `"${time}"`
+    return time === null ? this.#passOver('extension') : `"${time}"`
   }
 
   #array(length: number, depth: number): string {
@@ -112,8 +116,8 @@ export class MsgpackReader {
     const members: string[] = []
     for (let n = 0; n < length && this.fault === null; n++) {
       const key = this.#value(depth + 1)
-      if (!key.startsWith('"')) return this.#fail('malformed')
-      members.push(`${key}:${this.#value(depth + 1)}`)
+      const name = key.startsWith('"') ? key : this.#passOver('key-not-text')
+      members.push(`${name}:${this.#value(depth + 1)}`)
     }
     return `{${members.join(',')}}`
   }
@@ -135,7 +139,7 @@ export class MsgpackReader {
   }
 
   #finite(value: number): string {
-    return Number.isFinite(value) ? String(value) : this.#fail('malformed')
+    return Number.isFinite(value) ? String(value) : this.#passOver('not-finite')
   }
 
   #has(count: number): boolean {
@@ -149,6 +153,12 @@ export class MsgpackReader {
     const at = this.#at
     this.#at += count
     return at
+  }
+
+  /** Returns what stands for the value. */
+  #passOver(unfit: UnfitValue): string {
+    if (this.fault === null) this.unfit ??= unfit
+    return '""'
   }
 
   #fail(fault: ClientFault): string {

@@ -249,6 +249,10 @@ test('a client of the msgpack subprotocol is answered in binary, in both codecs'
     head: { a: 1 },
     content: { text: 'ü' },
   })
+  say({ pub: { content: NaN, topic: group(1), id: '4' } })
+  await eventually(() => client.heard.length === 5)
+  const params = { cure: expect.stringContaining('NaN') }
+  expect(decode(client.heard[4]).ctrl).toMatchObject({ id: '4', code: 400, params })
   client.send('1')
   await client.until((m) => Buffer.isBuffer(m) === false && m === 0)
 })

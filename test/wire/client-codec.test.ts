@@ -93,13 +93,23 @@ describe('msgpack from strangers', () => {
     ['an array of 2^32-1 elements', '81a161ddffffffff', 'malformed'],
     ['a map of 2^32-1 pairs', '81a161dfffffffff', 'malformed'],
     ['a text of 2^32-1 bytes', '81a161dbffffffff', 'malformed'],
-    ['an extension', '81a161d60000000000', 'malformed'],
-    ['a key that is no text', '810101', 'malformed'],
-    ['infinity', '81a161cb7ff0000000000000', 'malformed'],
+    ['an extension', '81a161d60000000000', 'extension'],
+    ['a key that is no text', '810101', 'key-not-text'],
+    ['infinity', '81a161cb7ff0000000000000', 'not-finite'],
     ['two values', '81a161018001', 'malformed'],
     ['nil', 'c0', 'not-an-object'],
   ] as const)('%s', ([, hex, fault]) => {
     expect(decodeClient('msgpack', Buffer.from(hex, 'hex'))).toEqual({ ok: false, fault })
+  })
+
+  test.for([
+    ['NaN', NaN, 'not-finite'],
+    ['a number as a key', new Map([[1, 2]]), 'key-not-text'],
+    ['a long extension', new Uint16Array(200), 'extension'],
+  ] as const)('the refusal of %s has the id, wherever that stands', ([, value, fault]) => {
+    const packr = new Packr({ useRecords: false, moreTypes: true })
+    const packed = packr.pack({ pub: { content: { id: 'other', value }, id: '5' } })
+    expect(decodeClient('msgpack', packed)).toEqual({ ok: false, fault, id: '5' })
   })
 
   test('records, which make code, are refused', () => {
@@ -136,6 +146,15 @@ test.for([
   expect(decodeClient('json', Buffer.from(json))).toMatchObject({ ok: true, json })
   const packed = codecs.msgpack.fromJson(json)
   expect(decodeClient('msgpack', packed)).toMatchObject({ ok: true, json })
+})
+
+test.for([
+  [String.raw`"hi \ud83d"`, 'hi \ufffd'],
+  [String.raw`{"\uDE00":["\ud83d\ud83d\ude00\ude00"]}`, { '\ufffd': ['\ufffd😀\ufffd'] }],
+  [String.raw`["\\ud83d\ude00","\\\ud83d",4294967296]`, ['\\ud83d\ufffd', '\\\ufffd', 2n ** 32n]],
+  [String.raw`"\uD83D\uDE00\ud7ff"`, '😀\ud7ff'],
+] as const)('msgpack has only whole characters: %s', ([json, value]) => {
+  expect(codecs.msgpack.fromJson(json)).toEqual(packClient(value))
 })
 
 test('whole numbers travel as such, because typed readers take no others for them', () => {
