@@ -32,6 +32,8 @@ export class Attachment implements Reader, KnownReader {
    * The client gave a cursor. It is told which messages it will not see because they were deleted.
    */
   resumes = false
+  /** It gave a cursor, and may not read now. It is behind and gets no pages, so its place stays. */
+  isPaused = false
   /**
    * Counts how often the session has entered the topic. An answer to a request of an earlier stay
    * is ignored.
@@ -108,6 +110,7 @@ export class Attachment implements Reader, KnownReader {
     this.#held = null
     this.since = since
     this.isBehind = false
+    this.isPaused = false
     this.visit++
     return held.filter((event) => event.kind !== 'data' || event.seq > since)
   }

@@ -21,8 +21,8 @@ export interface FanOutTopic {
   readonly watchers: ReadonlyMap<UserId, Watcher>
   /** A watcher is told that somebody is on or off. False if that is what they were told last. */
   hears(uid: UserId, what: string): boolean
-  /** The session reads too slowly. From `missed` on, messages are fetched at its own pace. */
-  behind(attachment: Attachment, missed: DataEvent): void
+  /** Messages are fetched at the session's own pace. `missed`: the first for which it was too slow; null after a pause. */
+  behind(attachment: Attachment, missed: DataEvent | null): void
 }
 
 /** What it needs from the other topics of the node. */
@@ -100,6 +100,17 @@ export class FanOut {
     if (subscriber.isSlow || subscriber.deliverRun === undefined) return false
     if (!this.#rights.mayRead(attachment)) return true
     return subscriber.deliverRun(runFor(clientTopicName(this.#name, uid, asChan), asChan))
+  }
+
+  /** A stream from a cursor skips nothing: it stands still while its user may not read, and then goes on from there. */
+  pauseOrGoOn(attachments: readonly Attachment[]): void {
+    for (const attachment of attachments) {
+      const pauses = attachment.resumes && !this.#rights.mayRead(attachment)
+      if (!attachment.live || pauses === attachment.isPaused) continue
+      attachment.isPaused = pauses
+      if (pauses) attachment.isBehind = true
+      else this.#topic.behind(attachment, null)
+    }
   }
 
   pres(event: PresEvent): void {

@@ -70,7 +70,7 @@ export class ProxyTopic {
     else this.#present.doubt(member)
   }
 
-  behind(attachment: Attachment, missed: DataEvent): void {
+  behind(attachment: Attachment, missed: DataEvent | null): void {
     this.#deps.behind(this, attachment, missed)
   }
 
@@ -91,7 +91,8 @@ export class ProxyTopic {
 
   /** The owner lets the user in with these rights. What still waits here about them is older. */
   grant(uid: UserId, want: number, given: number, reader: boolean): void {
-    this.#rights.set(uid, want, given, true, reader)
+    const turns = this.#rights.set(uid, want, given, true, reader)
+    if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
     const isOld = (event: Streamed): boolean => event.kind === 'modes' && event.uid === uid
     this.#backlog = this.#backlog?.filter((event) => !isOld(event)) ?? null
   }
@@ -102,12 +103,14 @@ export class ProxyTopic {
    */
   enter(attachment: Attachment, seq: number, resume = seq): void {
     if (attachment.live) {
+      this.#fanOut.pauseOrGoOn([attachment])
       if (resume < Math.min(seq, attachment.since)) this.#rewind(attachment, resume)
       return // it asked twice without waiting for the answer
     }
     const cursor = (this.#cursor ??= seq)
     attachment.past = this.#backlog?.filter(takesOut) ?? []
     const held = attachment.enter(Math.min(resume, seq))
+    this.#fanOut.pauseOrGoOn([attachment])
     if (attachment.since < seq) this.#deps.behind(this, attachment, null)
     for (const event of held) {
       if (event.kind !== 'data' || event.seq === attachment.since + 1) {
@@ -385,7 +388,8 @@ export class ProxyTopic {
 
   #modes(uid: UserId, want: number, given: number, member: boolean, reader: boolean): void {
     const changed = this.#rights.reads(uid) !== reader
-    this.#rights.set(uid, want, given, member, reader)
+    const turns = this.#rights.set(uid, want, given, member, reader)
+    if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
     if ((this.name as string) === uid) this.#deps.ownRights(uid, want & given)
     if (!changed || !member) return
     sometimes(true, 'topic: a reader of a channel became a member, or a member a reader')

@@ -48,7 +48,7 @@ const firstPage = 16
 /** Pause before a page that did not come is asked for again, ms. */
 const retryMs = 100
 
-/** Stands for messages that the reader has lost the right to see. */
+/** Stands for messages that a reader without a cursor has lost the right to see. */
 const unreadable: PulledPage = { messages: [], hidden: [] }
 
 /** One topic that a session reads at its own pace. */
@@ -224,10 +224,11 @@ export class Pulls {
   }
 }
 
-/** True if the session is still at the topic and has not left and returned since. */
+/** True if the session is still at the topic, has not left and returned since, and is not paused. */
 function isCurrent({ topic, attachment, visit }: Pull): boolean {
-  const { subscriber, isBehind } = attachment
-  return isBehind && attachment.visit === visit && topic.sessions.get(subscriber.sid) === attachment
+  const { subscriber, isBehind, isPaused } = attachment
+  if (!isBehind || isPaused) return false
+  return attachment.visit === visit && topic.sessions.get(subscriber.sid) === attachment
 }
 
 function clip(

@@ -280,9 +280,36 @@ test('resume without the right to read does not ask for every page', async () =>
   expect(sent).toBeLessThan(50)
   await a.ask(group, { kind: 'set', sub: { user: b.uid, mode: 'JRWP' } })
   many(a, 1)
-  await world.settle()
-  expect(seqs(back)).toEqual([6_251])
+  await world.settle(1_000)
+  expect(seqs(back)).toEqual(upTo(6_251))
 })
+
+test.for(['is pushed to', 'is pulled', 'comes later'])(
+  'a stream from a cursor that %s stands still without the right to read, and skips nothing',
+  async (state) => {
+    const { world, clients } = await Scene.make(spread, 2)
+    const [a, b] = [clients[0]!, clients[1]!]
+    const give = (mode: string) => a.ask(group, { kind: 'set', sub: { user: b.uid, mode } })
+    const publish = () => (many(a, 2), world.settle())
+    const back = new Client(world, 2, b.uid, 'back')
+    if (state !== 'comes later') resume(back, 0)
+    await world.settle()
+    back.isSlow = state === 'is pulled'
+    await publish()
+    await give('JWP')
+    if (state === 'comes later') resume(back, 2)
+    back.ease()
+    await world.settle()
+    await publish()
+    expect(seqs(back)).toEqual(state === 'is pushed to' ? [1, 2] : [])
+    await give('JRWP')
+    await world.settle()
+    const first = state === 'comes later' ? 3 : 1
+    expect(seqs(back)).toEqual(upTo(4, first))
+    await publish()
+    expect([seqs(back), seqs(b)]).toEqual([upTo(6, first), [1, 2, 5, 6]])
+  },
+)
 
 test('resume of a topic that is no more, or of a stranger', async () => {
   const { world, clients } = await Scene.make(spread, 2)
