@@ -44,13 +44,18 @@
   }
 
   const accents = /[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u064b-\u065f\u0670]/g
+  const shaping = /[\u00ad\u0640\u200b-\u200f\u2060]|\ufe0e|\ufe0f/g
   /** @type {Record<string, string>} */
-  const plainLetters = { ß: 'ss', ς: 'σ', ı: 'i', ł: 'l', ø: 'o', đ: 'd', ð: 'd', ħ: 'h', æ: 'ae', œ: 'oe' }
+  const plainLetters = {
+    ß: 'ss', ς: 'σ', ı: 'i', ł: 'l', ø: 'o', đ: 'd', ð: 'd', ħ: 'h', æ: 'ae', œ: 'oe',
+    '‘': "'", '’': "'", ʼ: "'", '“': '"', '”': '"', '„': '"', '\u06cc': '\u064a', '\u06a9': '\u0643',
+  }
   /** Case and accents do not matter: as the server has it (`chat/find-text.ts`). @param {string} text */
   const folded = (text) =>
     text
       .normalize('NFKD')
       .replaceAll(accents, '')
+      .replaceAll(shaping, '')
       .toLowerCase()
       .replaceAll(/./gu, (letter) => plainLetters[letter] ?? letter)
 

@@ -60,7 +60,9 @@ function readable(content: Json): string {
 /** Accents, and the vowel marks of Hebrew and Arabic. In other scripts, such as those of India, marks make another word. */
 const accents =
   /[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u064b-\u065f\u0670]/g
-/** Small letters that Unicode does not take apart, and what people type for them. */
+/** What only shapes a text: soft hyphen, tatweel, joiners, marks of direction, and the choice between sign and emoji. */
+const shaping = /[\u00ad\u0640\u200b-\u200f\u2060]|\ufe0e|\ufe0f/g
+/** Small letters and signs that Unicode does not take apart, and what people type for them. */
 const plainLetters: Readonly<Record<string, string>> = {
   ß: 'ss',
   ς: 'σ',
@@ -72,6 +74,14 @@ const plainLetters: Readonly<Record<string, string>> = {
   ħ: 'h',
   æ: 'ae',
   œ: 'oe',
+  '‘': "'",
+  '’': "'",
+  ʼ: "'",
+  '“': '"',
+  '”': '"',
+  '„': '"',
+  '\u06cc': '\u064a', // Persian and Arabic yeh
+  '\u06a9': '\u0643', // and kaf
 }
 const specialLetters = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'g')
 
@@ -84,6 +94,7 @@ function folded(text: string): string {
   return safe
     .normalize('NFKD')
     .replaceAll(accents, '')
+    .replaceAll(shaping, '')
     .toLowerCase()
     .replaceAll(specialLetters, (letter) => plainLetters[letter]!)
 }

@@ -104,6 +104,13 @@ test.for([
   ['[Ærø] [cœur] [Ħamrun] [Garður]', 'aero coeur hamrun gardur'],
   ['[مُحَمَّد]', 'محمد'],
   ['[שָׁלוֹם]', 'שלום'],
+  ['[don’t] [“go”]', 'don\'t "go"'],
+  ["[don't]", 'don’t'],
+  ['I [❤] it', '❤\ufe0f'],
+  ['[كتابي]', 'کتابی'],
+  ['[می\u200cروم]', 'میروم'],
+  ['[مرحـــبا]', 'مرحبا'],
+  ['[Donau\u00adschiff]', 'donauschiff'],
 ] as const)('the server finds what the page marks: %s', ([expected, search]) => {
   const text = expected.replaceAll(/[[\]]/g, '')
   expect(textFinder(search)!(JSON.stringify(text))).toBe(true)
