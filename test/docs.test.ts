@@ -207,6 +207,27 @@ describe('links', () => {
     const local = targets.filter((target) => !/^[a-z]+:/.test(target))
     expect(local.filter((target) => !existsSync(join(root, dirname(path), target)))).toEqual([])
   })
+
+  /** As GitHub names headings. */
+  const anchorsOf = (text: string) =>
+    [...text.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+      title!
+        .toLowerCase()
+        .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
+        .replaceAll(' ', '-'),
+    )
+
+  test('the headings that they name exist', () => {
+    const broken = pages.flatMap(({ path, text }) =>
+      [...text.matchAll(/\]\(([\w./-]+\.md)?#([^)\s]+)\)/g)]
+        .filter(([, page, anchor]) => {
+          const target = page === undefined ? text : read(join(dirname(path), page))
+          return !anchorsOf(target).includes(anchor!)
+        })
+        .map(([link]) => `${path}: ${link}`),
+    )
+    expect(broken).toEqual([])
+  })
 })
 
 describe('what comments cite exists', () => {

@@ -49,6 +49,18 @@ test.each(['reads', 'has left'])('a reader of a channel who %s can be banned', (
     expect(codes(w.run(ben, team, join, { asChan }))).toEqual([403])
 })
 
+test.each(['JRWPA', 'N'])('a banned reader whose defacs is %s can be let in again', (auth) => {
+  const w = people()
+  w.run(ben, meTopic(ben), { kind: 'set', desc: { defacs: { auth } } })
+  w.run(anna, team, { kind: 'sub', create: 'chn' })
+  w.run(ben, team, join, { asChan: true })
+  w.run(anna, team, give(ben, 'N'))
+  expect(codes(w.run(anna, team, give(ben, 'JRP')))).toEqual([200])
+  const removed = w.run(anna, team, { kind: 'del', what: 'sub', user: ben, hard: false })
+  expect(codes(removed)).toEqual([auth === 'N' ? 304 : 200])
+  expect(codes(w.run(ben, team, join, { asChan: true }))).toEqual([200])
+})
+
 test.each([
   ['a member', carl, [403]],
   ['an admin', anna, [202]],
