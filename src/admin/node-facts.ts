@@ -10,7 +10,7 @@ import { parseTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { confMembers } from '../meta/group-scene.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import { dataMembers, liveMembers, roleOf } from '../meta/meta-state.ts'
+import { liveMembers, roleOf } from '../meta/meta-state.ts'
 import type { UnfinishedRestore } from '../partition/restore-marks.ts'
 import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Peers } from '../peer/peers.ts'
@@ -37,6 +37,7 @@ import type { NodeShares } from '../config/machine-limits.ts'
 import type { VitalsReport } from './vitals.ts'
 import { nodesReport } from './nodes-report.ts'
 import type { LedBy } from './nodes-report.ts'
+import { minorityReason } from './reach.ts'
 
 /** A group that lags behind its leader by fewer entries counts as caught up. */
 const maxLagEntries = 1_000
@@ -126,7 +127,7 @@ export class NodeFactsReader implements NodeFacts {
 
   /** False: other nodes may be able to serve clients, and this one is not. */
   get reachesMajority(): boolean {
-    return this.#reach().isMajority
+    return this.#minority() === null
   }
 
   ready(): Readiness {
@@ -166,8 +167,8 @@ export class NodeFactsReader implements NodeFacts {
     if (stuck.length > 0) {
       reasons.push(`this node leads ${stuck.length} groups that commit nothing: ${stuck[0]}`)
     }
-    const { linked, others, isMajority } = this.#reach()
-    if (!isMajority) reasons.push(`linked to ${linked} of ${others} other nodes: a minority`)
+    const minority = this.#minority()
+    if (minority !== null) reasons.push(minority)
     const { complaint } = this.#of.clients()
     if (complaint !== null) reasons.push(complaint)
     // It stays ready: clients must reach it to read and to delete.
@@ -176,20 +177,14 @@ export class NodeFactsReader implements NodeFacts {
     return { ready, reasons: reason === null ? reasons : [...reasons, reason] }
   }
 
-  /** To how many of the nodes that hold data this one has a link. */
-  #reach(): { readonly linked: number; readonly others: number; readonly isMajority: boolean } {
-    const { meta, peers, identity } = this.#of
-    const state = meta.state()
-    // Who joins holds nothing yet, and may turn out to be an edge.
-    const others = (state === null ? [] : dataMembers(state)).filter(
-      (it) => it.index !== identity.index && it.state !== 'joining',
-    )
-    const linked = others.filter((it) => peers.isUp(it.index)).length
-    // An edge holds nothing, so it is no part of a majority itself.
-    const member = state?.members.find((it) => it.index === identity.index)
-    const self = member?.role === 'edge' ? 0 : 1
-    const isMajority = (linked + self) * 2 > others.length + self
-    return { linked, others: others.length, isMajority }
+  #minority(): string | null {
+    const { meta, groups, peers, identity } = this.#of
+    return minorityReason({
+      self: identity.index,
+      state: meta.state(),
+      conf: groups.get(metaGroup)?.status().config,
+      isUp: (node) => peers.isUp(node),
+    })
   }
 
   status(): NodeStatus {

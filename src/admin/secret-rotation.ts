@@ -6,6 +6,7 @@ import type { NodeReport } from '../meta/node-report.ts'
 import type { Clock } from '../ports.ts'
 import { refusalOf } from './admin-refusals.ts'
 import type { AdminAnswer } from './administration.ts'
+import { keepsMostPartitions } from './reach.ts'
 
 /** How far a change of the cluster's secret has got. */
 export interface SecretReport {
@@ -88,13 +89,15 @@ export class SecretRotation {
     return { ok: true, value: this.report() }
   }
 
-  /** Null: a majority of the data nodes is known to have the newest secret. */
+  /** Null: a majority of the data nodes is known to have the newest secret, and most partitions can do with those. */
   #refuseMinority(): AdminAnswer<never> | null {
     const state = this.#deps.meta.state()
-    const all = (state === null ? [] : dataMembers(state)).filter((it) => it.state !== 'joining')
+    if (state === null) return refusalOf('not-bootstrapped')
+    const all = dataMembers(state).filter((it) => it.state !== 'joining')
     const missing = this.#deps.missing()
     const out = all.filter(({ index }) => missing.includes(index))
-    if (out.length * 2 < all.length) return null
+    const stays = (node: NodeIndex): boolean => !missing.includes(node)
+    if (out.length * 2 < all.length && keepsMostPartitions(state.table, stays)) return null
     return refusalOf('secret-of-minority', out.map(({ name }) => name).join(', '))
   }
 

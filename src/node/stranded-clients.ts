@@ -36,7 +36,7 @@ export function watchForStranded(deps: StrandedDeps): Cancel {
     if (now - since < strandedMs || clients.sessions === 0) return
     since = now // whoever came in the last moment has as long
     const sessions = clients.sessions
-    logger.warn({ sessions }, 'this node reaches no majority of the nodes, and can serve nobody')
+    logger.warn({ sessions }, 'this node reaches no majority of the votes, and can serve nobody')
     void clients.sendAway(windowMs)
   })
 }

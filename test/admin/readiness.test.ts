@@ -6,14 +6,19 @@ import { VirtualTime } from '../peer/virtual-time.ts'
 
 const disk = 'a'.repeat(32)
 
+const metaWith = (voters: number[], outgoing: number[] = []) => ({
+  status: () => ({ config: { voters, outgoing } }),
+})
+
 const well = {
+  get: () => metaWith([1]),
   refilling: 0,
   leaders: () => new Map([[0, 1]]),
   statuses: () => [{ group: 0, lead: 1, lag: 0, stuck: null }],
 }
 
 const stuck = {
-  refilling: 0,
+  ...well,
   leaders: () => new Map([[3, 1]]),
   statuses: () => [{ group: 3, lead: 1, lag: 0, stuck: 'node 2 is away' }],
 } as unknown as NodeFactsDeps['groups']
@@ -34,7 +39,7 @@ function reader(member: Partial<ClusterMember> | null, changes: Partial<NodeFact
     timers: { every: () => () => {} },
     groups: well,
     meta: { state: () => state },
-    peers: { isUp: () => false },
+    peers: { isUp: () => true },
     isDraining: () => false,
     clients: () => ({ sessions: 0, complaint: null }),
     space: { reason: null },
@@ -130,6 +135,31 @@ test('P8: a node that starts waits for the snapshots of what it has missed, and 
   expect(reasonsAfter(600_000, true)).toEqual(['groups are catching up by snapshots'])
   expect(reasonsAfter(30_000, false)).toEqual([])
   expect(reasonsAfter(1_000, true)).toEqual([])
+})
+
+/** Each digit is a node, and 1 is asked. `voters`: of meta; after a slash the outgoing ones. */
+test.each([
+  ['a zone with half of the nodes is lost', '123', '123 124', '2', true],
+  ['drained nodes are switched off', '123', '123', '2', true],
+  ['an edge reaches two of three voters', '234', '234 345', '23', true],
+  ['an edge reaches one', '234', '234 345', '2', false],
+  ['a zone with most nodes is cut off', '145', '145 245 345', '23', false],
+  ['the node is alone', '123', '123', '', false],
+  ['only the new voters are reached', '123/345', '345', '2', false],
+  ['meta is lost, but most partitions go on', '345', '123 124 345', '2', true],
+  ['the node has lost its log, and knows no voters', '', '123', '2', true],
+])('P9: a majority is one of voters: %s', (_, voters, table, linked, isMajority) => {
+  const nodes = (digits: string): number[] => [...digits].map(Number)
+  const [incoming = [], outgoing] = voters.split('/').map(nodes)
+  const members = nodes('12345').map((index) => ({ index, state: 'active', incarnation: disk }))
+  const partitions = table.split(' ').map((it) => ({ replicas: nodes(it) }))
+  const facts = reader({}, {
+    groups: { ...well, get: () => metaWith(incoming, outgoing) },
+    meta: { state: () => ({ members, table: { partitions } }) },
+    peers: { isUp: (node: number) => nodes(linked).includes(node) },
+  } as unknown as NodeFactsDeps)
+  expect(facts.reachesMajority).toBe(isMajority)
+  expect(facts.ready().reasons).toEqual(isMajority ? [] : [expect.stringContaining('a minority')])
 })
 
 test('a node with a full disk is ready, and says so', () => {

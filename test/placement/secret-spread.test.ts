@@ -50,7 +50,7 @@ class Scene {
   }
 
   /** What an administrator asks. */
-  rotation(node: number): SecretRotation {
+  rotation(node: number, replicas = [...this.nodes.keys()]): SecretRotation {
     const { secrets, spread } = this.nodes.get(node)!
     const members = [...this.nodes.keys()].map((index) => ({
       index,
@@ -59,7 +59,7 @@ class Scene {
     }))
     return new SecretRotation({
       secrets,
-      meta: { state: () => ({ members }) } as never,
+      meta: { state: () => ({ members, table: { partitions: [{ replicas }] } }) } as never,
       missing: () => spread.missing(),
       reports: () => new Map(),
       clock: this.time,
@@ -154,4 +154,13 @@ test('an administrator cannot shut out the majority', async () => {
   scene.up.add(2)
   scene.time.advance(3_000)
   expect(scene.rotation(1).endOlder()).toMatchObject({ value: { acceptsOlder: false } })
+})
+
+test('nor a few nodes that are the majority of the partitions, as those of small zones are', () => {
+  const scene = new Scene(5)
+  for (const node of [4, 5]) scene.up.delete(node)
+  scene.secrets(1).rotate(0, 0)
+  scene.time.advance(3_000)
+  expect(scene.rotation(1, [1, 4, 5]).endOlder()).toMatchObject({ error: 'secret-of-minority' })
+  expect(scene.rotation(1, [1, 2, 5]).endOlder()).toMatchObject({ ok: true })
 })

@@ -1,0 +1,40 @@
+import type { NodeIndex } from '../ids/node-index.ts'
+import { dataMembers } from '../meta/meta-state.ts'
+import type { MetaState } from '../meta/meta-state.ts'
+import type { Table } from '../ring/table.ts'
+
+type IsThere = (node: NodeIndex) => boolean
+
+export interface ReachView {
+  readonly self: NodeIndex
+  readonly state: MetaState | null
+  /** Who votes in meta, as far as this node knows. */
+  readonly conf: Readonly<Record<'voters' | 'outgoing', readonly NodeIndex[]>> | undefined
+  readonly isUp: IsThere
+}
+
+/**
+ * Says so if a node is cut off. Null: it is not. Votes count, and not nodes: a large zone, or nodes that were
+ * drained, may be most of the nodes and yet decide nothing. Without meta, partitions still serve who is connected.
+ */
+export function minorityReason({ self, state, conf, isUp }: ReachView): string | null {
+  if (state === null) return null
+  const isThere: IsThere = (node) => node === self || isUp(node)
+  const { voters = [], outgoing = [] } = conf ?? {}
+  const hasMeta =
+    hasMajority(voters, isThere) && (outgoing.length === 0 || hasMajority(outgoing, isThere))
+  if (hasMeta || keepsMostPartitions(state.table, isThere)) return null
+  // Who joins holds nothing yet, and may turn out to be an edge.
+  const others = dataMembers(state).filter((it) => it.index !== self && it.state !== 'joining')
+  const linked = others.filter(({ index }) => isUp(index)).length
+  return `linked to ${linked} of ${others.length} other nodes: a minority of the votes`
+}
+
+/** True if the nodes that are there make a majority in more than half of the partitions. */
+export function keepsMostPartitions({ partitions }: Table, isThere: IsThere): boolean {
+  return hasMajority(partitions, ({ replicas }) => hasMajority(replicas, isThere))
+}
+
+function hasMajority<T>(all: readonly T[], counts: (one: T) => boolean): boolean {
+  return all.filter(counts).length * 2 > all.length
+}
