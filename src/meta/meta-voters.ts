@@ -6,6 +6,9 @@ import type { ClusterMember } from './meta-state.ts'
 import type { ConfStep } from './node-report.ts'
 import { maxMetaVoters, metaVoterCount } from './seed.ts'
 
+/** The fewest that survive a loss. */
+const fewVoters = 3
+
 /**
  * The next change to the members of the meta group itself. Some members vote in it, all others are
  * learners.
@@ -44,9 +47,10 @@ export function chooseVoters(scene: Scene, led: Led): NodeIndex[] {
   const fit = coming.filter((member) => isCaughtUp(scene, led, member.index))
   const leaving = able.filter(({ index, state }) => state === 'draining' && voters.includes(index))
   const chosen = [...staying]
-  while (chosen.length > maxMetaVoters) shed(scene, led, chosen)
-  fill(chosen, fit, maxMetaVoters)
-  fill(chosen, leaving, Math.min(chosen.length + coming.length - fit.length, maxMetaVoters))
+  const most = mostVoters(active, scene.state.replicationFactor)
+  while (chosen.length > most) shed(scene, led, chosen)
+  fill(chosen, fit, most)
+  fill(chosen, leaving, Math.min(chosen.length + coming.length - fit.length, most))
   if (chosen.length > metaVoterCount(chosen.length)) {
     // Those that were chosen last go first: draining ones, then new ones, then a current voter.
     if (chosen.length > staying.length) chosen.pop()
@@ -55,6 +59,17 @@ export function chooseVoters(scene: Scene, led: Led): NodeIndex[] {
   spread(scene, led, chosen, fit)
   // No active member can vote. A voter that is about to go is better than none.
   return (chosen.length > 0 ? chosen : leaving).map((member) => member.index)
+}
+
+/**
+ * If all nodes but two are in one zone, it would have three of five votes, and meta would be lost with it. Then three
+ * vote, one in each zone. They survive only one loss, so five stay where partitions have more replicas than that.
+ */
+function mostVoters(active: readonly ClusterMember[], replicationFactor: number): number {
+  const alone = active.filter((member) => inZone(active, member) === 1)
+  const others = new Set(active.filter((it) => !alone.includes(it)).map(({ zone }) => zone))
+  const isLopsided = alone.length === 2 && others.size === 1
+  return isLopsided && replicationFactor <= fewVoters ? fewVoters : maxMetaVoters
 }
 
 /**

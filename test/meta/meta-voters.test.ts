@@ -34,6 +34,8 @@ function metaOrder(state: MetaState, change: Change): string {
 }
 
 const threeAnd = (...learners: number[]) => conf([1, 2, 3], learners)
+const five = conf([1, 2, 3, 4, 5])
+const crowded = members('aaaaa', 'aaabc')
 
 /** The same, with the last one as an edge. */
 function withEdge(state: MetaState): MetaState {
@@ -146,6 +148,22 @@ test.each<[string, MetaState, Change, string]>([
     { confs: { 0: threeAnd(4) }, dead: [4] },
     '',
   ],
+  ['zones: three vote if one zone would have three of five', crowded, { confs: { 0: five } }, '~2 ~3'],
+  ['zones: and they stay three', crowded, { confs: { 0: conf([1, 4, 5], [2, 3]) } }, ''],
+  [
+    'zones: also while one of them is dead',
+    crowded,
+    { confs: { 0: conf([1, 4, 5], [2, 3]) }, dead: [5] },
+    '',
+  ],
+  [
+    'zones: five stay if partitions survive two losses',
+    { ...crowded, replicationFactor: 5 },
+    { confs: { 0: five } },
+    '',
+  ],
+  ['zones: or if none has three', members('aaaaa', 'aabbc'), { confs: { 0: five } }, ''],
+  ['zones: or if there are only two', members('aaaaa', 'aaabb'), { confs: { 0: five } }, ''],
 ])('%s', (_what, state, change, expected) => {
   expect(metaOrder(state, change)).toBe(expected)
 })
