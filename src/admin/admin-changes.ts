@@ -101,7 +101,8 @@ function join(app: FastifyInstance, deps: ChangeRoutesDeps): void {
     handler: async (request, reply) => {
       if (!bucket.take(joinsPerSecond, performance.now()))
         return sendRefusal(reply, 'too-many-joins')
-      return answered(request, reply, deps, (to) => to.admit(request.body as JoinRequest))
+      const holdsData = (request.query as Record<string, unknown>)['role'] === 'data'
+      return answered(request, reply, deps, (to) => to.admit(request.body as JoinRequest, holdsData))
     },
   })
 }

@@ -19,8 +19,11 @@ export interface Administration {
   tokens(): readonly KnownToken[]
   /** The secret of the cluster can be changed. */
   readonly secret: Pick<SecretRotation, 'report' | 'rotate' | 'endOlder'>
-  /** Gives a new node its place in the cluster. The same boot id always gets the same answer. */
-  admit(request: JoinRequest): Promise<AdminAnswer<Admission>>
+  /**
+   * Gives a new node its place in the cluster. The same boot id always gets the same answer.
+   * `holdsData`: it has said that it is no edge, so it needs a zone where all have one.
+   */
+  admit(request: JoinRequest, holdsData?: boolean): Promise<AdminAnswer<Admission>>
   /**
    * `draining`: the cluster moves away whatever the node holds. `active`: the node may be given
    * partitions again.

@@ -209,9 +209,12 @@ async function ask(options: JoinOptions, request: JoinRequest, deps: JoinDeps): 
   const since = () => deps.clock.monotonic() - began
   let pauseMs = minPauseMs
   let reason = ''
+  // The role is not in the body, where nodes of 0.3.9 refuse what they do not know.
+  const path = `/v1/join?role=${options.self.role ?? 'data'}`
+  const call = { method: 'POST', path, body: request, timeoutMs: attemptMs } as const
   for (let turn = 0; ; turn++) {
     const address = options.members[turn % options.members.length] as string
-    const answer = await askOne(address, request, deps)
+    const answer = await askOne(address, call, deps)
     if ('admission' in answer) return answer.admission
     const { code } = answer
     const mayPass =
@@ -233,10 +236,9 @@ type Asked =
   | { readonly admission: Admission }
   | { readonly code: AdminRefusal | 'unreachable'; readonly says: string }
 
-async function askOne(address: string, request: JoinRequest, deps: JoinDeps): Promise<Asked> {
+async function askOne(address: string, call: AdminCall, deps: JoinDeps): Promise<Asked> {
   let reply: AdminReply
   try {
-    const call = { method: 'POST', path: '/v1/join', body: request, timeoutMs: attemptMs } as const
     reply = await deps.call(address, call)
   } catch (error) {
     return { code: 'unreachable', says: whyUnanswered(error) }

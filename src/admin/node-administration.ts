@@ -87,11 +87,17 @@ export class NodeAdministration implements Administration {
    * Refuses a token that this node does not know without writing to the log. Strangers cannot fill
    * the log.
    */
-  async admit(request: JoinRequest): Promise<AdminAnswer<Admission>> {
+  async admit(request: JoinRequest, holdsData = false): Promise<AdminAnswer<Admission>> {
     const { meta, clock } = this.#deps
     const { name, peer, client, zone, bootId, incarnation, tokenHash } = request
     const token = meta.state()?.tokens.find((it) => it.hash === tokenHash)
     if (token === undefined) return refusalOf('token-unknown')
+    // Not a rule of the group: older versions must come to the same result there.
+    const zones = holdsData && zone === '' ? this.#zonesOfAll() : []
+    if (zones.length > 0) {
+      const says = `it names no zone, and every node here has one (${zones.join(', ')}). Say with --zone where this one is`
+      return refusalOf('bad-request', says)
+    }
     const command: AddMember = {
       kind: 'add-member',
       name,
@@ -140,6 +146,13 @@ export class NodeAdministration implements Administration {
   #isLastHolder(index: NodeIndex): boolean {
     const state = this.#deps.meta.state() as MetaState
     return !dataMembers(state).some((it) => it.state === 'active' && it.index !== index)
+  }
+
+  /** The zones of the nodes that hold data. Empty unless each has one. Who joins may turn out to be an edge. */
+  #zonesOfAll(): string[] {
+    const all = dataMembers(this.#deps.meta.state() as MetaState)
+    const zones = new Set(all.filter((it) => it.state !== 'joining').map(({ zone }) => zone))
+    return zones.has('') ? [] : [...zones].toSorted()
   }
 
   #member(name: string): ClusterMember | { readonly ok: false; error: AdminRefusal; says: string } {

@@ -271,3 +271,12 @@ test('a damaged note of an earlier attempt is named, with the cure', async () =>
   writeFileSync(join(dir, 'n4', 'joining.json'), '{"name":')
   await expect(joinCluster(await wish(), around())).rejects.toThrow(/joining.json.*empty folder/s)
 })
+
+test('where all nodes have a zone, one without joins only as an edge', async () => {
+  const members = meta.state().members.map((it, at) => ({ ...it, zone: 'aab'[at]! }))
+  const made = await token()
+  meta.catchUp({ ...meta.state(), members })
+  await expect(joinCluster(await wish({ token: made }), around())).rejects.toThrow(/a, b.*--zone/)
+  const edge = await wish({ token: made, self: { ...self, role: 'edge' } })
+  expect(await joinCluster(edge, around())).toMatchObject({ index: 4 })
+})

@@ -313,3 +313,25 @@ test('copies are not in order while a node lacks files', () => {
     { what: 'copies', grade: 'care', says: 'n1: files are still being fetched or checked by n2' },
   ])
 })
+
+/** `zones`: of the nodes 1, 2 and so on, '-' for none. `voters` of meta and `table`: each digit is a node. */
+test.each([
+  ['---', '123', '123', undefined],
+  ['aabc', '134', '134 234', 'the loss of any one leaves every majority'],
+  ['aaabc', '12345', '145 245', 'without zone a there is no majority for meta'],
+  ['aab', '123', '123', 'without zone a there is no majority for meta and 1 of 1 partitions'],
+  ['abc-', '123', '123 124', 'n4 has no zone, so it may share a site with other replicas'],
+])('zones %s with the voters %s', (zones, voters, table, says) => {
+  const nodes = [...zones].map((zone, at) => ({
+    index: at + 1,
+    name: `n${at + 1}`,
+    zone: zone.replace('-', ''),
+  }))
+  const partitions = table.split(' ').map((it) => ({ replicas: [...it].map((one) => `n${one}`) }))
+  const said = {
+    nodes: { nodes },
+    ring: { partitions },
+    status: status({ groups: [{ group: 0, voters: [...voters].map(Number) }] }),
+  } as unknown as Said
+  expect(diagnose([node('n1', said)], now).find(({ what }) => what === 'zones')?.says).toBe(says)
+})

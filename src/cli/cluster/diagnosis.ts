@@ -8,6 +8,7 @@ import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
 import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
+import { zoneRisks, zonesOf } from './zones.ts'
 
 /** `bad`: something does not work, or will not when the next node dies. `care`: it works, look at it. */
 export type Grade = 'good' | 'care' | 'bad'
@@ -82,6 +83,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     }),
     restore,
     copiesOf(witness),
+    ...witness.filter(({ nodes }) => zonesOf(nodes.nodes).length > 0).map(zonesFinding),
     ...upkeep(found, heard, now),
     closedPorts(nodes),
     clientCertificates(nodes, now),
@@ -176,6 +178,13 @@ function copiesOf(witness: readonly Found[]): Finding {
     good: 'every partition has as many replicas as it should',
     cure: moreNodes,
   })
+}
+
+function zonesFinding(witness: Found): Finding {
+  const [what, says] = ['zones', zoneRisks(witness).map(harmless).join('\n')]
+  const good = 'the loss of any one leaves every majority'
+  const cure = 'use three zones or more, and replace nodes that have none: docs/questions.md'
+  return says ? { what, grade: 'care', says, cure } : { what, grade: 'good', says: good, cure: '' }
 }
 
 function hopelessRefills(nodes: readonly Examined[], found: readonly Found[]): Finding {

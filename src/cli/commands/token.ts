@@ -3,7 +3,8 @@ import type { NewToken } from '../../admin/administration.ts'
 import { ClusterChange } from '../cluster/change-cluster.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
-import { allMembers } from '../cluster/members.ts'
+import { allMembers, askForNodes } from '../cluster/members.ts'
+import { zoneFlag } from '../cluster/zones.ts'
 import { durationText, parseDuration } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { print, printJson, printList, say } from '../output.ts'
@@ -105,7 +106,8 @@ export async function joinCommand(
   const live = members.toSorted((a, b) => Number(a.vitals === null) - Number(b.vitals === null))
   const addresses = live.flatMap(({ admins }) => admins.slice(0, 1)).slice(0, maxJoinAddresses)
   const joins = addresses.map(({ address }) => `--join ${address}`)
-  return `flotilla serve ${joins.join(' ')} --token ${token}`
+  const { nodes } = await askForNodes(known)
+  return `flotilla serve ${joins.join(' ')} --token ${token}${zoneFlag(nodes, leaving)}`
 }
 
 const maxJoinAddresses = 3
