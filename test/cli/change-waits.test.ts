@@ -1,9 +1,12 @@
 import { expect, test, vi } from 'vitest'
 import type { MemberProgress } from '../../src/admin/facts.ts'
+import { refusalOf } from '../../src/admin/admin-refusals.ts'
+import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
 import type { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { ClusterChange } from '../../src/cli/cluster/change-cluster.ts'
 import type { KnownNode } from '../../src/cli/cluster/find-cluster.ts'
 import { Replacement } from '../../src/cli/cluster/replacement.ts'
+import { zoneFlag } from '../../src/cli/cluster/zones.ts'
 
 /** A change through a node that answers so, and the lines of its progress. */
 function through(answers: object) {
@@ -65,4 +68,27 @@ test('one new node replaces only one of two, though both see it at the same mome
   expect(nodes.filter(({ state }) => state === 'draining')).toHaveLength(1)
   nodes = [...nodes, member(4, 0)]
   expect((await Promise.all(both)).map(({ name }) => name).toSorted()).toEqual(['n3', 'n4'])
+})
+
+test('nobody is advised to lose files before the wait for them has lasted', async () => {
+  const { error, says } = refusalOf('endangers-files', 'n1')
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0)
+  const times = [0, 12_000]
+  const { change, lines } = through({})
+  await change.ask(async () => {
+    if (times.length === 0) return now.mockRestore()
+    now.mockReturnValue(times.shift()!)
+    throw new AdminRefused(error, says)
+  })
+  expect(lines.map((it) => it.includes('--lose-files'))).toEqual([false, true])
+})
+
+test.each([
+  ['', '', undefined, ''],
+  ['a', 'b', undefined, ' --zone ZONE'],
+  ['a', 'b', 'n2', ' --zone b'],
+  ['a', '', 'n2', ' --zone ZONE'],
+])('a node that joins the zones "%s" and "%s" in place of %s', (one, two, leaving, flag) => {
+  const nodes = [member(1, 1, { zone: one }), member(2, 1, { zone: two })]
+  expect(zoneFlag(nodes, leaving)).toBe(flag)
 })

@@ -29,6 +29,8 @@ const silenceMs = 30_000
 const spreadsMs = 5_000
 /** If a node says that it holds nothing, wait this long for the rest of the cluster, ms. */
 const settleMs = 10_000
+/** Nodes check their files within seconds. Only after so long is anybody told how to go on without them, ms. */
+const filesCheckedMs = 10_000
 /** The reason of each node follows. */
 const nobody = 'nobody could do it:\n'
 
@@ -99,11 +101,11 @@ export class ClusterChange {
    * time is up. Says what it waits for. Repeating the request must do no harm.
    */
   ask<T>(request: (admin: AdminClient) => Promise<T>): Promise<T> {
-    const end = performance.now() + this.#patienceMs
-    return this.#throughSilence(() => this.#askUntil(end, request))
+    const began = performance.now()
+    return this.#throughSilence(() => this.#askSince(began, request))
   }
 
-  async #askUntil<T>(end: number, request: (admin: AdminClient) => Promise<T>): Promise<T> {
+  async #askSince<T>(began: number, request: (admin: AdminClient) => Promise<T>): Promise<T> {
     for (;;) {
       const reasons: string[] = []
       let refusal: AdminRefused | undefined
@@ -125,12 +127,15 @@ export class ClusterChange {
       if (refusal === undefined && unaccepted !== undefined) {
         throw new CommandFailed('refused', unaccepted)
       }
-      if (performance.now() > end || refusal === undefined) {
+      const waitedMs = performance.now() - began
+      if (waitedMs > this.#patienceMs || refusal === undefined) {
         const exit = refusal === undefined ? 'unreachable' : 'refused'
         throw new CommandFailed(exit, `${nobody}${reasons.join('\n')}`)
       }
       this.#heardAt = performance.now()
-      this.#listener.progress(`waiting: ${refusal.message}`)
+      const isEarly = refusal.code === 'endangers-files' && waitedMs < filesCheckedMs
+      const why = isEarly ? 'the other nodes check their files' : refusal.message
+      this.#listener.progress(`waiting: ${why}`)
       await pause(lookEveryMs)
     }
   }
