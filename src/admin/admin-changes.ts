@@ -102,7 +102,9 @@ function join(app: FastifyInstance, deps: ChangeRoutesDeps): void {
       if (!bucket.take(joinsPerSecond, performance.now()))
         return sendRefusal(reply, 'too-many-joins')
       const holdsData = (request.query as Record<string, unknown>)['role'] === 'data'
-      return answered(request, reply, deps, (to) => to.admit(request.body as JoinRequest, holdsData))
+      return answered(request, reply, deps, (to) =>
+        to.admit(request.body as JoinRequest, holdsData),
+      )
     },
   })
 }

@@ -149,7 +149,7 @@ test.each([
   ['meta is lost, but most partitions go on', '345', '123 124 345', '2', true],
   ['the node has lost its log, and knows no voters', '', '123', '2', true],
 ])('P9: a majority is one of voters: %s', (_, voters, table, linked, isMajority) => {
-  const nodes = (digits: string): number[] => [...digits].map(Number)
+  const nodes = (digits: string): number[] => digits.split('').map(Number)
   const [incoming = [], outgoing] = voters.split('/').map(nodes)
   const members = nodes('12345').map((index) => ({ index, state: 'active', incarnation: disk }))
   const partitions = table.split(' ').map((it) => ({ replicas: nodes(it) }))

@@ -147,7 +147,7 @@ describe('nodes', () => {
     await run('nodes')
     expect(out).toContain('on their way; files are still being fetched or checked by n1, n2, n4')
     const waiting = run('nodes', 'remove', 'n3', '--dead')
-    await vi.waitFor(() => expect(err).toContain('n3 --dead --lose-files'), 10_000)
+    await vi.waitFor(() => expect(err).toContain('nodes check their files'), 10_000)
     expect(stateOf('n3')).toBe('active')
     expect(await run('nodes', 'remove', 'n3', '--lose-files')).toBe('usage')
     expect(await run('nodes', 'remove', 'n3', '--dead', '--lose-files')).toBe('ok')

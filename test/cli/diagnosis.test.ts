@@ -322,16 +322,18 @@ test.each([
   ['aab', '123', '123', 'without zone a there is no majority for meta and 1 of 1 partitions'],
   ['abc-', '123', '123 124', 'n4 has no zone, so it may share a site with other replicas'],
 ])('zones %s with the voters %s', (zones, voters, table, says) => {
-  const nodes = [...zones].map((zone, at) => ({
+  const nodes = zones.split('').map((zone, at) => ({
     index: at + 1,
     name: `n${at + 1}`,
     zone: zone.replace('-', ''),
   }))
-  const partitions = table.split(' ').map((it) => ({ replicas: [...it].map((one) => `n${one}`) }))
+  const partitions = table
+    .split(' ')
+    .map((it) => ({ replicas: it.split('').map((one) => `n${one}`) }))
   const said = {
     nodes: { nodes },
     ring: { partitions },
-    status: status({ groups: [{ group: 0, voters: [...voters].map(Number) }] }),
+    status: status({ groups: [{ group: 0, voters: voters.split('').map(Number) }] }),
   } as unknown as Said
   expect(diagnose([node('n1', said)], now).find(({ what }) => what === 'zones')?.says).toBe(says)
 })

@@ -148,7 +148,12 @@ test.each<[string, MetaState, Change, string]>([
     { confs: { 0: threeAnd(4) }, dead: [4] },
     '',
   ],
-  ['zones: three vote if one zone would have three of five', crowded, { confs: { 0: five } }, '~2 ~3'],
+  [
+    'zones: three vote if one zone would have three of five',
+    crowded,
+    { confs: { 0: five } },
+    '~2 ~3',
+  ],
   ['zones: and they stay three', crowded, { confs: { 0: conf([1, 4, 5], [2, 3]) } }, ''],
   [
     'zones: also while one of them is dead',

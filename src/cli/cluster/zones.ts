@@ -22,7 +22,9 @@ export function zoneRisks(witness: Found): string[] {
       const lost = lostWith(zone, witness).join(' and ')
       return lost === '' ? [] : `without zone ${zone} there is no majority for ${lost}`
     }),
-    ...unplaced.map(({ name }) => `${name} has no zone, so it may share a site with other replicas`),
+    ...unplaced.map(
+      ({ name }) => `${name} has no zone, so it may share a site with other replicas`,
+    ),
   ]
 }
 
