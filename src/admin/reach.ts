@@ -20,12 +20,15 @@ export interface ReachView {
 export function minorityReason({ self, state, conf, isUp }: ReachView): string | null {
   if (state === null) return null
   const isThere: IsThere = (node) => node === self || isUp(node)
+  if (keepsMostPartitions(state.table, isThere)) return null
   const { voters = [], outgoing = [] } = conf ?? {}
   const hasMeta =
     hasMajority(voters, isThere) && (outgoing.length === 0 || hasMajority(outgoing, isThere))
-  if (hasMeta || keepsMostPartitions(state.table, isThere)) return null
   // Who joins holds nothing yet, and may turn out to be an edge.
-  const others = dataMembers(state).filter((it) => it.index !== self && it.state !== 'joining')
+  const all = dataMembers(state).filter((it) => it.state !== 'joining')
+  // The rest is down then, and no other node could do more.
+  if (hasMeta && hasMajority(all, ({ index }) => isThere(index))) return null
+  const others = all.filter((it) => it.index !== self)
   const linked = others.filter(({ index }) => isUp(index)).length
   return `linked to ${linked} of ${others.length} other nodes: a minority of the votes`
 }

@@ -144,6 +144,7 @@ test.each([
   ['an edge reaches two of three voters', '234', '234 345', '23', true],
   ['an edge reaches one', '234', '234 345', '2', false],
   ['a zone with most nodes is cut off', '145', '145 245 345', '23', false],
+  ['meta is reached, but few partitions and few nodes', '123', '345 245', '2', false],
   ['the node is alone', '123', '123', '', false],
   ['only the new voters are reached', '123/345', '345', '2', false],
   ['meta is lost, but most partitions go on', '345', '123 124 345', '2', true],
