@@ -344,7 +344,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: true,
     says: (what) =>
-      `that would leave out ${what}, and so a majority. Start the nodes that are down: they get the newest secret by themselves`,
+      `that would leave out ${what}, and so a majority. Start the nodes that are down: they get the newest secret by themselves. Those that stay away: flotilla nodes remove NODE --dead`,
   },
   'old-program': {
     status: 409,

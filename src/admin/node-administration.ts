@@ -93,7 +93,8 @@ export class NodeAdministration implements Administration {
     const token = meta.state()?.tokens.find((it) => it.hash === tokenHash)
     if (token === undefined) return refusalOf('token-unknown')
     // Not a rule of the group: older versions must come to the same result there.
-    const zones = holdsData && zone === '' ? this.#zonesOfAll() : []
+    const isRepeated = meta.state()?.members.some((it) => it.incarnation === incarnation) === true
+    const zones = holdsData && zone === '' && !isRepeated ? this.#zonesOfAll() : []
     if (zones.length > 0) {
       const says = `it names no zone, and every node here has one (${zones.join(', ')}). Say with --zone where this one is`
       return refusalOf('bad-request', says)

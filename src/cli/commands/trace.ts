@@ -2,10 +2,9 @@ import type { CommandModule } from 'yargs'
 import type { Hop, TracedMessage } from '../../admin/trace.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
-import type { Whereabouts } from '../cluster/find-cluster.ts'
+import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { print, printJson, say, strong } from '../output.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
-import { askPeople } from './people-call.ts'
 
 const everyMs = 500
 /** A message is shown when it has had this long to reach everybody, in looks. */
@@ -35,8 +34,8 @@ export const traceCommand: CommandModule<object, Arguments> = {
       }) as never,
   handler: async ({ topic: said, count, json, ...where }) => {
     const topic = said.replace(/^chn/, 'grp')
-    if (topic.startsWith('grp')) await refuseMissing(topic, where)
     const nodes = findCluster(where)
+    if (topic.startsWith('grp')) await refuseMissing(topic, nodes)
     const seen = new Map<number, number>()
     let shown = 0
     say(`waiting for messages in ${topic}; Ctrl-C ends it`)
@@ -55,11 +54,14 @@ export const traceCommand: CommandModule<object, Arguments> = {
   },
 }
 
-/** Other topics may begin with their next message. Without the admin token one may trace, but not ask this. */
-async function refuseMissing(group: string, where: Whereabouts): Promise<void> {
-  await askPeople(where, (admin) =>
+/**
+ * Other topics may begin with their next message. Any other refusal is no reason to stop: one may trace without the admin
+ * token, and most of all a group that has no owner.
+ */
+async function refuseMissing(group: string, nodes: readonly KnownNode[]): Promise<void> {
+  await askAny(nodes, (admin) =>
     admin.people('GET', ['topics', group]).catch((error: unknown) => {
-      if (!(error instanceof AdminRefused && error.code === 'not-allowed')) throw error
+      if (!(error instanceof AdminRefused) || error.code === 'no-such-topic') throw error
     }),
   )
 }
