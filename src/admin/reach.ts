@@ -14,20 +14,19 @@ export interface ReachView {
 }
 
 /**
- * Says so if a node is cut off. Null: it is not. Votes count, and not nodes: a large zone, or nodes that were
+ * Says so if a node is cut off. Null: it is not. To reach most nodes is not needed: a large zone, or nodes that were
  * drained, may be most of the nodes and yet decide nothing. Without meta, partitions still serve who is connected.
  */
 export function minorityReason({ self, state, conf, isUp }: ReachView): string | null {
   if (state === null) return null
   const isThere: IsThere = (node) => node === self || isUp(node)
-  if (keepsMostPartitions(state.table, isThere)) return null
   const { voters = [], outgoing = [] } = conf ?? {}
   const hasMeta =
     hasMajority(voters, isThere) && (outgoing.length === 0 || hasMajority(outgoing, isThere))
   // Who joins holds nothing yet, and may turn out to be an edge.
   const all = dataMembers(state).filter((it) => it.state !== 'joining')
-  // The rest is down then, and no other node could do more.
   if (hasMeta && hasMajority(all, ({ index }) => isThere(index))) return null
+  if (keepsMostPartitions(state.table, isThere)) return null
   const others = all.filter((it) => it.index !== self)
   const linked = others.filter(({ index }) => isUp(index)).length
   return `linked to ${linked} of ${others.length} other nodes: a minority of the votes`

@@ -32,7 +32,10 @@ function reader(member: Partial<ClusterMember> | null, changes: Partial<NodeFact
   const state =
     member === null
       ? null
-      : { members: [{ index: 1, state: 'active', incarnation: disk, ...member }] }
+      : {
+          members: [{ index: 1, state: 'active', incarnation: disk, ...member }],
+          table: { partitions: [{ replicas: [1] }] },
+        }
   const sources = {
     identity: { index: 1, incarnation: disk },
     clock: { monotonic: () => 10_000 },

@@ -360,7 +360,13 @@ describe('who may', () => {
     expect(await runAt(asked, ['--config', file])).toBe('unreachable')
     const joined = (name: string, of: string, at: string): void => {
       const self = { ...node(4, at), name, zone: '' }
-      const membership = { format: 1, clusterId: 'x', index: 4, cluster: { name: of, profile: 'production' }, self }
+      const membership = {
+        format: 1,
+        clusterId: 'x',
+        index: 4,
+        cluster: { name: of, profile: 'production' },
+        self,
+      }
       mkdirSync(join(dir, name))
       writeFileSync(
         join(dir, name, 'membership.json'),
