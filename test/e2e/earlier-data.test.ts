@@ -25,6 +25,7 @@ const versions = [
   '0.3.7',
   '0.3.8',
   '0.3.9',
+  '0.3.10',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
