@@ -2,7 +2,7 @@ import type { AddMember, MetaCommand } from '../meta/command.ts'
 import { FileKeepers } from '../meta/file-keepers.ts'
 import { joinTokenHash } from '../meta/join-token.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import { dataMembers, liveMembers, memberNamed } from '../meta/meta-state.ts'
+import { dataMembers, joinedDataMembers, liveMembers, memberNamed } from '../meta/meta-state.ts'
 import type { ClusterMember, MemberState, MetaState } from '../meta/meta-state.ts'
 import type { NodeReport } from '../meta/placement.ts'
 import { removalFault } from '../meta/removal.ts'
@@ -149,10 +149,10 @@ export class NodeAdministration implements Administration {
     return !dataMembers(state).some((it) => it.state === 'active' && it.index !== index)
   }
 
-  /** The zones of the nodes that hold data. Empty unless each has one. Who joins may turn out to be an edge. */
+  /** The zones of the nodes that hold data. Empty unless each has one. */
   #zonesOfAll(): string[] {
-    const all = dataMembers(this.#deps.meta.state() as MetaState)
-    const zones = new Set(all.filter((it) => it.state !== 'joining').map(({ zone }) => zone))
+    const all = joinedDataMembers(this.#deps.meta.state() as MetaState)
+    const zones = new Set(all.map(({ zone }) => zone))
     return zones.has('') ? [] : [...zones].toSorted()
   }
 

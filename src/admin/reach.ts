@@ -1,5 +1,5 @@
 import type { NodeIndex } from '../ids/node-index.ts'
-import { dataMembers } from '../meta/meta-state.ts'
+import { joinedDataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import type { Table } from '../ring/table.ts'
 
@@ -23,8 +23,7 @@ export function minorityReason({ self, state, conf, isUp }: ReachView): string |
   const { voters = [], outgoing = [] } = conf ?? {}
   const hasMeta =
     hasMajority(voters, isThere) && (outgoing.length === 0 || hasMajority(outgoing, isThere))
-  // Who joins holds nothing yet, and may turn out to be an edge.
-  const all = dataMembers(state).filter((it) => it.state !== 'joining')
+  const all = joinedDataMembers(state)
   if (hasMeta && hasMajority(all, ({ index }) => isThere(index))) return null
   if (keepsMostPartitions(state.table, isThere)) return null
   const others = all.filter((it) => it.index !== self)

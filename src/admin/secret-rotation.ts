@@ -1,7 +1,7 @@
 import type { ClusterSecrets } from '../config/secret-versions.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import { dataMembers, memberAt } from '../meta/meta-state.ts'
+import { joinedDataMembers, memberAt } from '../meta/meta-state.ts'
 import type { NodeReport } from '../meta/node-report.ts'
 import type { Clock } from '../ports.ts'
 import { refusalOf } from './admin-refusals.ts'
@@ -93,7 +93,7 @@ export class SecretRotation {
   #refuseMinority(): AdminAnswer<never> | null {
     const state = this.#deps.meta.state()
     if (state === null) return refusalOf('not-bootstrapped')
-    const all = dataMembers(state).filter((it) => it.state !== 'joining')
+    const all = joinedDataMembers(state)
     const missing = this.#deps.missing()
     const out = all.filter(({ index }) => missing.includes(index))
     const stays = (node: NodeIndex): boolean => !missing.includes(node)

@@ -89,6 +89,11 @@ export function dataMembers(state: MetaState): ClusterMember[] {
   return liveMembers(state).filter((member) => member.role !== 'edge')
 }
 
+/** Without those who still join: they hold nothing yet, and may turn out to be edges. */
+export function joinedDataMembers(state: MetaState): ClusterMember[] {
+  return dataMembers(state).filter((it) => it.state !== 'joining')
+}
+
 export function memberAt(state: MetaState, index: NodeIndex): ClusterMember | undefined {
   return state.members.find((member) => member.index === index)
 }

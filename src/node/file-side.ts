@@ -12,7 +12,7 @@ import { metaGroup } from '../ids/group-id.ts'
 import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import { dataMembers, memberAt } from '../meta/meta-state.ts'
+import { joinedDataMembers, memberAt } from '../meta/meta-state.ts'
 import { fileManifests } from '../partition/file-rows.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { PlacementLink } from '../placement/placement-link.ts'
@@ -122,8 +122,7 @@ export function filesOf(deps: FileSideDeps): Files {
     reachable: () => deps.others().filter((node) => peers.isUp(node)),
     isAnyAway: () => {
       const state = meta.state()
-      if (state === null) return true
-      return dataMembers(state).some((it) => it.state !== 'joining' && !peers.isUp(it.index))
+      return state === null || joinedDataMembers(state).some(({ index }) => !peers.isUp(index))
     },
     held: () => replicas.held.filter((group) => group !== metaGroup),
     applied: (partition) => replicas.get(partition)?.appliedIndex,
