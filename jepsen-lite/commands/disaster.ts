@@ -18,6 +18,7 @@ import { Prng } from '../prng.ts'
 import { createRunFolder, dropData, makeRunFolder, writeJson } from '../store.ts'
 import { builtServer } from '../world/local.ts'
 import { stopOnSignal } from './stop-on-signal.ts'
+import { serverOption, storeOption } from './path-options.ts'
 
 interface DisasterArguments {
   readonly only: string
@@ -65,15 +66,8 @@ export const disasterCommand: CommandModule<object, DisasterArguments> = {
         default: 40,
         describe: 'for each topic, before the disaster begins',
       })
-      .option('server', {
-        type: 'string',
-        describe: 'program of the server; missing: the one built beside this',
-      })
-      .option('store', {
-        type: 'string',
-        default: 'jepsen-lite/store',
-        describe: 'folder of all runs',
-      })
+      .option('server', serverOption)
+      .option('store', storeOption)
       .option('json', {
         type: 'boolean',
         default: false,

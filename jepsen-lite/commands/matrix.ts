@@ -15,6 +15,7 @@ import { matrixText } from '../matrix/tables.ts'
 import { nemeses } from '../nemesis/registry.ts'
 import { usualPace } from '../run.ts'
 import { workloads } from '../workload/registry.ts'
+import { serverOption } from './path-options.ts'
 
 interface MatrixArguments {
   readonly workloads: string
@@ -87,10 +88,7 @@ export const matrixCommand: CommandModule<object, MatrixArguments> = {
         default: false,
         describe: 'with --resume: cells that are unknown or invalid are run anew',
       })
-      .option('server', {
-        type: 'string',
-        describe: 'program of the server; missing: the one built beside this',
-      })
+      .option('server', serverOption)
       .option('plan', {
         type: 'boolean',
         default: false,

@@ -13,6 +13,7 @@ import { workloads } from '../workload/registry.ts'
 import type { Need, World } from '../world/world.ts'
 import { writeReport } from '../write-report.ts'
 import { stopOnSignal } from './stop-on-signal.ts'
+import { storeOption } from './path-options.ts'
 
 /** What `run` and `attach` have in common. */
 export interface RunArguments {
@@ -69,11 +70,7 @@ export function runFlags<T>(y: Argv<T>, defaults: { readonly nemesis: string }):
       default: 0.5,
       describe: 'share of every 5 s in which operations must be ok while only a minority is hit',
     })
-    .option('store', {
-      type: 'string',
-      default: 'jepsen-lite/store',
-      describe: 'folder of all runs',
-    })
+    .option('store', storeOption)
     .option('json', {
       type: 'boolean',
       default: false,

@@ -7,6 +7,7 @@ import { LocalWorld } from '../world/local.ts'
 import { oneRun, runFlags } from './one-run.ts'
 import type { Done, RunArguments } from './one-run.ts'
 import { shortRuns } from './short-runs.ts'
+import { serverOption } from './path-options.ts'
 
 interface LocalArguments extends RunArguments {
   readonly 'all-short': boolean
@@ -37,10 +38,7 @@ export const runCommand: CommandModule<object, LocalArguments> = {
         describe:
           'L5: entries after which a log is cut; small: followers that lag get snapshots all the time',
       })
-      .option('server', {
-        type: 'string',
-        describe: 'program of the server; missing: the one built beside this',
-      }) as never,
+      .option('server', serverOption) as never,
   handler: async (argv) => {
     const runs = argv['all-short'] ? shortRuns.map((short) => ({ ...argv, ...short })) : [argv]
     const done: Done[] = []

@@ -3,6 +3,7 @@ import { CouldNotRun } from '../could-not-run.ts'
 import { exitCodeOf } from '../exit-code.ts'
 import type { SelftestArguments } from '../selftest/selftest.ts'
 import { findFaultyServer } from '../world/faulty-server.ts'
+import { storeOption } from './path-options.ts'
 
 export const selftestCommand: CommandModule<object, SelftestArguments> = {
   command: 'selftest',
@@ -21,11 +22,7 @@ export const selftestCommand: CommandModule<object, SelftestArguments> = {
         describe: 'a bug that survives so many has survived',
       })
       .option('max-seconds', { type: 'number', default: 240, describe: 'of one bug' })
-      .option('store', {
-        type: 'string',
-        default: 'jepsen-lite/store',
-        describe: 'folder of all runs',
-      })
+      .option('store', storeOption)
       .option('json', {
         type: 'boolean',
         default: false,
