@@ -170,7 +170,9 @@ export class ClusterClock implements Clock, TimeExchange {
     const heardAt = this.monotonic()
     const shift = tookMs / 2 - heardAt
     this.#peers.set(node, { agreed: agreed + shift, machine: machine + shift, heardAt })
-    this.decide()
+    // A peer that agrees changes nothing, and on an idle node a decision costs more than its pong.
+    const isUsual = this.#isSettled && this.#source === 'machine'
+    if (!isUsual || !areNear(agreed + shift, this.#offset)) this.decide()
   }
 
   decide(): void {

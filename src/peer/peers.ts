@@ -18,6 +18,9 @@ import { plainTransport, tlsTransport, type PeerTls } from './transport.ts'
 import { defaultPeerSettings, type PeerSettings } from './peer-settings.ts'
 import type { WitnessedLog } from './witness.ts'
 
+/** The cluster's clock decides in one of so many ticks: once a second. */
+const ticksToDecide = 4
+
 /**
  * Called by the event loop, and never from inside a call to Peers, except from `close`,
  * `refresh` and `doubtNewcomers`. None may throw.
@@ -94,6 +97,7 @@ export class Peers {
   #dirty: Peer[] = []
   #server: Server | null = null
   #cancelTick: Cancel
+  #ticks = 0
   /** Not null while messages may wait for a write that takes them along. */
   #cancelLull: Cancel | null = null
   #isClosed = false
@@ -362,7 +366,7 @@ export class Peers {
   }
 
   #tick(): void {
-    this.#deps.times?.decide()
+    if (this.#ticks++ % ticksToDecide === 0) this.#deps.times?.decide()
     const now = this.#deps.clock.monotonic()
     let waiting = 0
     let plain = 0
