@@ -43,7 +43,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   providers: ['ids', 'types:chat', 'session', 'config'],
   files: ['ids', 'chat', 'wire', 'types:store', 'peer', 'partition', 'edge', 'session', 'config'],
   import: ['chat', 'config'],
-  backup: ['ids', 'types:raft', 'chat', 'store', 'partition', 'files'],
+  backup: ['ids', 'types:raft', 'chat', 'wire', 'store', 'partition', 'files'],
   api: ['ids', 'chat', 'wire', 'edge', 'session'],
   admin: [
     'ids',

@@ -1,5 +1,5 @@
 import type { TopicName } from '../ids/topic-name.ts'
-import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
+import { asWritten } from '../wire/exact-numbers.ts'
 import type { PageMessage } from '../wire/topic-messages.ts'
 
 /** A message as administrators see it. */
@@ -18,14 +18,4 @@ export function seenMessage(
   [seq, from, ts, head, content]: PageMessage,
 ): SeenMessage {
   return { topic, seq, from, ts, ...asWritten({ head, content }) }
-}
-
-/** The values of these JSON texts. Long numbers keep their digits. */
-export function asWritten(texts: {
-  readonly head: string | null
-  readonly content: string | null
-}) {
-  const read = (text: string | null): unknown =>
-    text === null ? null : (parseKeepingNumbers(text) ?? JSON.parse(text))
-  return { head: read(texts.head), content: read(texts.content) }
 }

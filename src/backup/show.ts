@@ -15,6 +15,7 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { asWritten } from '../wire/exact-numbers.ts'
 import type { BackupManifest } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
@@ -98,9 +99,8 @@ function* topicLines(name: TopicName, state: TopicState): Generator<BackupLine> 
   const topic = topicFacts(state)
   if (topic !== null) yield { kind: 'topic', ...topic }
   for (const it of state.rare.scheduled.everyone()) {
-    yield (
-      ifReadable(() => seenScheduled(name, it)) ?? { kind: 'unreadable', what: 'scheduled', name }
-    )
+    const line = ifReadable(() => ({ ...seenScheduled(name, it), ...asWritten(it) }))
+    yield line ?? { kind: 'unreadable', what: 'scheduled', name }
   }
 }
 
@@ -114,15 +114,10 @@ function* messageLines(
     if (isIn(hidden, seq)) continue
     const line = ifReadable((): BackupLine => {
       const { from, ts, head, content } = decodeMessage(row.value)
-      const texts = { head: read(head), content: read(content) }
-      return { kind: 'message', topic: name, seq, from, ts, ...texts }
+      return { kind: 'message', topic: name, seq, from, ts, ...asWritten({ head, content }) }
     })
     yield line ?? { kind: 'unreadable', what: 'message', name, seq }
   }
-}
-
-function read(text: string | null): unknown {
-  return text === null ? null : JSON.parse(text)
 }
 
 /** Rows of one topic or user: first, as a whole, all that say what it is; then its messages, some at a time. */

@@ -29,6 +29,16 @@ export function parseKeepingNumbers(json: string): JsonObject | null {
   return JSON.parse(kept) as JsonObject
 }
 
+/** The values of these JSON texts. Long numbers keep their digits. */
+export function asWritten(texts: {
+  readonly head: string | null
+  readonly content: string | null
+}) {
+  const read = (text: string | null): unknown =>
+    text === null ? null : (parseKeepingNumbers(text) ?? JSON.parse(text))
+  return { head: read(texts.head), content: read(texts.content) }
+}
+
 /** For texts that clients did not send as JSON. */
 export function withoutMark(text: string): string {
   return text.replaceAll(mark, '')

@@ -1,12 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { createBackup } from '../../src/backup/create.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { Seal } from '../../src/backup/seal.ts'
 import { exportBackup } from '../../src/backup/show.ts'
 import { openStorage } from '../../src/backup/storage.ts'
+import { harmlessJson } from '../../src/cli/harmless.ts'
 import { anna, ben, chat, people, pub, team } from '../chat/world.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { cutOf } from './cut-of.ts'
@@ -51,4 +52,24 @@ test('an export has every account and topic, and behind each topic its messages'
   } finally {
     rmSync(place, { recursive: true })
   }
+})
+
+test('long numbers keep their digits, also in what is scheduled', async () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  const texts = { head: '{"order":9007199254740993}', content: '[18446744073709551615,1e999]' }
+  w.run(anna, team, { ...pub(''), ...texts })
+  const idempotencyKey = { key: 'ab'.repeat(8), request: 1 }
+  w.ask(team, { kind: 'schedule', uid: anna, at: w.now + 60_000, ...texts, idempotencyKey })
+  const place = mkdtempSync(join(tmpdir(), 'flotilla-export-'))
+  onTestFinished(() => rmSync(place, { recursive: true }))
+  const at = new Repository(openStorage(place), new Seal(null))
+  const about = { version: 'test', clock: new VirtualTime(w.now) }
+  const made = await createBackup(cutOf(w, w.now), at, about, { progress: () => undefined })
+  const printed: string[] = []
+  for await (const line of exportBackup(made, at)) {
+    if ('content' in line) printed.push(harmlessJson(line))
+  }
+  const asStored = expect.stringContaining(`"head":${texts.head},"content":${texts.content}`)
+  expect(printed).toEqual([asStored, asStored])
 })
