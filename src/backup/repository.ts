@@ -46,11 +46,15 @@ export class Repository {
       .sort()
   }
 
-  /** `latest` is the newest one. Throws BackupUnusable, or NewerFormat. */
+  /** The backup that a person names: by its id, or as `latest`. Throws BackupUnusable, or NewerFormat. */
+  async named(name: string, clock: Pick<Clock, 'now'>): Promise<BackupManifest> {
+    return this.manifest(name === 'latest' ? ((await this.#latest(clock.now())) ?? name) : name)
+  }
+
+  /** Throws BackupUnusable, or NewerFormat. */
   async manifest(id: string): Promise<BackupManifest> {
-    const found = id === 'latest' ? await this.#latest() : id
-    const path = `${manifestFolder}/${found ?? ''}`
-    const packed = found === undefined ? null : await this.storage.read(path)
+    const path = `${manifestFolder}/${id}`
+    const packed = await this.storage.read(path)
     if (packed === null) {
       const all = (await this.ids()).join(', ')
       throw new BackupUnusable(
@@ -200,8 +204,8 @@ export class Repository {
   }
 
   /** Throws BackupUnusable if only some are dated in the future: that depends on which clock is wrong. */
-  async #latest(): Promise<string | undefined> {
-    const [ids, now] = [await this.ids(), Date.now()]
+  async #latest(now: number): Promise<string | undefined> {
+    const ids = await this.ids()
     const past = ids.findLast((id) => !isInFuture(backupTime(id), now))
     if (past === undefined || past === ids.at(-1)) return ids.at(-1)
     throw new BackupUnusable(

@@ -13,6 +13,7 @@ import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { program } from '../../src/cli/program.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { realClock } from '../../src/node/system.ts'
 import { encodeEffects } from '../../src/partition/effect.ts'
 import { anna, ben, people, pub, team } from '../chat/world.ts'
 import { cutOf } from './cut-of.ts'
@@ -106,7 +107,7 @@ test('a file with other bytes of the same length is missing', async () => {
 test('other bytes that 0.3.7 has stored are found, not restored, and not taken over', async () => {
   const { create, where, restored } = await scene()
   await create()
-  const { areFilesChecked: _, ...old } = await at.manifest('latest')
+  const { areFilesChecked: _, ...old } = await at.named('latest', realClock)
   const chunks = [(await at.put(Buffer.from('y'))).name]
   await at.save({ ...old, files: [{ ...old.files[0]!, chunks }] })
   await expect(run('verify')).rejects.toThrow(file)
@@ -125,24 +126,24 @@ test('a file is tried again', async () => {
   let tries = 0
   bucket.answers = () => ++tries === 3
   await create()
-  expect((await at.manifest('latest')).files).toHaveLength(1)
+  expect((await at.named('latest', realClock)).files).toHaveLength(1)
 })
 
 test('a file that the cluster has removed since the cut is not missed', async () => {
   const { w, bucket, create } = await scene()
   bucket.answers = () => (w.ask(file, { kind: 'file-sweep', graceMs: 1 }), false)
   await create()
-  expect(await at.manifest('latest')).toMatchObject({ files: [], missingFiles: [] })
+  expect(await at.named('latest', realClock)).toMatchObject({ files: [], missingFiles: [] })
 })
 
 test('the last copy of a file does not go with an old backup', async () => {
   const { bucket, create } = await scene()
   await create()
   await create()
-  await at.save({ ...(await at.manifest('latest')), files: [], missingFiles: [file] })
+  await at.save({ ...(await at.named('latest', realClock)), files: [], missingFiles: [file] })
   bucket.answers = () => false
   await create(1)
-  expect((await at.manifest('latest')).files).toHaveLength(1)
+  expect((await at.named('latest', realClock)).files).toHaveLength(1)
   await run('verify')
 })
 

@@ -103,7 +103,7 @@ test('a place keeps what the newest backups need, and no more', async () => {
   await first.save(manifestOf('1', [a, b]))
   await first.save(manifestOf('2', [b, c]))
   const again = new Repository(openStorage(place), seal)
-  again.knows(await again.manifest('latest'))
+  again.knows(await again.manifest('2'))
   expect(await again.put(Buffer.from('c'))).toEqual({ name: c, added: 0 })
   expect(await again.prune(1)).toEqual(['1'])
   expect((await again.get(b)).toString()).toBe('b')
@@ -113,16 +113,17 @@ test('a place keeps what the newest backups need, and no more', async () => {
 
 test('a backup that is dated in the future pushes none out, and is not taken for the latest', async () => {
   const at = new Repository(openStorage(place), new Seal(null))
+  const clock = { now: () => 1_000_000_000_000 }
   const [old, made, future] = [-2, -1, 365].map((days) =>
-    backupId(Date.now() + days * 86_400_000),
+    backupId(clock.now() + days * 86_400_000),
   ) as [string, string, string]
   const { name } = await at.put(Buffer.from('a'))
   await at.save(manifestOf(future, [name]))
-  expect((await at.manifest('latest')).id).toBe(future)
+  expect((await at.named('latest', clock)).id).toBe(future)
   for (const id of [old, made]) await at.save(manifestOf(id, []))
   expect(await at.prune(1, made)).toEqual([old])
   expect((await at.get(name)).toString()).toBe('a')
-  await expect(at.manifest('latest')).rejects.toThrow(`by this clock it is ${made}`)
+  await expect(at.named('latest', clock)).rejects.toThrow(`by this clock it is ${made}`)
 })
 
 test('two backups at the same time in one place: the second has to wait, also for a dead one', async () => {

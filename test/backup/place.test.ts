@@ -71,7 +71,7 @@ test('a cluster that waits for its restore does not put an empty backup before t
   await backup(new World())
   const real = await backup(people())
   await expect(backup(new World())).rejects.toThrow('founded anew')
-  expect((await opened().manifest('latest')).id).toBe(real.id)
+  expect((await opened().named('latest', time)).id).toBe(real.id)
 })
 
 test('a place refuses a cluster with other accounts, and takes one that was restored from an older backup', async () => {

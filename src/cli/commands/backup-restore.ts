@@ -8,6 +8,7 @@ import { isPartitionCount } from '../../ids/group-id.ts'
 import { parseTopicName } from '../../ids/topic-name.ts'
 import type { TopicName } from '../../ids/topic-name.ts'
 import { parseUserId } from '../../ids/user-id.ts'
+import { realClock } from '../../node/system.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { EmptyCluster } from '../cluster/backup-client.ts'
 import { ClusterInUse } from '../cluster/running-cluster.ts'
@@ -74,7 +75,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const began = Date.now()
     const { manifest, counts } = await explained(async () => {
       const from = openRepository(place, keyFile)
-      const found = await from.manifest(id)
+      const found = await from.named(id, realClock)
       tellMissingFiles(found)
       const admin = await nodeOf(where)
       await tellOrigin(found, admin)
@@ -124,7 +125,7 @@ export const drillCommand: CommandModule<
     const line = new ProgressLine()
     const verdict = await explained(async () => {
       const from = openRepository(place, keyFile)
-      const manifest = await from.manifest(id)
+      const manifest = await from.named(id, realClock)
       tellMissingFiles(manifest)
       return drill(manifest, from, { nodes, partitions }, shownOn(line))
     })
@@ -175,7 +176,7 @@ async function restoreOne(
   const line = new ProgressLine()
   const { found, restored } = await explained(async () => {
     const from = openRepository(place, keyFile)
-    const manifest = await from.manifest(id)
+    const manifest = await from.named(id, realClock)
     tellMissingFiles(manifest)
     const admin = await nodeOf(where)
     await tellOrigin(manifest, admin)

@@ -168,7 +168,7 @@ const verifyCommand: CommandModule<object, OneBackup> = {
       wrongFiles,
     } = await explained(async () => {
       const from = openRepository(place, keyFile)
-      return verifyBackup(await from.manifest(id), from, shownOn(line))
+      return verifyBackup(await from.named(id, realClock), from, shownOn(line))
     })
     line.end()
     if (json) printJson({ ...summaryOf(manifest), faults })
@@ -213,7 +213,7 @@ const showCommand: CommandModule<object, OneBackup & { name: string }> = {
       )
     const lines = await explained(async () => {
       const from = openRepository(place, keyFile)
-      return printLines(showFromBackup(await from.manifest(id), from, topic))
+      return printLines(showFromBackup(await from.named(id, realClock), from, topic))
     })
     if (lines === 0) throw new CommandFailed('refused', `the backup has no ${name}`)
   },
@@ -226,7 +226,7 @@ const exportCommand: CommandModule<object, OneBackup> = {
   handler: ({ place, id, 'key-file': keyFile }) =>
     explained(async () => {
       const from = openRepository(place, keyFile)
-      await printLines(exportBackup(await from.manifest(id), from))
+      await printLines(exportBackup(await from.named(id, realClock), from))
     }),
 }
 
