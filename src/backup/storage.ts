@@ -74,7 +74,9 @@ class FolderStorage implements BackupStorage {
     const names = (await found) ?? []
     const files: string[] = []
     for (const name of names) {
-      if ((await stat(join(whole, name))).isFile()) files.push(`${folder}/${name}`)
+      // Whoever writes a backup renames and removes files meanwhile.
+      const facts = await stat(join(whole, name)).catch(nullIfMissing).catch(this.#refuse)
+      if (facts?.isFile() === true) files.push(`${folder}/${name}`)
     }
     return files
   }

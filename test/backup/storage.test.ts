@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { S3mini } from 's3mini'
@@ -53,4 +53,11 @@ describe.each(places)('%s (a bucket needs moto)', (place) => {
     await storage.remove('chunks/aa/one')
     expect(await storage.list('chunks')).toEqual(['chunks/bb/two'])
   })
+})
+
+test('a list of a folder passes over a name whose file has gone, as a draft does at any time', async () => {
+  const storage = openStorage(join(folder, 'busy'))
+  await storage.write('backups/1', Buffer.from('1'))
+  symlinkSync('gone', join(folder, 'busy/backups/2.part'))
+  expect(await storage.list('backups')).toEqual(['backups/1'])
 })
