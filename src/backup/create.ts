@@ -126,6 +126,7 @@ export async function createBackup(
     ...(source.isRescued === true && { isRescued: true }),
   }
   const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
+  await to.refuseGaps(cleaned)
   await to.save(cleaned)
   if (cluster !== undefined) await to.sign(cluster)
   return cleaned

@@ -29,6 +29,8 @@ export class Repository {
   readonly #seal: Seal
   /** Chunks that are known to be there. */
   readonly #known = new Set<string>()
+  /** Backups that this process has saved and not removed. The list of a share or bucket may show them late. */
+  readonly #saved = new Set<string>()
   /** How the mark of this process ends. Null: outside of `alone`. */
   #ownMark: string | null = null
 
@@ -122,11 +124,21 @@ export class Repository {
     return content
   }
 
+  /** Throws BackupUnusable if a chunk of this backup is not there. The mark is no lock: a write that has hung can put it back. */
+  async refuseGaps(manifest: BackupManifest): Promise<void> {
+    const there = new Set(await this.storage.list(chunkFolder))
+    if (chunksIn(manifest).every((chunk) => there.has(pathOf(chunk)))) return
+    throw new BackupUnusable(
+      `somebody has removed parts of this backup from ${this.storage.name} while it was written. Start again`,
+    )
+  }
+
   /** From now on the backup exists. */
   async save(manifest: BackupManifest): Promise<void> {
     const packed = await this.#seal.pack(Buffer.from(JSON.stringify(manifest)))
     await this.#confirm()
     await this.storage.write(`${manifestFolder}/${manifest.id}`, packed)
+    this.#saved.add(manifest.id)
   }
 
   /** Notes which cluster has made the last backup. */
@@ -146,7 +158,7 @@ export class Repository {
    * made. Nobody knows how old those with a later date are, so they stay and do not count.
    */
   async prune(keep: number, made?: string): Promise<string[]> {
-    const ids = await this.ids()
+    const ids = [...new Set([...(await this.ids()), ...this.#saved])].sort()
     const counted = ids.filter((id) => made === undefined || id <= made)
     const old = counted.slice(0, Math.max(0, counted.length - keep))
     const needed = new Set<string>()
@@ -159,6 +171,7 @@ export class Repository {
     for (const id of old) {
       await this.#remove(`${manifestFolder}/${id}`)
       this.unusable.delete(id)
+      this.#saved.delete(id)
     }
     if (!isCertain) return old
     for (const path of await this.storage.list(chunkFolder)) {

@@ -109,3 +109,24 @@ test('a backup says who has uploaded a file and when, also if the one before did
   })
   expect((await backup(w)).files).toEqual(first.files)
 })
+
+test('a backup whose chunks somebody has removed meanwhile does not come to exist', async () => {
+  const to = opened()
+  const write = to.storage.write.bind(to.storage)
+  to.storage.write = async (path, bytes) => {
+    await write(path, bytes)
+    to.storage.write = write
+    await opened().prune(Infinity)
+  }
+  await expect(backup(withFile(), to)).rejects.toThrow('Start again')
+  expect(await to.ids()).toEqual([])
+})
+
+test('a new backup keeps its chunks while the list of the place does not show it yet', async () => {
+  const to = opened()
+  const made = await backup(withFile(), to)
+  const list = to.storage.list.bind(to.storage)
+  to.storage.list = async (folder) => (folder === 'backups' ? [] : list(folder))
+  await to.prune(1, made.id)
+  expect((await verifyBackup(made, opened(), quiet)).faults).toEqual([])
+})
