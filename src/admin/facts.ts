@@ -76,8 +76,14 @@ export interface NodeStatus {
     readonly version: string
     readonly uptimeS: number
   }
-  /** `disk`: the incarnation of this node. It tells apart two clusters with one id. Nodes up to 0.3.9 do not say it. */
-  readonly cluster: { readonly id: string; readonly name: string; readonly disk?: string }
+  readonly cluster: {
+    readonly id: string
+    readonly name: string
+    /** The incarnation of this node. It tells apart two clusters with one id. Nodes up to 0.3.9 do not say it. */
+    readonly disk?: string
+    /** Those of all members, also of removed ones. Nodes up to 0.3.10 do not say them. */
+    readonly disks?: readonly string[]
+  }
   /**
    * Data formats: the newest one that this node reads, the one that all nodes write, and that of its own store
    * (docs/operating/upgrading.md).

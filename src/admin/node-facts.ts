@@ -191,6 +191,8 @@ export class NodeFactsReader implements NodeFacts {
     const { identity, config, clock, startedAt, meta, groups, peers } = this.#of
     const state = meta.state()
     const voters = new Set(groups.statuses().find((it) => it.group === metaGroup)?.voters ?? [])
+    const { clusterId, incarnation: disk } = identity
+    const disks = (state?.members ?? []).map((it) => it.incarnation).filter((it) => it !== '')
     return {
       node: {
         index: identity.index,
@@ -199,7 +201,7 @@ export class NodeFactsReader implements NodeFacts {
         version: this.#of.version,
         uptimeS: Math.floor((clock.monotonic() - startedAt) / 1000),
       },
-      cluster: { id: identity.clusterId, name: config.cluster.name, disk: identity.incarnation },
+      cluster: { id: clusterId, name: config.cluster.name, disk, disks },
       format: {
         reads: dataFormat,
         cluster: state?.formatVersion ?? dataFormat,

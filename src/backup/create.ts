@@ -12,6 +12,7 @@ import { eraseFromBackup, isErasedFile } from './erase.ts'
 import { hasItsHash } from './file-content.ts'
 import { backupId } from './manifest.ts'
 import type { ClusterName, Counts, BackupManifest, StoredFile } from './manifest.ts'
+import { isSameCluster } from './other-clusters.ts'
 import type { Repository } from './repository.ts'
 import { countRow, erasedUserIn, fileIn, noteUnreadable } from './row-facts.ts'
 import type { FileInRow } from './row-facts.ts'
@@ -201,7 +202,8 @@ function withoutErased(
   files: readonly FoundFile[],
   at: Repository,
 ): Promise<BackupManifest> {
-  const known = new Set(before?.erased)
+  const isOwn = isSameCluster(manifest.cluster, before?.cluster) !== false
+  const known = new Set(isOwn ? before?.erased : [])
   const isAnyNew = [...users].some((user) => !known.has(user))
   const theirs = files.filter((file) => isErasedFile(file, users))
   const withFiles = new Set(theirs.map(({ partition }) => partition))

@@ -103,11 +103,16 @@ export async function erasedIn(cut: Pick<BackupSource, 'partitions' | 'rows'>): 
 
 /**
  * Takes the users out of all backups in a place that do not know them as erased yet. Returns the ids of those. What nothing
- * needs any more is removed by `prune`. A damaged backup stays as it is, and `at.unusable` names it.
+ * needs any more is removed by `prune`. A damaged backup stays as it is, and `at.unusable` names it. The `spared` ones stay, too.
  */
-export async function eraseFromAll(erased: readonly UserId[], at: Repository): Promise<string[]> {
+export async function eraseFromAll(
+  erased: readonly UserId[],
+  at: Repository,
+  spared: readonly string[] = [],
+): Promise<string[]> {
   const changed: string[] = []
   for (const id of await at.ids()) {
+    if (spared.includes(id)) continue
     const cleaned = await at.ifUsable(id, (manifest) => {
       const done = new Set(manifest.erased)
       const users = new Set(erased.filter((user) => !done.has(user)))

@@ -61,6 +61,8 @@ export interface ClusterName {
   readonly name: string
   /** The incarnation of one of its members. Missing: the node was too old to say it. */
   readonly disk?: string
+  /** Those of all members that it has ever had. Missing: the node was too old to say them. */
+  readonly disks?: readonly string[]
 }
 
 export interface Counts {

@@ -155,15 +155,15 @@ export class Repository {
   /**
    * Removes all backups but the newest `keep`, and what only they needed. Returns the ids of the removed ones. While a
    * manifest that stays cannot be read, all chunks stay: it may need any of them. `made`: the id of the one that was just
-   * made. Nobody knows how old those with a later date are, so they stay and do not count.
+   * made. Nobody knows how old those with a later date are, so they stay and do not count. Nor do the `spared` ones.
    */
-  async prune(keep: number, made?: string): Promise<string[]> {
+  async prune(keep: number, made?: string, spared: readonly string[] = []): Promise<string[]> {
     const ids = [...new Set([...(await this.ids()), ...this.#saved])].sort()
-    const counted = ids.filter((id) => made === undefined || id <= made)
+    const counted = ids.filter((id) => id <= (made ?? id) && !spared.includes(id))
     const old = counted.slice(0, Math.max(0, counted.length - keep))
     const needed = new Set<string>()
     let isCertain = true
-    for (const id of ids.slice(old.length)) {
+    for (const id of ids.filter((it) => !old.includes(it))) {
       const chunks = await this.ifUsable(id, chunksIn)
       if (chunks === null) isCertain = false
       else for (const chunk of chunks) needed.add(pathOf(chunk))

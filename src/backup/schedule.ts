@@ -46,6 +46,8 @@ export class BackupSchedule {
   readonly #failures: Counter
   readonly #stop: Cancel
   #newestAt: number | null = null
+  /** The next backup is due an interval after this, ms since 1970. Null: at once. */
+  #countedFrom: number | null = null
   #failure = ''
   /** A backup may be saved and fail all the same. That is told until there is a later one. `at`: ms since 1970. */
   #failedBackup: { readonly at: number; readonly why: string } | null = null
@@ -84,8 +86,8 @@ export class BackupSchedule {
     this.#isBusy = true
     const { everyMs, clock, logger } = this.#deps
     try {
-      // That of another cluster counts here. Or two that share a place would take turns, until no old backup is left.
-      const isDue = ((await this.#findNewest()) ?? -Infinity) + everyMs <= clock.now()
+      await this.#findNewest()
+      const isDue = (this.#countedFrom ?? -Infinity) + everyMs <= clock.now()
       if (isDue && this.#deps.isInCharge()) {
         await this.#create()
         await this.#findNewest()
@@ -113,21 +115,22 @@ export class BackupSchedule {
     }
   }
 
-  /** Returns the moment of the newest backup, whoever has made it. Throws if the place has lost its backups. */
-  async #findNewest(): Promise<number | null> {
+  /** Throws if the place has lost its backups. */
+  async #findNewest(): Promise<void> {
     const [ids, now] = [await this.#deps.ids(), this.#deps.clock.now()]
     const newest = ids.findLast((id) => !isInFuture(backupTime(id), now))
     const at = newest === undefined ? null : backupTime(newest)
     const isOfAnother = at !== null && (await this.#deps.isOfAnother())
     this.#doubt = isOfAnother ? ofAnother : futureText(ids, now)
     this.#newestAt = isOfAnother ? null : at
+    // Another cluster delays only the first backup, which leaves time for a restore. Or it could be ahead of this one for ever.
+    this.#countedFrom = isOfAnother ? Math.min(at, this.#countedFrom ?? at) : at
     this.#newest.set((this.#newestAt ?? 0) / 1_000)
     // Whoever has taken a later one tells how that went.
     if ((this.#newestAt ?? 0) > (this.#failedBackup?.at ?? Infinity)) this.#failedBackup = null
     // A share that is not mounted looks like a new place, on the disk of this node.
     if (ids.length === 0 && this.#hasSeenBackups) throw new Error(vanished)
     this.#hasSeenBackups = ids.length > 0
-    return at
   }
 }
 

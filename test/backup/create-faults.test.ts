@@ -8,6 +8,7 @@ import fastify from 'fastify'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
 import { Restorations } from '../../src/admin/restorations.ts'
+import type { ClusterName } from '../../src/backup/manifest.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
@@ -18,7 +19,7 @@ import { encodeEffects } from '../../src/partition/effect.ts'
 import { anna, ben, people, pub, team } from '../chat/world.ts'
 import { cutOf } from './cut-of.ts'
 
-// The command line, with a node that cannot give a file, or a place with a damaged backup.
+// The command line, with a node that cannot give a file, a place with a damaged backup, or one that two clusters use.
 
 vi.mock('node:timers/promises', () => ({ setTimeout: async () => undefined }))
 vi.mock('../../src/cli/low-priority.ts', () => ({ takeLowPriority() {} }))
@@ -57,7 +58,8 @@ async function scene(isOld = false) {
   if (!isOld)
     restorationRoutes(app, { people: () => ({ restorations }) as never, refuse: () => null })
   app.get('/readyz', async () => ({ ready: true }))
-  app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat' } }))
+  let disks: Pick<ClusterName, 'disk' | 'disks'> = {}
+  app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat', ...disks } }))
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
   const restored: string[] = []
   app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))
@@ -77,7 +79,13 @@ async function scene(isOld = false) {
     w.run(anna, team, pub('x'))
     return run('create', '--keep', String(keep), ...where)
   }
-  return { w, bucket, create, where, restored }
+  /** Returns the id of the new backup. */
+  const createAs = async (cluster: typeof disks, keep: number) => {
+    disks = cluster
+    await create(keep)
+    return (await at.ids()).at(-1)!
+  }
+  return { w, bucket, create, createAs, where, restored }
 }
 
 test.for([false, true])(
@@ -197,4 +205,54 @@ test('a full place loses what is more than --keep, and no more', async () => {
   await create(2)
   expect(await at.ids()).toEqual([before[2], expect.any(String)])
   for (const id of await at.ids()) await run('verify', id)
+})
+
+const day = 86_400_000
+const original = { disk: 'a', disks: ['a', 'b'] }
+const copy = { disk: 'x', disks: ['x'] }
+
+test('a cluster and its copy in one place each remove only their own backups', async () => {
+  const { w, createAs } = await scene()
+  await createAs(original, 2)
+  const old = await createAs({ ...original, disk: 'b' }, 2)
+  w.now += 100 * day
+  const recent = await createAs(original, 2)
+  await createAs(copy, 1)
+  const copied = await createAs(copy, 1)
+  expect(await at.ids()).toEqual([old, recent, copied])
+  expect(said).toContain(`another cluster`)
+  const grown = await createAs({ disk: 'c', disks: ['a', 'b', 'c'] }, 1)
+  expect(await at.ids()).toEqual([copied, grown])
+  for (const id of await at.ids()) await run('verify', id)
+})
+
+test('a copy also spares an original of 0.3.10, whose backups name one disk each or none', async () => {
+  const { w, createAs } = await scene()
+  const old = [await createAs({}, 9), await createAs({ disk: 'b' }, 9)]
+  w.now += 100 * day
+  const made = [await createAs({ disk: 'a' }, 9), await createAs(copy, 1)]
+  expect(await at.ids()).toEqual([...old, ...made])
+})
+
+test('the backups of a lost cluster go by themselves after five weeks', async () => {
+  const { w, createAs } = await scene()
+  const lost = [await createAs({}, 2), await createAs(original, 2)]
+  w.now += 34 * day
+  const first = await createAs(copy, 1)
+  expect(await at.ids()).toEqual([...lost, first])
+  w.now += 2 * day
+  const next = await createAs(copy, 1)
+  expect(await at.ids()).toEqual([next])
+  expect(await at.storage.list('chunks')).toHaveLength(1 + 1)
+})
+
+test('whom a copy erases stays in the backups of the original, until somebody asks for that', async () => {
+  const { w, createAs, where } = await scene()
+  const kept = await at.manifest(await createAs(original, 2))
+  w.ask(ben, { kind: 'close', admin: 'operator root', forget: true })
+  await expect(createAs(copy, 2)).rejects.toThrow('flotilla backup erase')
+  expect(await at.manifest(kept.id)).toEqual(kept)
+  await run('erase', ...where)
+  expect((await at.manifest(kept.id)).erased).toEqual([ben])
+  await createAs(copy, 2)
 })

@@ -58,6 +58,18 @@ async function textOf(id: string): Promise<string> {
     .join('\n')
 }
 
+test('a new backup is searched for an erased user, also if that of a copy knows them as erased', async () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, { kind: 'sub' })
+  w.run(ben, team, pub('a word of Ben'))
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
+  for (const disk of ['of the copy', 'of the original']) {
+    const of = { ...cluster, disk, disks: [disk] }
+    expect(await textOf((await backup(w, of)).id)).not.toContain('a word of Ben')
+  }
+})
+
 test('who was erased is taken out of older backups, and nobody else', async () => {
   const w = people()
   w.ask('nam:basic:ben', {

@@ -90,6 +90,16 @@ test('the backup of another cluster is none of this one, and the next is not due
   expect(cluster.nodes[1]!.facts()).toMatchObject({ newestAt: expect.any(Number), failure: '' })
 })
 
+test('another cluster that is always first keeps this one from no backup', async () => {
+  const cluster = new Cluster()
+  for (let n = 0; n < 5; n++) {
+    cluster.made.push(backupId(cluster.time.now()))
+    cluster.isOfAnother = true
+    await cluster.pass(11)
+  }
+  expect(cluster.by).toEqual([1, 1])
+})
+
 test('a place that has lost its backups is not begun anew, until somebody takes one there', async () => {
   const cluster = new Cluster()
   await cluster.pass(1)

@@ -113,6 +113,7 @@ test('the second backup writes little, and old ones can go', async () => {
   expect(made.removed).toHaveLength(1)
   const { backups } = JSON.parse((await runProgram('backup', 'list', place, '--json')).out)
   expect(backups.map((it: { id: string }) => it.id)).toEqual([before.id, made.id])
+  expect(made.cluster).toMatch(/^[\da-f]{8}$/)
   const newer = join(place, 'backups', '2999-01-01T00-00-00.000Z')
   const packed = readFileSync(join(place, 'backups', made.id))
   packed[4]! += 1 // the format

@@ -1,6 +1,9 @@
 import type { BackupProgress } from '../../backup/create.ts'
 import type { BackupManifest, Counts } from '../../backup/manifest.ts'
+import { goneAfterMs } from '../../backup/other-clusters.ts'
+import type { SparedBackup } from '../../backup/other-clusters.ts'
 import type { SingleRestored } from '../../backup/single.ts'
+import type { UserId } from '../../ids/user-id.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { say } from '../output.ts'
 import type { ProgressLine } from '../output.ts'
@@ -19,6 +22,7 @@ export function summaryOf({
   tookMs,
   heldMs,
   version,
+  cluster,
   counts,
   files,
   missingFiles,
@@ -28,6 +32,8 @@ export function summaryOf({
     files: files.length,
     missingFiles: missingFiles.length,
     ...(unreadable && { unreadable }),
+    // Enough for people to tell a cluster from its copy.
+    ...(cluster?.disks && { cluster: cluster.disks[0]?.slice(0, 8) }),
   }
   return { id, at: new Date(at).toISOString(), tookMs, heldMs, version, ...counts, ...of }
 }
@@ -86,6 +92,20 @@ export function refuseMissingFiles(manifest: BackupManifest): void {
 export function unusableText(unusable: ReadonlyMap<string, string>): string {
   if (unusable.size === 0) return ''
   return `the new backup is saved, but older ones ${stillThereText(unusable)}`
+}
+
+export function tellSpared(ids: readonly string[]): void {
+  if (ids.length === 0) return
+  say(
+    `these are of another cluster, and stay until that has made none here for ${goneAfterMs / 86_400_000} days. If it still runs, give each a place of its own: ${ids.join(', ')}`,
+  )
+}
+
+/** Empty: none of these backups can have any of the users. */
+export function notErasedText(users: readonly UserId[], spared: readonly SparedBackup[]): string {
+  const left = spared.filter(({ erased }) => users.some((user) => !erased.includes(user)))
+  if (left.length === 0) return ''
+  return `the new backup is saved, but erased users may still be in those of another cluster. If this one is only a copy for trying things, give it a place of its own. Otherwise run flotilla backup erase PLACE:\n${firstFaults(left.map(({ id }) => id))}`
 }
 
 /** What is said of backups from which nobody could be erased. */

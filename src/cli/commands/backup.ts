@@ -4,6 +4,7 @@ import { createBackup } from '../../backup/create.ts'
 import { eraseFromAll } from '../../backup/erase.ts'
 import { backupId, futureText } from '../../backup/manifest.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
+import { backupsOfOthers } from '../../backup/other-clusters.ts'
 import { BackupUnusable } from '../../backup/seal.ts'
 import { exportBackup, showFromBackup } from '../../backup/show.ts'
 import type { BackupLine } from '../../backup/show.ts'
@@ -27,11 +28,13 @@ import { drillCommand, restoreCommand } from './backup-restore.ts'
 import {
   contentOf,
   missingFilesText,
+  notErasedText,
   refuseFaults,
   refuseMissingFiles,
   shownOn,
   sizeText,
   summaryOf,
+  tellSpared,
   tellUnreadable,
   tellWrongFiles,
   unusableText,
@@ -63,26 +66,41 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
         try {
           const { cluster } = await admin.status()
           const about = { version: packageVersion(), cluster, clock: realClock }
+          const ofOthers = await backupsOfOthers(to, cluster, cut.at)
+          const spared = ofOthers.map(({ id }) => id)
           const removed: string[] = []
           const prune = async (): Promise<void> => {
-            removed.push(...(await to.prune(keep ?? Infinity, backupId(cut.at))))
+            removed.push(...(await to.prune(keep ?? Infinity, backupId(cut.at), spared)))
           }
           const manifest = await withRoom(() => createBackup(cut, to, about, shownOn(line)), prune)
-          const erasedFrom = await withRoom(() => eraseFromAll(manifest.erased ?? [], to), prune)
+          const { erased = [] } = manifest
+          const erasedFrom = await withRoom(() => eraseFromAll(erased, to, spared), prune)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
-          if (keep !== undefined || (manifest.erased ?? []).length > 0) await prune()
-          const faults = [missingFilesText(manifest, cut.fileProblems), unusableText(to.unusable)]
+          if (keep !== undefined || erased.length > 0) await prune()
+          const faults = [
+            missingFilesText(manifest, cut.fileProblems),
+            unusableText(to.unusable),
+            notErasedText(erased, ofOthers),
+          ]
           const future = futureText(await to.ids(), manifest.at)
-          return { manifest, removed, erasedFrom, future, failure: faults.join('\n').trim() }
+          return {
+            manifest,
+            removed,
+            erasedFrom,
+            spared,
+            future,
+            failure: faults.filter(Boolean).join('\n'),
+          }
         } finally {
           await cut.end()
         }
       })
     })
     line.end()
-    const { manifest, removed, erasedFrom, future, failure } = made
+    const { manifest, removed, erasedFrom, spared, future, failure } = made
     if (json) printJson({ ...summaryOf(manifest), removed, erasedFrom })
     else tellCreated(manifest, removed, erasedFrom)
+    if (!json) tellSpared(spared)
     if (future !== '') say(future)
     if (failure !== '') throw new CommandFailed('failed', failure)
   },
@@ -141,7 +159,7 @@ const listCommand: CommandModule<object, PlaceArguments> = {
     if (json) return printJson({ backups })
     if (backups.length === 0) return
     printTable(
-      ['id', 'users', 'topics', 'messages', 'files', 'size', 'written', 'took'],
+      ['id', 'users', 'topics', 'messages', 'files', 'size', 'written', 'took', 'cluster'],
       backups.map((it) => [
         it.id,
         it.users,
@@ -151,6 +169,7 @@ const listCommand: CommandModule<object, PlaceArguments> = {
         sizeText(it.bytes),
         sizeText(it.addedBytes),
         `${(it.tookMs / 1_000).toFixed(1)} s`,
+        it.cluster ?? null,
       ]),
     )
   },
