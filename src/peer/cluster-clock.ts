@@ -94,7 +94,8 @@ export interface ClusterClockDeps {
  * so. Monotonic time always comes from the machine.
  *
  * A start cannot tell a wrong clock from a long pause. So a time far from the one that the node last knew is used, but
- * is in doubt for a day, or until an administrator says that it is right.
+ * is in doubt for a day, or until an administrator says that it is right. No pause explains an earlier time, so that one
+ * stays in doubt until then: messages that carried it would seem old as soon as the clock is right.
  */
 export class ClusterClock implements Clock, TimeExchange {
   readonly #deps: ClusterClockDeps
@@ -105,7 +106,7 @@ export class ClusterClock implements Clock, TimeExchange {
   /** The same for the last time that was not in doubt. */
   #known: number
   #remembered: number
-  /** When the doubt ends, monotonic ms. Null: there is none. */
+  /** When the doubt about a later time ends, monotonic ms. Null: there is no doubt. */
   #doubtEnds: number | null = null
   /** The latest time of the machine that was found to be right. A busy node asks many times in that millisecond. */
   #checked = Number.NaN
@@ -218,7 +219,8 @@ export class ClusterClock implements Clock, TimeExchange {
   report(): ClockReport {
     const mono = this.monotonic()
     const machine = this.#deps.machine.now() - mono
-    const doubtMs = this.#doubtEnds === null ? null : Math.round(this.#doubtEnds - mono)
+    const ends = this.#hasGoneBack ? null : this.#doubtEnds
+    const doubtMs = ends === null ? null : Math.round(ends - mono)
     return {
       source: this.#source,
       aheadMs: Math.round(machine - this.#offset),
@@ -231,6 +233,10 @@ export class ClusterClock implements Clock, TimeExchange {
     }
   }
 
+  get #hasGoneBack(): boolean {
+    return this.#offset < this.#known
+  }
+
   #weighLeap(mono: number): void {
     if (!this.isInDoubt) return this.#know()
     if (this.#doubtEnds === null) {
@@ -238,10 +244,11 @@ export class ClusterClock implements Clock, TimeExchange {
       this.#deps.logger.error({ lastKnown }, says.inDoubt)
     }
     // A time that this machine contradicts gets no better by waiting.
-    if (this.#doubtEnds === null || this.#source !== 'machine') {
+    if (this.#doubtEnds === null || this.#source !== 'machine' || this.#hasGoneBack) {
       this.#doubtEnds = mono + patience.mostMs
     }
-    if (mono >= this.#doubtEnds) this.#know()
+    if (this.#hasGoneBack) this.#remember()
+    else if (mono >= this.#doubtEnds) this.#know()
   }
 
   /** The time that the node uses is not in doubt. */
@@ -249,6 +256,10 @@ export class ClusterClock implements Clock, TimeExchange {
     if (this.#doubtEnds !== null) this.#deps.logger.info({}, 'the clock is no longer in doubt')
     this.#doubtEnds = null
     this.#known = this.#offset
+    this.#remember()
+  }
+
+  #remember(): void {
     const time = this.knownTime
     if (Math.abs(time - this.#remembered) < rememberEveryMs) return
     this.#remembered = time
@@ -303,7 +314,7 @@ const says = {
   majority: 'most other nodes agree on another time, which this node takes over',
   held: 'it jumped, and this node counts on from the time before',
   inDoubt:
-    'the clock is days away from the time that this node last knew, so for a day it deletes nothing for its age. If the clock is right: flotilla clock trust. If not: docs/operating/wrong-clock.md',
+    'the clock is days away from the time that this node last knew, so it deletes nothing for its age: for a day if the clock is ahead, and as long as it is behind. If the clock is right: flotilla clock trust. If not: docs/operating/wrong-clock.md',
 } as const
 
 function areNear(a: number, b: number): boolean {

@@ -258,8 +258,18 @@ describe('a start with a clock that is far from the last known time', () => {
     expect(Math.abs(behind!.knownTime - right!.now())).toBeLessThan(hour)
   })
 
-  test('an administrator ends the doubt for good', () => {
-    const [node] = started([year]).nodes as [Machine]
+  test('a time that has gone back is never believed by waiting, and the known one outlasts a restart', () => {
+    const world = started([-year])
+    const [node] = world.nodes as [Machine]
+    world.run(day + 2 * hour)
+    expect(node.clock.report()).toMatchObject({ believedInMs: null, leapMs: expect.any(Number) })
+    expect(world.truth - node.restart().knownTime).toBeLessThan(hour)
+    node.offset = 0
+    expect(node.restart().isInDoubt).toBe(false)
+  })
+
+  test.for([year, -year])('an administrator ends the doubt for good: %i ms off', (offset) => {
+    const [node] = started([offset]).nodes as [Machine]
     node.clock.trust()
     expect([node.clock.isInDoubt, node.restart().isInDoubt]).toEqual([false, false])
   })
