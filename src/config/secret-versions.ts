@@ -149,6 +149,7 @@ export class ClusterSecrets {
   readonly #fatal: (error: Error) => void
   readonly #keys = new Map<string, AccessKeys>()
   readonly #endListeners = new Set<() => void>()
+  readonly #newListeners = new Set<(loginsUntilMs: number) => void>()
   #versions: readonly SecretVersion[]
 
   /** `first`: the secret that the cluster was founded with. `data`: the data folder. `fatal` ends the node. */
@@ -210,7 +211,8 @@ export class ClusterSecrets {
   rotate(nowMs: number, keepLoginsMs: number, unheard = 0): void {
     const secret = new Uint8Array(randomBytes(secretBytes))
     const next = { ...firstVersion(secret), version: this.newest.version + unheard + 1 }
-    const untilMs = nowMs + keepLoginsMs
+    // `nowMs` is still to come at a node whose clock is behind.
+    const untilMs = keepLoginsMs === 0 ? 0 : nowMs + keepLoginsMs
     const older = this.#versions.map((it) => {
       return { ...it, loginsUntilMs: Math.min(it.loginsUntilMs ?? untilMs, untilMs) }
     })
@@ -226,6 +228,12 @@ export class ClusterSecrets {
   onEnd(listener: () => void): Cancel {
     this.#endListeners.add(listener)
     return () => void this.#endListeners.delete(listener)
+  }
+
+  /** Calls `listener` whenever another secret counts. `loginsUntilMs`: of the one that counted here before. */
+  onNew(listener: (loginsUntilMs: number) => void): Cancel {
+    this.#newListeners.add(listener)
+    return () => void this.#newListeners.delete(listener)
   }
 
   #keysOf(version: SecretVersion): AccessKeys {
@@ -250,7 +258,12 @@ export class ClusterSecrets {
       throw cause
     }
     const before = this.accepted.map(secretId)
+    const former = secretId(this.newest)
     this.#versions = versions
+    if (secretId(this.newest) !== former) {
+      const loginsUntilMs = versions.find((it) => secretId(it) === former)?.loginsUntilMs ?? 0
+      for (const listener of this.#newListeners) listener(loginsUntilMs)
+    }
     const accepted = this.accepted.map(secretId)
     if (before.every((id) => accepted.includes(id))) return
     for (const listener of this.#endListeners) listener()

@@ -76,6 +76,7 @@ export class ClientSide {
   readonly #sessions: SessionsOfAll
   readonly #api: ApiServer | null
   readonly #stranded: Cancel
+  readonly #newSecrets: Cancel
 
   constructor(deps: ClientSideDeps) {
     this.#config = deps.config
@@ -103,6 +104,7 @@ export class ClientSide {
     this.#api =
       deps.config.self.api === undefined ? null : apiServerOf(deps, this.#sessions, this.#places)
     this.#stranded = watchForStranded({ ...deps, ...deps.node, clients: this.#clients })
+    this.#newSecrets = deps.node.secrets.onNew((untilMs) => this.#clients.secretChanged(untilMs))
   }
 
   get sessions(): number {
@@ -152,6 +154,7 @@ export class ClientSide {
 
   async close(): Promise<void> {
     this.#stranded()
+    this.#newSecrets()
     await this.#edges.close()
     await this.#api?.close()
     this.#places.close()

@@ -237,6 +237,18 @@ export class ClientServer {
   }
 
   /**
+   * Somebody may have come with a copy of the secret before, so sessions end with its tokens. Those without a login end in any
+   * case: one that is being checked would get a token of the new secret. `loginsUntilMs`: wall clock; it spares no administrator.
+   */
+  secretChanged(loginsUntilMs: number): void {
+    const { table, clock } = this.#deps
+    const areKept = loginsUntilMs > clock.now()
+    for (const session of table.all()) {
+      if (!areKept || session.state !== 'auth' || session.level === 'root') session.sendAwayNow()
+    }
+  }
+
+  /**
    * Refuses new upgrades and transfers of files, and sends all sessions away over `windowMs`. Waits
    * another `windowMs` at most until they are gone, and `transfersMs` from now for files under way.
    */

@@ -75,9 +75,35 @@ test('a change is on disk, and the old secret opens less and less', () => {
   again.rotate(2_000, 0)
   expect(again.versions.map((it) => [it.version, it.loginsUntilMs])).toEqual([
     [3, null],
-    [2, 2_000],
-    [1, 1_500],
+    [2, 0],
+    [1, 0],
   ])
+})
+
+test('listeners hear once of a new secret, and until when logins of the one before count', () => {
+  const secrets = open()
+  const other = new ClusterSecrets(first, mkdtempSync(join(dir, 'other')), 'c', () => {})
+  const heard: number[] = []
+  const cancel = secrets.onNew((loginsUntilMs) => heard.push(loginsUntilMs))
+  secrets.rotate(1_000, 500)
+  secrets.endOlder()
+  expect(heard).toEqual([1_500])
+  // This node misses a change that keeps no logins.
+  other.take(secrets.bundle())
+  other.rotate(1_100, 0)
+  other.rotate(1_200, 500)
+  secrets.take(other.bundle())
+  secrets.take(other.bundle())
+  expect(heard).toEqual([1_500, 0])
+  cancel()
+  secrets.rotate(1_300, 0)
+  expect(heard).toHaveLength(2)
+})
+
+test('logins that are not kept end also at a node whose clock is behind', () => {
+  const secrets = open()
+  secrets.rotate(60_000, 0)
+  expect(secrets.tokenKeys(59_000)).toHaveLength(1)
 })
 
 test('listeners hear once of a secret that ends, here or at another node', () => {

@@ -68,8 +68,11 @@ test('users, nodes and newcomers go on, and the old secret opens nothing', async
 }, 120_000)
 
 test('a node that was down gets in with the old secret, and it ends when all have the new one', async () => {
+  const open = await Promise.all([0, 1].map((it) => RawClient.connect(cluster.nodes[it]!.client)))
+  for (const it of open) await it.must({ acc: { user: 'new', scheme: 'anonymous', login: true } })
   await cluster.stop(2, 'SIGTERM')
   const rotated = await flotilla('secret', 'rotate', '--json')
+  expect(await Promise.all(open.map((it) => it.closed))).toEqual([1012, 1012])
   expect(rotated).toMatchObject({ code: 5, json: { missing: ['n3'] } })
   expect(rotated.error).toContain('flotilla secret end')
   await cluster.restart(2)

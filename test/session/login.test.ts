@@ -166,6 +166,34 @@ describe('login', () => {
     },
   )
 
+  test.for([
+    ['auth', 'kept', 'goes on'],
+    ['root', 'kept', 'ends'],
+    ['auth', 'over', 'ends'],
+  ] as const)('a new secret, level %s, logins %s: the session %s', async ([level, logins, end]) => {
+    await using edge = await TestEdge.open()
+    const secret = edge.token(await edge.user('ann', level), { level })
+    const client = await greeted(edge)
+    await client.ask({ login: { scheme: 'token', secret } })
+    edge.edge.secretChanged(logins === 'kept' ? Infinity : 0)
+    expect(edge.edge.sessions).toBe(end === 'ends' ? 0 : 1)
+    if (end === 'ends') expect((await client.closed).code).toBe(1012)
+  })
+
+  test('a login that is being checked when the secret changes gets no token of the new one', async () => {
+    await using edge = await TestEdge.open()
+    const secret = edge.token(await edge.user('ann', 'root'), { level: 'root' })
+    const client = await greeted(edge)
+    const ask = edge.topics.ask.bind(edge.topics)
+    edge.topics.ask = (entity, question) => {
+      edge.edge.secretChanged(Infinity)
+      return ask(entity, question)
+    }
+    client.send({ login: { id: 'late', scheme: 'token', secret } })
+    expect((await client.closed).code).toBe(1012)
+    expect(client.heard.filter(({ ctrl }) => ctrl.id === 'late')).toEqual([])
+  })
+
   test('a token does not outlive the loss of a rank', async () => {
     await using edge = await TestEdge.open()
     const uid = await edge.user('ann')
