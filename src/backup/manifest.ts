@@ -63,6 +63,8 @@ export interface ClusterName {
   readonly disk?: string
   /** Those of all members that it has ever had. Missing: the node was too old to say them. */
   readonly disks?: readonly string[]
+  /** Of the secret that counted. 1: it was never changed. Missing: the program was too old to say it. */
+  readonly secretVersion?: number
 }
 
 export interface Counts {

@@ -60,6 +60,7 @@ async function scene(isOld = false) {
   app.get('/readyz', async () => ({ ready: true }))
   let disks: Pick<ClusterName, 'disk' | 'disks'> = {}
   app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat', ...disks } }))
+  app.get('/v1/secret', async () => ({ version: 1 }))
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
   const restored: string[] = []
   app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeStatus } from '../../src/admin/facts.ts'
-import { openRepository, tellOrigin } from '../../src/cli/commands/backup-place.ts'
+import type { SecretReport } from '../../src/admin/secret-rotation.ts'
+import { openRepository, tellOldSecret, tellOrigin } from '../../src/cli/commands/backup-place.ts'
 import { program } from '../../src/cli/program.ts'
 
 afterEach(() => vi.restoreAllMocks())
@@ -24,6 +25,22 @@ test.for([
   await tellOrigin(origin === undefined ? {} : { cluster: origin }, { status: async () => status })
   if (says === '') expect(said).toBe('')
   else expect(said).toContain(says)
+})
+
+test.for([
+  ['the secret was never changed', 1, 1, false],
+  ['the new cluster has the secret of the backup', 3, 3, false],
+  ['it has a later one', 3, 4, false],
+  ['it was founded with the first secret alone', 3, 1, true],
+  ['it has an old copy of secrets.json', 3, 2, true],
+  ['the backup does not say', undefined, 1, false],
+] as const)('a secret that was given up: %s', async ([, secretVersion, version, warns]) => {
+  let said = ''
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((said += String(text)), true))
+  const cluster = { id: 'a', name: 'office', ...(secretVersion && { secretVersion }) }
+  await tellOldSecret({ cluster }, { secret: async () => ({ version }) as SecretReport })
+  if (warns) expect(said).toContain('flotilla secret rotate')
+  else expect(said).toBe('')
 })
 
 test('a list fails if there are backups and none can be read', async () => {

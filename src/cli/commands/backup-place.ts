@@ -99,6 +99,20 @@ export async function tellOrigin(
   )
 }
 
+/** A cluster that is founded anew takes its first secret again, also if that was changed because somebody had copied it. */
+export async function tellOldSecret(
+  { cluster: origin }: Pick<BackupManifest, 'cluster'>,
+  admin: Pick<AdminClient, 'secret'>,
+): Promise<void> {
+  const before = origin?.secretVersion ?? 1
+  if (before === 1) return
+  const { version } = await admin.secret()
+  if (version >= before) return
+  say(
+    `the cluster of this backup had changed to secret ${before}, and here secret ${version} counts. If that is one of its old ones, whoever has a copy can log in as anybody again. Before you let people in: flotilla secret rotate`,
+  )
+}
+
 /** Gives errors that people can do something about their exit codes. */
 export async function explained<T>(work: () => Promise<T>): Promise<T> {
   try {

@@ -17,7 +17,14 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
-import { explained, nodeOf, oneOf, openRepository, tellOrigin } from './backup-place.ts'
+import {
+  explained,
+  nodeOf,
+  oneOf,
+  openRepository,
+  tellOldSecret,
+  tellOrigin,
+} from './backup-place.ts'
 import type { OneBackup } from './backup-place.ts'
 import {
   contentOf,
@@ -79,6 +86,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       tellMissingFiles(found)
       const admin = await nodeOf(where)
       await tellOrigin(found, admin)
+      await tellOldSecret(found, admin)
       const to = new EmptyCluster(admin)
       const { partitions } = await to.prepare(found.id)
       const places = new NewPlaces(found.partitions.length, partitions, began, found.erased)

@@ -64,7 +64,8 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
         const admin = await nodeOf(where)
         const cut = await ClusterCut.take(admin)
         try {
-          const { cluster } = await admin.status()
+          const { version: secretVersion } = await admin.secret()
+          const cluster = { ...(await admin.status()).cluster, secretVersion }
           const about = { version: packageVersion(), cluster, clock: realClock }
           const ofOthers = await backupsOfOthers(to, cluster, cut.at)
           const spared = ofOthers.map(({ id }) => id)
