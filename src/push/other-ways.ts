@@ -25,8 +25,9 @@ export class PushWebhook implements PushWay {
     this.#clock = clock
   }
 
-  takes(): boolean {
-    return true
+  /** Subscriptions are left if Web Push was switched off. Their keys are not for this program, and its 404 would remove them. */
+  takes({ keys }: Device): boolean {
+    return keys === undefined
   }
 
   serverOf(): string {
@@ -35,8 +36,8 @@ export class PushWebhook implements PushWay {
 
   async send(user: UserId, device: Device, notice: Notice): Promise<Sent> {
     const { url, secret, headers = {} } = this.#settings
-    const { id, keys, platform, lang } = device
-    const data = { user, device: { id, keys, platform, lang }, notice }
+    const { id, platform, lang } = device
+    const data = { user, device: { id, platform, lang }, notice }
     const now = this.#clock.now()
     const body = bodyText('push.notice', now, data)
     const signed = signedHeaders(

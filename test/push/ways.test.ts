@@ -170,6 +170,13 @@ test("the operator's webhook gets signed notices, and says which devices are gon
   way.close()
 })
 
+test('the webhook takes tokens, and no subscription that is left from Web Push', () => {
+  const way = new PushWebhook({ url: 'http://127.0.0.1/', secret: '' }, clock)
+  const subscription = { ...device, id: 'https://push.example/1', keys: { p256dh: 'p', auth: 'a' } }
+  expect([device, subscription].map((it) => way.takes(it))).toEqual([true, false])
+  way.close()
+})
+
 test('nobody can make the server send requests into its own network', async () => {
   const sender = new HttpSender({ allowsPrivate: false, perHost: 1, inAll: 1 })
   const { port } = google.address() as AddressInfo
