@@ -30,9 +30,12 @@
     // Somebody else was here, and did not log out. Their notices must not come to this user.
     if (localStorage.getItem(item) !== user)
       await (await pushManager.getSubscription())?.unsubscribe()
-    const subscription = await pushManager.subscribe({
-      userVisibleOnly: true,
-      applicationServerKey: pushKey,
+    const options = { userVisibleOnly: true, applicationServerKey: pushKey }
+    const subscription = await pushManager.subscribe(options).catch(async (error) => {
+      // There is one with another key: the cluster was restored under another name or secret.
+      if (error.name !== 'InvalidStateError') throw error
+      await (await pushManager.getSubscription())?.unsubscribe()
+      return pushManager.subscribe(options)
     })
     await send({ ...subscription.toJSON(), lang: navigator.language }, tinode.getAuthToken().token)
     localStorage.setItem(item, user)
