@@ -9,14 +9,14 @@ interface Leaver {
  */
 export class FirstToLeave<K extends string, V extends Leaver> {
   readonly #all: ReadonlyMap<K, V>
-  readonly #counts: (it: V) => boolean
+  readonly #leftOf: (it: V) => number
   /** Who left, and when; the first stands last. */
   #order: (readonly [K, number])[] = []
 
-  /** `counts`: false for those who are never found. It must not change for somebody who has left. */
-  constructor(all: ReadonlyMap<K, V>, counts: (it: V) => boolean = () => true) {
+  /** `leftOf`: 0 for those who are never found. It must not change for somebody who has left. */
+  constructor(all: ReadonlyMap<K, V>, leftOf: (it: V) => number = (it) => it.left) {
     this.#all = all
-    this.#counts = counts
+    this.#leftOf = leftOf
   }
 
   /** `now`: when the latest left. Of those who left at the same time, the one whose key is the lowest. */
@@ -29,15 +29,18 @@ export class FirstToLeave<K extends string, V extends Leaver> {
   #next(): K | undefined {
     for (let next = this.#order.pop(); next !== undefined; next = this.#order.pop()) {
       const [key, left] = next
-      if (this.#all.get(key)?.left === left) return key
+      const it = this.#all.get(key)
+      if (it !== undefined && this.#leftOf(it) === left) return key
     }
     return undefined
   }
 
   #look(now: number): K | undefined {
     const order: [K, number][] = []
-    for (const [key, it] of this.#all)
-      if (it.left > 0 && this.#counts(it)) order.push([key, it.left])
+    for (const [key, it] of this.#all) {
+      const left = this.#leftOf(it)
+      if (left > 0) order.push([key, left])
+    }
     order.sort(([a, left], [b, other]) => other - left || (a < b ? 1 : -1))
     const first = order.at(-1)
     // More may leave at this very moment, and come before those who just did.

@@ -34,7 +34,7 @@ export function getRows(t: Turn, asker: Member, query: GetQuery): void {
   const rows = isFirst ? [row(t, asker, asker)] : []
   let last: Member | undefined
   let next: NonNullable<GetQuery['sub']> | undefined
-  for (const member of s.members.newest(behind)) {
+  for (const { record: member } of s.members.newest(behind)) {
     if (rows.length >= most) break
     if (!isShown(member)) continue
     if (rows.length >= limits.maxListRows && last !== undefined) {

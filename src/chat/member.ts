@@ -36,6 +36,8 @@ export class Member {
   marked = 0
   /** When the member left; 0 while subscribed. */
   left = 0
+  /** Of a reader who was a member before: what was on record when they had left. */
+  former: Member | null = null
   own: OwnColumns = {}
   /** The size of the row with the member's own columns, as last written. */
   ownBytes = 0
@@ -53,6 +55,11 @@ export class Member {
 
   get subscribed(): boolean {
     return this.left === 0
+  }
+
+  /** What admins of the topic see and change. That somebody reads the channel must not show in it. */
+  get record(): Member {
+    return this.former ?? this
   }
 
   /** The rights in effect. */
@@ -86,6 +93,21 @@ export class Member {
     this.taken = (this.taken | had) & ~given
     this.given = given
   }
+
+  /** A former member begins to read the channel. */
+  setRecordAside(): void {
+    this.former = Object.assign(new Member(this.uid), recordOf(this))
+  }
+
+  /** Of a reader who has left: if they were a member before, they are a former member again. */
+  takeRecordBack(): void {
+    if (this.former === null) return
+    Object.assign(this, recordOf(this.former), { reader: false, former: null })
+  }
+}
+
+function recordOf({ want, given, taken, created, left }: Member): Partial<Member> {
+  return { want, given, taken, created, left }
 }
 
 /** The key of the row with the member's own columns: the member's key and one more byte. */
@@ -101,7 +123,7 @@ const readerBit = 1
 const unknownBit = 2
 const invitedBit = 4
 
-/** `wrote` and `taken` stand last, and only if they say something: rows of earlier versions end before them. */
+/** `wrote`, `taken` and `former` stand last, and only if they say something: rows of earlier versions end before them. */
 export function encodeMember(member: Member, seq: number): Uint8Array {
   assert(member.read <= member.recv, 'CHAT-2', { read: member.read, recv: member.recv })
   assert(member.recv <= seq, 'CHAT-2', { recv: member.recv, seq })
@@ -121,8 +143,13 @@ export function encodeMember(member: Member, seq: number): Uint8Array {
     .varint(member.marked)
     .varint(member.left)
   const wrote = member.wrote > member.read ? member.wrote : 0
-  if (wrote > 0 || member.taken !== 0) row.varint(wrote)
-  if (member.taken !== 0) row.byte(member.taken)
+  const { taken, former } = member
+  if (wrote > 0 || taken !== 0 || former !== null) row.varint(wrote)
+  if (taken !== 0 || former !== null) row.byte(taken)
+  if (former !== null) {
+    row.byte(former.want).byte(former.given).byte(former.taken)
+    row.varint(former.created).varint(former.left)
+  }
   return row.done()
 }
 
@@ -144,6 +171,13 @@ export function decodeMember(key: Uint8Array, value: Uint8Array): Member {
   member.left = row.varint()
   if (!row.atEnd) member.wrote = row.varint()
   if (!row.atEnd) member.taken = row.byte()
+  if (row.atEnd) return member
+  const former = (member.former = new Member(member.uid))
+  former.want = row.byte()
+  former.given = row.byte()
+  former.taken = row.byte()
+  former.created = row.varint()
+  former.left = row.varint()
   return member
 }
 

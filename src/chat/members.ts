@@ -70,11 +70,11 @@ export class Members {
     return this.#byUser.values()
   }
 
-  /** All members, who joined last first. With `from` only those behind that one. */
+  /** All members, who joined last first by their records. With `from` only those behind that one. */
   newest(from?: { readonly uid: UserId; readonly created: number }): Iterable<Member> {
-    this.#newest ??= [...this.#byUser.values()].sort(byArrival)
+    this.#newest ??= [...this.#byUser.values()].sort((a, b) => byArrival(a.record, b.record))
     if (from === undefined) return this.#newest
-    const at = this.#newest.findIndex((member) => byArrival(member, from) > 0)
+    const at = this.#newest.findIndex(({ record }) => byArrival(record, from) > 0)
     return at < 0 ? [] : this.#newest.slice(at)
   }
 
@@ -135,14 +135,14 @@ export class Members {
     if (member !== undefined) {
       this.#leaveOrder(member)
       this.#forgetMarks(member)
+      this.#count(member, -1)
     }
     if (member === undefined) {
       member = new Member(uid)
       this.#byUser.set(uid, member)
-    } else if (member.left === 0) {
-      this.#uncount(member)
-    } else {
-      this.#uncountGone(member)
+    } else if (member.left > 0) {
+      if (!reader) member.takeRecordBack()
+      else if (!member.reader) member.setRecordAside()
       member.read = 0
       member.recv = 0
       member.wrote = 0
@@ -155,7 +155,7 @@ export class Members {
     member.reader = reader
     member.isOnlyInvited = false
     this.#enterOrder(member)
-    this.#count(member)
+    this.#count(member, 1)
     this.rose(member)
     this.touch(member)
     return member
@@ -171,9 +171,9 @@ export class Members {
   /** Ends a subscription. The rights stay on record, the member's own columns are emptied. */
   leave(member: Member, now: number): void {
     this.#forgetMarks(member)
-    this.#uncount(member)
-    if (!member.isRestricted) this.#gone++
+    this.#count(member, -1)
     member.left = now
+    this.#count(member, 1)
     member.updated = now
     member.clear = 0
     if (Object.keys(member.own).length > 0) {
@@ -202,9 +202,12 @@ export class Members {
 
   /** Changes what is on record for somebody who has left. */
   giveFormer(member: Member, given: AccessMode): void {
-    this.#uncountGone(member)
-    member.give(given)
-    if (!member.isRestricted) this.#gone++
+    if (!member.subscribed) member.takeRecordBack()
+    this.#count(member, -1)
+    member.record.give(given)
+    // An owner of 0.3.10 knows only the reader.
+    member.taken = (member.taken & ~given) | member.record.taken
+    this.#count(member, 1)
     this.#firstGone = null // it must not find somebody who is restricted
     this.touch(member)
   }
@@ -212,8 +215,7 @@ export class Members {
   /** Forgets the member's row, too. */
   remove(member: Member): void {
     this.#forgetMarks(member)
-    if (member.left === 0) this.#uncount(member)
-    else this.#uncountGone(member)
+    this.#count(member, -1)
     this.#byUser.delete(member.uid)
     this.#leaveOrder(member)
     this.#ownBytes -= member.ownBytes
@@ -266,14 +268,14 @@ export class Members {
 
   #insert(member: Member): void {
     this.#byUser.set(member.uid, member)
-    if (member.left === 0) this.#count(member)
-    else if (!member.isRestricted) this.#gone++
+    this.#count(member, 1)
   }
 
   #enterOrder(member: Member): void {
     const first = this.#newest?.[0]
-    if (first === undefined || byArrival(member, first) < 0) this.#newest?.unshift(member)
-    else this.#newest = null // the clock was set back
+    if (first === undefined || byArrival(member.record, first.record) < 0)
+      this.#newest?.unshift(member)
+    else this.#newest = null // the clock was set back, or a former member reads
   }
 
   #leaveOrder(member: Member): void {
@@ -281,27 +283,32 @@ export class Members {
     if (at >= 0) this.#newest?.splice(at, 1)
   }
 
-  #count(member: Member): void {
-    this.#subscribers++
-    if (member.reader) this.#readers++
-  }
-
-  #uncount(member: Member): void {
-    this.#subscribers--
-    if (member.reader) this.#readers--
-  }
-
-  #uncountGone(member: Member): void {
-    if (!member.isRestricted) this.#gone--
+  #count(member: Member, by: 1 | -1): void {
+    if (goneSince(member) > 0) this.#gone += by
+    if (!member.subscribed) return
+    this.#subscribers += by
+    if (member.reader) this.#readers += by
   }
 
   #forgetOne(now: number): void {
-    this.#firstGone ??= new FirstToLeave(this.#byUser, (member) => !member.isRestricted)
+    this.#firstGone ??= new FirstToLeave(this.#byUser, goneSince)
     const first = this.#firstGone.find(now)
     const member = first === undefined ? undefined : this.#byUser.get(first)
     sometimes(member !== undefined, 'chat: somebody who left was forgotten')
-    if (member !== undefined) this.remove(member)
+    if (member === undefined) return
+    if (!member.subscribed) return this.remove(member)
+    // They read on, as somebody who never was a member.
+    member.former = null
+    member.taken = 0
+    this.#gone--
+    this.#newest = null
+    this.touch(member)
   }
+}
+
+/** When somebody left whose record may be forgotten; 0 for all others. */
+function goneSince({ record }: Member): number {
+  return record.isRestricted ? 0 : record.left
 }
 
 const marks = ['read', 'recv'] as const

@@ -65,7 +65,7 @@ function setOther(
     const bans = asked !== undefined && (asked & J) === 0
     if (bans && mayBanStranger(t, user, command)) return banStranger(t, user, asked, command)
     const answer = invite(t, caller, user, asked, command)
-    if (s.members.subscribed(user) !== undefined) return answer
+    if (s.members.get(user)?.record.subscribed === true) return answer
     return setAbsent(t, user, asked, command, answer === replies.rejected) ?? answer
   }
   if (command.byProgram === true) s.members.accept(target)
@@ -120,7 +120,7 @@ function give(t: Turn, target: Member, given: AccessMode, want = target.want): C
 /** Anybody may visit an open group or read a channel, so anybody can be banned there; by a program also elsewhere. */
 function mayBanStranger({ s }: Turn, user: UserId, { byProgram }: SetCommand): boolean {
   const { open, channel } = s.description
-  const known = s.members.get(user)
+  const known = s.members.get(user)?.record
   return open === true || (known === undefined ? channel || byProgram === true : known.reader)
 }
 
@@ -151,14 +151,15 @@ function banStranger(t: Turn, user: UserId, asked: AccessMode, { facts }: SetCom
  * Null: that is not what is asked for.
  */
 function setAbsent(
-  { s }: Turn,
+  t: Turn,
   user: UserId,
   asked: AccessMode | undefined,
   { byProgram }: SetCommand,
   rejects: boolean,
 ): CtrlPart | null {
-  const former = s.members.get(user)
-  if (former === undefined || asked === undefined) return null
+  const absent = t.s.members.get(user)
+  if (absent === undefined || asked === undefined) return null
+  const former = absent.record
   const bans = (asked & J) === 0
   if (bans && former.banned) return replies.notModified
   const givesBack = rejects && (asked & former.taken) !== 0
@@ -166,8 +167,14 @@ function setAbsent(
   const lost = former.given & ~asked & (byProgram === true ? W : ~0)
   const takes = rejects && !former.reader && lost !== 0
   if (bans === former.banned && !givesBack && !takes) return null
-  s.members.giveFormer(former, asked & ~O)
-  return ok({ acs: acs(0, former.given), user })
+  t.s.members.giveFormer(absent, asked & ~O)
+  if (absent.subscribed && (bans || (former.taken & R) !== 0)) dismissReader(t, absent)
+  return ok({ acs: acs(0, asked & ~O), user })
+}
+
+function dismissReader(t: Turn, reader: Member): void {
+  takeOut(t, reader)
+  t.d.events.push({ kind: 'evict', uid: reader.uid, unsub: true })
 }
 
 /**
@@ -189,7 +196,7 @@ function invite(
   }
   // Otherwise the name of the group, or what is written there, would reach them.
   if (card.blocks === true) return replies.rejected
-  const before = s.members.get(user)
+  const before = s.members.get(user)?.record
   if (asked === undefined && before?.banned === true && !isAdmin(caller.mode)) return replies.denied
   // What an admin has taken away, only an admin gives back.
   const isBound = before !== undefined && !isAdmin(caller.mode)
@@ -198,14 +205,12 @@ function invite(
   const want = withGranted(wantOf(t, card, given, command), before, given, command)
   if ((want & given & J) === 0) return replies.rejected
   if (s.members.fullCount >= env.limits.maxSubscriberCount) return groupIsFull(env.limits)
-  if (before?.subscribed === true) {
-    takeOut(t, before)
-    t.d.events.push({ kind: 'evict', uid: user, unsub: true })
-  }
+  const reader = s.members.subscribed(user)
+  if (reader !== undefined) dismissReader(t, reader)
   const member = s.enter(user, env.now, false)
   member.isOnlyInvited = command.byProgram !== true
   if (asked !== undefined && wasMember) member.give(given)
-  // In a channel `given` is lost by a time as a reader, so what the admin holds back counts as taken.
+  // In a channel an owner of 0.3.10 loses `given` by a time as a reader, so what the admin holds back counts as taken.
   if (asked !== undefined && s.description.channel)
     member.taken |= s.description.defaults.auth & ~(asked | J)
   setRights(t, member, { want, given })
@@ -222,7 +227,7 @@ function wantOf(
   { byProgram }: SetCommand,
 ): AccessMode {
   const offer = offerTo(actor.level, card.defacs)
-  const before = s.members.get(card.uid)
+  const before = s.members.get(card.uid)?.record
   if (before === undefined || before.reader) return offer & given & ~O
   if ((offer & J) === 0 && byProgram !== true) return 0
   // Who was there only to write, as the guests of an import are, would otherwise never read.

@@ -21,7 +21,7 @@ export function joinGroup(t: Turn, command: SubCommand): Member | CtrlPart {
   const rights = actor.asChan ? readerRights(t, asked) : newcomerRights(t, asked)
   if (rights === null) {
     sometimes(s.members.get(actor.uid)?.banned === true, 'chat: a ban outlived a leave')
-    if (((asked ?? J) & J) !== 0) liftBlock(t)
+    if (!actor.asChan && ((asked ?? J) & J) !== 0) liftBlock(t)
     return replies.denied
   }
   const { members } = s

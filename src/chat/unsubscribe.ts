@@ -86,6 +86,7 @@ export function takeOut(t: Turn, member: Member): void {
   s.deletions.forget(member.uid)
   tellGone(t, member)
   unlisted(t, member)
+  member.takeRecordBack()
   if (s.kind === 'p2p' && s.members.count === 0) closeTopic(t)
 }
 

@@ -42,7 +42,7 @@ test('who came back, or may not be found, is passed over; a clock that is set ba
     ['d', { left: 3 }],
     ['e', { left: 9 }],
   ])
-  const first = new FirstToLeave(all, (it) => it.left !== 3)
+  const first = new FirstToLeave(all, ({ left }) => (left === 3 ? 0 : left))
   const take = (now: number) => {
     const key = first.find(now)
     if (key !== undefined) all.delete(key)
