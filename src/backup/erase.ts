@@ -323,7 +323,7 @@ class Erasure {
     for (const user of this.#users) reactions.forgetUser(user)
     const writes: Write[] = []
     reactions.takeWrites(writes)
-    const [write] = writes
+    const write = writes.find(({ table, key }) => table === found.table && numberFromKey(key) > 0)
     if (write === undefined) return row
     return write.value === null ? null : { key: row.key, value: write.value }
   }

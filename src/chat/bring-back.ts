@@ -8,6 +8,7 @@ import { decodeMember, encodeMember } from './member.ts'
 import { Members } from './members.ts'
 import { nobody } from './moderate.ts'
 import type { OutboxItem, Write } from './outcome.ts'
+import { isOfReactions } from './reactions.ts'
 import { draft, respond } from './replies.ts'
 import { fileNamed } from './attachments.ts'
 import { listFiles, tellShown } from './shown-files.ts'
@@ -85,8 +86,8 @@ export function bringBackTopic(
   const { name, head } = before
   const isNew = head.state === 'none'
   // Reactions may be very many, and stay as they are.
-  const reactions = all.filter(({ table }) => table === tables.reaction)
-  const rows = all.filter(({ table }) => table !== tables.reaction)
+  const reactions = all.filter(isOfReactions)
+  const rows = all.filter((row) => !isOfReactions(row))
   const saved = new TopicState(name, rows).head
   const by = Math.max(head.seq - saved.seq, head.deletions - saved.deletions, 0) + 1
   const kept = new Map<string, Row>()

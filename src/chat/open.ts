@@ -21,9 +21,18 @@ export const rowsPerStep = 4_096
 /** The same in bytes, but at least one row: that of a deletion may have a thousand ranges. */
 export const rowBytesPerStep = 512 * 1024
 
-const { member, deletion, list, carrier, attachment, edit, reaction } = tables
+const { member, deletion, list, carrier, attachment, edit, reaction, takenBack } = tables
 /** The tables that can have a hundred thousand rows. */
-const growing: readonly number[] = [member, deletion, list, carrier, attachment, edit, reaction]
+const growing: readonly number[] = [
+  member,
+  deletion,
+  list,
+  carrier,
+  attachment,
+  edit,
+  reaction,
+  takenBack,
+]
 
 /** As {@link openEntity}, for very many rows, which are in the order of their keys. Yields between steps. */
 export function* openInSteps(name: string, rows: readonly Row[]): Generator<void, Entity> {

@@ -8,8 +8,8 @@ import { SentKeys } from './sent-keys.ts'
 import type { Span } from './seq-ranges.ts'
 import { tables } from './tables.ts'
 
-const { sentKey, attachment, edit, reaction, scheduled } = tables
-const rare: readonly number[] = [sentKey, attachment, edit, reaction, scheduled]
+const { sentKey, attachment, edit, reaction, scheduled, takenBack } = tables
+const rare: readonly number[] = [sentKey, attachment, edit, reaction, scheduled, takenBack]
 
 /**
  * The tables that many topics have no rows in. Those topics do without these objects: a node holds tens of thousands of topics,
@@ -33,7 +33,7 @@ export class RareTables {
     this.sentKeys = sentKeys ?? new SentKeys(of(sentKey))
     this.attachments = new Attachments(of(attachment))
     this.edits = new Edits(of(edit))
-    this.reactions = new Reactions(of(reaction))
+    this.reactions = new Reactions(rows)
     this.scheduled = new Scheduled(of(scheduled))
   }
 

@@ -79,7 +79,9 @@ export function getReactions(t: Turn, member: Member, { react = {} }: GetQuery):
   for (const seq of found) {
     if (value.length >= most || bytes >= maxListedBytes) break
     if (!isShown(seq)) continue
-    value.push({ seq, reacts: reactions.of(seq, onlyFor(t, member)) })
+    const mrrid = since > 0 && ranges === undefined ? reactions.takenBackAt(seq) : undefined
+    const reacts = reactions.of(seq, onlyFor(t, member))
+    value.push(mrrid === undefined ? { seq, reacts } : { seq, mrrid, reacts })
     bytes += reactions.sizeOf(seq)
   }
   d.parts.push(value.length === 0 ? nothing('react') : { kind: 'meta', part: 'react', value })

@@ -28,6 +28,10 @@ export const votes = ['1️⃣', '2️⃣', '3️⃣', '4️⃣', '5️⃣', '6�
 /** `[value, [user, number]…]`: who reacted with what. The numbers of a topic rise. */
 type Reacted = readonly [val: string, ...users: (readonly [UserId, number])[]]
 
+export function isOfReactions({ table }: Row): boolean {
+  return table === tables.reaction || table === tables.takenBack
+}
+
 /**
  * The reactions to the messages of a topic (protocol.md 13.3). They stay encoded in memory, because most are
  * never asked for again. An old topic has a hundred thousand rows, so nothing here parses all of them.
@@ -35,6 +39,9 @@ type Reacted = readonly [val: string, ...users: (readonly [UserId, number])[]]
 export class Reactions {
   readonly #byMessage = new Map<number, { readonly row: Uint8Array; readonly last: number }>()
   #dirty: Set<number> | null = null
+  /** By message: the number under which a reaction was last taken back. Its rows stand apart, where owners of 0.3.10 do not look. */
+  readonly #takenBack = new Map<number, number>()
+  #dirtyTakenBack: Set<number> | null = null
   /** The number of the latest reaction. It never falls, also when that one is taken back. */
   #last = 0
   #bytes = 0
@@ -43,11 +50,12 @@ export class Reactions {
     this.read(rows)
   }
 
-  /** Takes stored rows. */
+  /** Takes stored rows, and passes over those of other tables. */
   read(rows: readonly Row[]): void {
-    for (const { key, value } of rows) {
+    for (const { table, key, value } of rows.filter(isOfReactions)) {
       const seq = numberFromKey(key)
-      if (seq === 0) this.#last = fromJsonRow(value) as number
+      if (table === tables.takenBack) this.#takenBack.set(seq, fromJsonRow(value) as number)
+      else if (seq === 0) this.#last = fromJsonRow(value) as number
       else this.#put(seq, value)
     }
   }
@@ -58,7 +66,7 @@ export class Reactions {
   }
 
   get weight(): number {
-    return this.#bytes + this.#byMessage.size * 150
+    return this.#bytes + this.#byMessage.size * 150 + this.#takenBack.size * 50
   }
 
   /**
@@ -66,7 +74,8 @@ export class Reactions {
    * reactions to this message.
    */
   set(seq: number, uid: UserId, val: string | null): boolean {
-    const others = without(this.#reacted(seq), uid, val)
+    const before = this.#reacted(seq)
+    const others = without(before, uid, val)
     const count = others.reduce((sum, [, ...users]) => sum + users.length, 0)
     if (val !== null && count >= maxReactions) return false
     this.#last++
@@ -75,6 +84,7 @@ export class Reactions {
     if (val !== null && !others.some(([of]) => of === val)) now.push([val, mine])
     this.#write(seq, now)
     this.#dirty?.add(0)
+    if (val === null && hasReacted(before, uid)) this.#noteTakenBack(seq, this.#last)
     return true
   }
 
@@ -104,6 +114,12 @@ export class Reactions {
     return new Set(this.#reacted(seq).flatMap(([, ...reacted]) => reacted.map(([uid]) => uid)))
   }
 
+  /** The number under which a reaction to the message was taken back. Undefined: none was, or a later one is there. */
+  takenBackAt(seq: number): number | undefined {
+    const number = this.#takenBack.get(seq) ?? 0
+    return number > (this.#byMessage.get(seq)?.last ?? 0) ? number : undefined
+  }
+
   has(seq: number): boolean {
     return this.#byMessage.has(seq)
   }
@@ -114,33 +130,38 @@ export class Reactions {
   }
 
   /** The messages in `spans` that have reactions, the newest first. Most callers want only the first few. */
-  *in(spans: readonly Span[]): Iterable<number> {
-    if (countIds(spans) > this.#byMessage.size) {
-      const all = new Float64Array(this.#byMessage.size)
-      let count = 0
-      for (const seq of this.#byMessage.keys()) if (isIn(spans, seq)) all[count++] = seq
-      return yield* all.subarray(0, count).sort().reverse()
-    }
-    for (const [low, high] of spans.toReversed())
-      for (let seq = high - 1; seq >= low; seq--) if (this.has(seq)) yield seq
+  in(spans: readonly Span[]): Iterable<number> {
+    return keysIn(this.#byMessage, spans)
   }
 
-  /** Of the messages whose latest reaction is in [since, before): the `most` with the newest that are wanted, the newest first. */
+  /**
+   * Of the messages whose latest reaction is in [since, before): the `most` with the newest that are wanted, the newest first.
+   * Who gives a `since` knows earlier reactions, so there one that was taken back counts, too.
+   */
   between(
     since: number,
     before: number,
     most = Infinity,
     isWanted = (_seq: number) => true,
   ): number[] {
+    const each = (take: (seq: number, last: number) => void): void => {
+      this.#byMessage.forEach(({ last }, seq) => {
+        if (since <= 0 || (this.#takenBack.get(seq) ?? 0) <= last) take(seq, last)
+      })
+      if (since <= 0) return
+      this.#takenBack.forEach((last, seq) => {
+        if (this.takenBackAt(seq) !== undefined) take(seq, last)
+      })
+    }
     // Bare numbers are sorted ten times as fast as anything else, so they decide which messages come.
-    const numbers = new Float64Array(this.#byMessage.size)
+    const numbers = new Float64Array(this.#byMessage.size + this.#takenBack.size)
     let count = 0
-    this.#byMessage.forEach(({ last }, seq) => {
+    each((seq, last) => {
       if (last >= since && last < before && isWanted(seq)) numbers[count++] = last
     })
     const least = count > most ? numbers.subarray(0, count).sort()[count - most]! : since
     const found: { seq: number; last: number }[] = []
-    this.#byMessage.forEach(({ last }, seq) => {
+    each((seq, last) => {
       if (last >= least && last < before && isWanted(seq)) found.push({ seq, last })
     })
     return found.sort((a, b) => b.last - a.last).map(({ seq }) => seq)
@@ -149,6 +170,7 @@ export class Reactions {
   /** The rows of the messages in `spans` are removed. Until then, rules hide their reactions with them. */
   forget(spans: readonly Span[]): void {
     for (const seq of this.in(spans)) this.#write(seq, [])
+    for (const seq of keysIn(this.#takenBack, spans)) this.#noteTakenBack(seq, null)
   }
 
   /**
@@ -165,19 +187,34 @@ export class Reactions {
       if (!holds(row, name)) continue // so most rows need not be parsed
       left -= changeCost * row.length
       const reacted = this.#reacted(seq)
-      const isTheirs = reacted.some(([, ...users]) => users.some(([user]) => user === uid))
-      if (isTheirs) this.#write(seq, without(reacted, uid))
+      if (!hasReacted(reacted, uid)) continue
+      this.#write(seq, without(reacted, uid))
+      this.skipTo(this.#last + 1)
+      this.#noteTakenBack(seq, this.#last)
     }
     return null
   }
 
   takeWrites(writes: Write[]): void {
-    if (this.#dirty === null) return
-    for (const seq of this.#dirty) {
+    if (this.#dirty === null && this.#dirtyTakenBack === null) return
+    for (const seq of this.#dirty ?? []) {
       const value = seq === 0 ? jsonRow(this.#last) : (this.#byMessage.get(seq)?.row ?? null)
       writes.push({ table: tables.reaction, key: numberKey(seq), value })
     }
+    for (const seq of this.#dirtyTakenBack ?? []) {
+      const number = this.#takenBack.get(seq)
+      const value = number === undefined ? null : jsonRow(number)
+      writes.push({ table: tables.takenBack, key: numberKey(seq), value })
+    }
     this.#dirty = null
+    this.#dirtyTakenBack = null
+  }
+
+  #noteTakenBack(seq: number, number: number | null): void {
+    if (number === null) this.#takenBack.delete(seq)
+    else this.#takenBack.set(seq, number)
+    this.#dirtyTakenBack ??= new Set()
+    this.#dirtyTakenBack.add(seq)
   }
 
   #reacted(seq: number): readonly Reacted[] {
@@ -197,6 +234,22 @@ export class Reactions {
     this.#byMessage.set(seq, { row, last: highestNumber(row) })
     this.#bytes += row.length
   }
+}
+
+/** The keys that lie in `spans`, the highest first. */
+function* keysIn(map: ReadonlyMap<number, unknown>, spans: readonly Span[]): Iterable<number> {
+  if (countIds(spans) > map.size) {
+    const all = new Float64Array(map.size)
+    let count = 0
+    for (const seq of map.keys()) if (isIn(spans, seq)) all[count++] = seq
+    return yield* all.subarray(0, count).sort().reverse()
+  }
+  for (const [low, high] of spans.toReversed())
+    for (let seq = high - 1; seq >= low; seq--) if (map.has(seq)) yield seq
+}
+
+function hasReacted(reacted: readonly Reacted[], uid: UserId): boolean {
+  return reacted.some(([, ...users]) => users.some(([user]) => user === uid))
 }
 
 function holds(row: Uint8Array, part: Uint8Array): boolean {

@@ -35,6 +35,8 @@ export const tables = {
   sentKey: 0x0b,
   /** Conversation: a message that is sent later. Key: time, user, id (8 bytes each; scheduled.ts). */
   scheduled: 0x0c,
+  /** Conversation: the number under which a reaction to a message was last taken back. Key: seq (8 bytes). */
+  takenBack: 0x0d,
   /** Registers of the cluster: an entry. Invitations: one, by its hash. */
   entry: 0x08,
   /** Conversation: a message. Key: seq (8 bytes). */

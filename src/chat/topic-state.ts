@@ -100,7 +100,7 @@ export class TopicState {
     this.deletions.read(of(tables.deletion), this.head.deletions)
     this.rare.attachments.read(of(tables.attachment))
     this.rare.edits.read(of(tables.edit))
-    this.rare.reactions.read(of(tables.reaction))
+    this.rare.reactions.read(rows)
   }
 
   /** Makes them, if the topic has none yet. */

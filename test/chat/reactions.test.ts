@@ -38,8 +38,9 @@ function react(w: World, seq: number, uid: UserId): void {
 
 const rowsOf = (w: World): Row[] => [...(w.rows.get(team)?.values() ?? [])]
 /** The messages that have a row of reactions. */
-const stored = (w: World): number[] =>
-  rowsOf(w)
+const stored = (w: World): number[] => ofMessages(rowsOf(w))
+const ofMessages = (rows: readonly Write[]): number[] =>
+  rows
     .filter(({ table }) => table === tables.reaction)
     .map(({ key }) => numberFromKey(key))
     .filter((seq) => seq > 0)
@@ -79,7 +80,9 @@ test('the latest reaction of a row is found without parsing it, whatever people 
       expect(reopened.forgetUser(ben)).toBeNull()
       const changed: Write[] = []
       reopened.takeWrites(changed)
-      expect(changed).toHaveLength([...model.values()].filter((own) => own.delete(ben)).length)
+      expect(ofMessages(changed)).toHaveLength(
+        [...model.values()].filter((own) => own.delete(ben)).length,
+      )
       expect(reopened.between(0, Infinity)).toEqual(newestFirst())
     }),
   )
@@ -138,10 +141,11 @@ test('the reactions of a deleted account go in pieces, and those of others stay'
   const copy = w.reopened(team)
   const { outbox } = copy.fact(gone, w.env(team))
   const writes = copy.takeWrites()
-  expect(writes.length).toBeLessThan(2_000)
-  expect(outbox).toEqual([{ to: team, fact: { ...gone, below: 4_001 - writes.length } }])
+  const changed = ofMessages(writes).length
+  expect(changed).toBeLessThan(2_000)
+  expect(outbox).toEqual([{ to: team, fact: { ...gone, below: 4_001 - changed } }])
   // The member goes last.
-  expect(writes.filter(({ table }) => table !== tables.reaction)).toEqual([])
+  expect(writes.filter(({ table }) => table === tables.member)).toEqual([])
 
   w.fact(team, gone)
   expect(stored(w)).toEqual([7])
@@ -198,4 +202,49 @@ test.each<[string, Command]>([
   expect(['👎', '\u2421', '\u2421'].map((val) => say(ben, val))).toEqual([403, 200, 403])
   expect([say(anna, '👍'), say(carl, '👍')]).toEqual([200, 200])
   expect(say(ben, '1️⃣')).toBe('aux' in silence ? 200 : 403)
+})
+
+const takeBack = (w: World, seq: number) =>
+  w.run(ben, team, { kind: 'set', react: { seq, val: '\u2421' } })
+
+function listed(w: World, query: object): unknown {
+  const [part] = w.run(anna, team, { kind: 'get', query: { what: ['react'], react: query } }).parts
+  return part?.kind === 'meta' ? part.value : []
+}
+
+test('who asks what has changed since hears of reactions that were taken back', () => {
+  const w = reacted(3)
+  react(w, 2, anna)
+  for (const seq of [2, 1, 1]) takeBack(w, seq)
+  const annas = [{ mrrid: 4, val: '👍', count: 1, users: [anna] }]
+  const [first, second] = [
+    { seq: 1, mrrid: 6, reacts: [] },
+    { seq: 2, mrrid: 5, reacts: annas },
+  ]
+  expect(listed(w, { since: 5 })).toEqual([first, second])
+  expect(listed(w, { since: 4, limit: 1 })).toEqual([first])
+  expect(listed(w, { since: 4, before: 6 })).toEqual([second])
+  expect(listed(w, { since: 7 })).toEqual([])
+  // Who has nothing yet is told only what is there.
+  expect(listed(w, {})).toEqual([{ seq: 2, reacts: annas }, expect.objectContaining({ seq: 3 })])
+
+  react(w, 1, anna)
+  expect(listed(w, { since: 6 })).toEqual([{ seq: 1, reacts: [{ ...annas[0], mrrid: 8 }] }])
+})
+
+test('and of those that went with an account', () => {
+  const w = reacted(2)
+  w.fact(team, { kind: 'user-state', uid: ben, state: 'del' })
+  expect(listed(w, { since: 3 })).toEqual([
+    { seq: 1, mrrid: 4, reacts: [] },
+    { seq: 2, mrrid: 3, reacts: [] },
+  ])
+})
+
+test('that a reaction was taken back is forgotten with its message', () => {
+  const w = reacted(2)
+  for (const seq of [1, 2]) takeBack(w, seq)
+  w.run(anna, team, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true })
+  const rows = rowsOf(w).filter(({ table }) => table === tables.takenBack)
+  expect(rows.map(({ key }) => numberFromKey(key))).toEqual([2])
 })
