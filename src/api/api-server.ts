@@ -13,7 +13,7 @@ import { hasBody } from '../session/request-body.ts'
 import { misfit } from '../session/schema.ts'
 import { minted } from '../session/session-deps.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
-import { parseKeepingNumbers, withKeptNumbers } from '../wire/exact-numbers.ts'
+import { requestValues, withKeptNumbers } from '../wire/exact-numbers.ts'
 import { measure } from '../wire/json-text.ts'
 import { ApiConnections } from './api-connections.ts'
 import type { ApiConnectionsDeps } from './api-connections.ts'
@@ -276,7 +276,7 @@ export class ApiServer {
           const detail = `the values of a body are nested ${bodyLimits.maxDepth - 1} deep at most`
           return done(new Problem('malformed', detail))
         }
-        done(null, parseKeepingNumbers(text as string) ?? value)
+        done(null, requestValues(text as string, value))
       },
     )
   }

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { verbs } from '../chat/verbs.ts'
 import type { Verb, VerbRow } from '../chat/verbs.ts'
-import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
+import { requestValues } from '../wire/exact-numbers.ts'
 import { clientObjectLimits, decodeClient, firstText } from '../wire/client-codec.ts'
 import type {
   ClientCodec,
@@ -81,8 +81,8 @@ export function dispatch(session: Session, payload: Buffer, codec: ClientCodec):
     return unreadable(session, `a message is an object with one of ${names.join(', ')}`)
   }
   // A publish is passed on as text.
-  const kept = verb === 'pub' ? null : parseKeepingNumbers(json)
-  run(session, verb, (kept ?? value)[verb], value['extra'], json, Buffer.byteLength(json))
+  const request = verb === 'pub' ? value : requestValues(json, value)
+  run(session, verb, request[verb], value['extra'], json, Buffer.byteLength(json))
 }
 
 /** Of several verbs the first in their table counts. */

@@ -6,6 +6,7 @@ import { Unanswered } from '../edge/topics.ts'
 import type { Topics } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { withWholeCharacters } from '../wire/json-text.ts'
 import { isLoginRecord } from './accounts.ts'
 import { refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
@@ -46,10 +47,12 @@ export interface UserProfile {
 export function accountOf(
   uid: UserId,
   externalId: ExternalId,
-  { public: shown, tags = [] }: UserProfile,
+  profile: UserProfile,
   at: number,
   admin?: string,
 ): NewAccount {
+  const whole = withWholeCharacters(JSON.stringify(profile)) // links cannot carry half a character
+  const { public: shown, tags = [] } = JSON.parse(whole) as UserProfile
   return {
     uid,
     level: 'auth',

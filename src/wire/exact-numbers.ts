@@ -1,4 +1,5 @@
 import type { JsonObject } from './client-codec.ts'
+import { withWholeCharacters } from './json-text.ts'
 
 /**
  * Descriptions and payloads of notes are read and merged as values, and JavaScript would round their long
@@ -37,6 +38,15 @@ export function asWritten(texts: {
   const read = (text: string | null): unknown =>
     text === null ? null : (parseKeepingNumbers(text) ?? JSON.parse(text))
   return { head: read(texts.head), content: read(texts.content) }
+}
+
+/**
+ * The request in `json` with values that all nodes see alike: long numbers are kept, and half a character is U+FFFD, since
+ * links cannot carry it. `parsed`: what JSON.parse has made of it.
+ */
+export function requestValues<T>(json: string, parsed: T): T | JsonObject {
+  const whole = withWholeCharacters(json)
+  return parseKeepingNumbers(whole) ?? (whole === json ? parsed : (JSON.parse(whole) as T))
 }
 
 /** For texts that clients did not send as JSON. */

@@ -342,3 +342,13 @@ test('a description with thousands of levels is refused', async () => {
     expect((await api.post(path, `{${who},"public":${deep}}`)).status).toBe(400)
   }
 })
+
+test('half a character stays in a message, and becomes U+FFFD in what nodes pass on as values', async () => {
+  await api.post('/v1/users', { externalId: 'shop:half', public: { fn: 'Eve\ud800' } })
+  const { body } = await api.call('GET', '/v1/users/shop:half')
+  expect(body.public).toEqual({ fn: 'Eve\ufffd' })
+  const path = '/v1/topics/shop:half/messages'
+  await api.post(path, { from: 'shop:7', content: 'hi\ud800' })
+  const { messages } = (await api.call('GET', `${path}?as=shop:7`)).body
+  expect(messages).toMatchObject([{ content: 'hi\ud800' }])
+})

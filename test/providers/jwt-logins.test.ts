@@ -7,10 +7,13 @@ import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import type { CryptoKey, JWK, JWTPayload } from 'jose'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { FlotillaClient } from '../../src/client/client.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { silentLogger } from '../../src/ports.ts'
-import { JwtLogins } from '../../src/providers/jwt-logins.ts'
+import { JwtLogins, provedBy } from '../../src/providers/jwt-logins.ts'
 import { readProviderSettings } from '../../src/providers/settings.ts'
+import { accountOf } from '../../src/session/external-ids.ts'
+import type { UserProfile } from '../../src/session/external-ids.ts'
 import { ApiClient } from '../e2e/api-client.ts'
 
 const now = Date.parse('2026-12-23T12:00:00Z')
@@ -41,6 +44,13 @@ beforeAll(async () => {
   logins = new JwtLogins([shop], clock, silentLogger)
 })
 afterAll(() => rmSync(folder, { recursive: true }))
+
+test('half a character in the name of a token does not get into the account', () => {
+  const { profile } = provedBy('shop', { sub: '42', name: 'Ann\ud800' }) as { profile: UserProfile }
+  expect(accountOf('usrFYHpffQQIhE' as UserId, 'shop:42', profile, now).public).toEqual({
+    fn: 'Ann\ufffd',
+  })
+})
 
 test('a good token says who it is', async () => {
   expect(await logins.check(await tokenOf({ name: 'Ann' }))).toEqual({

@@ -160,6 +160,13 @@ test('what is cut from a {hi} is not kept', async () => {
   expect(((await heapAfter(100)) - before) / 100).toBeLessThan(30_000)
 })
 
+test('the cut leaves no half character', async () => {
+  await using edge = await TestEdge.open()
+  const client = await TestClient.open(edge.url)
+  await client.ask({ hi: { ver: '0.25', ua: `x${'😀'.repeat(200)}` } })
+  expect(edge.edge.table.all()[0]?.userAgent).toBe(`x${'😀'.repeat(127)}`)
+})
+
 test('changes of the device count as open requests until they are stored', async () => {
   await using edge = await TestEdge.open({ takesDevices: true })
   const client = await edge.client(await edge.user('ann'))

@@ -79,10 +79,12 @@ function greet(session: Session, body: HiBody, heartbeatS: number | null): Refus
   session.reply(body.id ?? undefined, undefined, greeting, text, params)
 }
 
-/** A copy of the beginning. In V8 a slice would keep all of the text for as long as the session lives. */
+/** A copy of the beginning, in whole characters. In V8 a slice would keep all of the text for as long as the session lives. */
 function cut(said: string, most: number): string {
   if (said.length <= most) return said
-  return Buffer.from(said.slice(0, most), 'utf16le').toString('utf16le')
+  return Buffer.from(said.slice(0, most).replace(/\p{Surrogate}$/u, ''), 'utf16le').toString(
+    'utf16le',
+  )
 }
 
 /** Grants the heartbeat that the client asks for, within bounds. Polls are signs of life anyway. */
