@@ -23,14 +23,16 @@ export interface KnownReader {
 export class MemberRights {
   readonly #members = new Map<UserId, Member>()
   #changes = 0
+  /** True once a member was taken out. No eviction may have followed, so an unknown user may have a paused session. */
+  #hasLostOne = false
 
-  /** `member`: false if the user is no member any more. True if a known member has lost or got the right to read. */
+  /** `member`: false if the user is no member any more. True if somebody who may have a session here has lost or got the right to read. */
   set(uid: UserId, want: number, given: number, member: boolean, reader: boolean): boolean {
     const [wasKnown, couldRead] = [this.#members.has(uid), this.has(uid, R | J)]
     this.#changes++
     if (member) this.#members.set(uid, { want, given, reader })
-    else this.#members.delete(uid)
-    return wasKnown && couldRead !== this.has(uid, R | J)
+    else if (this.#members.delete(uid)) this.#hasLostOne = true
+    return (wasKnown || this.#hasLostOne) && couldRead !== this.has(uid, R | J)
   }
 
   /** Keeps only those for whom `isHere` holds, if the others are many: open groups have any number of visitors. */

@@ -1,12 +1,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { R } from '../../src/chat/access-mode.ts'
 import type { DataEvent } from '../../src/chat/event.ts'
 import { parseUserId } from '../../src/ids/user-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { Attachment } from '../../src/edge/attachment.ts'
 import { ProxyTopic } from '../../src/edge/proxy-topic.ts'
 import type { ServerMessage } from '../../src/edge/server-message.ts'
-import { quick } from './proxy-world.ts'
+import { proxyWorld, quick } from './proxy-world.ts'
 
 const uid = parseUserId('usrFYHpffQQIhE')!
 const other = parseUserId('usrsQy347iHEIk')!
@@ -209,3 +210,18 @@ test('where nobody may read, numbers are enough; whoever may read again misses n
   expect(seqs).toEqual([501, 502, 503, 504, 505, 506])
   expect(asked).toEqual([])
 })
+
+test.each([mode, mode & ~R])(
+  'a stream from a cursor goes on when its user is a member again, and no eviction came (rights %i)',
+  (before) => {
+    const { proxy, session } = proxyWorld(before)
+    const attachment = session('back')
+    attachment.resumes = true
+    proxy.enter(attachment, 0)
+    // The owner that removed the user died before its stream said so. Only its answer to a watcher came.
+    proxy.watched(1, 0, [[uid, 0, 0, false, false]])
+    expect(attachment.isPaused).toBe(true)
+    proxy.attached(2, 0, [[uid, mode, mode, true, false]])
+    expect([attachment.live, attachment.isPaused]).toEqual([true, false])
+  },
+)
