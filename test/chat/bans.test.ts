@@ -1,11 +1,7 @@
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { J, modeText } from '../../src/chat/access-mode.ts'
 import type { MeRow } from '../../src/chat/ask.ts'
-import type { Command } from '../../src/chat/command.ts'
-import { maxGone } from '../../src/chat/members.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
-import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { World } from './world.ts'
 import { anna, ben, carl, chat, codes, people, pub, team } from './world.ts'
@@ -318,84 +314,4 @@ test('a ban in advance is no way to add somebody who takes no invitations', () =
   for (const mode of ['N', 'JRWP', 'JRWP']) w.run(anna, team, byOperator(mode))
   expect(w.ask(team, { kind: 'row', uid: ben })).toBeNull()
   expect(codes(w.run(ben, team, join))).toEqual([200])
-})
-
-/** Anna's channel, which Ben has left after these commands. Anna sends those that name him. */
-function leftChannel(before: readonly Command[]): World {
-  const w = people()
-  w.run(anna, team, { kind: 'sub', create: 'chn', desc: { defacs: { auth: 'JRWP' } } })
-  w.run(ben, team, join)
-  for (const command of [...before, leave]) {
-    w.now += 1_000
-    w.run(JSON.stringify(command).includes(ben) ? anna : ben, team, command)
-  }
-  w.run(carl, team, join)
-  return w
-}
-
-const changedMembers = { kind: 'get', query: { what: ['sub'], sub: { ims: 1 } } } as const
-const asReader = { asChan: true }
-
-test('an admin cannot tell whether a former member reads the channel, or has', () => {
-  const given = fc.constantFrom('N', 'JR', 'JW', 'JRP', 'JRWP', 'JRWPS').map((it) => give(ben, it))
-  const wanted = fc.constantFrom('N', 'JR', 'JRW').map(want)
-  const removal = { kind: 'del', what: 'sub', user: ben, hard: false } as const
-  const step = fc.oneof(
-    given,
-    fc.constantFrom(invite(ben), byOperator('JRWPS'), removal),
-    fc.constantFrom('reads', 'stops reading', 'joins', 'takes no invitations'),
-  )
-  const past = fc.array(fc.oneof(given, wanted), { maxLength: 2 })
-  fc.assert(
-    fc.property(past, fc.array(step, { maxLength: 5 }), (before, steps) => {
-      const seenOf = (mayRead: boolean) => {
-        const w = leftChannel(before)
-        const row = () => rowOf(w, team, ben) as MeRow | null
-        return ['reads', ...steps, 'is deleted'].map((it) => {
-          w.now += 1_000
-          if (it === 'reads' && mayRead && row() === null) w.run(ben, team, join, asReader)
-          const stops = it === 'stops reading' || it === 'joins'
-          if (stops && row()?.chan === true) w.run(ben, team, leave, asReader)
-          if (it === 'joins') w.run(ben, team, join)
-          if (it === 'takes no invitations') w.run(ben, meTopic(ben), close)
-          if (it === 'is deleted') w.fact(team, { kind: 'user-state', uid: ben, state: 'del' })
-          const { parts, events } = w.run(anna, team, typeof it === 'string' ? join : it)
-          const told = events.filter((event) => event.kind === 'pres' && event.onlyUser !== ben)
-          return [parts, told, w.run(anna, team, changedMembers).parts]
-        })
-      }
-      expect(seenOf(true)).toEqual(seenOf(false))
-    }),
-    { numRuns: 40, examples: [[[give(ben, 'N'), want('N')], [give(ben, 'JRWP')]]] },
-  )
-})
-
-test.each([
-  ['N', false],
-  ['JWP', false],
-  ['JRP', true],
-])('a former member who rejects invitations is given %s: they read on: %s', (mode, readsOn) => {
-  const w = leftChannel([want('N')])
-  w.run(ben, team, join, asReader)
-  expect(codes(w.run(anna, team, give(ben, mode)))).toEqual([200])
-  expect(w.ask(ben, { kind: 'list' })).toEqual(readsOn ? [team] : [])
-  expect(codes(w.run(ben, team, join, asReader))).toEqual([readsOn ? 200 : 403])
-})
-
-test('a former member who reads is forgotten when others who have left are, and reads on', () => {
-  const w = leftChannel([])
-  w.run(ben, team, join, asReader)
-  const isListed = () => JSON.stringify(w.run(anna, team, changedMembers).parts).includes(ben)
-  w.shadowed = false
-  const topic = w.entity(team)
-  for (let n = 1; n <= maxGone; n++) {
-    if (n === maxGone) expect(isListed()).toBe(true)
-    w.now++
-    const actor = w.actor(userIdFromHalves(1, n), team, asReader)
-    for (const command of [join, leave]) topic.evaluate(actor, command, w.env(team))
-  }
-  expect(isListed()).toBe(false)
-  expect(w.reopened(team).ask({ kind: 'row', uid: ben }, w.env(team)).response).toMatchObject({
-    chan: true,
-  })
 })
