@@ -98,7 +98,7 @@ export class ClusterStore implements FileStore {
   get problem(): string {
     const lost = this.#stillMissing().flatMap(([, it]) => [...it.lost])
     if (lost.length === 0) return ''
-    return `files that no node has: ${lost.length}, first ${lost[0]}; the log names all. Bring them back from the folder of a removed node, or give them up: flotilla file delete`
+    return `files that no node has: ${lost.length}, first ${lost[0]}; the log names all. Bring them back from a backup (flotilla backup restore PLACE --files) or the folder of a removed node, or give them up: flotilla file delete`
   }
 
   /** True if there are copies to fetch or to remove. */

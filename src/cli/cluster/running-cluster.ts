@@ -1,3 +1,4 @@
+import type { FileTaker } from '../../backup/lost-files.ts'
 import { noRows } from '../../backup/single.ts'
 import type { RunningCluster, TopicsSince } from '../../backup/single.ts'
 import type { BackupManifest, StoredFile } from '../../backup/manifest.ts'
@@ -10,8 +11,8 @@ import { AdminRefused } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { fileText, partsOf, sendFile } from './backup-client.ts'
 
-/** The cluster that people use, as it takes single topics and users of a backup back. */
-export class ClusterInUse implements RunningCluster {
+/** The cluster that people use, as it takes single topics, users and files of a backup back. */
+export class ClusterInUse implements RunningCluster, FileTaker {
   readonly #parts: ReturnType<typeof partsOf>
   readonly #manifest: BackupManifest
 
@@ -73,11 +74,28 @@ export class ClusterInUse implements RunningCluster {
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
-    const { id } = this.#manifest
-    await sendFile(this.#parts, `/v1/restores/${encodeURIComponent(id)}`, file, parts)
+    await this.fileBytes(file, parts)
     const { size, type, hash, uid = '', at = this.#manifest.at } = file
     const facts = new URLSearchParams({ size: String(size), type, hash, at: String(at), uid })
     await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, noRows)
+  }
+
+  async hasLost({ id, size }: StoredFile): Promise<boolean> {
+    const name = fileText(id)
+    const lastByte = `from=${Math.max(0, size - 1)}&size=${size}`
+    try {
+      await this.#parts.call('GET', `/v1/cuts/none/files/${name}?${lastByte}`) // files never change, so they need no cut
+      return false
+    } catch (error) {
+      if (!(error instanceof AdminRefused && error.code === 'backup-failed')) throw error
+    }
+    const { body } = await this.#parts.call('GET', `/v1/restorations/files/${name}/gone`)
+    return !(body as { value: boolean }).value
+  }
+
+  fileBytes(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
+    const path = `/v1/restores/${encodeURIComponent(this.#manifest.id)}`
+    return sendFile(this.#parts, path, file, parts)
   }
 
   close(): void {

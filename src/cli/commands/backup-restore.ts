@@ -1,5 +1,8 @@
 import type { CommandModule } from 'yargs'
+import { restoreLostFiles } from '../../backup/lost-files.ts'
+import type { BackupManifest } from '../../backup/manifest.ts'
 import { NewPlaces } from '../../backup/new-places.ts'
+import type { Repository } from '../../backup/repository.ts'
 import { restoreBackup } from '../../backup/restore.ts'
 import { SingleRestore } from '../../backup/single.ts'
 import type { SingleRestored } from '../../backup/single.ts'
@@ -40,12 +43,12 @@ import {
 import { anyNumber, wholeNumber } from '../whole-number.ts'
 
 type RestoreArguments = OneBackup &
-  Whereabouts & { leap?: number; topic?: string; user?: string; resume?: boolean }
+  Whereabouts & { leap?: number; topic?: string; user?: string; resume?: boolean; files?: boolean }
 
 export const restoreCommand: CommandModule<object, RestoreArguments> = {
   command: 'restore <place> [id]',
   describe:
-    'write a backup into a new, empty cluster of any size; or one deleted topic or user back into the cluster that people use',
+    'write a backup into a new, empty cluster of any size; or one deleted topic or user, or lost files, back into the cluster that people use',
   builder: (y) =>
     oneOf(y)
       .options(whereaboutsOptions)
@@ -66,6 +69,11 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
         implies: 'user',
         describe: 'finish a restore of this user that was broken off; name the same backup',
       })
+      .option('files', {
+        type: 'boolean',
+        conflicts: ['topic', 'user', 'leap'],
+        describe: 'only the files that the cluster has lost',
+      })
       .option(
         'leap',
         wholeNumber(
@@ -74,7 +82,8 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
           [1, anyNumber],
         ),
       ) as never,
-  handler: async ({ topic, user, resume = false, ...options }) => {
+  handler: async ({ topic, user, resume = false, files: areFiles, ...options }) => {
+    if (areFiles === true) return restoreFiles(options)
     if (topic !== undefined) return restoreOne(options, topic, (to) => to.topic(topicNamed(topic)))
     if (user !== undefined) return restoreUser(options, user, resume)
     const { place, id, json, leap, 'key-file': keyFile, ...where } = options
@@ -175,14 +184,12 @@ function restoreUser(
   )
 }
 
-/** Brings one topic or user back into the running cluster, and says what that was. */
-async function restoreOne(
-  { place, id, json, 'key-file': keyFile, ...where }: OneBackup & Whereabouts,
-  what: string,
-  restore: (to: SingleRestore) => Promise<SingleRestored | null>,
-): Promise<void> {
-  const line = new ProgressLine()
-  const { found, restored } = await explained(async () => {
+/** Opens the backup and the cluster that people use, and lets `restore` write from one into the other. */
+function intoClusterInUse<T>(
+  { place, id, 'key-file': keyFile, ...where }: OneBackup & Whereabouts,
+  restore: (manifest: BackupManifest, from: Repository, to: ClusterInUse) => Promise<T>,
+): Promise<{ found: BackupManifest; restored: T }> {
+  return explained(async () => {
     const from = openRepository(place, keyFile)
     const manifest = await from.named(id, realClock)
     tellMissingFiles(manifest)
@@ -190,12 +197,37 @@ async function restoreOne(
     await tellOrigin(manifest, admin)
     const to = new ClusterInUse(admin, manifest)
     try {
-      const single = new SingleRestore(manifest, from, to, shownOn(line))
-      return { found: manifest, restored: await restore(single) }
+      return { found: manifest, restored: await restore(manifest, from, to) }
     } finally {
       to.close()
     }
   })
+}
+
+async function restoreFiles(options: OneBackup & Whereabouts): Promise<void> {
+  const line = new ProgressLine()
+  const { found, restored } = await intoClusterInUse(options, (manifest, from, to) =>
+    restoreLostFiles(manifest, from, to, (done, whole) => {
+      if (process.stderr.isTTY) line.progress('looking for lost files', done, whole)
+    }),
+  )
+  line.end()
+  tellWrongFiles(restored.wrongFiles)
+  if (options.json) return printJson({ id: found.id, ...restored })
+  say(`${found.id} has given back ${counted(restored.files, 'lost file')}`)
+}
+
+/** Brings one topic or user back into the running cluster, and says what that was. */
+async function restoreOne(
+  options: OneBackup & Whereabouts,
+  what: string,
+  restore: (to: SingleRestore) => Promise<SingleRestored | null>,
+): Promise<void> {
+  const { place, json } = options
+  const line = new ProgressLine()
+  const { found, restored } = await intoClusterInUse(options, (manifest, from, to) =>
+    restore(new SingleRestore(manifest, from, to, shownOn(line))),
+  )
   line.end()
   if (restored === null) {
     throw new CommandFailed(

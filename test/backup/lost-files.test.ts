@@ -1,0 +1,62 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { program } from '../../src/cli/program.ts'
+import { startNode } from '../../src/node/start-node.ts'
+
+// From the command line to a node in this process.
+
+async function begin() {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-lost-'))
+  const node = await startNode({ data, options: { 'log-level': 'error' } })
+  onTestFinished(async () => {
+    vi.restoreAllMocks()
+    await node.close()
+    rmSync(data, { recursive: true })
+  })
+  const authorization = `Bearer ${await node.newAppKey()}`
+  const post = async (path: string, body: string, type = 'application/json') => {
+    const headers = { authorization, 'content-type': type }
+    const answer = await fetch(`http://${node.api}/v1${path}`, { method: 'POST', headers, body })
+    return (await answer.json()) as { url: string; token: string }
+  }
+  await post('/users', '{"externalId":"shop:1"}')
+  const { token } = await post('/users/shop:1/tokens', '{}')
+  const printed = vi.spyOn(process.stdout, 'write').mockImplementation(() => true)
+  return {
+    place: join(data, 'backups'),
+    upload: async (text: string) => (await post('/users/shop:1/files', text, 'text/plain')).url,
+    /** The content, or the status if there is none. */
+    download: async (url: string) => {
+      const headers = { 'x-tinode-apikey': node.apiKey, 'x-tinode-auth': `Token ${token}` }
+      const answer = await fetch(`http://${node.client}${url}`, { headers })
+      const text = await answer.text()
+      return answer.ok ? text : answer.status
+    },
+    lose: (url: string) => {
+      const copies = readdirSync(join(data, 'files'), { recursive: true, withFileTypes: true })
+      const copy = copies.find((it) => it.isFile() && url.includes(it.name))!
+      rmSync(join(copy.parentPath, copy.name))
+    },
+    flotilla: async (...words: string[]): Promise<unknown> => {
+      const where = ['--admin', node.admin, '--secret-file', join(data, 'secret')]
+      await program([...words, ...where, '--json']).parseAsync()
+      return JSON.parse(String(printed.mock.lastCall![0]))
+    },
+  }
+}
+
+test('a backup gives back the files that the cluster has lost, and no others', async () => {
+  const { place, upload, download, lose, flotilla } = await begin()
+  const [kept, lost, deleted] = [await upload('kept'), await upload('lost'), await upload('gone')]
+  await flotilla('backup', 'create', place)
+  lose(lost)
+  lose(deleted)
+  await flotilla('file', 'delete', deleted, '--yes')
+  expect(await download(lost)).toBe(503)
+
+  expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 1 })
+  expect(await Promise.all([kept, lost, deleted].map(download))).toEqual(['kept', 'lost', 404])
+  expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 0 })
+})
