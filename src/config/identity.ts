@@ -139,7 +139,7 @@ function foreign(
   if (stored.clusterId === clusterId) return null
   return {
     at: 'identity',
-    says: 'the folder belongs to a cluster that was founded with another secret, name, founders, partitions or ring',
+    says: 'the folder belongs to a cluster that was founded with another secret, name, founders, partitions, replicationFactor or virtualNodes',
     cure: 'start it with the file and the secret it was founded with, or give the new cluster an empty folder; a running cluster grows by flotilla token new and serve --join, not by its file',
   }
 }

@@ -228,6 +228,20 @@ test('a cluster that has shrunk below its number of replicas says so', () => {
   ])
 })
 
+test.each([
+  [1, ['data', 'data'], 'lost with its disk'],
+  [2, ['data', 'data', 'data'], 'stop when it is down, however'],
+  [3, ['data', 'data', 'data'], 'as many replicas as it should'],
+  [1, ['data', 'edge'], 'as many replicas as it should'],
+])('a replication factor of %i on the nodes %j', (copies, roles, says) => {
+  const said = {
+    nodes: { nodes: roles.map((role) => ({ role })) },
+    ring: { copies, partitions: [{ actual: 'n1', replicas: roles.slice(0, copies) }] },
+  } as unknown as Said
+  const findings = diagnose([node('n1', said)], now)
+  expect(findings.find(({ what }) => what === 'copies')?.says).toContain(says)
+})
+
 test('what a node passes on from elsewhere has no control characters', () => {
   const stalled = [{ receiver: 'push', waiting: 1, since: now, why: 'one\ttwo\nthree' }]
   expect(worse(diagnose([node('n2', { status: status({ stalled }) })], now))).toMatchObject([

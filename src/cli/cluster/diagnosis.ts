@@ -3,6 +3,7 @@ import { percentile } from '../../admin/figures.ts'
 import type { Vitals } from '../../admin/vitals.ts'
 import { isInFuture } from '../../backup/manifest.ts'
 import { restoreCure } from '../../backup/restorer.ts'
+import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
 import { aheadText, leapText } from '../duration.ts'
 import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
@@ -174,6 +175,8 @@ function copiesOf(witness: readonly Found[]): Finding {
     cure: 'stop no node until that is done; if it lasts: docs/operating/files.md',
   })
   if (files.grade !== 'good') return files
+  const factor = finding('copies', 'care', witness, lowFactor, { good: '', cure: otherFactorCure })
+  if (factor.grade !== 'good') return factor
   return finding('copies', 'care', witness, ({ ring }) => fewCopies(ring), {
     good: 'every partition has as many replicas as it should',
     cure: moreNodes,
@@ -312,6 +315,12 @@ export function fewCopies({ partitions, copies }: RingReport): string {
   const fewest = Math.min(...partitions.map(({ replicas }) => replicas.length))
   if (fewest >= copies) return ''
   return `there are partitions with ${fewest} of ${copies} replicas, so fewer nodes may be lost`
+}
+
+/** Nobody expects a cluster of one to survive its node. */
+function lowFactor({ nodes, ring }: Said): string {
+  const holders = nodes.nodes.filter(({ role }) => role !== 'edge')
+  return holders.length > 1 && ring.copies !== undefined ? riskOfFactor(ring.copies) : ''
 }
 
 /** Says so if nodes are not known to have all the files that they should. */

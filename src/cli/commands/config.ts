@@ -7,6 +7,7 @@ import type { CertificateRemark } from '../../config/certificates.ts'
 import { loadCluster } from '../../config/config.ts'
 import type { ResolvedCluster } from '../../config/config.ts'
 import { clusterFileSchema, ConfigRefused } from '../../config/cluster-file.ts'
+import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
 import { readSecret } from '../../config/secrets.ts'
 import { checkSettingsFiles } from '../../node/settings-files.ts'
 import { optionFlags, overridesOf } from '../option-flags.ts'
@@ -39,6 +40,7 @@ const checkCommand: CommandModule<object, ConfigArguments> = {
     const addresses = nodes.map(({ client }) => client)
     const remarks = [
       ...(await checkCertificates(options, addresses, Date.now())),
+      ...factorRemarks(cluster.replicationFactor),
       ...backupRemarks(options['backup-folder']),
     ]
     if (argv.json) {
@@ -56,6 +58,13 @@ function checkBackupKey(file: string): void {
   const says = `${file} has fewer than ${minKeyBytes} bytes: no backup is made with it`
   const cure = 'make another one: flotilla key new --secret-file FILE'
   throw new ConfigRefused('the key of backups', [{ at: 'options.backup-key-file', says, cure }])
+}
+
+/** Also for one node: the factor stays when others join. */
+function factorRemarks(replicationFactor: number): CertificateRemark[] {
+  const says = riskOfFactor(replicationFactor)
+  if (says === '') return []
+  return [{ at: 'cluster.replicationFactor', says, cure: otherFactorCure, isRefused: false }]
 }
 
 /** Where a share is not mounted, the nodes would make the folder on their own disks. */
