@@ -351,3 +351,13 @@ test.each([
   } as unknown as Said
   expect(diagnose([node('n1', said)], now).find(({ what }) => what === 'zones')?.says).toBe(says)
 })
+
+test.each([
+  ['', 'n1 has none; zone a in its file is ignored'],
+  ['b', 'n1 has zone b; zone a in its file is ignored'],
+  ['a', 'the loss of any one leaves every majority'],
+])('a file names zone a for a node that began with "%s"', (zone, says) => {
+  const said = { nodes: { nodes: [{ name: 'n1', zone }] }, ring: { partitions: [] } }
+  const examined = { ...node('n1', said as unknown as Said), zoneInFile: 'a' }
+  expect(diagnose([examined], now).find(({ what }) => what === 'zones')?.says).toBe(says)
+})

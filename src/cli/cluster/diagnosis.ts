@@ -9,7 +9,7 @@ import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
 import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
-import { zoneRisks, zonesOf } from './zones.ts'
+import { ignoredZones, zoneRisks, zonesOf } from './zones.ts'
 
 /** `bad`: something does not work, or will not when the next node dies. `care`: it works, look at it. */
 export type Grade = 'good' | 'care' | 'bad'
@@ -84,7 +84,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     }),
     restore,
     copiesOf(witness),
-    ...witness.filter(({ nodes }) => zonesOf(nodes.nodes).length > 0).map(zonesFinding),
+    ...witness.flatMap((it) => zonesFinding(nodes, it)),
     ...upkeep(found, heard, now),
     closedPorts(nodes),
     clientCertificates(nodes, now),
@@ -183,11 +183,16 @@ function copiesOf(witness: readonly Found[]): Finding {
   })
 }
 
-function zonesFinding(witness: Found): Finding {
-  const [what, says] = ['zones', zoneRisks(witness).map(harmless).join('\n')]
+/** None for a cluster that has nothing to do with zones. */
+function zonesFinding(nodes: readonly Examined[], witness: Found): Finding[] {
+  const hasZones = zonesOf(witness.nodes.nodes).length > 0
+  const risks = [...ignoredZones(nodes, witness), ...(hasZones ? zoneRisks(witness) : [])]
+  const [what, says] = ['zones', risks.map(harmless).join('\n')]
   const good = 'the loss of any one leaves every majority'
-  const cure = 'use three zones or more, and replace nodes that have none: docs/questions.md'
-  return says ? { what, grade: 'care', says, cure } : { what, grade: 'good', says: good, cure: '' }
+  const cure =
+    'use three zones or more; only a new node gets a zone: docs/operating/changing-the-cluster.md'
+  if (says !== '') return [{ what, grade: 'care', says, cure }]
+  return hasZones ? [{ what, grade: 'good', says: good, cure: '' }] : []
 }
 
 function hopelessRefills(nodes: readonly Examined[], found: readonly Found[]): Finding {

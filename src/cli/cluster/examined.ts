@@ -28,6 +28,8 @@ export interface Examined {
   /** What it tells the other nodes. It counts if it cannot be asked from here. Missing: nothing. */
   readonly heard?: Vitals
   readonly clientPort: ClientPort
+  /** Missing: its file names none, or the command has not read it. */
+  readonly zoneInFile?: string | undefined
 }
 
 /** The client address, as seen from where the command runs. */

@@ -62,6 +62,8 @@ export interface KnownNode {
   /** Null if only the address is known. */
   readonly name: string | null
   readonly admin: AdminClient
+  /** As its file says. The cluster may know better. */
+  readonly zone?: string | undefined
 }
 
 /** The nodes to ask. Throws CommandFailed `unreachable` if nothing says where they are. */
@@ -76,8 +78,9 @@ export function findCluster(where: Whereabouts): KnownNode[] {
   const all = [...nodes, ...joinedBeside(nodes, cluster.name)]
   const folders = all.map(({ data }) => data)
   const credentials = credentialsOf(where, cluster.secret, folders)
-  return all.map(({ name, admin }) => ({
+  return all.map(({ name, admin, zone }) => ({
     name,
+    zone,
     admin: new AdminClient(admin, undefined, credentials),
   }))
 }

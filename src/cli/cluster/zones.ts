@@ -1,6 +1,6 @@
 import type { MemberProgress } from '../../admin/facts.ts'
 import { metaGroup } from '../../ids/group-id.ts'
-import type { Found } from './examined.ts'
+import type { Examined, Found } from './examined.ts'
 
 /** The zones of the nodes that hold data, in order. Empty: the cluster uses none. */
 export function zonesOf(nodes: readonly MemberProgress[]): string[] {
@@ -26,6 +26,15 @@ export function zoneRisks(witness: Found): string[] {
       ({ name }) => `${name} has no zone, so it may share a site with other replicas`,
     ),
   ]
+}
+
+/** A node keeps the zone of its first start. Who has written another one into its file may rely on that. */
+export function ignoredZones(examined: readonly Examined[], witness: Found): string[] {
+  return holders(witness.nodes.nodes).flatMap(({ name, zone }) => {
+    const inFile = examined.find((it) => it.name === name)?.zoneInFile ?? zone
+    const kept = zone === '' ? 'none' : `zone ${zone}`
+    return inFile === zone ? [] : [`${name} has ${kept}; zone ${inFile} in its file is ignored`]
+  })
 }
 
 function lostWith(zone: string, { nodes, ring, status }: Found): string[] {

@@ -47,7 +47,8 @@ async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
       const said = 'value' in answer ? { ...answer.value, vitals } : null
       const heard = vitals === null ? {} : { heard: vitals }
       const refusesToken = 'error' in answer && answer.error === otherToken
-      const node = { name, role, said, refusesToken, ...heard }
+      const zoneInFile = known.find((it) => it.name === name)?.zone
+      const node = { name, role, said, refusesToken, zoneInFile, ...heard }
       const port = report === null ? Promise.resolve(unknownPort) : examinePort(report.client)
       return [port.then((clientPort) => ({ ...node, clientPort }))]
     }),
