@@ -1,8 +1,9 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { Names } from '../../src/cli/chat/names.ts'
 import { StreamTerminal } from '../../src/cli/chat/terminal.ts'
 import { harmless } from '../../src/cli/harmless.ts'
@@ -132,7 +133,7 @@ test('lines sent while the nodes fail are stored once, in order, and shown once'
   expect(anna.text.match(/^\[\d+\] me: .*$/gm)).toEqual(
     Array.from({ length: 30 }, (_, n) => `[${n + 1}] me: line ${n + 1}`),
   )
-  expect(anna.text).toContain('connection lost')
+  expect(anna.text).toMatch(/connection lost.*\n\* connected\n/)
   rmSync(join(file, '..'), { recursive: true })
 })
 
@@ -225,8 +226,36 @@ test('on a terminal the password is not shown', async () => {
   input.write('first line\r')
   expect((await next).value).toBe('first line')
   terminal.say('something happened')
-  expect(text).toContain('\r\u001b[2Ksomething happened\n> ')
+  expect(text).toContain('\r\u001b[Jsomething happened\n> ')
   terminal.close()
+})
+
+/** A terminal of 10 columns that waits for a line. */
+function narrowTerminal() {
+  const input = Object.assign(new PassThrough(), { isTTY: true })
+  const output = Object.assign(new PassThrough(), { isTTY: true, columns: 10 })
+  const terminal = new StreamTerminal(input, output)
+  onTestFinished(() => terminal.close())
+  return { input, terminal, line: terminal.lines().next(), shown: () => String(output.read()) }
+}
+
+test('a message is not wiped out by typing that takes several rows', async () => {
+  const { input, terminal, shown } = narrowTerminal()
+  const typed = once(input, 'data')
+  input.write('this takes three rows')
+  await typed
+  shown()
+  terminal.say('hello')
+  const twoUp = '\u001b[2A'
+  expect(shown()).toContain(`${twoUp}\r\u001b[Jhello\n\n\n${twoUp}`)
+})
+
+test('Ctrl-C says why the chat does not end yet', async () => {
+  const { input, line, shown } = narrowTerminal()
+  input.write('hello\r')
+  await line
+  input.write('\u0003')
+  await expect.poll(shown).toContain('Ctrl-C again')
 })
 
 test('what arrives after Ctrl-D is shown without a prompt', async () => {

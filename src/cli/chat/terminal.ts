@@ -1,4 +1,4 @@
-import { createInterface, emitKeypressEvents, type Interface } from 'node:readline'
+import { createInterface, emitKeypressEvents, moveCursor, type Interface } from 'node:readline'
 import type { ReadStream } from 'node:tty'
 import { CommandFailed } from '../exit-codes.ts'
 
@@ -28,6 +28,8 @@ export class StreamTerminal implements Terminal {
   #reader: Interface | null = null
   #pending: AsyncIterator<string> | null = null
   #typing: () => void = () => {}
+  /** The chat has taken a line, and has not asked for the next. */
+  #isBusy = false
 
   constructor(input: NodeJS.ReadableStream, output: NodeJS.WritableStream) {
     this.#input = input
@@ -40,9 +42,11 @@ export class StreamTerminal implements Terminal {
       this.#output.write(`${line}\n`)
       return
     }
-    // Goes back to the first column, clears the line, writes, and shows again what the person was
-    // typing.
-    this.#output.write(`\r\u001b[2K${line}\n`)
+    // What the person is typing may take several rows. The line goes where these began. `prompt` goes up
+    // by as many rows and clears from there, so they must be below the line again.
+    const { rows } = this.#reader.getCursorPos()
+    moveCursor(this.#output, 0, -rows)
+    this.#output.write(`\r\u001b[J${line}\n${'\n'.repeat(rows)}`)
     this.#reader.prompt(true)
   }
 
@@ -61,7 +65,9 @@ export class StreamTerminal implements Terminal {
     for (;;) {
       const line = await this.#next()
       if (line === undefined) return
+      this.#isBusy = true
       yield line
+      this.#isBusy = false
       if (this.isTty) this.#reader?.prompt()
     }
   }
@@ -81,8 +87,16 @@ export class StreamTerminal implements Terminal {
       input: this.#input,
       ...(this.isTty ? { output: this.#output, prompt: '> ' } : {}),
       crlfDelay: Infinity,
-    }).once('close', () => (this.#reader = null)) // Ctrl-C and Ctrl-D close it, too
+    })
+      .once('close', () => (this.#reader = null)) // Ctrl-D closes it, too
+      .once('SIGINT', () => this.#interrupt())
     return this.#reader
+  }
+
+  /** Without the reader, the next Ctrl-C is a signal that ends the process. */
+  #interrupt(): void {
+    if (this.#isBusy) this.say('* your last line waits for an answer; Ctrl-C again ends at once')
+    this.#reader?.close()
   }
 
   async #next(): Promise<string | undefined> {

@@ -75,16 +75,19 @@ export async function chat(argv: ChatArguments, terminal: Terminal): Promise<voi
       'no password was given. Without a terminal it is the first line of the input, before the messages; or name a file that has it: --password-file FILE',
     )
   }
-  let said = ''
+  let isLost = false
   const client = new FlotillaClient({
     ...target,
     userAgent: 'flotilla-chat/0.1',
     events: {
       lost: (why) => {
-        if (why !== said) terminal.say(`* connection lost (${why}), trying again`)
-        said = why
+        if (!isLost) terminal.say(`* connection lost (${why}), trying again`)
+        isLost = true
       },
-      ready: () => (said = ''),
+      ready: () => {
+        if (isLost) terminal.say('* connected')
+        isLost = false
+      },
       loggedOut: (why) => terminal.say(`! logged out: ${why.text}`),
     },
   })
