@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { styleText } from 'node:util'
+import { stripVTControlCharacters, styleText } from 'node:util'
 import { exitCodes } from './exit-codes.ts'
 import { harmless, harmlessJson } from './harmless.ts'
 
@@ -42,8 +42,15 @@ export type Cell = string | number | boolean | null | undefined
 /** Above: the cell does not widen its column, and moves only its own row. */
 const maxCellWidth = 200
 
-/** A table. Columns are as wide as their widest cell, and numbers are aligned to the right. */
-export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
+/**
+ * A table. Columns are as wide as their widest cell, and numbers are aligned to the right. Those that
+ * would end behind `maxWidth` are left out.
+ */
+export function table(
+  head: readonly string[],
+  rows: readonly (readonly Cell[])[],
+  maxWidth = Infinity,
+): string {
   const texts = rows.map((row) => row.map(cellText))
   const widths = head.map((title, i) =>
     texts
@@ -52,12 +59,27 @@ export function table(head: readonly string[], rows: readonly (readonly Cell[])[
       .reduce((a, b) => Math.max(a, b), title.length),
   )
   const numeric = head.map((_, i) => rows.length > 0 && rows.every((row) => isNumeric(row[i])))
+  const endOf = (i: number) => widths.slice(0, i + 1).reduce((sum, width) => sum + 2 + width)
   const line = (cells: readonly string[]) =>
     cells
+      .filter((_, i) => endOf(i) <= maxWidth)
       .map((text, i) => (numeric[i] ? text.padStart(widths[i]!) : text.padEnd(widths[i]!)))
       .join('  ')
       .trimEnd()
   return [strong(line(head)), ...texts.map(line)].join('\n')
+}
+
+/** The first lines of `text`, as many as a window shows above its cursor. More would scroll the first away. */
+export function firstScreen(text: string, columns: number, rows: number): string {
+  let taken = 0
+  const fits = (line: string): boolean => {
+    taken += Math.max(1, Math.ceil(stripVTControlCharacters(line).length / columns))
+    return taken < rows
+  }
+  return text
+    .split('\n')
+    .filter((line, i) => fits(line) || i === 0)
+    .join('\n')
 }
 
 export function printTable(head: readonly string[], rows: readonly (readonly Cell[])[]): void {

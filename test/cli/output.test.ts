@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { harmless, harmlessJson } from '../../src/cli/harmless.ts'
-import { bar, ProgressLine, table } from '../../src/cli/output.ts'
+import { bar, firstScreen, ProgressLine, table } from '../../src/cli/output.ts'
 
 test.for([
   {
@@ -36,6 +36,18 @@ test.for([
   },
 ])('$name', ({ head, rows, text }) => {
   expect(table(head, rows)).toBe(text)
+})
+
+test('a table leaves out the columns that are beyond its width', () => {
+  const within = (width: number) => table(['node', 'leads'], [['n1', 5]], width)
+  expect(within(11)).toBe('node  leads\nn1        5')
+  expect(within(10)).toBe('node\nn1')
+})
+
+test('a screen keeps its first lines, and counts rows that wrap but no colours', () => {
+  const green = '\u001b[32mwell\u001b[39m'
+  expect(firstScreen(`${green}\n\ntwo rows\nlast`, 4, 5)).toBe(`${green}\n\ntwo rows`)
+  expect(firstScreen('too long for all of it\nlast', 4, 2)).toBe('too long for all of it')
 })
 
 test('JSON for a terminal means the same, and controls nothing', () => {

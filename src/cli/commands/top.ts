@@ -5,7 +5,7 @@ import type { Look } from '../../admin/figures.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { bad, good, print, printJson, say, table } from '../output.ts'
+import { bad, firstScreen, good, print, printJson, say, table } from '../output.ts'
 
 const everyMs = 1_000
 const maxBusy = 5
@@ -45,7 +45,13 @@ export const topCommand: CommandModule<object, Whereabouts & { json: boolean }> 
 
 /** In place of what was on the terminal. */
 function draw(text: string): void {
-  print(`\x1b[2J\x1b[H${text}`)
+  const { columns, rows } = windowSize()
+  print(`\x1b[2J\x1b[H${firstScreen(text, columns, rows)}`)
+}
+
+/** A pipe has no size, and a terminal that does not know its own says 0. */
+function windowSize(): { columns: number; rows: number } {
+  return { columns: process.stdout.columns || Infinity, rows: process.stdout.rows || Infinity }
 }
 
 async function look(nodes: readonly KnownNode[]): Promise<Look> {
@@ -114,7 +120,7 @@ function shown(before: Look | undefined, now: Look): string {
       ? 'rates follow'
       : `${sum('stored')} messages stored a second, ${sum('sent')} sent to clients; they wait ${ms(percentile(waited, 0.5))}, 1 in 100 ${ms(percentile(waited, 0.99))}`,
     '',
-    table(head, rows),
+    table(head, rows, windowSize().columns),
     '',
     `partitions  ${drawn(now)}`,
     ...(busiest.length === 0 ? [] : ['', `busiest     ${busiest.join(', ')}`]),
