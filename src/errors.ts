@@ -221,7 +221,7 @@ export const errors = {
     ctrl: 503,
     text: 'service unavailable',
     ...elsewhere,
-    says: 'this node is shutting down and has not begun the request; connect to another',
+    says: 'this node is shutting down or not ready, and has not begun the request; connect to another',
   },
   'no-answer': {
     ctrl: 504,
