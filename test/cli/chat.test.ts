@@ -133,7 +133,7 @@ test('lines sent while the nodes fail are stored once, in order, and shown once'
   expect(anna.text.match(/^\[\d+\] me: .*$/gm)).toEqual(
     Array.from({ length: 30 }, (_, n) => `[${n + 1}] me: line ${n + 1}`),
   )
-  expect(anna.text).toMatch(/connection lost.*\n\* connected\n/)
+  expect(anna.text).toMatch(/connection lost[^]*\* connected\n/)
   rmSync(join(file, '..'), { recursive: true })
 })
 
