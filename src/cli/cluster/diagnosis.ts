@@ -1,14 +1,15 @@
-import type { NodesReport, NodeStatus, RingReport } from '../../admin/facts.ts'
+import type { NodeStatus, RingReport } from '../../admin/facts.ts'
 import { percentile } from '../../admin/figures.ts'
 import type { Vitals } from '../../admin/vitals.ts'
 import { isInFuture } from '../../backup/manifest.ts'
 import { restoreCure } from '../../backup/restorer.ts'
-import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
+import { otherFactorCure } from '../../config/replication-factor.ts'
 import { aheadText, leapText } from '../duration.ts'
 import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
 import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
+import { fewCopies, lackedFiles, lowFactor, moreNodes } from './too-few-copies.ts'
 import { ignoredZones, zoneRisks, zonesOf } from './zones.ts'
 
 /** `bad`: something does not work, or will not when the next node dies. `care`: it works, look at it. */
@@ -310,28 +311,6 @@ function brokenLinks({ members }: NodeStatus): string {
 function slowestLink(found: readonly Said[]): string {
   const times = found.flatMap(({ status }) => status.members.map(({ rttMs }) => rttMs ?? 0))
   return Math.max(0, ...times).toFixed(1)
-}
-
-export const moreNodes = 'let more nodes join: flotilla token new'
-
-/** Says so if partitions have fewer replicas than they should, because there are too few nodes. */
-export function fewCopies({ partitions, copies }: RingReport): string {
-  if (copies === undefined) return ''
-  const fewest = Math.min(...partitions.map(({ replicas }) => replicas.length))
-  if (fewest >= copies) return ''
-  return `there are partitions with ${fewest} of ${copies} replicas, so fewer nodes may be lost`
-}
-
-/** Nobody expects a cluster of one to survive its node. */
-function lowFactor({ nodes, ring }: Said): string {
-  const holders = nodes.nodes.filter(({ role }) => role !== 'edge')
-  return holders.length > 1 && ring.copies !== undefined ? riskOfFactor(ring.copies) : ''
-}
-
-/** Says so if nodes are not known to have all the files that they should. */
-export function lackedFiles({ nodes }: NodesReport): string {
-  const names = nodes.filter(({ files }) => (files?.lacks ?? 0) > 0).map(({ name }) => name)
-  return names.length === 0 ? '' : `files are still being fetched or checked by ${names.join(', ')}`
 }
 
 function leaderless({ partitions }: RingReport): string {

@@ -1,7 +1,7 @@
 import type { CommandModule } from 'yargs'
 import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
 import { ClusterChange, memberPatienceMs, RemovalUnconfirmed } from '../cluster/change-cluster.ts'
-import { fewCopies, lackedFiles, moreNodes } from '../cluster/diagnosis.ts'
+import { fewCopies, lackedFiles, moreNodes } from '../cluster/too-few-copies.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
 import { askAll, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
