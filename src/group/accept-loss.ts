@@ -9,6 +9,8 @@ export interface AcceptedLoss {
   readonly group: GroupId
   /** Everything up to here is kept. Anything that came after it is gone for good. */
   readonly keptTo: Index
+  /** Rows up to there may be missing, and the log cannot make up for it. */
+  readonly isDoubtful: boolean
 }
 
 /**
@@ -19,15 +21,18 @@ export interface AcceptedLoss {
  * others refill them.
  *
  * `groups`: every group that the node should have, because the log may have forgotten some.
- * `isAlone`: the cluster is this node, so all groups are its own. `applied`: the index that the
- * rows of a group stand for. Everything is on disk when it resolves.
+ * `isAlone`: the cluster is this node, so all groups are its own. Everything is on disk when it
+ * resolves.
  */
 export async function acceptLoss(deps: {
   readonly log: Log
   readonly self: RaftId
   readonly groups: readonly GroupId[]
   readonly isAlone: boolean
-  readonly applied: (id: GroupId) => Promise<Index>
+  /** The newest entry that the rows of a group came of, also if a start has set their applied index back. */
+  readonly rows: (id: GroupId) => Promise<{ readonly index: Index; readonly isDoubtful: boolean }>
+  /** Makes `index` their applied index, on disk. */
+  readonly keep: (id: GroupId, index: Index) => Promise<void>
 }): Promise<AcceptedLoss[]> {
   const { log, self } = deps
   const accepted: AcceptedLoss[] = []
@@ -37,9 +42,12 @@ export async function acceptLoss(deps: {
     if (here.conf === null && !deps.isAlone) continue
     const conf = here.conf?.conf ?? aloneWith(self)
     if (!isOnlyVoter(conf, self)) continue
-    const applied = await deps.applied(group)
-    accepted.push({ group, keptTo: Math.max(applied, here.lastIndex()) })
-    const step = stepOf(log, group, conf, applied)
+    const { index, isDoubtful } = await deps.rows(group)
+    const isAhead = index > here.lastIndex()
+    const keptTo = Math.max(index, here.lastIndex())
+    accepted.push({ group, keptTo, isDoubtful: isAhead && isDoubtful })
+    if (isAhead) await deps.keep(group, index)
+    const step = stepOf(log, group, conf, index)
     await new Promise<void>((resolve) => log.append(group, step, true, resolve))
   }
   const isWhole = log.groups().every((id) => !isBehindFence(log.group(id), log.fence))
@@ -53,7 +61,7 @@ function stepOf(log: Log, group: GroupId, conf: ConfState, applied: Index): Step
   const term = Math.max(log.fence + 1, here.initialState().hardState.term)
   const last = here.lastIndex()
   if (applied > last) {
-    // The rows are ahead of the log, so the log goes on behind them.
+    // The rows are ahead of the log, so the log goes on behind them. Its entries would undo newer rows.
     const snapshot = { index: applied, term, conf }
     return { hardState: { term, vote: none, commit: applied }, snapshot, entries: [], conf: null }
   }

@@ -127,8 +127,8 @@ export class GroupHost {
    * `bootstrap`, which must be the same on every member. With null it begins without members, and a
    * leader will add it. A group that was removed from this node never begins anew. `promptCommit`:
    * followers hear of a commit at once, because their nodes act on it (raft/config.ts). Throws
-   * GroupDamaged if machine and log do not belong together, TailLost if this node has lost what no
-   * other node has, and GroupLeaving while the group is being removed.
+   * GroupDamaged if machine and log do not belong together, and GroupLeaving while the group is
+   * being removed.
    */
   open(
     id: GroupId,
@@ -140,8 +140,8 @@ export class GroupHost {
   ): Group {
     assert(!this.#groups.has(id) && !this.#sink.isInstalling(id), 'GROUP-7', { id })
     if (this.#removals.has(id)) throw new GroupLeaving(id)
-    const { log, node } = this.#deps
-    prepareLog(log, id, node, bootstrap)
+    const { log } = this.#deps
+    prepareLog(log, id, bootstrap)
     checkFits(log, id, machine)
     const group = new Group(id, machine, this.#groupDeps, {
       ...this.#options,

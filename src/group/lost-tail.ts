@@ -94,14 +94,16 @@ export function isOnlyVoter(conf: ConfState, self: RaftId): boolean {
  * its rows end before its log begins, or its entries must not be applied twice. Call this after
  * finishInstalls, and before any machine reads its rows.
  *
- * A group without another voter keeps what it has: `open` refuses it with TailLost. `isAlone`: the
- * cluster is this node. It answers for groups whose members were lost with their log.
+ * Throws TailLost, and changes nothing, if a group has no other voter. `isAlone`: the cluster is this
+ * node. It answers for groups whose members were lost with their log.
  */
 export async function repairUnproven(deps: {
   readonly log: Log
   readonly store: Store
   readonly self: RaftId
   readonly isAlone: boolean
+  /** Those that this node has, even if log and store say nothing of them. */
+  readonly groups: readonly GroupId[]
   /** The index that the rows of a group stand for. */
   readonly applied: (id: GroupId) => Promise<Index>
   /** Sets that index back, and leaves the rows. False: the group's entries must not be applied twice. */
@@ -110,12 +112,16 @@ export async function repairUnproven(deps: {
 }): Promise<void> {
   const { log, store, self, logger } = deps
   if (log.fence === 0) return
+  const found = new Set([...log.groups(), ...(await groupsWithRows(store))])
+  for (const id of [...deps.groups, ...found]) {
+    const { conf } = log.group(id)
+    const isOwn = conf === null ? deps.isAlone : isOnlyVoter(conf.conf, self)
+    if (isOwn && isBehindFence(log.group(id), log.fence)) throw new TailLost(id)
+  }
   let isRewound = false
-  for (const id of new Set([...log.groups(), ...(await groupsWithRows(store))])) {
+  for (const id of found) {
     const here = log.group(id)
     if (!isBehindFence(here, log.fence)) continue
-    const { conf } = here
-    if (conf === null ? deps.isAlone : isOnlyVoter(conf.conf, self)) continue
     const applied = await deps.applied(id)
     const { index: proven } = here.proven
     const isJoined = !here.isNew && (applied >= here.marker.index || here.isFromStart)

@@ -1,8 +1,8 @@
 import type { GroupId } from '../ids/group-id.ts'
-import type { ConfState, RaftId } from '../raft/entry.ts'
+import type { ConfState } from '../raft/entry.ts'
 import { none } from '../raft/entry.ts'
 import type { Log } from '../store/log.ts'
-import { TailLost, isBehindFence, isOnlyVoter } from './lost-tail.ts'
+import { isBehindFence } from './lost-tail.ts'
 import type { StateMachine } from './state-machine.ts'
 
 /** What is on disk does not allow to open the group. */
@@ -32,9 +32,9 @@ export class GroupLeaving extends Error {
  * Stores what a group must have on disk before Raft begins. Nobody has to wait for it, because
  * everything that the group promises later is stored behind it.
  */
-export function prepareLog(log: Log, id: GroupId, self: RaftId, bootstrap: ConfState | null): void {
+export function prepareLog(log: Log, id: GroupId, bootstrap: ConfState | null): void {
   const here = log.group(id)
-  if (isBehindFence(here, log.fence)) return fenceOff(log, id, self, bootstrap)
+  if (isBehindFence(here, log.fence)) return fenceOff(log, id)
   if (!here.isUnknown || bootstrap === null) return
   // The log of every member begins in the same way, as if a snapshot had brought entry 1 of term 1.
   const snapshot = { index: 1, term: 1, conf: bootstrap }
@@ -46,11 +46,8 @@ export function prepareLog(log: Log, id: GroupId, self: RaftId, bootstrap: ConfS
  * Promises that may be forgotten belong to terms up to the fence, so the group begins above it
  * (GROUP-10).
  */
-function fenceOff(log: Log, id: GroupId, self: RaftId, bootstrap: ConfState | null): void {
-  const here = log.group(id)
-  const conf = here.conf?.conf ?? bootstrap
-  if (conf !== null && isOnlyVoter(conf, self)) throw new TailLost(id)
-  const { hardState } = here.initialState()
+function fenceOff(log: Log, id: GroupId): void {
+  const { hardState } = log.group(id).initialState()
   if (hardState.term > log.fence) return
   const fenced = { term: log.fence + 1, vote: none, commit: hardState.commit }
   log.append(id, { snapshot: null, hardState: fenced, entries: [], conf: null }, true, () => {})

@@ -9,7 +9,8 @@ import { dataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
-import { rewindRows } from '../partition/rewind.ts'
+import { readAhead, rewindRows } from '../partition/rewind.ts'
+import type { RowsAhead } from '../partition/rewind.ts'
 import type { Logger } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import type { Log } from '../store/log.ts'
@@ -20,7 +21,7 @@ import { notePartitions, openStoppedNode } from './stopped-node.ts'
 
 /**
  * Repairs the rows of groups after a crash, or after the end of the log was lost. Call it before
- * anything reads rows.
+ * anything reads rows. Throws TailLost if no other node can refill this one.
  */
 export async function prepareGroups(
   config: NodeConfig,
@@ -37,7 +38,7 @@ export async function prepareGroups(
     if (id !== metaGroup) await rewindRows(id, store, index)
     return id !== metaGroup
   }
-  await repairUnproven({ log, store, self, isAlone, applied, rewind, logger })
+  await repairUnproven({ log, store, self, isAlone, groups: [metaGroup], applied, rewind, logger })
 }
 
 /**
@@ -64,8 +65,19 @@ async function acceptOn(
   const partitions = state?.partitions ?? config.cluster.partitions
   const groups = Array.from({ length: partitions + 1 }, (_, id) => id)
   const isAlone = isOnlyMember(config, state)
-  const applied = (id: GroupId): Promise<Index> => appliedOf(id, store)
-  return acceptLoss({ log, self, groups, isAlone, applied })
+  const keep = async (id: GroupId, index: Index): Promise<void> => {
+    if (id !== metaGroup) await PartitionRows.writeApplied(id, store, index)
+    await store.sync()
+  }
+  return acceptLoss({ log, self, groups, isAlone, rows: (id) => newestRows(id, store), keep })
+}
+
+async function newestRows(id: GroupId, store: Store): Promise<RowsAhead> {
+  const index = await appliedOf(id, store)
+  // Meta is one row, which is whole or missing.
+  if (id === metaGroup) return { index, isDoubtful: false }
+  const ahead = await readAhead(id, store)
+  return { index: ahead?.index ?? index, isDoubtful: store.doubtful || ahead?.isDoubtful === true }
 }
 
 /** True if the cluster is this node, so and at most edges, so that nobody could refill it. `state`: what the rows of meta say. Null: there are none. */

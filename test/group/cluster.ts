@@ -145,6 +145,7 @@ export class Cluster {
       store,
       self,
       isAlone: this.#options.nodes === 1,
+      groups: [],
       applied: (group) => ListMachine.appliedOf(group, store),
       rewind: (group, index) => ListMachine.rewind(group, store, index),
       logger: silentLogger,

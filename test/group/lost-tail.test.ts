@@ -194,13 +194,19 @@ describe('a node that is alone', () => {
       for (let n = 0; n < 5; n++) await cluster.write(`entry ${n}`)
       const left = cluster.kill(1, 'kill', 0, lost)
       await expect(cluster.boot(1, left)).rejects.toThrow('no other node has a copy')
-      const { log, store } = cluster.kill(1)
+      const { log, store } = left
       expect(await store.range({ gte: new Uint8Array(2), lt: Uint8Array.of(255) })).not.toEqual([])
-      const applied = (id: number) => ListMachine.appliedOf(id, store)
-      const accepting = acceptLoss({ log, self: 1, groups: [1, 2], isAlone: true, applied })
+      const accepting = acceptLoss({
+        log,
+        self: 1,
+        groups: [1, 2],
+        isAlone: true,
+        rows: async (id) => ({ index: await ListMachine.appliedOf(id, store), isDoubtful: false }),
+        keep: () => store.sync(),
+      })
       await cluster.time.advance(100)
       // What the rows have beyond the log is kept as well.
-      expect(await accepting).toEqual([
+      expect(await accepting).toMatchObject([
         { group: 1, keptTo: 7 },
         { group: 2, keptTo: 0 },
       ])

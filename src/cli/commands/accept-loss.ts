@@ -66,6 +66,12 @@ export const acceptLossCommand: CommandModule<object, LossArguments> = {
       ['group', 'kept to entry'],
       accepted.map(({ group, keptTo }) => [group, keptTo]),
     )
+    const doubtful = accepted.filter((it) => it.isDoubtful).map(({ group }) => group)
+    if (doubtful.length > 0) {
+      say(
+        `The store may have lost writes, too, as by a loss of power. In these groups rows may be missing also before that entry: ${doubtful.join(', ')}. A backup is whole.`,
+      )
+    }
     say('If the cluster has edges: remove them and let new ones join. They know of what is lost.')
   },
 }

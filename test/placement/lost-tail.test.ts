@@ -1,0 +1,104 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import type { NodeConfig } from '../../src/config/config.ts'
+import { TailLost } from '../../src/group/lost-tail.ts'
+import { prepareLog } from '../../src/group/opening.ts'
+import type { MetaState } from '../../src/meta/meta-state.ts'
+import { writeSaved } from '../../src/meta/saved.ts'
+import { seedState } from '../../src/meta/seed.ts'
+import { realSystem } from '../../src/node/system.ts'
+import { PartitionRows } from '../../src/partition/partition-rows.ts'
+import { readAhead, rewindRows } from '../../src/partition/rewind.ts'
+import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
+import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
+import type { NodeData } from '../../src/placement/node-data.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { LevelStore } from '../../src/store/level-store.ts'
+import type { Log, Step } from '../../src/store/log.ts'
+import { SegmentedLog } from '../../src/store/segmented-log.ts'
+import { seedOf } from '../meta/seeds.ts'
+
+let dir = ''
+let config: NodeConfig
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'flotilla-lost-tail-'))
+  const founder = { self: { data: dir }, joined: null, nodes: [{}], cluster: { partitions: 1 } }
+  config = founder as unknown as NodeConfig
+})
+afterEach(() => rmSync(dir, { recursive: true }))
+
+const fatal = (error: unknown): never => {
+  throw error
+}
+const stateOf = (count: number, replicationFactor = 3): MetaState =>
+  seedState({ ...seedOf(count), partitions: 1, replicationFactor })
+const append = (log: Log, id: number, step: Step): Promise<void> =>
+  new Promise((done) => log.append(id, step, true, done))
+
+/** Opens the folder and its groups as a start does, and closes it after `use`. */
+async function started(use: (data: NodeData) => Promise<void> = async () => {}): Promise<void> {
+  const data = await openNodeData(config, {
+    ...realSystem(fatal),
+    self: 1,
+    logger: silentLogger,
+    fatal,
+    openLog: (onFatal) =>
+      SegmentedLog.open(join(dir, 'log'), { onFatal, metrics: noMetrics, segmentBytes: 65_536 }),
+    openStore: (onFatal) => LevelStore.open(join(dir, 'data'), { onFatal, metrics: noMetrics }),
+  })
+  try {
+    for (const id of data.log.groups()) prepareLog(data.log, id, null)
+    await use(data)
+  } finally {
+    await closeNodeData(data)
+  }
+}
+
+/** What is left of the log ends with entry 3, and names node 1 as the only voter of meta and of partition 1. */
+function loseTail(state: MetaState, applied: number, rewoundTo?: number): Promise<void> {
+  return started(async ({ log, store }) => {
+    const conf = { voters: [1], outgoing: [], learners: [], learnersNext: [], autoLeave: false }
+    const data = new Uint8Array(0)
+    const entries = [2, 3].map((index) => ({ index, term: 2, kind: 'normal' as const, data }))
+    const step = { hardState: { term: 2, vote: 1, commit: 3 }, entries, conf: null }
+    for (const id of [0, 1])
+      await append(log, id, { ...step, snapshot: { index: 1, term: 1, conf } })
+    await writeSaved(store, { state, applied })
+    await PartitionRows.writeApplied(1, store, applied)
+    if (rewoundTo !== undefined) await rewindRows(1, store, rewoundTo)
+    await log.noteLoss(0)
+  })
+}
+
+describe('the only node', () => {
+  test.each([3, 7])('with rows at entry %i is told of accept-loss', async (applied) => {
+    await loseTail(stateOf(1), applied)
+    await expect(started()).rejects.toThrow(TailLost)
+    await acceptNodeLoss(config, 1)
+    await started()
+  })
+
+  test('gets no old entries over rows whose applied index a start has set back', async () => {
+    await loseTail(stateOf(1), 7, 1)
+    expect(await acceptNodeLoss(config, 1)).toMatchObject([{ keptTo: 7 }, { keptTo: 7 }])
+    await started(async ({ log, store }) => {
+      expect(log.group(1).firstIndex()).toBe(8)
+      expect(await PartitionRows.readApplied(1, store)).toBe(7)
+      expect(await readAhead(1, store)).toBeNull()
+    })
+  })
+
+  test.each([
+    [3, false],
+    [7, true],
+  ])('after a loss of power rows at entry %i may have holes: %s', async (applied, isDoubtful) => {
+    await loseTail(stateOf(1), applied)
+    writeFileSync(join(dir, 'data', 'LIFE'), 'open another-boot\n')
+    await expect(started()).rejects.toThrow(TailLost)
+    // Meta is one row.
+    const expected = [{ isDoubtful: false }, { isDoubtful }]
+    expect(await acceptNodeLoss(config, 1)).toMatchObject(expected)
+  })
+})
