@@ -2,7 +2,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { ConfState, Index, RaftId } from '../raft/entry.ts'
 import { none } from '../raft/entry.ts'
 import type { Log, Step } from '../store/log.ts'
-import { isBehindFence, isOnlyVoter } from './lost-tail.ts'
+import { isBehindFence, lacksRefill } from './lost-tail.ts'
 
 /** A group that goes on with what was left of it. */
 export interface AcceptedLoss {
@@ -17,18 +17,16 @@ export interface AcceptedLoss {
  * For the operator of a node that is the only voter of its groups and has lost the end of its log
  * (TailLost). What is left then counts as everything there was. Acknowledged messages may be gone,
  * and their numbers are given out again. That breaks P1 and P2, which is why no node does it by
- * itself. The node must not run meanwhile. Groups with other voters stay as they are, because the
- * others refill them.
+ * itself. The node must not run meanwhile. Groups that others may refill stay as they are.
  *
  * `groups`: every group that the node should have, because the log may have forgotten some.
- * `isAlone`: the cluster is this node, so all groups are its own. Everything is on disk when it
- * resolves.
+ * `isOwn`: see lacksRefill. Everything is on disk when it resolves.
  */
 export async function acceptLoss(deps: {
   readonly log: Log
   readonly self: RaftId
   readonly groups: readonly GroupId[]
-  readonly isAlone: boolean
+  readonly isOwn: (id: GroupId) => boolean
   /** The newest entry that the rows of a group came of, also if a start has set their applied index back. */
   readonly rows: (id: GroupId) => Promise<{ readonly index: Index; readonly isDoubtful: boolean }>
   /** Makes `index` their applied index, on disk. */
@@ -37,11 +35,9 @@ export async function acceptLoss(deps: {
   const { log, self } = deps
   const accepted: AcceptedLoss[] = []
   for (const group of new Set([...log.groups(), ...deps.groups])) {
+    if (!lacksRefill(group, deps)) continue
     const here = log.group(group)
-    if (!isBehindFence(here, log.fence)) continue
-    if (here.conf === null && !deps.isAlone) continue
     const conf = here.conf?.conf ?? aloneWith(self)
-    if (!isOnlyVoter(conf, self)) continue
     const { index, isDoubtful } = await deps.rows(group)
     const isAhead = index > here.lastIndex()
     const keptTo = Math.max(index, here.lastIndex())

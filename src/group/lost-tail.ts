@@ -1,7 +1,7 @@
 import { BrokenInvariant, sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Logger, Timers } from '../ports.ts'
-import type { ConfState, Index, RaftId, Term } from '../raft/entry.ts'
+import type { Index, RaftId, Term } from '../raft/entry.ts'
 import type { GroupLog } from '../store/group-log.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
@@ -79,8 +79,19 @@ export class TailLost extends Error {
   }
 }
 
-export function isOnlyVoter(conf: ConfState, self: RaftId): boolean {
-  const { voters, outgoing } = conf
+/**
+ * True if the group may have lost records, and no other node can refill it. The log alone cannot tell, because its lost
+ * end may have added voters. `isOwn`: something else shows that no other node has the group.
+ */
+export function lacksRefill(
+  id: GroupId,
+  deps: { readonly log: Log; readonly self: RaftId; readonly isOwn: (id: GroupId) => boolean },
+): boolean {
+  const { log, self } = deps
+  const here = log.group(id)
+  if (!isBehindFence(here, log.fence) || !deps.isOwn(id)) return false
+  if (here.conf === null) return true
+  const { voters, outgoing } = here.conf.conf
   return voters.length === 1 && voters[0] === self && outgoing.length === 0
 }
 
@@ -94,14 +105,13 @@ export function isOnlyVoter(conf: ConfState, self: RaftId): boolean {
  * its rows end before its log begins, or its entries must not be applied twice. Call this after
  * finishInstalls, and before any machine reads its rows.
  *
- * Throws TailLost, and changes nothing, if a group has no other voter. `isAlone`: the cluster is this
- * node. It answers for groups whose members were lost with their log.
+ * Throws TailLost, and changes nothing, if a group `lacksRefill`.
  */
 export async function repairUnproven(deps: {
   readonly log: Log
   readonly store: Store
   readonly self: RaftId
-  readonly isAlone: boolean
+  readonly isOwn: (id: GroupId) => boolean
   /** Those that this node has, even if log and store say nothing of them. */
   readonly groups: readonly GroupId[]
   /** The index that the rows of a group stand for. */
@@ -110,14 +120,10 @@ export async function repairUnproven(deps: {
   readonly rewind: (id: GroupId, index: Index) => Promise<boolean>
   readonly logger: Logger
 }): Promise<void> {
-  const { log, store, self, logger } = deps
+  const { log, store, logger } = deps
   if (log.fence === 0) return
   const found = new Set([...log.groups(), ...(await groupsWithRows(store))])
-  for (const id of [...deps.groups, ...found]) {
-    const { conf } = log.group(id)
-    const isOwn = conf === null ? deps.isAlone : isOnlyVoter(conf.conf, self)
-    if (isOwn && isBehindFence(log.group(id), log.fence)) throw new TailLost(id)
-  }
+  for (const id of [...deps.groups, ...found]) if (lacksRefill(id, deps)) throw new TailLost(id)
   let isRewound = false
   for (const id of found) {
     const here = log.group(id)

@@ -23,15 +23,24 @@ export function firstMembers({ self, joined, nodes }: NodeConfig): readonly Firs
   return readKnownMembers(self.data) ?? joined?.firstMembers ?? founders
 }
 
-/** Writes the file when somebody joins, leaves or moves. `seed` is not committed yet, and is not written. */
+/** True if `known` has a data node that joined after `state`. Indexes only rise. */
+export function joinedSince(state: MetaState, known: readonly FirstMember[] | null): boolean {
+  return known?.some(({ index, role }) => index >= state.nextIndex && role !== 'edge') === true
+}
+
+/**
+ * Writes the file when somebody joins, leaves or moves. `seed` is not committed yet, and is not written. Nor is a state from
+ * before a join, as after a loss: the file may be all that shows that this node is not alone.
+ */
 export function rememberMembers(
   data: string,
   seed: MetaState | null,
   logger: Logger,
 ): (state: MetaState) => void {
-  let written = JSON.stringify(readKnownMembers(data))
+  const atStart = readKnownMembers(data)
+  let written = JSON.stringify(atStart)
   return (state) => {
-    if (state === seed) return
+    if (state === seed || joinedSince(state, atStart)) return
     const members = liveMembers(state).map(({ index, name, address, role }): FirstMember => ({
       index,
       name,

@@ -8,15 +8,17 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { dataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
+import type { Saved } from '../meta/saved.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
 import { readAhead, rewindRows } from '../partition/rewind.ts'
 import type { RowsAhead } from '../partition/rewind.ts'
 import type { Logger } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
+import { placed } from '../ring/table.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { readKnownMembers } from './known-members.ts'
+import { joinedSince, readKnownMembers } from './known-members.ts'
 import { notePartitions, openStoppedNode } from './stopped-node.ts'
 
 /**
@@ -29,16 +31,16 @@ export async function prepareGroups(
 ): Promise<void> {
   const { log, store, self, logger } = opened
   await finishInstalls(log, store)
-  const { state } = await readSaved(store)
-  if (log.lostTail && state !== null) await notePartitions(store, state.partitions)
-  const isAlone = isOnlyMember(config, state)
+  const saved = await readSaved(store)
+  if (log.lostTail && saved.state !== null) await notePartitions(store, saved.state.partitions)
+  const isOwn = ownGroups(config, self, log, saved)
   const applied = (id: GroupId): Promise<Index> => appliedOf(id, store)
   // The entries of a partition only put and remove rows. Those of meta are commands.
   const rewind = async (id: GroupId, index: Index): Promise<boolean> => {
     if (id !== metaGroup) await rewindRows(id, store, index)
     return id !== metaGroup
   }
-  await repairUnproven({ log, store, self, isAlone, groups: [metaGroup], applied, rewind, logger })
+  await repairUnproven({ log, store, self, isOwn, groups: [metaGroup], applied, rewind, logger })
 }
 
 /**
@@ -61,15 +63,15 @@ async function acceptOn(
   log: Log,
   store: Store,
 ): Promise<AcceptedLoss[]> {
-  const { state } = await readSaved(store)
-  const partitions = state?.partitions ?? config.cluster.partitions
+  const saved = await readSaved(store)
+  const partitions = saved.state?.partitions ?? config.cluster.partitions
   const groups = Array.from({ length: partitions + 1 }, (_, id) => id)
-  const isAlone = isOnlyMember(config, state)
+  const isOwn = ownGroups(config, self, log, saved)
   const keep = async (id: GroupId, index: Index): Promise<void> => {
     if (id !== metaGroup) await PartitionRows.writeApplied(id, store, index)
     await store.sync()
   }
-  return acceptLoss({ log, self, groups, isAlone, rows: (id) => newestRows(id, store), keep })
+  return acceptLoss({ log, self, groups, isOwn, rows: (id) => newestRows(id, store), keep })
 }
 
 async function newestRows(id: GroupId, store: Store): Promise<RowsAhead> {
@@ -80,11 +82,36 @@ async function newestRows(id: GroupId, store: Store): Promise<RowsAhead> {
   return { index: ahead?.index ?? index, isDoubtful: store.doubtful || ahead?.isDoubtful === true }
 }
 
-/** True if the cluster is this node, so and at most edges, so that nobody could refill it. `state`: what the rows of meta say. Null: there are none. */
+/**
+ * Tells the groups that no other node has: all of an only node, and partitions with a single replica. The table counts
+ * only when meta is refilled, because an older one misses the moves whose records are lost.
+ */
+function ownGroups(
+  config: NodeConfig,
+  self: NodeIndex,
+  log: Log,
+  { state, applied }: Saved,
+): (id: GroupId) => boolean {
+  if (isOnlyMember(config, state)) return () => true
+  const meta = log.group(metaGroup)
+  const isInLog = applied >= meta.marker.index && applied <= meta.proven.index
+  if (state === null || !isInLog || meta.term(applied) <= log.fence) return () => false
+  return (id) =>
+    id !== metaGroup &&
+    log.group(id).conf !== null &&
+    placed(state.table, id).replicas.every((node) => node === self)
+}
+
+/** True if the cluster is this node and at most edges, so that nobody could refill it. `state`: what the rows of meta say. Null: there are none. */
 export function isOnlyMember(config: NodeConfig, state: MetaState | null): boolean {
   if (config.joined?.role === 'edge') return false
-  if (state !== null) return dataMembers(state).length === 1
   const known = readKnownMembers(config.self.data)
+  if (state !== null) {
+    // The file is synced with each change, so it may know more than the rows.
+    const isEdge = (node: NodeIndex) => known?.find((it) => it.index === node)?.role === 'edge'
+    const holders = dataMembers(state).filter(({ index }) => !isEdge(index))
+    return holders.length === 1 && !joinedSince(state, known)
+  }
   if (known !== null) return known.filter(({ role }) => role !== 'edge').length === 1
   return config.joined === null && config.nodes.length === 1
 }

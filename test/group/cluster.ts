@@ -144,7 +144,7 @@ export class Cluster {
       log,
       store,
       self,
-      isAlone: this.#options.nodes === 1,
+      isOwn: () => this.#options.nodes === 1,
       groups: [],
       applied: (group) => ListMachine.appliedOf(group, store),
       rewind: (group, index) => ListMachine.rewind(group, store, index),

@@ -166,17 +166,21 @@ describe('a node that lost acknowledged records', () => {
   })
 })
 
+async function addOthers(): Promise<void> {
+  for (const id of [2, 3]) {
+    for (const kind of ['add-learner', 'add-voter'] as const) {
+      const change = { transition: 'auto', steps: [{ kind, id }], context: Buffer.of() } as const
+      expect(cluster.group(1).proposeConfChange(change).error).toBeUndefined()
+      await cluster.time.advance(1_000)
+    }
+  }
+}
+
 describe('a node that is alone', () => {
   test('no longer is, also after a crash while it applies old changes of members again', async () => {
     await start({ voters: [1] })
     await cluster.time.advance(3_000)
-    for (const id of [2, 3]) {
-      for (const kind of ['add-learner', 'add-voter'] as const) {
-        const change = { transition: 'auto', steps: [{ kind, id }], context: Buffer.of() } as const
-        expect(cluster.group(1).proposeConfChange(change).error).toBeUndefined()
-        await cluster.time.advance(1_000)
-      }
-    }
+    await addOthers()
     const left = cluster.kill(1)
     await cluster.time.passWhile(left.log.noteLoss(0))
     await left.store.deleteRange(groupRange(1))
@@ -185,6 +189,27 @@ describe('a node that is alone', () => {
     // The log has stored the fenced term, and the first of those changes.
     await cluster.boot(1, cluster.kill(1, 'kill', 2))
     await votesAgain(1)
+  })
+
+  test('is refilled by those whose joins it has lost, and never leads by itself', async () => {
+    await start({ voters: [1] })
+    await cluster.time.until(() => cluster.leader() !== null, 'it leads')
+    const old = (cluster.node(1).log as MemoryLog).image()
+    await addOthers()
+    await cluster.write('with the others')
+    const { store } = cluster.kill(1)
+    await old.noteLoss(1)
+    cluster.isolate(2)
+    cluster.isolate(3)
+    await cluster.boot(1, { log: old, store })
+    await cluster.time.advance(5_000)
+    expect(cluster.group(1).status().config.voters).toEqual([1])
+    expect(cluster.group(1).isLeader).toBe(false)
+    cluster.heal()
+    await votesAgain(1)
+    await cluster.write('goes on')
+    expect(await texts(1)).toEqual(['with the others', 'goes on'])
+    expect(cluster.group(1).status().config.voters).toEqual([1, 2, 3])
   })
 
   test.each([3, 1_000])(
@@ -200,7 +225,7 @@ describe('a node that is alone', () => {
         log,
         self: 1,
         groups: [1, 2],
-        isAlone: true,
+        isOwn: () => true,
         rows: async (id) => ({ index: await ListMachine.appliedOf(id, store), isDoubtful: false }),
         keep: () => store.sync(),
       })

@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { TailLost } from '../../src/group/lost-tail.ts'
-import { prepareLog } from '../../src/group/opening.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { writeSaved } from '../../src/meta/saved.ts'
 import { seedState } from '../../src/meta/seed.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { readAhead, rewindRows } from '../../src/partition/rewind.ts'
+import { readKnownMembers, rememberMembers } from '../../src/placement/known-members.ts'
 import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
 import type { NodeData } from '../../src/placement/node-data.ts'
@@ -34,10 +34,11 @@ const fatal = (error: unknown): never => {
 }
 const stateOf = (count: number, replicationFactor = 3): MetaState =>
   seedState({ ...seedOf(count), partitions: 1, replicationFactor })
+const remember = (state: MetaState): void => rememberMembers(dir, null, silentLogger)(state)
 const append = (log: Log, id: number, step: Step): Promise<void> =>
   new Promise((done) => log.append(id, step, true, done))
 
-/** Opens the folder and its groups as a start does, and closes it after `use`. */
+/** Opens the folder as a start does, and closes it after `use`. */
 async function started(use: (data: NodeData) => Promise<void> = async () => {}): Promise<void> {
   const data = await openNodeData(config, {
     ...realSystem(fatal),
@@ -49,7 +50,6 @@ async function started(use: (data: NodeData) => Promise<void> = async () => {}):
     openStore: (onFatal) => LevelStore.open(join(dir, 'data'), { onFatal, metrics: noMetrics }),
   })
   try {
-    for (const id of data.log.groups()) prepareLog(data.log, id, null)
     await use(data)
   } finally {
     await closeNodeData(data)
@@ -100,5 +100,63 @@ describe('the only node', () => {
     // Meta is one row.
     const expected = [{ isDoubtful: false }, { isDoubtful }]
     expect(await acceptNodeLoss(config, 1)).toMatchObject(expected)
+  })
+
+  test('is alone beside an edge that its rows take for a node that joins', async () => {
+    const state = stateOf(2)
+    const [founder, other] = state.members
+    remember({ ...state, members: [founder!, { ...other!, role: 'edge' }] })
+    await loseTail({ ...state, members: [founder!, { ...other!, state: 'joining' }] }, 3)
+    expect(await acceptNodeLoss(config, 1)).toHaveLength(2)
+  })
+})
+
+describe('a founder whose log has lost the joins of the others', () => {
+  test.each([
+    ['its rows', 3, 7],
+    ['only members.json', 1, 3],
+  ])('waits for them if %s can tell', async (_, inRows, applied) => {
+    await loseTail(stateOf(inRows), applied)
+    if (inRows === 1) remember(stateOf(3))
+    expect(await acceptNodeLoss(config, 1)).toEqual([])
+    await started(async ({ log }) => expect(log.lostTail).toBe(true))
+  })
+
+  test('does not forget them while meta goes through older states', () => {
+    const state = stateOf(3)
+    remember(state)
+    remember(stateOf(1))
+    expect(readKnownMembers(dir)).toHaveLength(3)
+    remember({ ...state, members: state.members.slice(0, 1) })
+    expect(readKnownMembers(dir)).toHaveLength(1)
+  })
+
+  test.each([
+    [1, [{ group: 1, keptTo: 7 }]],
+    [2, []],
+  ])('believes a refilled table that has a partition only on node %i', async (node, accepted) => {
+    const seed = stateOf(3, 1)
+    const partitions = seed.table.partitions.map((it) => ({ ...it, replicas: [node] }))
+    const state = { ...seed, table: { ...seed.table, partitions } }
+    remember(state)
+    await loseTail(state, 7)
+    expect(await acceptNodeLoss(config, 1)).toEqual([])
+    await started(async ({ log, store }) => {
+      const term = log.fence + 1
+      const conf = {
+        voters: [1, 2],
+        outgoing: [],
+        learners: [],
+        learnersNext: [],
+        autoLeave: false,
+      }
+      const [hardState, snapshot] = [
+        { term, vote: 0, commit: 9 },
+        { index: 9, term, conf },
+      ]
+      await writeSaved(store, { state, applied: 9 })
+      await append(log, 0, { hardState, snapshot, entries: [], conf: null })
+    })
+    expect(await acceptNodeLoss(config, 1)).toMatchObject(accepted)
   })
 })
