@@ -44,6 +44,24 @@ export async function prepareGroups(
 }
 
 /**
+ * The machine lost power and the store may lack rows (store.ts). Every partition goes back to the
+ * beginning of its log and applies it again. Some effects are applied twice. What the log no
+ * longer holds was synced.
+ */
+export async function distrustStore(
+  { log, store, logger }: { log: Log; store: Store; logger: Logger },
+  onDisk: readonly GroupId[],
+): Promise<void> {
+  logger.warn(
+    {},
+    'rows may be missing, after a loss of power or damage: they are replayed from the log',
+  )
+  for (const id of onDisk) await rewindRows(id, store, log.group(id).firstIndex() - 1)
+  await store.sync()
+  await store.trust()
+}
+
+/**
  * An operator accepts that the only node of a cluster has lost data: see acceptLoss. The node must
  * not run. Resolves with the groups that go on with what is left. None: nothing was lost, or other
  * nodes have it.
@@ -51,13 +69,14 @@ export async function prepareGroups(
 export async function acceptNodeLoss(config: NodeConfig, self: NodeIndex): Promise<AcceptedLoss[]> {
   const { log, store, close } = await openStoppedNode(config.self.data)
   try {
-    return await acceptOn(config, self, log, store)
+    return await acceptLossIn(config, self, log, store)
   } finally {
     await close()
   }
 }
 
-async function acceptOn(
+/** The same for a log and a store that are open. */
+export async function acceptLossIn(
   config: NodeConfig,
   self: NodeIndex,
   log: Log,

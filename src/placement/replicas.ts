@@ -16,13 +16,14 @@ import type { PartitionMemory, PartitionMemoryBounds } from '../partition/entity
 import { Partition } from '../partition/partition.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
 import { RestoreMarks } from '../partition/restore-marks.ts'
-import { readAhead, rewindRows } from '../partition/rewind.ts'
+import { readAhead } from '../partition/rewind.ts'
 import type { Cancel, Clock, Logger, Metrics, Timers } from '../ports.ts'
 import { partitionsOf } from '../ring/table.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import type { Hub } from '../edge/hub.ts'
 import type { TopicOwner } from '../owner/topic-owner.ts'
+import { distrustStore } from './lost-tail.ts'
 
 /** What a state machine needs of its group. */
 type GroupAccess = Pick<Group, 'propose' | 'readIndex' | 'applied' | 'isLeader' | 'term' | 'lead'>
@@ -58,7 +59,7 @@ export class Replicas {
     const state = meta.state()
     meta.attach(this.#lateGroup(metaGroup))
     this.#onDisk = log.groups().filter((id) => id !== metaGroup && !log.group(id).isNew)
-    if (store.doubtful) await this.#distrustStore(this.#onDisk)
+    if (store.doubtful) await distrustStore(this.#deps, this.#onDisk)
     this.#openGroup(metaGroup, meta)
     if (state !== null) await this.#openShare(state)
     this.#watching = meta.onChange((changed) => this.#enqueue(() => this.#openShare(changed)))
@@ -181,22 +182,6 @@ export class Replicas {
     const isFounding = seed !== null && meta.state()?.table.version === seed.table.version
     const bootstrap = isFounding ? seedConf(seed, id) : null
     this.#open.set(id, groups.open(id, { machine, bootstrap, promptCommit: id === metaGroup }))
-  }
-
-  /**
-   * The machine lost power and the store may lack rows (store.ts). Every partition goes back to the
-   * beginning of its log and applies it again. Some effects are applied twice. What the log no
-   * longer holds was synced.
-   */
-  async #distrustStore(onDisk: readonly GroupId[]): Promise<void> {
-    const { log, store, logger } = this.#deps
-    logger.warn(
-      {},
-      'rows may be missing, after a loss of power or damage: they are replayed from the log',
-    )
-    for (const id of onDisk) await rewindRows(id, store, log.group(id).firstIndex() - 1)
-    await store.sync()
-    await store.trust()
   }
 
   #enqueue(task: () => Promise<void>): void {
