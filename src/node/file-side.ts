@@ -99,6 +99,12 @@ export function otherKeepers({
   return others.flatMap(([node]) => (state && memberAt(state, node)?.name) ?? [])
 }
 
+/** True if a node that may have copies cannot be asked. One that has given up its join has none. */
+export function isAnyAway({ meta, peers }: Pick<FileSideDeps, 'meta' | 'peers'>): boolean {
+  const state = meta.state()
+  return state === null || joinedDataMembers(state).some(({ index }) => !peers.isUp(index))
+}
+
 /** The files of clients, on this node: copies lie where the table places the partitions of their manifests. */
 export function filesOf(deps: FileSideDeps): Files {
   const { meta, peers, replicas, topics } = deps
@@ -120,10 +126,7 @@ export function filesOf(deps: FileSideDeps): Files {
       return table === undefined ? [] : placed(table, partition).replicas
     },
     reachable: () => deps.others().filter((node) => peers.isUp(node)),
-    isAnyAway: () => {
-      const state = meta.state()
-      return state === null || joinedDataMembers(state).some(({ index }) => !peers.isUp(index))
-    },
+    isAnyAway: () => isAnyAway(deps),
     held: () => replicas.held.filter((group) => group !== metaGroup),
     applied: (partition) => replicas.get(partition)?.appliedIndex,
     opened: (partition) => replicas.get(partition)?.opened,

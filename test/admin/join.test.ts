@@ -280,3 +280,17 @@ test('where all nodes have a zone, one without joins only as an edge', async () 
   const edge = await wish({ token: made, self: { ...self, role: 'edge' } })
   expect(await joinCluster(edge, around())).toMatchObject({ index: 4 })
 })
+
+test('a join that is repeated gets its first answer, though all nodes have a zone by now', async () => {
+  const wished = await wish()
+  const losesAnswer: JoinDeps['call'] = async (...asked) => {
+    const reply = await adminCall(...asked)
+    const { members } = meta.state()
+    if (members.length === 3 || members[0]!.zone !== '') return reply
+    const zoned = members.map((it) => (it.index < 4 ? { ...it, zone: 'a' } : it))
+    meta.catchUp({ ...meta.state(), members: zoned })
+    throw Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' })
+  }
+  expect(await joinCluster(wished, around({ call: losesAnswer }))).toMatchObject({ index: 4 })
+  expect(meta.state().members.map(({ zone }) => zone)).toEqual(['a', 'a', 'a', ''])
+})

@@ -43,3 +43,14 @@ test('where nobody listens, the complaint says how to start', async () => {
   const asked = askAny([{ name: 'n1', admin: new AdminClient(address) }], (it) => it.status())
   await expect(asked).rejects.toThrow(/nobody listens there\nStart the cluster with: flotilla up/)
 })
+
+test('a node that could not ask for the token says why, and the secret is not blamed', async () => {
+  const node = createServer((_request, response) => {
+    response.writeHead(503, { 'content-type': 'application/json' }).end('{"error":"starting"}')
+  }).listen(0, '127.0.0.1')
+  await once(node, 'listening')
+  const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
+  const admin = new AdminClient(address, 2_000, () => ['right'])
+  await expect(admin.token()).rejects.toThrow('it is still starting')
+  node.close()
+})

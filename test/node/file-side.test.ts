@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { otherKeepers } from '../../src/node/file-side.ts'
+import { isAnyAway, otherKeepers } from '../../src/node/file-side.ts'
 import { startNode } from '../../src/node/start-node.ts'
 
 test('a node does not start where its files are not', { timeout: 60_000 }, async () => {
@@ -44,4 +44,19 @@ test.for([
   expect(otherKeepers(deps as never)).toEqual([name])
   reports.push({ hasBucket: path !== '' })
   expect(otherKeepers(deps as never)).toEqual([])
+})
+
+test.for([
+  [{ state: 'active' }, true],
+  [{ state: 'draining' }, true],
+  [{ state: 'joining' }, false],
+  [{ state: 'removed' }, false],
+  [{ state: 'active', role: 'edge' }, false],
+] as const)('a member %o that is down may have copies: %s', ([down, isAway]) => {
+  const members = [
+    { index: 1, state: 'active' },
+    { index: 2, ...down },
+  ]
+  const peers = { isUp: (node: number) => node === 1 }
+  expect(isAnyAway({ meta: { state: () => ({ members }) }, peers } as never)).toBe(isAway)
 })
