@@ -1,8 +1,8 @@
+import { majority } from '../../src/majority.ts'
 import type { ConfChange } from '../../src/raft/confchange.ts'
 import type { Index } from '../../src/raft/entry.ts'
 import type { Progress } from '../../src/raft/progress.ts'
 import type { VoteResult } from '../../src/raft/quorum.ts'
-import { majority } from '../../src/raft/quorum.ts'
 import type { Core, LeaderState } from '../../src/raft/state.ts'
 import { newProgress } from '../../src/raft/state.ts'
 

@@ -1,6 +1,6 @@
+import { majority } from '../../src/majority.ts'
 import { isJoint, leaveJointChange, members } from '../../src/raft/confchange.ts'
 import type { ConfState, RaftId } from '../../src/raft/entry.ts'
-import { majority } from '../../src/raft/quorum.ts'
 import type { Prng } from '../prng.ts'
 import { confsInPlay, knownNow } from './member-changes.ts'
 import type { SimulatedNode } from './simulated-node.ts'

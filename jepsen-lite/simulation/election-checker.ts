@@ -1,6 +1,6 @@
+import { majority } from '../../src/majority.ts'
 import type { RaftId, Term } from '../../src/raft/entry.ts'
 import type { Message } from '../../src/raft/message.ts'
-import { majority } from '../../src/raft/quorum.ts'
 import type { RaftStatus } from '../../src/raft/status.ts'
 import { demand } from './violation.ts'
 

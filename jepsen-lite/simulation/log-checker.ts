@@ -1,5 +1,5 @@
+import { majority } from '../../src/majority.ts'
 import type { Entry, Index, RaftId, Term } from '../../src/raft/entry.ts'
-import { majority } from '../../src/raft/quorum.ts'
 import type { RaftStatus } from '../../src/raft/status.ts'
 import type { GroupLog } from '../../src/store/group-log.ts'
 import { entryHash } from './replica-state.ts'

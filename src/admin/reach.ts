@@ -1,4 +1,5 @@
 import type { NodeIndex } from '../ids/node-index.ts'
+import { isMajority } from '../majority.ts'
 import { joinedDataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import type { Table } from '../ring/table.ts'
@@ -37,5 +38,5 @@ export function keepsMostPartitions({ partitions }: Table, isThere: IsThere): bo
 }
 
 function hasMajority<T>(all: readonly T[], counts: (one: T) => boolean): boolean {
-  return all.filter(counts).length * 2 > all.length
+  return isMajority(all.filter(counts).length, all.length)
 }

@@ -1,5 +1,6 @@
 import type { ClusterSecrets } from '../config/secret-versions.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { isMajority } from '../majority.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { joinedDataMembers, memberAt } from '../meta/meta-state.ts'
 import type { NodeReport } from '../meta/node-report.ts'
@@ -97,7 +98,8 @@ export class SecretRotation {
     const missing = this.#deps.missing()
     const out = all.filter(({ index }) => missing.includes(index))
     const stays = (node: NodeIndex): boolean => !missing.includes(node)
-    if (out.length * 2 < all.length && keepsMostPartitions(state.table, stays)) return null
+    const keepsMost = isMajority(all.length - out.length, all.length)
+    if (keepsMost && keepsMostPartitions(state.table, stays)) return null
     return refusalOf('secret-of-minority', out.map(({ name }) => name).join(', '))
   }
 

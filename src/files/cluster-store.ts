@@ -2,6 +2,7 @@ import type { EntityRequest, EntityResponse, FileFacts } from '../chat/ask.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { majority } from '../majority.ts'
 import type { Clock, Counter, Gauge, Logger, Metrics } from '../ports.ts'
 import type { Copies } from './copies.ts'
 import { blockBytes, CopyDamaged } from './copy-format.ts'
@@ -127,7 +128,7 @@ export class ClusterStore implements FileStore {
       .catch((error: unknown) => logger.warn({ error: String(error) }, 'an upload stays open'))
     if (keepers.includes(self)) sent.push(copies.place(path, file).then(() => true))
     const own = sent.slice(others.length)
-    const isKept = await majority(sent, Math.floor(keepers.length / 2) + 1)
+    const isKept = await atLeast(sent, majority(keepers.length))
     await Promise.allSettled(own) // the caller may use the path again
     return isKept
   }
@@ -368,7 +369,7 @@ export function isFound(
 }
 
 /** Resolves as soon as the result is certain. */
-function majority(sent: readonly Promise<boolean>[], needed: number): Promise<boolean> {
+function atLeast(sent: readonly Promise<boolean>[], needed: number): Promise<boolean> {
   return new Promise((resolve) => {
     let good = 0
     let left = sent.length

@@ -1,5 +1,6 @@
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { isMajority } from '../majority.ts'
 import { liveMembers } from './meta-state.ts'
 import type { MetaState } from './meta-state.ts'
 import type { ConfStep, LedGroup, LedMember, NodeReport, PlacementLimits } from './node-report.ts'
@@ -85,7 +86,7 @@ export function takesCopies({ reports }: Scene, node: NodeIndex): boolean {
 /** True if a majority of these voters could decide now. */
 export function isHealthy(scene: Scene, led: Led, voters: readonly NodeIndex[]): boolean {
   const up = voters.filter((node) => isUp(scene, led, node)).length
-  return up * 2 > voters.length
+  return isMajority(up, voters.length)
 }
 
 /** Only a learner itself knows whether it is still muted. As a voter it could then elect nobody. */
@@ -117,7 +118,7 @@ export function isCommitHeld(led: Led): boolean {
   const holding = voters.filter(
     (node) => node === led.by.node || (memberOf(led, node)?.match ?? 0) >= commit,
   )
-  return holding.length * 2 > voters.length
+  return isMajority(holding.length, voters.length)
 }
 
 export function steps(kind: ConfStep['kind'], nodes: Iterable<NodeIndex>): ConfStep[] {

@@ -1,6 +1,7 @@
 import type { GroupId } from '../ids/group-id.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { majority } from '../majority.ts'
 import { assign } from '../ring/assignment.ts'
 import type { RingMember } from '../ring/assignment.ts'
 import { placed } from '../ring/table.ts'
@@ -172,7 +173,7 @@ function urgency(scene: Scene, { led, intent }: Wanted): number {
   const { conf } = led.group
   if (intent.kind === 'go on' || isMoving(conf)) return -conf.voters.length
   const living = conf.voters.filter((node) => scene.reports.has(node)).length
-  return living - (Math.floor(conf.voters.length / 2) + 1)
+  return living - majority(conf.voters.length)
 }
 
 function granted(budget: MoveBudget, led: Led, intent: Intent): readonly ConfStep[] | null {

@@ -1,6 +1,7 @@
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { isMajority } from '../majority.ts'
 import { placed } from '../ring/table.ts'
 import type { MetaCommand } from './command.ts'
 import { confMembers, isUp, sceneOf } from './group-scene.ts'
@@ -101,7 +102,7 @@ export function endangeredBy(view: RemovalView, node: NodeIndex): GroupId[] {
     const { voters, outgoing } = led.group.conf
     return [voters, outgoing].some((half) => {
       const left = half.filter((it) => it !== node && isUp(scene, led, it))
-      return half.includes(node) && left.length * 2 <= half.length
+      return half.includes(node) && !isMajority(left.length, half.length)
     })
   })
 }

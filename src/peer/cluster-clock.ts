@@ -1,4 +1,5 @@
 import type { NodeIndex } from '../ids/node-index.ts'
+import { majority } from '../majority.ts'
 import type { Clock, Gauge, Logger, Metrics } from '../ports.ts'
 
 /**
@@ -184,24 +185,24 @@ export class ClusterClock implements Clock, TimeExchange {
     const machine = this.#deps.machine.now() - mono
     this.#ahead.set((machine - this.#offset) / 1_000)
     const members = this.#deps.members()
-    const quorum = Math.floor(members / 2) + 1
+    const quorum = majority(members)
     const others = [...this.#peers.values()]
     const confirming = 1 + others.filter((it) => areNear(it.machine, machine)).length
-    const majority = majorityOf([this.#offset, ...others.map((it) => it.agreed)], quorum)
+    const ofMost = majorityOf([this.#offset, ...others.map((it) => it.agreed)], quorum)
     if (areNear(machine, this.#offset) || confirming < quorum) this.#confirmedSince = null
     else this.#confirmedSince ??= mono
 
-    if (this.#agrees(machine, majority ?? this.#offset)) this.#take('machine', machine)
-    else if (majority !== null && !areNear(majority, this.#offset)) {
+    if (this.#agrees(machine, ofMost ?? this.#offset)) this.#take('machine', machine)
+    else if (ofMost !== null && !areNear(ofMost, this.#offset)) {
       // The others have another time. Only a node that has just started believes them against most
       // machines.
-      if (confirming < quorum || !this.#isSettled) this.#take('majority', majority)
+      if (confirming < quorum || !this.#isSettled) this.#take('majority', ofMost)
     } else if (this.#hasSlept(machine)) {
       this.#peers.clear() // they spoke before that
       this.#take('machine', machine)
     } else if (this.#believedIn(machine, mono) === 0) this.#take('machine', machine)
     else if (this.#source === 'machine') this.#take('held', this.#offset)
-    if (majority !== null || others.length + 1 >= members) this.#isSettled = true
+    if (ofMost !== null || others.length + 1 >= members) this.#isSettled = true
     if (this.#source === 'machine' && Math.abs(machine - this.#slept.offset) > evenMs) {
       this.#slept = { ms: this.#sleptSoFar(), offset: machine }
     }

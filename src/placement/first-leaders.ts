@@ -2,6 +2,7 @@ import type { Group } from '../group/group.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { noNode } from '../ids/node-index.ts'
+import { isMajority } from '../majority.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import type { Table } from '../ring/table.ts'
 import { leadOrder } from './succession.ts'
@@ -65,7 +66,7 @@ export class FirstLeaders {
     const order = leadOrder(group, table)
     const rank = order.indexOf(self)
     if (rank < 0 || !voters.includes(self) || !order.slice(0, rank).every(isThere)) return null
-    return voters.filter(isThere).length * 2 > voters.length ? rank : null
+    return isMajority(voters.filter(isThere).length, voters.length) ? rank : null
   }
 
   #wait(group: Group, rank: number): void {

@@ -1,6 +1,7 @@
 import type { Group } from '../group/group.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { isMajority } from '../majority.ts'
 import type { NodeReport } from '../meta/node-report.ts'
 import type { Cancel, Timers } from '../ports.ts'
 
@@ -75,7 +76,7 @@ export class FullDisks {
     const { voters } = group.status().config
     if (!voters.some((node) => this.has(node))) return false
     const roomy = voters.filter((node) => this.#lives(node) && !this.has(node))
-    return roomy.length * 2 <= voters.length
+    return !isMajority(roomy.length, voters.length)
   }
 
   #lives(node: NodeIndex): boolean {

@@ -1,5 +1,6 @@
 import type { Group } from '../group/group.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { isMajority } from '../majority.ts'
 import type { Index, Term } from '../raft/entry.ts'
 import type { RaftStatus } from '../raft/status.ts'
 
@@ -37,7 +38,7 @@ export class Seals {
       return false
     }
     const holding = config.voters.filter((node) => (progress[node]?.match ?? 0) >= seal.index)
-    return holding.length * 2 > config.voters.length
+    return isMajority(holding.length, config.voters.length)
   }
 
   forget(group: GroupId): void {

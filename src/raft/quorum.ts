@@ -1,3 +1,4 @@
+import { majority } from '../majority.ts'
 import type { Index, RaftId } from './entry.ts'
 
 /** Gives one value for each voter. A `Map` will do. */
@@ -38,10 +39,6 @@ export function voteResult(
   const leaving = majorityVote(outgoing, votes)
   if (incoming === leaving) return incoming
   return incoming === 'lost' || leaving === 'lost' ? 'lost' : 'pending'
-}
-
-export function majority(voterCount: number): number {
-  return Math.floor(voterCount / 2) + 1
 }
 
 function majorityIndex(voters: readonly RaftId[], acked: Lookup<Index>): Index {

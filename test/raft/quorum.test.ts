@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { majority } from '../../src/majority.ts'
 import type { Index, RaftId } from '../../src/raft/entry.ts'
-import { committedIndex, everyIndex, majority, voteResult } from '../../src/raft/quorum.ts'
+import { committedIndex, everyIndex, voteResult } from '../../src/raft/quorum.ts'
 
 test.for([
   // voters        acked by                      commits

@@ -1,5 +1,6 @@
 import type { MemberReport, NodesReport } from '../../admin/facts.ts'
 import type { Vitals } from '../../admin/vitals.ts'
+import { isMajority } from '../../majority.ts'
 import { isEdgeNameOf } from '../../node/edge-name.ts'
 import type { AdminClient } from './admin-client.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -114,7 +115,7 @@ async function askLinked<T>(
 ): Promise<T> {
   const count = (answer: T): number => links(answer).filter(Boolean).length
   const first = await askAny(known, ask)
-  if (known.length === 1 || count(first) * 2 > links(first).length) return first
+  if (known.length === 1 || isMajority(count(first), links(first).length)) return first
   const all = (await askAll(known, ask)).flatMap((answer) =>
     'value' in answer ? [answer.value] : [],
   )

@@ -1,4 +1,5 @@
 import type { GroupReport } from '../../admin/facts.ts'
+import { isMajority } from '../../majority.ts'
 import type { Found } from './examined.ts'
 
 /** What one node says of one group. */
@@ -23,7 +24,8 @@ function isStuck(replicas: readonly Replica[], dataNodes: number): boolean {
   const [newest] = replicas.filter((it) => it.voters.length > 0).sort((a, b) => b.commit - a.commit)
   // With its log a node forgets the voters. One such node alone says nothing of the others.
   if (newest === undefined) return muted.length > 1 && muted.length === dataNodes
-  return 2 * newest.voters.filter((it) => muted.includes(it)).length >= newest.voters.length
+  const voting = newest.voters.filter((it) => !muted.includes(it))
+  return !isMajority(voting.length, newest.voters.length)
 }
 
 /** What one node has to do with such `groups`. Empty: nothing. */

@@ -1,5 +1,6 @@
 import type { MemberProgress } from '../../admin/facts.ts'
 import { metaGroup } from '../../ids/group-id.ts'
+import { isMajority } from '../../majority.ts'
 import type { Examined, Found } from './examined.ts'
 
 /** The zones of the nodes that hold data, in order. Empty: the cluster uses none. */
@@ -41,7 +42,7 @@ function lostWith(zone: string, { nodes, ring, status }: Found): string[] {
   const inZone = nodes.nodes.filter((it) => it.zone === zone)
   const isLost = (voters: readonly (number | string)[]): boolean => {
     const gone = inZone.filter(({ index, name }) => voters.includes(index) || voters.includes(name))
-    return gone.length > 0 && gone.length * 2 >= voters.length
+    return gone.length > 0 && !isMajority(voters.length - gone.length, voters.length)
   }
   const meta = status.groups.find(({ group }) => group === metaGroup)
   const count = ring.partitions.filter(({ replicas }) => isLost(replicas)).length

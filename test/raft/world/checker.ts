@@ -1,6 +1,6 @@
 import { assert } from '../../../src/assert.ts'
+import { majority } from '../../../src/majority.ts'
 import type { Entry, Index, RaftId, Term } from '../../../src/raft/entry.ts'
-import { majority } from '../../../src/raft/quorum.ts'
 import type { RaftStatus } from '../../../src/raft/status.ts'
 import type { Member } from './member.ts'
 
