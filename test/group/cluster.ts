@@ -38,6 +38,8 @@ export interface ClusterOptions {
   readonly voters?: readonly RaftId[]
   /** Newest records that a crash may take although they were synced (MemoryLog). */
   readonly losable?: number
+  /** Instead of what a start does for a ListMachine. */
+  readonly prepare?: (self: RaftId, log: Log, store: MemoryStore) => Promise<void>
   /** Of all nodes together. */
   readonly metrics?: Metrics
 }
@@ -111,7 +113,7 @@ export class Cluster {
       new MemoryLog({ timers: this.time, syncMs: syncMs ?? 1, losable: this.#options.losable ?? 0 })
     const store = left?.store ?? new MemoryStore()
     // The log needs time to pass for its answer; the others go on meanwhile.
-    const finishing = this.#prepare(id, log, store)
+    const finishing = this.#options.prepare?.(id, log, store) ?? this.#prepare(id, log, store)
     await this.time.passWhile(finishing)
     const fatal: Error[] = []
     const loop = new EventLoop(this.time)
