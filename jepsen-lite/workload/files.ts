@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto'
-import { askByHttp } from '../client/http.ts'
-import type { HttpAnswer } from '../client/http.ts'
 import type { Outcome } from '../operations.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
+import { drawContent, fetchFile, sizeAndHash, uploadFile } from './file-transfer.ts'
+import type { Transfer } from './file-transfer.ts'
 import { nodesLeft } from './final-reads.ts'
+import type { Answer } from './lane.ts'
 import { paceOf } from './pace.ts'
 import { makeSeats } from './seats.ts'
 import type { Seat } from './seats.ts'
@@ -33,8 +33,6 @@ const accounts = 3
 /** Mostly pictures, now and then something that takes a while. Bytes. */
 const sizes = [0, 1, 4_000, 60_000, 262_144, 300_000, 2_500_000]
 const mix = { upload: 1, fetch: 3 }
-/** A transfer may take longer than a call. */
-const deadlineTimes = 3
 
 type Kind = keyof typeof mix
 
@@ -76,12 +74,6 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
 /** Before a node is asked for a file again in the end, ms. */
 const retryMs = 50
 
-interface Answer {
-  readonly outcome: Outcome
-  readonly told?: unknown
-  readonly error?: string
-}
-
 /** One lane: one transfer at a time, over a connection of its own. */
 class FileClient {
   readonly prng: Prng
@@ -100,29 +92,18 @@ class FileClient {
   }
 
   async upload(): Promise<void> {
-    const bytes = this.#content()
-    const said = describe(bytes)
+    const bytes = drawContent(this.prng, this.prng.pick(sizes))
     const node = this.prng.pick(this.#context.world.nodes)
-    await this.#operate('upload', node, said, async () => {
-      const form = new FormData()
-      form.append('file', new Blob([bytes]), 'x')
-      const answer = await this.#ask(node, '/v0/file/u/', form)
-      const { ctrl } = JSON.parse(answer.body.toString()) as { ctrl: { params?: { url?: string } } }
-      const url = ctrl.params?.url
-      if (answer.status !== 200 || url === undefined) return refused(answer.status)
-      this.#known.push(url)
-      return { outcome: 'ok', told: { ...said, url } }
+    await this.#operate('upload', node, sizeAndHash(bytes), async (transfer) => {
+      const answer = await uploadFile(transfer, bytes)
+      if (answer.url !== undefined) this.#known.push(answer.url)
+      return answer
     })
   }
 
   /** True: the node gave an answer, whatever it was. */
   async fetch(url: string, node = this.prng.pick(this.#context.world.nodes)): Promise<boolean> {
-    const outcome = await this.#operate('fetch', node, { url }, async () => {
-      const answer = await this.#ask(node, url)
-      if (answer.status === 404) return { outcome: 'ok', told: { url, absent: true } }
-      if (answer.status !== 200) return refused(answer.status)
-      return { outcome: 'ok', told: { url, ...describe(answer.body) } }
-    })
+    const outcome = await this.#operate('fetch', node, { url }, (it) => fetchFile(it, url))
     return outcome === 'ok'
   }
 
@@ -130,46 +111,16 @@ class FileClient {
     f: string,
     node: string,
     value: unknown,
-    act: () => Promise<Answer>,
+    act: (transfer: Transfer) => Promise<Answer>,
   ): Promise<Outcome> {
-    const { history } = this.#context
+    const { history, world, callDeadlineMs } = this.#context
     const at = { process: `${this.#name}/${this.#life}`, f, key: 'files', node }
     history.record({ ...at, type: 'invoke', value })
-    const broken = (error: unknown): Answer => {
-      // A fetch changes nothing, so one that broke off certainly did nothing.
-      return { outcome: f === 'fetch' ? 'fail' : 'info', error: String(error) }
-    }
-    const { outcome, told = value, error } = await act().catch(broken)
+    const transfer = { address: world.clientAddress(node), token: this.#seat.token, callDeadlineMs }
+    const { outcome, told = value, error } = await act(transfer)
     history.record({ ...at, type: outcome, value: told, ...(error !== undefined && { error }) })
     if (outcome === 'info') this.#life++
     if (outcome !== 'ok') await sleep(this.prng.between(20, 250))
     return outcome
   }
-
-  #ask(node: string, path: string, form?: FormData): Promise<HttpAnswer> {
-    const address = this.#context.world.clientAddress(node)
-    return askByHttp(address, {
-      path,
-      headers: { 'X-Tinode-APIKey': address.apiKey, 'X-Tinode-Auth': `Token ${this.#seat.token}` },
-      ...(form && { form }),
-      deadlineMs: this.#context.callDeadlineMs * deadlineTimes,
-    })
-  }
-
-  /** Another one each time: what is found later can only be this one. */
-  #content(): Uint8Array<ArrayBuffer> {
-    const bytes = new Uint8Array(this.prng.pick(sizes))
-    for (let at = 0; at < bytes.length; at += 1_000) bytes[at] = this.prng.below(256)
-    return bytes
-  }
-}
-
-function describe(bytes: Uint8Array): { readonly size: number; readonly hash: string } {
-  return { size: bytes.length, hash: createHash('sha256').update(bytes).digest('hex').slice(0, 16) }
-}
-
-/** 504 and 500: nobody knows. All else was certainly not done. */
-function refused(status: number): Answer {
-  const isUnknown = status === 504 || status === 500
-  return { outcome: isUnknown ? 'info' : 'fail', error: `HTTP ${status}` }
 }
