@@ -1,8 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FileFacts } from '../chat/ask.ts'
+import { isDiskFailure } from '../errors.ts'
 import { Bucket, readS3Settings } from '../files/bucket.ts'
 import { Copies } from '../files/copies.ts'
+import { CopyDamaged } from '../files/copy-format.ts'
+import type { CopyReader } from '../files/copy-reader.ts'
 import { keeperFile } from '../files/file-store.ts'
 import { objectKey } from '../files/s3-store.ts'
 import type { FileId } from '../ids/file-id.ts'
@@ -24,10 +27,10 @@ const pageBytes = 1024 * 1024
 /** So much of a file is asked of a bucket at once, bytes. */
 const partBytes = 4 * 1024 * 1024
 
-/** False also for the folder of an older version, which does not say. */
-export function keptFilesInBucket({ data }: LeftFolder): boolean {
+/** Where the node kept files. The folder of an older version does not say, nor does one that was set aside. */
+export function filesKeptBy({ data }: LeftFolder): string | undefined {
   const path = join(data, keeperFile)
-  return existsSync(path) && readFileSync(path, 'utf8') === 'bucket'
+  return existsSync(path) ? readFileSync(path, 'utf8') : undefined
 }
 
 /** `path`: as the option `file-s3`. Throws if that file cannot be used. */
@@ -188,16 +191,19 @@ async function newerRows({ log, rows: stored }: RescueSource, id: GroupId): Prom
   return inRange.sort((a, b) => Buffer.compare(a.key, b.key))
 }
 
+/** A bad sector costs one copy. Other errors end the rescue, because the operator can cure them. */
 async function isWhole(copies: Copies, file: FileId, size: number): Promise<boolean> {
+  let reader: CopyReader | null = null
   try {
-    const reader = await copies.reader(file)
+    reader = await copies.reader(file)
     if (reader === null) return false
     let bytes = 0
     for await (const part of reader.read(0, size)) bytes += part.length
-    await reader.close()
     return bytes === size
   } catch (error) {
-    if (error instanceof Error && error.name === 'CopyDamaged') return false
+    if (error instanceof CopyDamaged || isDiskFailure(error)) return false
     throw error
+  } finally {
+    await reader?.close()
   }
 }

@@ -4,7 +4,7 @@ import type { CommandModule } from 'yargs'
 import { asideFolders } from '../../store/damage.ts'
 import { logFolder, storeFolder } from '../../store/folders.ts'
 import { createBackup } from '../../backup/create.ts'
-import { bucketOfFiles, keptFilesInBucket, Rescue } from '../../backup/rescue.ts'
+import { bucketOfFiles, filesKeptBy, Rescue } from '../../backup/rescue.ts'
 import type { LeftFolder } from '../../backup/rescue-source.ts'
 import { realClock } from '../../node/system.ts'
 import { packageVersion } from '../../node/version.ts'
@@ -14,7 +14,7 @@ import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { explained, openRepository, withPlace } from './backup-place.ts'
 import type { PlaceArguments } from './backup-place.ts'
-import { contentOf, counted, shownOn, summaryOf } from './backup-texts.ts'
+import { contentOf, counted, firstFaults, shownOn, summaryOf } from './backup-texts.ts'
 
 interface RescueArguments extends PlaceArguments {
   readonly data: readonly string[]
@@ -75,7 +75,8 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
       }
       if (rescue.outdated.length > 0)
         lacks.push(`${outdated}. Name more folders with --data, or use a backup.`)
-      if (bucket === null && folders.some(keptFilesInBucket)) {
+      const keepers = new Set(folders.map(filesKeptBy))
+      if (bucket === null && keepers.has('bucket')) {
         lacks.push(`the files of this cluster are in a bucket. ${nameBucket}.`)
       }
       if (lacks.length > 0 && !incomplete) {
@@ -88,13 +89,7 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
         return to.alone(realClock, () => createBackup(rescue, to, about, shownOn(line)))
       })
       line.end()
-      if (manifest.missingFiles.length > 0) {
-        const cure =
-          bucket === null
-            ? `Were they in a bucket? ${nameBucket}`
-            : `Does ${fileS3} name the right bucket?`
-        say(`${counted(manifest.missingFiles.length, 'file')} had no whole copy. ${cure}`)
-      }
+      tellWithoutCopy(manifest.missingFiles, keepers, fileS3)
       if (rescue.outdated.length > 0) say(outdated)
       if (rescue.doubtful.length > 0)
         say(`${counted(rescue.doubtful.length, 'partition')} ${fromDoubtfulStore}`)
@@ -151,6 +146,21 @@ function tellDoubts(data: string, rescue: Rescue): void {
     const which = counted(alone.length, 'partition')
     say(`${data}: its store gives ${which} without a log, so what came later is missing`)
   }
+}
+
+/** `keepers`: where the folders say that files were kept. */
+function tellWithoutCopy(
+  files: readonly string[],
+  keepers: ReadonlySet<string | undefined>,
+  fileS3: string | undefined,
+): void {
+  if (files.length === 0) return
+  const withoutBucket =
+    keepers.has('nodes') && !keepers.has('bucket')
+      ? 'Name more folders with --data, if any are left'
+      : `Were they in a bucket? ${nameBucket}`
+  const cure = fileS3 === undefined ? withoutBucket : `Does ${fileS3} name the right bucket?`
+  say(`${counted(files.length, 'file')} had no whole copy. ${cure}\n${firstFaults(files)}`)
 }
 
 function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {

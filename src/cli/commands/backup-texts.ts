@@ -60,14 +60,18 @@ export function tellUnreadable({ unreadable }: BackupManifest): void {
 
 /** Empty: it lacks none. `why`: by file, what the node has said; it has said nothing of those that it gave with other bytes. */
 export function missingFilesText(
-  { id, missingFiles }: BackupManifest,
+  { id, missingFiles, isRescued }: BackupManifest,
   why?: ReadonlyMap<string, string>,
 ): string {
   if (missingFiles.length === 0) return ''
   const files = missingFiles.map((file) =>
     why === undefined ? file : `${file}: ${why.get(file) ?? 'it is not what was uploaded'}`,
   )
-  return `${id} lacks ${counted(files.length, 'file')} that no node could give. A backup taken while the nodes and their bucket are well has all that are not lost (docs/operating/backup.md):\n${firstFaults(files)}`
+  const more =
+    isRescued === true
+      ? 'of which the rescue found no whole copy. After a restore readers get 503 for such a file, until you give it up with flotilla file delete (docs/operating/lost-majority.md)'
+      : 'that no node could give. A backup taken while the nodes and their bucket are well has all that are not lost (docs/operating/backup.md)'
+  return `${id} lacks ${counted(files.length, 'file')} ${more}:\n${firstFaults(files)}`
 }
 
 export function tellMissingFiles(manifest: BackupManifest): void {
