@@ -3,6 +3,7 @@ import { indexesOf, returnTime } from '../operations.ts'
 import type { History, Operation } from '../operations.ts'
 import type { Checker } from './checker.ts'
 import { judgeSurvivors } from './survivors.ts'
+import { judgeFiles } from './surviving-files.ts'
 import { answerOf, fields } from './topic-log.ts'
 import { Findings } from './verdict.ts'
 
@@ -31,11 +32,13 @@ export const recovery: Checker = {
       findings.doubt('the history lacks the line `kept`, the disaster, or what the operator did')
       return findings.verdict()
     }
-    const isHopeless = fields(disaster)['isHopeless'] === true
+    const { isHopeless = false, withoutCopy = [] } = fields(disaster) as Happened
     judgeFolders(history, findings)
     const givenUp = judgeRescues(history.named('rescue'), isHopeless, findings)
     if (last.outcome === 'ok') {
       judgeSurvivors(history, { keptAt: kept.time, givenUp }, findings)
+      const admitted = filesAdmitted(history.named('rescue'))
+      judgeFiles(history, { keptAt: kept.time, givenUp, withoutCopy, admitted }, findings)
       // An account lies in several partitions.
       if (givenUp.size === 0) judgeAccounts(history, kept.time, findings)
     } else if (isHopeless && last.invoke.f === 'rescue' && answerOf(last)['code'] === refused) {
@@ -95,10 +98,21 @@ function judgeRescues(
   return givenUp
 }
 
+function filesAdmitted(rescues: readonly Operation[]): number {
+  const restored = rescues.find(isOk)
+  return (restored && (answerOf(restored) as Rescued).missingFiles) ?? 0
+}
+
+interface Happened {
+  readonly isHopeless?: boolean
+  readonly withoutCopy?: readonly string[]
+}
+
 interface Rescued {
   readonly has?: string
   readonly lacking?: readonly string[]
   readonly doubtful?: readonly string[]
+  readonly missingFiles?: number
 }
 
 function judgeAccounts(history: History, keptAt: number, findings: Findings): void {

@@ -17,6 +17,13 @@ export interface IdempotencyKey {
   readonly n: number
 }
 
+interface PublishOptions {
+  readonly key?: IdempotencyKey | undefined
+  readonly echo?: boolean
+  /** Paths of the files that the message names. */
+  readonly attachments?: readonly string[] | undefined
+}
+
 export interface StoredMessage {
   readonly seq: number
   readonly id: string
@@ -176,9 +183,10 @@ export class ChatClient {
   publish(
     topic: string,
     content: unknown,
-    { key, echo = false }: { key?: IdempotencyKey | undefined; echo?: boolean } = {},
+    { key, echo = false, attachments }: PublishOptions = {},
   ): Promise<CallResult> {
-    const options = { deadlineMs: this.#deadlineMs, ...(key && { extra: { ...key } }) }
+    const extra = (key || attachments) && { ...key, ...(attachments && { attachments }) }
+    const options = { deadlineMs: this.#deadlineMs, ...(extra && { extra }) }
     return this.#connection.call('pub', { topic, noecho: !echo, content }, options)
   }
 

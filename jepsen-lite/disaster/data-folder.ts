@@ -1,10 +1,11 @@
-import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { statSync, truncateSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
+import { basename, dirname, join, parse, relative } from 'node:path'
 import { CouldNotRun } from '../could-not-run.ts'
 import type { Prng } from '../prng.ts'
 import { writtenBytes } from '../world/data-damage.ts'
 import { filesBelow } from '../world/power-loss.ts'
+import type { Uploaded } from './uploads.ts'
 
 /** How far a log was written. */
 export interface LogEnd {
@@ -51,6 +52,13 @@ export class DataFolder {
     return { segment, bytes: writtenBytes(segment) }
   }
 
+  /** A copy begins with the bytes of its file. */
+  hasCopy(file: Uploaded): boolean {
+    const path = this.#copyOf(file)
+    if (path === undefined) return false
+    return readFileSync(path).subarray(0, file.bytes.length).equals(file.bytes)
+  }
+
   burn(): string {
     rmSync(this.path, { recursive: true })
     return `${this.node}: the folder is gone`
@@ -76,6 +84,14 @@ export class DataFolder {
     const [largest] = this.#tables().toSorted((a, b) => statSync(b).size - statSync(a).size)
     const table = largest ?? this.#lacks('table')
     return this.#flip(table, 0, statSync(table).size / 2)
+  }
+
+  /** Its bytes rot, or it is gone. */
+  spoilCopy(file: Uploaded): string {
+    const path = this.#copyOf(file) ?? this.#lacks(`copy of ${file.url}`)
+    if (this.#prng.chance(0.5)) return this.#flip(path, 0, file.bytes.length)
+    rmSync(path)
+    return `${this.#name(path)} removed`
   }
 
   loseCurrent(): string {
@@ -113,6 +129,13 @@ export class DataFolder {
 
   #tables(): string[] {
     return filesBelow(join(this.path, 'data')).filter((path) => path.endsWith('.ldb'))
+  }
+
+  /** It lies in the folder of its partition, under its name without the extension. */
+  #copyOf({ url }: Uploaded): string | undefined {
+    const files = join(this.path, 'files')
+    const places = readdirSync(files).map((partition) => join(files, partition, parse(url).name))
+    return places.find((path) => existsSync(path))
   }
 
   #flip(path: string, from: number, to: number): string {

@@ -1,10 +1,13 @@
 import type { DataFolder } from './data-folder.ts'
+import type { Uploaded } from './uploads.ts'
 
 /** What a disaster can do with the cluster, in which people have talked for a while. */
 export interface Site {
   /** In an order that the seed has drawn. */
   readonly folders: readonly DataFolder[]
-  /** People talk, until all nodes that run have everything in log and store. All up to here is owed. */
+  /** Those that were uploaded so far. */
+  readonly files: readonly Uploaded[]
+  /** People talk, until all nodes that run have everything in log, store and files. All up to here is owed. */
   talk(): Promise<void>
   stop(folder: DataFolder): Promise<void>
   /** Copies every folder while its node stands still, as a snapshot of the disk does. */
@@ -42,6 +45,20 @@ async function loseEnds(site: Site): Promise<string[]> {
   return ends.map(([folder, kept]) => folder.cutLog(kept))
 }
 
+/** The last attached file keeps no whole copy. Each of the others keeps one, in one folder after the other. */
+async function spoilFiles(site: Site): Promise<string[]> {
+  const { folders } = site
+  const owed = [...site.files]
+  const doomed = owed.findLast(({ use }) => use === 'attached')
+  const logs = await afterCrash(spoilLog, spoilLog, spoilLog)(site)
+  const copies = owed.flatMap((file, i) =>
+    folders
+      .filter((_, at) => file === doomed || at !== i % folders.length)
+      .map((folder) => folder.spoilCopy(file)),
+  )
+  return [...logs, ...copies]
+}
+
 const burn: Harm = (folder) => folder.burn()
 const spoilLog: Harm = (folder) => folder.spoilLog()
 const spoilTable: Harm = (folder) => folder.spoilTable()
@@ -68,6 +85,13 @@ export const disasters: readonly Disaster[] = [
     nodes: 3,
     cure: 'rescue',
     happen: afterCrash(spoilLog, spoilLog, spoilLog),
+  },
+  {
+    name: 'rotten-files',
+    says: 'all logs are damaged, and most copies of files: one file has no whole copy left.',
+    nodes: 3,
+    cure: 'rescue',
+    happen: spoilFiles,
   },
   {
     name: 'two-currents',

@@ -8,6 +8,8 @@ import { makeSeats, makeTopics } from '../workload/seats.ts'
 import type { Seat } from '../workload/seats.ts'
 import type { WorkloadContext } from '../workload/workload.ts'
 import type { World } from '../world/world.ts'
+import { download, Uploads } from './uploads.ts'
+import type { Uploaded } from './uploads.ts'
 
 /** Enough to fill segments of the log and tables of the store soon. */
 const padBytes = 1_000
@@ -32,7 +34,11 @@ export class People {
   readonly #context: WorkloadContext
   readonly #seats: readonly Seat[]
   readonly #leaving: Seat[]
+  /** The last one sends the files, and nothing else. */
   readonly #writers: readonly Writer[]
+  readonly #uploads: Uploads
+  /** Files of which it was acknowledged that they are an avatar, or that their message is deleted. */
+  readonly #changed: Uploaded[] = []
   #isSilent = false
 
   private constructor(context: WorkloadContext, seats: readonly Seat[], writers: Writer[]) {
@@ -40,6 +46,7 @@ export class People {
     this.#seats = seats
     this.#leaving = seats.slice(1)
     this.#writers = writers
+    this.#uploads = new Uploads(context, seats[0] as Seat)
   }
 
   /** Rejects with CouldNotRun. */
@@ -47,17 +54,35 @@ export class People {
     const seats = await makeSeats(context, 1 + bystanders)
     const seat = seats[0] as Seat
     const writers: Writer[] = []
-    for (const [i, topic] of (await makeTopics(context, seat)).entries()) {
+    const topics = await makeTopics({ ...context, topics: context.topics + 1 }, seat)
+    for (const [i, topic] of topics.entries()) {
       const lane = laneOf(context, `writer${i}`, seat)
       writers.push({ topic, partition: await context.world.locate(topic), lane, seqs: [], sent: 0 })
     }
     return new People(context, seats, writers)
   }
 
-  /** Sends so many messages to each topic, deletes some, and deletes an account. */
-  async talk(messages: number): Promise<void> {
-    const writing = this.#writers.map((writer) => this.#write(writer, messages))
+  get files(): readonly Uploaded[] {
+    return this.#uploads.all
+  }
+
+  /** Sends so many messages to each topic, deletes some, uploads so many files, and deletes an account. */
+  async talk(messages: number, files: number): Promise<void> {
+    const writing = this.#writers.map((writer) =>
+      writer === this.#writers.at(-1) ? this.#share(writer, files) : this.#write(writer, messages),
+    )
     await Promise.all([...writing, this.#deleteAccount()])
+  }
+
+  /** True when the avatar is public, and the files of deleted messages are gone. A file may hear of that after the answer. */
+  async seeFiles(node: string): Promise<true | undefined> {
+    for (const { url, use } of this.#changed) {
+      const isAvatar = use === 'avatar'
+      const reader = isAvatar ? undefined : this.#seats[0]
+      const { outcome, told } = await download(this.#context, node, url, reader)
+      if (outcome !== 'ok' || Object.hasOwn(told as object, 'absent') === isAvatar) return undefined
+    }
+    return true
   }
 
   /** For good. What is under way gets its end. */
@@ -65,8 +90,11 @@ export class People {
     this.#isSilent = true
   }
 
-  /** A newcomer reads each topic and writes to it, and everybody tries to get in. */
-  async lookAround(world: World): Promise<void> {
+  /**
+   * A newcomer reads each topic and writes to it, everybody tries to get in, and each file is asked for with a login and
+   * without. `withoutCopy`: files for which nobody waits.
+   */
+  async lookAround(world: World, withoutCopy: readonly string[]): Promise<void> {
     const context = { ...this.#context, world }
     const [newcomer] = await makeSeats(context, 1)
     const lane = laneOf(context, 'newcomer', newcomer as Seat)
@@ -82,26 +110,41 @@ export class People {
     }
     for (const seat of this.#seats)
       await ask({ f: 'get-in', key: seat.user }, () => getIn(context, seat))
+    for (const { url } of this.files) {
+      for (const [by, reader] of Object.entries({ user: newcomer, stranger: undefined })) {
+        const operation = { f: 'download', key: 'files', asked: () => ({ url, by }) }
+        const act = ({ node }: ChatClient) => download(context, node, url, reader)
+        await (withoutCopy.includes(url) ? lane.operate(operation, act) : ask(operation, act))
+      }
+    }
     lane.close()
   }
 
   async #write(writer: Writer, messages: number): Promise<void> {
-    const { topic, lane, seqs } = writer
-    const at = { key: topic, topics: [topic] }
+    const { lane, seqs } = writer
     for (let i = 0; i < messages && !this.#isSilent; i++) {
-      const id = `${lane.name}.${++writer.sent}`
-      await lane.operate({ ...at, f: 'publish', asked: () => ({ id }) }, async (client) => {
-        const { outcome, error, params } = await client.publish(topic, messageBody(id, padBytes))
-        if (outcome === 'ok') seqs.push(Number(params['seq']))
-        return { outcome, error, told: { id, seq: params['seq'] } }
-      })
+      const sent = await publish(writer)
+      if (sent !== undefined) seqs.push(sent)
       if (seqs.length === 0 || !lane.prng.chance(deleteShare)) continue
       const [seq = 0] = seqs.splice(lane.prng.below(seqs.length), 1)
-      await lane.operate({ ...at, f: 'delete-message', asked: () => ({ seq }) }, (client) =>
-        client.deleteMessages(topic, seq),
-      )
+      await deleteMessage(writer, seq)
     }
     lane.leave()
+  }
+
+  async #share(writer: Writer, files: number): Promise<void> {
+    for (let i = 0; i < files && !this.#isSilent; i++) {
+      const file = await this.#uploads.next(writer.lane)
+      if (!file || file.use === 'unsent') continue
+      if (file.use === 'avatar') {
+        if (await show(writer, file.url)) this.#changed.push(file)
+        continue
+      }
+      const seq = await publish(writer, file.url)
+      if (seq === undefined || file.use === 'attached') continue
+      if (await deleteMessage(writer, seq, file.url)) this.#changed.push(file)
+    }
+    writer.lane.leave()
   }
 
   async #deleteAccount(): Promise<void> {
@@ -115,6 +158,44 @@ export class People {
 
 function laneOf(context: WorkloadContext, name: string, seat: Seat): Lane {
   return new Lane({ context, name, seat, prng: context.prng.split(name) })
+}
+
+/** Returns the seq, if it was acknowledged. `url`: of a file that the message lists. */
+async function publish(writer: Writer, url?: string): Promise<number | undefined> {
+  const { topic, lane } = writer
+  const id = `${lane.name}.${++writer.sent}`
+  const operation = { f: 'publish', key: topic, topics: [topic], asked: () => ({ id, url }) }
+  const attachments = url === undefined ? undefined : [url]
+  let seq: number | undefined
+  await lane.operate(operation, async (client) => {
+    const body = messageBody(id, padBytes)
+    const { outcome, error, params } = await client.publish(topic, body, { attachments })
+    if (outcome === 'ok') seq = Number(params['seq'])
+    return { outcome, error, told: { id, seq } }
+  })
+  return seq
+}
+
+/** True if it was acknowledged. `url`: of the file that the message lists. */
+async function deleteMessage({ topic, lane }: Writer, seq: number, url?: string): Promise<boolean> {
+  const operation = {
+    f: 'delete-message',
+    key: topic,
+    topics: [topic],
+    asked: () => ({ seq, url }),
+  }
+  const { outcome } = await lane.operate(operation, (client) => client.deleteMessages(topic, seq))
+  return outcome === 'ok'
+}
+
+/** Makes the file the writer's avatar. True if that was acknowledged. */
+async function show({ lane }: Writer, url: string): Promise<boolean> {
+  const operation = { f: 'show', key: 'files', asked: () => ({ url }) }
+  const { outcome } = await lane.operate(operation, async (client) => {
+    await client.subscribe('me')
+    return client.describe('me', { public: { photo: { ref: url } } })
+  })
+  return outcome === 'ok'
 }
 
 /** A topic that is not there has no messages. */

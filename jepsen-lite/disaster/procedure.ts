@@ -27,6 +27,8 @@ interface RescueReport {
   readonly users: number
   readonly topics: number
   readonly messages: number
+  readonly files: number
+  readonly missingFiles: number
   readonly missingPartitions?: readonly number[]
   readonly outdatedPartitions?: readonly number[]
   readonly doubtfulPartitions?: readonly number[]
@@ -104,7 +106,8 @@ function rescued(printed: string): object {
   const report = JSON.parse(printed) as RescueReport
   const { missingPartitions = [], outdatedPartitions = [], doubtfulPartitions = [] } = report
   return {
-    has: `${report.users} users, ${report.topics} topics, ${report.messages} messages`,
+    has: `${report.users} users, ${report.topics} topics, ${report.messages} messages, ${report.files} files`,
+    missingFiles: report.missingFiles,
     lacking: [...missingPartitions, ...outdatedPartitions].map(groupName),
     doubtful: doubtfulPartitions.map(groupName),
   }

@@ -14,6 +14,8 @@ import { DataFolder } from './data-folder.ts'
 import type { Disaster, Site } from './disasters.ts'
 import { People } from './people.ts'
 import { Procedure } from './procedure.ts'
+import { filesOfRound } from './uploads.ts'
+import type { Uploaded } from './uploads.ts'
 
 export interface RehearsalOptions {
   readonly disaster: Disaster
@@ -35,8 +37,9 @@ const environment = {
   FLOTILLA_DISK_RESERVE_BYTES: String(2 ** 26),
 }
 const callDeadlineMs = 5_000
-/** The last moments: so many messages to each topic, however slow the machine is, and then more for so long. */
+/** The last moments: so many messages to each topic and so many files, however slow the machine is, and then more for so long. */
 const lastMessages = 5
+const lastFiles = 1
 const lastTalkMs = [500, 1_000] as const
 /** Damaged nodes run so long once all answer, ms: enough to meet, and to act on what the others say. */
 const damagedRunMs = 3_000
@@ -100,18 +103,25 @@ export class Rehearsal {
     const people = await People.gather(context)
     const site = this.#site(people)
     await site.talk()
-    const value = { harms: await disaster.happen(site), isHopeless: disaster.isHopeless === true }
+    const harms = await disaster.happen(site)
+    const lost = people.files.filter((file) => !this.#left.some((it) => it.hasCopy(file)))
+    const withoutCopy = lost.map(({ url }) => url)
+    const value = { harms, isHopeless: disaster.isHopeless === true, withoutCopy }
     history.record({ process: 'nemesis', type: 'info', f: 'disaster', key: disaster.name, value })
     this.#weigh('disaster')
     if (isStarted) await this.#startDamaged()
     await Promise.all([...world.nodes, ...world.edges].map((node) => world.terminate(node)))
     if (isStarted) this.#weigh('start')
     const recovered = await this.#recover()
-    if (recovered) await people.lookAround(recovered)
+    if (recovered) await people.lookAround(recovered, withoutCopy)
   }
 
   get #left(): DataFolder[] {
     return this.#folders.filter(({ exists }) => exists)
+  }
+
+  get #running(): string[] {
+    return this.#world.nodes.filter((node) => !this.#world.out.has(node))
   }
 
   #site(people: People): Site {
@@ -119,8 +129,12 @@ export class Rehearsal {
     const world = this.#world
     return {
       folders: prng.split('folders').shuffled(this.#folders),
+      files: people.files,
       talk: async () => {
-        await people.talk(messages)
+        await people.talk(messages, filesOfRound)
+        const [node = ''] = this.#running
+        await insist('see an avatar come and a deleted file go', () => people.seeFiles(node))
+        await insist('get all files to all nodes', async () => this.#haveCopies(people.files))
         await insist('get a table in each store (say more --messages)', async () =>
           this.#folders.every(({ hasTable }) => hasTable) ? true : undefined,
         )
@@ -134,8 +148,8 @@ export class Rehearsal {
         await Promise.all(world.nodes.map((node) => world.resume(node)))
       },
       crash: async () => {
-        await people.talk(lastMessages)
-        const talking = people.talk(Infinity)
+        await people.talk(lastMessages, lastFiles)
+        const talking = people.talk(Infinity, Infinity)
         await Promise.race([talking, sleep(prng.split('crash').between(...lastTalkMs))])
         people.fallSilent()
         await Promise.all([...world.nodes.map((node) => world.kill(node)), talking])
@@ -143,11 +157,16 @@ export class Rehearsal {
     }
   }
 
+  /** An upload is answered when a majority has its copy. */
+  #haveCopies(files: readonly Uploaded[]): true | undefined {
+    const folders = this.#folders.filter(({ node }) => this.#running.includes(node))
+    return folders.every((folder) => files.every((file) => folder.hasCopy(file))) || undefined
+  }
+
   /** A digest is made of what the store has, so this is about stores, too. */
   async #agree(): Promise<true | undefined> {
     const world = this.#world
-    const running = world.nodes.filter((node) => !world.out.has(node))
-    const reports = await Promise.all(running.map((node) => world.view(node).digest()))
+    const reports = await Promise.all(this.#running.map((node) => world.view(node).digest()))
     return (!reports.includes(undefined) && agreeOnIndexes(reports)) || undefined
   }
 

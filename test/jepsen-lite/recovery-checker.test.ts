@@ -139,6 +139,85 @@ test.for<[string, Parts]>([
   expect(judge(recovery, linesOf(parts)).result).toBe('unknown')
 })
 
+const upload = (url: string, type?: Outcome) => op('upload', 'files', {}, { url, hash: url }, type)
+const withdraw = (url: string, type?: Outcome) => op('delete-message', 'u', { url }, {}, type)
+const show = (url: string) => op('show', 'files', { url }, {})
+
+/** What a user gets, and what a stranger: the hash, `404` or `503`. The hash of each upload is its name. */
+type Gets = Readonly<Record<string, readonly [string, string] | null>>
+
+function downloads(gets: Gets): OpDraft[] {
+  const all: Gets = {
+    sent: ['sent', '404'],
+    face: ['face', 'face'],
+    withdrawn: ['404', '404'],
+    late: ['late', '404'],
+    brief: ['404', '404'],
+    ...gets,
+  }
+  return Object.entries(all).flatMap(([url, answers]) =>
+    (answers ?? []).flatMap((hash, i) => {
+      const asked = { url, by: i === 0 ? 'user' : 'stranger' }
+      const told = hash === '404' ? { absent: true } : { hash }
+      return op('download', 'files', asked, told, hash === '503' ? 'fail' : 'ok')
+    }),
+  )
+}
+
+/** Every node had an attached file and an avatar, and knew that one is withdrawn. Two came in the last moments. */
+function withFiles(gets: Gets, parts: Parts = {}): OpDraft[] {
+  const owed = ['sent', 'face', 'withdrawn'].flatMap((url) => upload(url))
+  const before = [...whole.before, ...owed, ...show('face'), ...withdraw('withdrawn')]
+  const late = [...upload('late'), ...show('late'), ...upload('brief'), ...withdraw('brief')]
+  return [...linesOf({ before, last: [...whole.last, ...late], ...parts }), ...downloads(gets)]
+}
+
+const burnt = (missingFiles: number, ...withoutCopy: string[]): Parts => ({
+  disaster: fact('disaster', { withoutCopy }),
+  operator: [...rescue({ missingFiles }), ...restore],
+})
+const lacksP1 = { ...hopeless, operator: [...withoutP1, ...restore] }
+const [gone, unserved] = [['404', '404'] as const, ['503', '404'] as const]
+
+test.for<[string, Gets, Parts, string[]]>([
+  ['all are there', {}, {}, []],
+  ['one of the last moments is lost', { late: gone }, {}, []],
+  ['it has become an avatar', { late: ['late', 'late'] }, {}, []],
+  ['a deletion of the last moments is lost', { brief: ['brief', '404'] }, {}, []],
+  ['an owed one is lost', { sent: gone }, {}, ['file-lost']],
+  ['an owed one is not served', { sent: unserved }, {}, ['file-not-served']],
+  ['nor one of the last moments', { late: unserved }, {}, ['file-not-served']],
+  ['one has other bytes', { late: ['other', '404'] }, {}, ['file-changed']],
+  ['an avatar has, for strangers', { face: ['face', 'other'] }, {}, ['file-changed']],
+  ['a deleted one is back', { withdrawn: ['withdrawn', '404'] }, {}, ['file-back']],
+  ['everybody gets an attachment', { sent: ['sent', 'sent'] }, {}, ['file-public']],
+  ['an avatar needs a login', { face: ['face', '404'] }, {}, ['avatar-hidden']],
+  ['no copy is left, and that is told', { sent: unserved }, burnt(1, 'sent'), []],
+  ['it is not told', { sent: unserved }, burnt(0, 'sent'), ['files-untold']],
+  ['it is hushed up', { sent: gone }, burnt(0, 'sent'), ['files-untold']],
+  [
+    'one of two is told',
+    { sent: unserved, late: unserved },
+    burnt(1, 'sent', 'late'),
+    ['files-untold'],
+  ],
+  ['nobody knows of one without a copy', { late: gone }, burnt(0, 'late'), []],
+  ['a whole copy is given up', { sent: unserved }, burnt(1), ['file-not-served']],
+  ['one goes with a partition', { sent: gone }, lacksP1, []],
+  ['but is not changed', { sent: ['other', '404'] }, lacksP1, ['file-changed']],
+])('files: %s', ([, gets, parts, wrong]) => {
+  const verdict = judge(recovery, withFiles(gets, parts))
+  expect(kinds(verdict)).toEqual(wrong)
+  expect(verdict.result).toBe(wrong.length > 0 ? 'invalid' : 'valid')
+})
+
+test.for<[string, OpDraft[]]>([
+  ['a file that nobody has asked for', withFiles({ sent: null })],
+  ['no owed file', linesOf({ before: [...whole.before, ...upload('sent', 'fail')] })],
+])('%s proves nothing', ([, lines]) => {
+  expect(judge(recovery, lines).result).toBe('unknown')
+})
+
 test('`check` judges the history of a disaster by this checker alone', () => {
   const history = new History(story(linesOf({ read: found(1, 3) })))
   const { verdicts } = checkHistory(history, undefined, defaultCheckOptions)
