@@ -42,6 +42,13 @@ const cases: readonly Case[] = disasters.flatMap((disaster) => [
   { name: `${disaster.name}+start`, disaster, isStarted: true },
 ])
 
+const names = `The disasters are ${disasters.map(({ name }) => name).join(', ')}. With +start behind a name the damaged nodes are started first`
+const epilogue = `${names}. \`jepsen-lite list\` says what happens in each.
+
+Each starts a cluster of its own on this machine, and takes about half a minute. Begin with --only two-gone.
+
+Exit codes: 0 valid, 1 invalid, 2 unknown, 3 could not run.`
+
 export const disasterCommand: CommandModule<object, DisasterArguments> = {
   command: 'disaster',
   describe:
@@ -51,20 +58,25 @@ export const disasterCommand: CommandModule<object, DisasterArguments> = {
       .option('only', {
         type: 'string',
         default: '',
-        describe:
-          'disasters from `list`, with commas; NAME+start: the damaged nodes are started first; all when empty',
+        defaultDescription: 'all, with and without +start',
+        describe: 'names from below, with commas',
       })
       .option('seed', {
         type: 'string',
         default: String(Date.now() % 1_000_000),
+        defaultDescription: 'another each time',
         describe: 'the same seed draws the same nodes and places',
       })
-      .option('partitions', { type: 'number', default: 4, describe: 'a power of two' })
-      .option('topics', { type: 'number', default: 12 })
+      .option('partitions', {
+        type: 'number',
+        default: 4,
+        describe: 'of the cluster; a power of two',
+      })
+      .option('topics', { type: 'number', default: 12, describe: 'that people write to' })
       .option('messages', {
         type: 'number',
         default: 40,
-        describe: 'for each topic, before the disaster begins',
+        describe: 'for each topic, before the disaster',
       })
       .option('server', serverOption)
       .option('store', storeOption)
@@ -72,13 +84,20 @@ export const disasterCommand: CommandModule<object, DisasterArguments> = {
         type: 'boolean',
         default: false,
         describe: 'the results as JSON; progress goes to stderr',
-      }) as never,
+      })
+      .epilogue(epilogue) as never,
   handler: async (argv) => {
     const chosen = casesNamed(argv.only)
+    for (const option of ['partitions', 'topics', 'messages'] as const) {
+      if (!Number.isInteger(argv[option]) || argv[option] < 1)
+        throw new CouldNotRun(`--${option} takes a whole number, 1 or more`)
+    }
     const { path } = createRunFolder(resolve(argv.store), 'disaster', new Date())
     const results: DisasterResult[] = []
-    for (const one of chosen) {
-      console.error(`${one.name}: ${one.disaster.says}`)
+    console.error(`seed ${argv.seed}; histories and logs go to ${path}`)
+    for (const [i, one] of chosen.entries()) {
+      const started = one.isStarted ? ' Then the damaged nodes are started.' : ''
+      console.error(`${i + 1}/${chosen.length} ${one.name}: ${one.disaster.says}${started}`)
       const done = await rehearse(one, join(path, one.name), argv)
       console.error(`  ${done.result}`)
       results.push(done)
@@ -97,7 +116,7 @@ function casesNamed(list: string): readonly Case[] {
   if (list === '') return cases
   return [...new Set(list.split(',').map((name) => name.trim()))].map((name) => {
     const found = cases.find((one) => one.name === name)
-    if (!found) throw new CouldNotRun(`there is no disaster ${name}; see \`list\``)
+    if (!found) throw new CouldNotRun(`there is no disaster ${name}. ${names}`)
     return found
   })
 }
@@ -144,5 +163,6 @@ function courseOf(history: History): Pick<DisasterResult, 'harms' | 'steps'> {
 function troubleOf({ name, result, harms, verdict, folder, again }: DisasterResult): string[] {
   if (result === 'valid') return []
   const judged = judgementText({ result, verdicts: [verdict] })
-  return [`${name}: ${harms.join('; ')}\n${judged}\nfolder: ${folder}\nagain: ${again}`]
+  const what = harms.length > 0 ? harms.join('; ') : 'it has not come to the disaster'
+  return [`${name}: ${what}\n${judged}\nfolder: ${folder}\nagain: ${again}`]
 }

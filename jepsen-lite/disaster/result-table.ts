@@ -16,22 +16,36 @@ export interface DisasterResult {
   readonly again: string
 }
 
-const head = ['disaster', 'verdict', 'owed', 'found', 'last lost', 's', 'operator', 'wrong']
+const head = [
+  'disaster',
+  'verdict',
+  'messages',
+  'files',
+  'last lost',
+  'seconds',
+  'operator',
+  'wrong',
+]
+const legend = [
+  'messages, files: found after the cure / owed. More are found if some of the last moments have survived.',
+  'last lost: acknowledged messages of the last moments that are gone. The documents allow that.',
+  'operator: each command and its exit code. A rescue is made twice, to see that it takes nothing away.',
+]
 
-/** A line for each disaster. */
+/** A line for each disaster, and what the columns mean. */
 export function resultTable(results: readonly DisasterResult[]): string {
   const rows = [head, ...results.map(rowOf)]
   const widths = head.map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)))
   const lines = rows.map((row) => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join('  '))
-  return lines.map((line) => line.trimEnd()).join('\n')
+  return [...lines.map((line) => line.trimEnd()), '', ...legend].join('\n')
 }
 
 function rowOf({ name, result, seconds, steps, verdict }: DisasterResult): string[] {
   const { counts, anomalies } = verdict
   const kinds = new Set(anomalies.map(({ kind }) => kind))
-  const figures = ['owed', 'found', 'last-moments-lost'].map((figure) =>
-    'found' in counts ? String(counts[figure] ?? 0) : '–',
-  )
+  const of = (...names: string[]): string =>
+    'found' in counts ? names.map((it) => counts[it] ?? 0).join(' / ') : '–'
+  const figures = [of('found', 'owed'), of('files-found', 'files-owed'), of('last-moments-lost')]
   const wrong = [...kinds].map((kind) => `${counts[kind]} ${kind}`)
   return [name, result, ...figures, String(seconds), steps.join(', '), wrong.join(', ')]
 }
