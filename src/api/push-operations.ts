@@ -35,7 +35,7 @@ const push = operation<PushBody>({
         items: { type: 'string', minLength: 1 },
         minItems: 1,
         maxItems: maxTargets,
-        description: 'as clients name them in {hi dev}',
+        description: 'as clients name them in {hi dev}. Any user can claim any name',
       },
       topic: groupText,
       all: { type: 'boolean', description: 'true: everybody' },

@@ -8,6 +8,7 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Timers } from '../ports.ts'
+import type { Session } from './session.ts'
 import type { SessionTable } from '../session/session-table.ts'
 
 /** What is pushed: `{info}` with `what: "data"`, which clients get and nobody stores. */
@@ -99,7 +100,7 @@ export class LiveSessions {
     const sessions =
       'users' in target
         ? target.users.flatMap((uid) => this.#table.of(uid))
-        : this.#table.all().filter(({ device }) => target.devices.includes(device))
+        : this.#loggedIn().filter(({ device }) => target.devices.includes(device))
     return sessions.filter((session) => give(session, frame)).length
   }
 
@@ -109,7 +110,7 @@ export class LiveSessions {
     if (this.#known.has(id)) return true
     if (perSecond > 0 && this.#running >= maxRunning) return false
     const frame = frameOf('me', content)
-    const sessions = this.#table.all().filter(({ state }) => state === 'auth')
+    const sessions = this.#loggedIn()
     if (id !== '') this.#known.set(id, sessions.length)
     if (perSecond === 0) {
       for (const session of sessions) give(session, frame)
@@ -127,6 +128,11 @@ export class LiveSessions {
       this.#running--
     })
     return true
+  }
+
+  /** A client names its device before it logs in, and also if it cannot log in. */
+  #loggedIn(): Session[] {
+    return this.#table.all().filter(({ state }) => state === 'auth')
   }
 }
 

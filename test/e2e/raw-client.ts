@@ -46,9 +46,9 @@ export class RawClient {
   #next = 1
 
   /** Connects and greets. As clients do, it asks again while the node says that it takes nobody for now. */
-  static async connect(address: string): Promise<RawClient> {
+  static async connect(address: string, hi: object = {}): Promise<RawClient> {
     const client = await until(`${address} to take clients`, () => RawClient.#open(address))
-    await client.must({ hi: { ver: '0.25', ua: 'e2e/1.0' } })
+    await client.must({ hi: { ver: '0.25', ua: 'e2e/1.0', ...hi } })
     return client
   }
 
