@@ -64,7 +64,7 @@ export type ApiFamily = (app: FastifyInstance, tools: ApiTools) => void
 
 export interface ApiTools {
   readonly api: Api
-  /** As in AppAccess. Throws a Problem. */
+  /** Checks the key as for any other call. Throws a Problem. */
   admit(authorization: string | undefined, scope: AppScope): Promise<AppKey>
 }
 
@@ -122,10 +122,7 @@ export class ApiServer {
     }
     const tools: ApiTools = {
       api: deps.api,
-      admit: (authorization, scope) => {
-        if (!deps.ready()) throw new Problem('draining')
-        return this.#access.admit(authorization, scope)
-      },
+      admit: (authorization, scope) => this.#admit(authorization, scope),
     }
     for (const family of deps.families ?? []) {
       void this.#app.register((app, _options, done) => {
@@ -149,6 +146,14 @@ export class ApiServer {
   /** Lets calls under way end, then cuts all connections. */
   close(): Promise<void> {
     return this.#app.close()
+  }
+
+  /** As in AppAccess. The key of a bot that is suspended or deleted opens nothing. */
+  async #admit(authorization: string | undefined, scope: AppScope): Promise<AppKey> {
+    if (!this.#deps.ready()) throw new Problem('draining')
+    const app = await this.#access.admit(authorization, scope)
+    if (app.as !== undefined) await this.#deps.api.accounts.acting(app, undefined)
+    return app
   }
 
   /** Nobody parses the body. */
@@ -176,9 +181,7 @@ export class ApiServer {
         querystring: { ...objectOf(one.query ?? {}), additionalProperties: false },
       },
       onRequest: async (request) => {
-        if (!this.#deps.ready()) throw new Problem('draining')
-        const app = await this.#access.admit(request.headers.authorization, one.scope)
-        apps.set(request, app)
+        apps.set(request, await this.#admit(request.headers.authorization, one.scope))
         if (!request.raw.complete) admittedEarly.add(request)
       },
       // No body is an empty one: what is missing there has a name.

@@ -128,11 +128,8 @@ function routeCounts(app: FastifyInstance, tools: ApiTools): void {
   })
 }
 
-/** The key of a bot that is suspended or deleted does nothing. */
-async function admit(tools: ApiTools, request: FastifyRequest, scope: AppScope): Promise<AppKey> {
-  const key = await tools.admit(request.headers.authorization, scope)
-  if (key.as !== undefined) await tools.api.accounts.acting(key, undefined)
-  return key
+function admit(tools: ApiTools, request: FastifyRequest, scope: AppScope): Promise<AppKey> {
+  return tools.admit(request.headers.authorization, scope)
 }
 
 function receiverOf(mid: bigint | null): UserId {

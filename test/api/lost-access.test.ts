@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { operations } from '../../src/api/api-server.ts'
 import { freePorts } from '../../src/node/free-ports.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
@@ -27,4 +28,26 @@ test('a device gets no push once its user is suspended, although it connects aga
   const again = await RawClient.connect(node.client, { dev: 'phone' })
   expect((await again.ask({ login: { scheme: 'token', secret: ann.token } })).code).toBe(401)
   expect(await push()).toMatchObject({ sessions: 0 })
+})
+
+test('the key of a suspended bot opens nothing, until the bot is resumed', async () => {
+  const { user } = (await api.post('/v1/users', { externalId: 'shop:bot' })).body
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: user }))
+  const make = () => bot.post('/v1/groups', {}, 'its group')
+  const { topic } = (await make()).body
+  await api.post(`/v1/users/${user}/suspend`)
+
+  const parts: Record<string, string> = { user, topic }
+  const calls = [...operations, { method: 'GET', path: '/goim/online/total' }]
+  const notRefused: string[] = []
+  for (const { method, path } of calls) {
+    const url = path.replaceAll(/\{(\w+)\}/g, (_, name: string) => parts[name] ?? '1')
+    const { status } = await bot.call(method, url)
+    if (status !== 403) notRefused.push(`${method} ${path} ${status}`)
+  }
+  expect(notRefused).toEqual([])
+  expect((await make()).status).toBe(403) // the answer of before is not given again
+
+  await api.post(`/v1/users/${user}/resume`)
+  expect((await bot.get('/v1/groups')).body.groups).toMatchObject([{ topic }])
 })
