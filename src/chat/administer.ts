@@ -12,7 +12,7 @@ import type { OutboxItem } from './outcome.ts'
 import { draft, respond } from './replies.ts'
 import { maxGoneTopics } from './user-record.ts'
 import type { Account, UserRecord } from './user-record.ts'
-import { deleteUser, revoke } from './user-set.ts'
+import { deleteUser, revoke, tellState } from './user-set.ts'
 import { unproved } from './user-credentials.ts'
 
 /** An account whose user has not proved a required address by then may be removed. */
@@ -66,8 +66,7 @@ function carryOut(
       account.state = order.state
       const revoked = revoke(uid, record, account, '')
       // Their p2p topics, and groups that they own, become read-only. The topics know which.
-      const fact: Fact = { kind: 'user-state', uid, state: order.state }
-      const news = [...record.list.keys()].map((to) => ({ to, fact }))
+      const news = tellState(uid, record, account)
       const what = order.state === 'susp' ? 'suspend' : 'resume'
       const change = order.state === 'susp' ? 'suspended' : 'resumed'
       const events: TopicEvent[] = [{ kind: 'account', what: change }]

@@ -177,7 +177,8 @@ export function bringBackAccount(
   const state = new UserRecord(rows.filter((row) => row.table === tables.self))
   const { account, credentials } = state
   if (account === null) return null
-  before.forgetHabits()
+  before.forgetTopics(before.list.keys())
+  before.forgetSeen()
   const writes = before.takeWrites()
   if (account.state === 'del') account.state = 'ok'
   account.serial = Math.max(account.serial, before.account?.serial ?? 0) + 1

@@ -59,6 +59,8 @@ export type Fact =
       readonly erased?: true
       /** From the topic itself: messages under this may still have reactions of the deleted account. */
       readonly below?: number
+      /** From the user to themselves: topics behind this name have not heard of it yet. Owners up to 0.3.10 ignore it. */
+      readonly after?: string
     }
   /** To a p2p topic: the public card of this user (public, trusted) has changed. */
   | { readonly kind: 'card-changed'; readonly uid: UserId }

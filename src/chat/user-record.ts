@@ -153,11 +153,16 @@ export class UserRecord {
     return was === gone
   }
 
-  /** Forgets the topics, and when the user was last seen. */
-  forgetHabits(): void {
-    for (const topic of this.list.keys()) this.#dirty.add(topic)
-    this.list.clear()
-    this.#gone = 0
+  /** They must be in the list. */
+  forgetTopics(topics: Iterable<TopicName>): void {
+    for (const topic of topics) {
+      if (this.list.get(topic)!.left > 0) this.#gone--
+      this.list.delete(topic)
+      this.#dirty.add(topic)
+    }
+  }
+
+  forgetSeen(): void {
     this.seen = null
     this.#seenDirty = true
   }
@@ -210,9 +215,6 @@ export class UserRecord {
 
   #forgetOne(at: number): void {
     const topic = this.#firstGone.find(at)
-    if (topic === undefined) return
-    this.list.delete(topic)
-    this.#dirty.add(topic)
-    this.#gone--
+    if (topic !== undefined) this.forgetTopics([topic])
   }
 }

@@ -8,6 +8,7 @@ import { changeDesc } from './change-desc.ts'
 import { applyChange, descColumns, ownColumns, shownColumns } from './columns.ts'
 import type { Actor, SessionId, SetCommand, SetDesc } from './command.ts'
 import type { Env } from './entity.ts'
+import type { Fact } from './fact.ts'
 import type { OutboxItem, Revocation } from './outcome.ts'
 import { acs, malformedReply, ok, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart, Draft } from './replies.ts'
@@ -20,6 +21,11 @@ import type { Account, UserRecord } from './user-record.ts'
 
 /** Topics that hear of a new card of a user. Above: groups first, because the others only pass the news on. */
 export const maxCardTopics = 16_384
+/**
+ * Topics that hear in one step that an account was suspended, resumed or deleted. Above: the others follow, or a user with
+ * enough topics would fit into no entry, and could be neither suspended nor deleted.
+ */
+export const maxStateTopics = 65_536
 /** A user with more topics must wait with a new card while the partition has much to tell. */
 const fewTopics = 16
 
@@ -89,26 +95,44 @@ export function nameFree(holder: UserId, { serial }: Account, name: string): Out
   return { to: `nam:${name}`, fact: { kind: 'name-free', holder, epoch: serial } }
 }
 
+/**
+ * Tells the user's topics behind `after` the state of the account; also those that were left, which still know the user. A deleted
+ * account forgets each topic that it has told.
+ */
+export function tellState(
+  uid: UserId,
+  record: UserRecord,
+  account: Account,
+  after = '',
+): OutboxItem[] {
+  const untold = [...record.list.keys()].filter((topic) => topic > after)
+  const isLast = untold.length <= maxStateTopics
+  const topics = isLast ? untold : untold.sort().slice(0, maxStateTopics)
+  if (account.state === 'del') record.forgetTopics(topics)
+  const fact = stateOf(uid, account)
+  const news = topics.map((to): OutboxItem => ({ to, fact }))
+  return isLast ? news : [...news, { to: uid, fact: { ...fact, after: topics.at(-1)! } }]
+}
+
+function stateOf(uid: UserId, { state, erased }: Account): Extract<Fact, { kind: 'user-state' }> {
+  return { kind: 'user-state', uid, state, ...(erased && { erased }) }
+}
+
 /** `{del user}`: deletes the account and everything that belongs to it (protocol.md 5.4). */
 export function deleteUser(t: MeTurn): void {
   const { uid, account, record, actor, d } = t
   tellShown(d.outbox, account.public, undefined)
   listFiles(d.outbox, account, [])
-  const { tags, login, externalId, erased } = account
+  const { tags, login, externalId } = account
   emptyAccount(account)
   d.revoked = revoke(uid, record, account, actor.uid === uid ? actor.sid : '')
   d.parts.push(replies.ok)
-  // Topics that they have left still know that they were there, and the search text is an entity of its own.
-  for (const to of [...record.list.keys(), fndTopic(uid)]) {
-    d.outbox.push({
-      to,
-      fact: { kind: 'user-state', uid, state: 'del', ...(erased && { erased }) },
-    })
-  }
+  for (const item of tellState(uid, record, account)) d.outbox.push(item)
+  d.outbox.push({ to: fndTopic(uid), fact: stateOf(uid, account) })
   tellTags(d, uid, { tags: [], added: [], removed: tags }, account.epoch)
   if (login !== undefined) d.outbox.push(nameFree(uid, account, `basic:${login}`))
   if (externalId !== undefined) d.outbox.push(nameFree(uid, account, externalId))
-  record.forgetHabits()
+  record.forgetSeen()
   record.credentials.clear()
   record.devices.revoke('') // also that of the session which asked
   d.events.push({ kind: 'closed' })

@@ -25,7 +25,7 @@ import { getMe, getMeAfterSub } from './user-get.ts'
 import { audited, isByAdmin, withAudit } from './audit.ts'
 import { maxInvited, UserRecord } from './user-record.ts'
 import type { Account } from './user-record.ts'
-import { deleteUser, nameFree, revoke, setMe, setOwnWant } from './user-set.ts'
+import { deleteUser, nameFree, revoke, setMe, setOwnWant, tellState } from './user-set.ts'
 import type { MeTurn } from './user-set.ts'
 
 /** A user: the account, the list of topics, and the topic `me`. */
@@ -158,6 +158,9 @@ export class User implements Entity {
       const news: Fact = { kind: 'user-state', uid: this.name, state }
       const outbox = state === assumed ? [] : [{ to: fact.topic, fact: news }]
       return { response: null, events: this.#listed(fact), outbox }
+    }
+    if (fact.kind === 'user-state' && account !== null) {
+      return respond(null, tellState(this.name, this.#record, account, fact.after))
     }
     if (fact.kind === 'secret-changed' && account !== null) {
       const { by, login, externalId, admin, serial = account.serial } = fact

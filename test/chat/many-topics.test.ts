@@ -4,7 +4,7 @@ import type { Entity, Row } from '../../src/chat/entity.ts'
 import { openInSteps, rowsPerStep } from '../../src/chat/open.ts'
 import { RowWriter } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
-import { maxCardTopics } from '../../src/chat/user-set.ts'
+import { maxCardTopics, maxStateTopics } from '../../src/chat/user-set.ts'
 import { topicKey } from '../../src/ids/topic-key.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
@@ -46,4 +46,25 @@ test('while the outbox is long, only what would add much to it is refused, and c
   expect(user.takeWrites()).toEqual([])
   expect(answer(user, { kind: 'set', desc: { private: { note: 'x' } } })).toEqual([200])
   expect(answer(bot(3).user, rename)).toEqual([200])
+})
+
+test.for([
+  ['susp', { kind: 'set-state', state: 'susp', admin: 'operator' }],
+  ['del', { kind: 'close', admin: 'operator' }],
+] as const)('the state %s reaches any number of topics, in entries that fit', ([state, order]) => {
+  const { user } = bot(maxStateTopics + 9)
+  const told = new Set<string>()
+  const sizes: number[] = []
+  for (let { outbox } = user.ask(order, w.env(anna)); ;) {
+    const news = outbox.filter(({ to }) => /^(p2p|grp)/.test(to))
+    for (const { to, fact } of news) if ('state' in fact && fact.state === state) told.add(to)
+    sizes.push(news.length)
+    const rest = outbox.find(({ to }) => to === anna)
+    if (rest?.fact.kind !== 'user-state') break
+    // The rest of an earlier change may still be under way, so only the account says what holds.
+    outbox = user.fact({ ...rest.fact, state: 'ok' }, w.env(anna)).outbox
+  }
+  expect([sizes, told.size]).toEqual([[maxStateTopics, 10], maxStateTopics + 10])
+  const removed = user.takeWrites().filter((it) => it.table === tables.list && it.value === null)
+  expect(removed.length).toBe(state === 'del' ? told.size : 0)
 })
