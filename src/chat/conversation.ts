@@ -243,6 +243,7 @@ export class Conversation implements Entity {
       return respond(null)
     }
     forgetScheduled(s, fact.uid)
+    if (fact.erased === true) s.producers.forgetUser(fact.uid)
     const result = s.live ? this.#userGone(fact, env) : respond(null)
     if (s.kind === 'p2p' && !s.live) leaveBlocks(s, fact, env.now)
     return result

@@ -108,6 +108,12 @@ export class Producers {
     if (this.#count === 0) this.#floors ??= ProducerFloors.empty()
   }
 
+  /** The account is erased, and publishes no more. Its rows would tell who wrote which message, and the hash of what. */
+  forgetUser(uid: UserId): void {
+    for (const id of this.#byUser.get(uid)?.keys() ?? []) this.end(uid, id)
+    this.#floors?.forget(uid)
+  }
+
   takeWrites(to: Write[]): void {
     const table = tables.producer
     for (const key of this.#gone) to.push({ table, key, value: null })
@@ -247,6 +253,12 @@ export class ProducerFloors {
     this.#byUser.set(uid, id)
     this.#dirty.add(uid)
     if (this.#byUser.size > maxFloors) this.#join()
+  }
+
+  forget(uid: UserId): void {
+    if (!this.#byUser.delete(uid)) return
+    this.#dirty.add(uid)
+    this.#commonDirty = true // a row must stay: see `Producers.end`
   }
 
   takeWrites(to: Write[]): void {

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { ProducerFloors, Producers, maxFloors, maxProducers } from '../../src/chat/producers.ts'
 import type { Write } from '../../src/chat/outcome.ts'
+import { tables } from '../../src/chat/tables.ts'
 import { userIdFromBytes, userIdFromHalves } from '../../src/ids/user-id.ts'
+import { anna, ben, people, pub, team } from './world.ts'
 
 const user = (i: number): ReturnType<typeof userIdFromHalves> => userIdFromHalves(0, i + 1)
 const name = (i: number): string => (1_000_000 + i).toString(36)
@@ -70,4 +72,17 @@ test('of changes without a message of their own the first are forgotten, however
   expect(producers.size).toBe(maxProducers)
   expect(producers.look(user(1), name(total - 1), 1).kind).toBe('known')
   expect(producers.look(user(1), name(0), 1).kind).toBe('forgotten')
+})
+
+test('of an erased user neither producers nor a floor stay, also in a topic that is deleted', () => {
+  const w = people()
+  w.shadowed = false
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, { kind: 'sub' })
+  for (let n = 0; n <= maxProducers; n++) w.run(ben, team, pub('x'))
+  w.run(anna, team, { kind: 'del', what: 'topic', hard: true })
+  w.shadowed = true
+  w.ask(ben, { kind: 'close', admin: 'operator', forget: true })
+  const left = [...w.rows.get(team)!.values()].filter(({ table }) => table === tables.producer)
+  expect(left.map(({ key }) => key.length)).toEqual([0]) // the floor for everybody
 })

@@ -11,6 +11,7 @@ import { eraseCommand } from '../../src/cli/commands/erase-user.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { sysTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
+import { userIdBytes } from '../../src/ids/user-id.ts'
 import { anna, ben, people, pub, team } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
 
@@ -160,6 +161,10 @@ test('with a whole list only its topics are read, open groups, and reports', asy
   await erase()
   expect(read).toEqual(new Set([team, open, sysTopic]))
   expect([team, open, sysTopic].map(authorsIn)).toEqual([[anna], [], []])
+  const id = Buffer.from(userIdBytes(ben))
+  const hasId = (topic: string): boolean =>
+    [...w.rows.get(topic)!.values()].some(({ key }) => Buffer.from(key).includes(id))
+  expect([team, open, sysTopic].filter(hasId)).toEqual([])
 })
 
 test.for(['this version', '0.3.7'])(

@@ -2,6 +2,7 @@ import type { CommandModule } from 'yargs'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
+import { sysTopic } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
@@ -49,7 +50,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
         : it.people<Changed>('DELETE', ['users', uid], { query }),
     )
     const files = await deleteUploads(uid, where, line)
-    if (account.isListWhole !== true) unreadable.push(...(await tellAllGroups(uid, where, line)))
+    unreadable.push(...(await tellUnlisted(account, where, line)))
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     line.end()
     if (unreadable.length > 0) {
@@ -77,22 +78,26 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
   },
 }
 
-/** Groups keep a row of a former member, and the account has told only those in its list. Returns those that cannot be read. */
-async function tellAllGroups(
-  uid: string,
+/** Topics keep rows of who was a member or has written, and the account has told only those in its list. Returns those that cannot be read. */
+async function tellUnlisted(
+  { uid, isListWhole }: AccountFacts,
   where: Whereabouts,
   line: ProgressLine,
 ): Promise<string[]> {
   const unreadable: string[] = []
-  let groups = 0
-  for await (const { topic } of allGroups(where)) {
-    await askPeople(where, (it) =>
+  const tell = (topic: string): Promise<unknown> =>
+    askPeople(where, (it) =>
       it.people('DELETE', ['topics', topic, 'traces', uid]).catch((error: unknown) => {
         const code = error instanceof AdminRefused ? error.code : undefined
         if (code === 'internal') unreadable.push(topic)
         else if (code !== 'no-such-topic') throw error
       }),
     )
+  await tell(sysTopic)
+  let groups = 0
+  for await (const { topic, open } of allGroups(where)) {
+    if (isListWhole === true && open === false) continue
+    await tell(topic)
     if (++groups % shownAtOnce === 0) line.progress(`${groups} groups have forgotten them`)
   }
   return unreadable
