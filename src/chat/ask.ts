@@ -144,7 +144,7 @@ export type EntityRequest =
   | { readonly kind: 'give-topic'; readonly to: UserId; readonly admin: string }
   /** Audit log: adds an entry. → true */
   | { readonly kind: 'audit-add'; readonly entry: AuditEntry }
-  /** Audit log: the newest entries `below` a number. If that is 0, or the owner is of 0.3.9: behind `skip`. → AuditEntry[] */
+  /** Audit log: the newest entries `below` a number. If that is 0, or the owner is of 0.3.9: behind `skip`. → AuditEntry[], which the owner reads when the log has said its length */
   | {
       readonly kind: 'audit-list'
       readonly skip: number

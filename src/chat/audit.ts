@@ -78,20 +78,51 @@ function isAsRoot({ level, uid }: Actor, command: Command, whom: string): boolea
   return command.kind === 'set' && command.desc?.trusted !== undefined
 }
 
+export type AuditQuery = Extract<EntityRequest, { kind: 'audit-list' }>
+
+export function isAuditName(name: string): boolean {
+  return name.startsWith('aud:')
+}
+
+/** The keys [gte, lt) of the entries that are asked for, of a month that has `count`. */
+export function auditPageKeys(
+  { skip, below, limit }: AuditQuery,
+  count: number,
+): readonly [Uint8Array, Uint8Array] {
+  const end = Math.max(0, below ? Math.min(count, below - 1) : count - skip)
+  return [keyAt(Math.max(0, end - limit)), keyAt(end)]
+}
+
+export function auditEntryOf(row: Pick<Row, 'key' | 'value'>): AuditEntry {
+  return { ...(fromJsonRow(row.value) as AuditEntry), number: numberOf(row) }
+}
+
+/** Of the entry that has so many before it. */
+function keyAt(before: number): Uint8Array {
+  const key = new Uint8Array(4)
+  new DataView(key.buffer).setUint32(0, before)
+  return key
+}
+
+function numberOf({ key }: Pick<Row, 'key'>): number {
+  return new DataView(key.buffer, key.byteOffset, key.length).getUint32(0) + 1
+}
+
 /**
  * What administrators did in one month. Entries are only added: nothing changes or removes one, so
- * nobody edits what is said about them.
+ * nobody edits what is said about them. A busy program makes millions, so this only counts them, and the owner reads a page
+ * from the store.
  */
 export class AuditLog implements Entity {
   readonly name: string
-  /** They stay encoded: a migration makes a hundred thousand, and few are ever read. */
-  readonly #entries: Uint8Array[]
-  #written: number
+  #count: number
+  readonly #writes: Write[] = []
 
+  /** `rows`: the last one is enough. */
   constructor(name: string, rows: readonly Row[]) {
     this.name = name
-    this.#entries = rows.map(({ value }) => value)
-    this.#written = this.#entries.length
+    const last = rows.at(-1)
+    this.#count = last === undefined ? 0 : numberOf(last)
   }
 
   evaluate(): Outcome {
@@ -100,32 +131,25 @@ export class AuditLog implements Entity {
 
   ask(ask: EntityRequest): EntityResult {
     if (!isRequestOf('audit', ask)) return respond(null)
-    if (ask.kind === 'audit-add') {
-      this.#entries.push(jsonRow(ask.entry))
-      return respond(true)
-    }
-    const { length } = this.#entries
-    const end = Math.max(0, ask.below ? Math.min(length, ask.below - 1) : length - ask.skip)
-    const page = this.#entries.slice(Math.max(0, end - ask.limit), end).toReversed()
-    return respond(page.map((row, i) => ({ ...(fromJsonRow(row) as AuditEntry), number: end - i })))
+    if (ask.kind === 'audit-list') return respond(this.#count)
+    this.#add(ask.entry)
+    return respond(true)
   }
 
   fact(fact: Fact): EntityResult {
-    if (fact.kind === 'audit') this.#entries.push(jsonRow(fact.entry))
+    if (fact.kind === 'audit') this.#add(fact.entry)
     return respond(null)
   }
 
   takeWrites(): readonly Write[] {
-    const from = this.#written
-    this.#written = this.#entries.length
-    return this.#entries.slice(from).map((value, i) => {
-      const key = new Uint8Array(4)
-      new DataView(key.buffer).setUint32(0, from + i)
-      return { table: tables.entry, key, value }
-    })
+    return this.#writes.splice(0)
   }
 
   weight(): number {
-    return 200 * (1 + this.#entries.length)
+    return 300
+  }
+
+  #add(entry: AuditEntry): void {
+    this.#writes.push({ table: tables.entry, key: keyAt(this.#count++), value: jsonRow(entry) })
   }
 }

@@ -1,4 +1,5 @@
 import type { EntityRequest } from '../chat/ask.ts'
+import type { AuditQuery } from '../chat/audit.ts'
 import type { Actor } from '../chat/command.ts'
 import type { Shown } from '../chat/oldest-shown.ts'
 import type { Span } from '../chat/seq-ranges.ts'
@@ -12,7 +13,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue, limits } from '../limits.ts'
 import type { EndTask } from '../limits.ts'
-import { listEntities, listUploads } from '../partition/listing.ts'
+import { listAudit, listEntities, listUploads } from '../partition/listing.ts'
 import type { Listing } from '../partition/listing.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
@@ -174,6 +175,21 @@ export class OwnerReads {
           this.#post(from, [topicKinds.listed, call, found, last]),
         )
       },
+      refused: (why) => this.#refuse(from, call, partition.id, why),
+    })
+  }
+
+  /** A page of the audit log `name`. */
+  audit(read: OpenRead, name: string, query: AuditQuery): void {
+    const { from, call, partition } = read
+    partition.ask(name, query, {
+      released: ({ response: count }, _receipts, after) =>
+        this.#read(
+          read,
+          after,
+          (rows) => listAudit(rows, name, query, count as number),
+          (page) => this.#post(from, [topicKinds.entityResponse, call, page]),
+        ),
       refused: (why) => this.#refuse(from, call, partition.id, why),
     })
   }

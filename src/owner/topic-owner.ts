@@ -337,6 +337,7 @@ export class TopicOwner implements PartitionListener {
   #ask(from: NodeIndex, [, call, entity, ask]: EntityRequestMessage): void {
     const partition = this.#owner(entity, from, call, isGrowing(ask))
     if (partition === null) return
+    if (ask.kind === 'audit-list') return this.#reads.audit({ from, call, partition }, entity, ask)
     partition.ask(entity, ask, {
       released: (result, receipts) => {
         const { response, events } = result

@@ -1,4 +1,6 @@
 import type { FoundAccount, FoundGroup, AdminLists, ListedFile } from '../chat/admin-views.ts'
+import { auditEntryOf, auditPageKeys } from '../chat/audit.ts'
+import type { AuditEntry, AuditQuery } from '../chat/audit.ts'
 import type { Json } from '../chat/command.ts'
 import type { Row } from '../chat/entity.ts'
 import { decodeManifest, isFilePublic } from '../chat/file-manifest.ts'
@@ -19,6 +21,7 @@ import {
   entityOf,
   fileRange,
   groupTopicsRange,
+  rowKey,
   rowKeyOffset,
 } from './rows.ts'
 
@@ -125,4 +128,17 @@ const maxNameLength = 256
 function nameIn(shown: Json | undefined): string {
   const name = isObject(shown) ? shown['fn'] : undefined
   return typeof name === 'string' ? name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, '') : ''
+}
+
+/** A page of the audit log `name`, which has `count` entries. Newest first. */
+export async function listAudit(
+  rows: PartitionRows,
+  name: string,
+  query: AuditQuery,
+  count: number,
+): Promise<AuditEntry[]> {
+  const [gte, lt] = auditPageKeys(query, count)
+  const whole = (key: Uint8Array): Uint8Array => rowKey(entityKey(name), tables.entry, key)
+  const found = await rows.between(whole(gte), whole(lt), { limit: query.limit, reverse: true })
+  return found.map(([key, value]) => auditEntryOf({ key: key.subarray(rowKeyOffset), value }))
 }

@@ -1,3 +1,4 @@
+import { isAuditName } from '../chat/audit.ts'
 import type { Entity, Row } from '../chat/entity.ts'
 import { endOfStep, openEntity, openInSteps } from '../chat/open.ts'
 import { remainsOf } from '../chat/remains.ts'
@@ -34,9 +35,9 @@ export class EntityOpener {
    * end: with NewerFormat, or because the store has failed.
    */
   async open(slot: Slot, read: () => void, isWanted: () => boolean): Promise<Entity | null> {
-    const { id, clock, timers, logger } = this.#deps
+    const { id, timers, logger } = this.#deps
     try {
-      const rows = await this.#rows.readEntity(slot.key, clock.now()).finally(read)
+      const rows = await this.#read(slot).finally(read)
       return isWanted() ? await entityFrom(slot.name, rows, timers) : null
     } catch (error) {
       if (error instanceof StoreBroken) throw error
@@ -51,6 +52,11 @@ export class EntityOpener {
       )
       return new StandIn(slot.name, await this.#remains(slot, isWanted), id, logger)
     }
+  }
+
+  #read({ name, key }: Slot): Promise<Row[]> {
+    if (!isAuditName(name)) return this.#rows.readEntity(key, this.#deps.clock.now())
+    return this.#rows.read(key, tables.entry, tables.entry + 1, { limit: 1, reverse: true })
   }
 
   /** Null also if a newer version has written one of the rows: that one must not be taken for rubbish. */

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import type { EntityResponse, EntityRequest } from '../../src/chat/ask.ts'
+import { auditEntryOf, auditPageKeys } from '../../src/chat/audit.ts'
 import type { Actor, AuthLevel, Command, UserCards, UserCard } from '../../src/chat/command.ts'
 import type { ChatLimits, Entity, Env, Row, EntityResult } from '../../src/chat/entity.ts'
 import type { TopicEvent } from '../../src/chat/event.ts'
@@ -154,7 +155,13 @@ export class World {
   }
 
   ask(name: string, ask: EntityRequest): EntityResponse {
-    return this.#tell(name, (entity, env) => entity.ask(ask, env)).response
+    const { response } = this.#tell(name, (entity, env) => entity.ask(ask, env))
+    if (ask.kind !== 'audit-list') return response
+    const [gte, lt] = auditPageKeys(ask, response as number)
+    return [...this.rows.get(name)!.values()]
+      .filter(({ key }) => Buffer.compare(key, gte) >= 0 && Buffer.compare(key, lt) < 0)
+      .map(auditEntryOf)
+      .reverse()
   }
 
   fact(name: string, fact: Parameters<Entity['fact']>[0]): void {
