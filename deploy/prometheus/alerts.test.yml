@@ -80,3 +80,18 @@ tests:
             exp_annotations:
               summary: The certificate of n1 for other nodes ends within 14 days, or has ended
               cure: Replace the files of peer-tls-cert and peer-tls-key, and of peer-tls-ca if it is the authority that ends. The node takes them without a restart. After the end it gets no new links.
+  - interval: 1m
+    name: three quarters of the node indexes are used
+    input_series:
+      - series: flotilla_meta_node_indexes_used{node="n1"}
+        values: 768 768 769
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: FlotillaNodeIndexes
+      - eval_time: 2m
+        alertname: FlotillaNodeIndexes
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 769 of 1,023 node indexes are used; after the last, no dead node can be replaced
+              cure: Each node or edge that joins uses one for ever. Keep the data folders of edges. Before the last is gone, restore a backup into a new cluster (docs/operating/over-the-years.md).

@@ -90,6 +90,12 @@ groups:
         annotations:
           summary: '{{ $labels.node }} lacks {{ $value }} copies of files that it should have'
           cure: It fetches them from other nodes by itself. If this stays, no node has them; the log names them.
+      - alert: FlotillaNodeIndexes
+        expr: max(flotilla_meta_node_indexes_used) > 768
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} of 1,023 node indexes are used; after the last, no dead node can be replaced'
+          cure: Each node or edge that joins uses one for ever. Keep the data folders of edges. Before the last is gone, restore a backup into a new cluster (docs/operating/over-the-years.md).
       - alert: FlotillaBug
         expr: increase(flotilla_partition_rules_broken_total[10m]) > 0
         labels: { severity: warning }

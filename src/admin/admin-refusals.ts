@@ -90,7 +90,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: false,
     says: () =>
-      'all 1,023 node indexes were granted, and none is ever granted twice. The cluster can take no new node',
+      'all 1,023 node indexes were granted, and none is ever granted twice. The cluster can take no new node: back it up, and restore that into a new one (docs/operating/backup.md)',
   },
   'token-unknown': {
     status: 403,

@@ -4,8 +4,10 @@ import { apply } from '../../src/meta/apply.ts'
 import { decodeCommand, decodeState, encodeCommand, encodeState } from '../../src/meta/codec.ts'
 import type { AddMember, MetaCommand, MetaResult } from '../../src/meta/command.ts'
 import { joinTokenHash } from '../../src/meta/join-token.ts'
+import { MetaGauges } from '../../src/meta/meta-gauges.ts'
 import { maxJoinTokens, memberAt, memberNamed } from '../../src/meta/meta-state.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
+import { noMetrics } from '../../src/ports.ts'
 import { assign } from '../../src/ring/assignment.ts'
 import { deepFreeze, frozenState } from './seeds.ts'
 
@@ -383,4 +385,12 @@ test('a role changes no answer, so versions that ignore it come to the same resu
       }
     }),
   )
+})
+
+test('a member that was removed still counts among the indexes that are used', () => {
+  const shown = new Map<string, number>()
+  const gauge = (name: string) => ({ set: (value: number) => void shown.set(name, value) })
+  const remove = { kind: 'remove-member', index: 4, expect: 'joining', force: false } as const
+  new MetaGauges({ ...noMetrics, gauge }).show(after(frozenState(), token, join, remove).state)
+  expect([shown.get('meta_members'), shown.get('meta_node_indexes_used')]).toEqual([3, 4])
 })
