@@ -18,7 +18,7 @@ import { placed } from '../ring/table.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { joinedSince, readKnownMembers } from './known-members.ts'
+import { joinedSince, readKnownMembers, rememberMembers } from './known-members.ts'
 import { notePartitions, openStoppedNode } from './stopped-node.ts'
 
 /**
@@ -32,7 +32,13 @@ export async function prepareGroups(
   const { log, store, self, logger } = opened
   await finishInstalls(log, store)
   const saved = await readSaved(store)
-  if (log.lostTail && saved.state !== null) await notePartitions(store, saved.state.partitions)
+  if (log.lostTail && saved.state !== null) {
+    // The rows of meta may be dropped below. A rescue and the next start must know without them.
+    await notePartitions(store, saved.state.partitions)
+    if (isOnlyMember(config, null) && !isOnlyMember(config, saved.state)) {
+      rememberMembers(config.self.data, null, logger)(saved.state)
+    }
+  }
   const isOwn = ownGroups(config, self, log, saved)
   const applied = (id: GroupId): Promise<Index> => appliedOf(id, store)
   // The entries of a partition only put and remove rows. Those of meta are commands.

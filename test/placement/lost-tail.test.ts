@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { TailLost } from '../../src/group/lost-tail.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
-import { writeSaved } from '../../src/meta/saved.ts'
+import { readSaved, writeSaved } from '../../src/meta/saved.ts'
 import { seedState } from '../../src/meta/seed.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
@@ -121,6 +121,17 @@ describe('a founder whose log has lost the joins of the others', () => {
     expect(await acceptNodeLoss(config, 1)).toEqual([])
     await started(async ({ log }) => expect(log.lostTail).toBe(true))
   })
+
+  test.each(['missing', 'stale'])(
+    'knows of them after a start has dropped the rows of meta, if members.json was %s',
+    async (file) => {
+      if (file === 'stale') remember(stateOf(1))
+      await loseTail(stateOf(3), 7)
+      await started(async ({ store }) => expect((await readSaved(store)).state).toBeNull())
+      expect(await acceptNodeLoss(config, 1)).toEqual([])
+      await started()
+    },
+  )
 
   test('does not forget them while meta goes through older states', () => {
     const state = stateOf(3)
