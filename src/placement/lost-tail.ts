@@ -35,7 +35,7 @@ export async function prepareGroups(
   if (log.lostTail && saved.state !== null) {
     // The rows of meta may be dropped below. A rescue and the next start must know without them.
     await notePartitions(store, saved.state.partitions)
-    if (isOnlyMember(config, null) && !isOnlyMember(config, saved.state)) {
+    if (isOnlyMember(config, self, null) && !isOnlyMember(config, self, saved.state)) {
       rememberMembers(config.self.data, null, logger)(saved.state)
     }
   }
@@ -117,7 +117,7 @@ function ownGroups(
   log: Log,
   { state, applied }: Saved,
 ): (id: GroupId) => boolean {
-  if (isOnlyMember(config, state)) return () => true
+  if (isOnlyMember(config, self, state)) return () => true
   const meta = log.group(metaGroup)
   const isInLog = applied >= meta.marker.index && applied <= meta.proven.index
   if (state === null || !isInLog || meta.term(applied) <= log.fence) return () => false
@@ -128,16 +128,19 @@ function ownGroups(
 }
 
 /** True if the cluster is this node and at most edges, so that nobody could refill it. `state`: what the rows of meta say. Null: there are none. */
-export function isOnlyMember(config: NodeConfig, state: MetaState | null): boolean {
+export function isOnlyMember(config: NodeConfig, self: NodeIndex, state: MetaState | null): boolean {
   if (config.joined?.role === 'edge') return false
   const known = readKnownMembers(config.self.data)
+  // A node that was removed may know of one that is left.
+  const isSelf = (nodes: readonly { index: NodeIndex }[]): boolean =>
+    nodes.length === 1 && nodes[0]?.index === self
   if (state !== null) {
     // The file is synced with each change, so it may know more than the rows.
     const isEdge = (node: NodeIndex) => known?.find((it) => it.index === node)?.role === 'edge'
     const holders = dataMembers(state).filter(({ index }) => !isEdge(index))
-    return holders.length === 1 && !joinedSince(state, known)
+    return isSelf(holders) && !joinedSince(state, known)
   }
-  if (known !== null) return known.filter(({ role }) => role !== 'edge').length === 1
+  if (known !== null) return isSelf(known.filter(({ role }) => role !== 'edge'))
   return config.joined === null && config.nodes.length === 1
 }
 

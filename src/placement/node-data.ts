@@ -53,7 +53,7 @@ const settledMs = 10_000
  */
 export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
   const { data } = config.self
-  const isAlone = isOnlyMember(config, null)
+  const isAlone = isOnlyMember(config, deps.self, null)
   const store = storeFolder(data)
   const aside = asideFolder(data, deps.clock.now())
   for (let round = 0; ; round++) {
@@ -102,7 +102,7 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
     const store = await deps.openStore(onFatal)
     try {
       const opened = { log, store, self: deps.self, logger: deps.logger }
-      await refuseRowsWithoutLog(config, log, store).catch(refuseNonsense)
+      await refuseRowsWithoutLog(config, opened).catch(refuseNonsense)
       await prepareGroups(config, opened).catch(refuseNonsense)
       await refuseMisfits(log, store)
       isOpen = true
@@ -122,10 +122,10 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
 }
 
 /** Throws StoreDamaged if all of the log is lost. The rows of partitions would be removed then, and may be the last copy. */
-async function refuseRowsWithoutLog(config: NodeConfig, log: Log, store: Store): Promise<void> {
+async function refuseRowsWithoutLog(config: NodeConfig, { log, store, self }: NodeData & { self: NodeIndex }): Promise<void> {
   if (!log.lostTail || log.groups().length > 0) return
   const { state } = await readSaved(store)
-  if (isOnlyMember(config, null) || isOnlyMember(config, state)) return
+  if (isOnlyMember(config, self, null) || isOnlyMember(config, self, state)) return
   if ((await groupsWithRows(store)).some((id) => id !== metaGroup)) {
     throw new StoreDamaged('the log of its rows is gone')
   }

@@ -111,6 +111,13 @@ describe('the only node', () => {
   })
 })
 
+test('a node that was removed does not take itself for the only one that is left', async () => {
+  const state = stateOf(2)
+  const [founder, other] = state.members
+  await loseTail({ ...state, members: [{ ...founder!, state: 'removed' }, other!] }, 3)
+  expect(await acceptNodeLoss(config, 1)).toEqual([])
+})
+
 describe('a founder whose log has lost the joins of the others', () => {
   test.each([
     ['its rows', 3, 7],
