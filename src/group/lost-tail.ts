@@ -124,6 +124,14 @@ export async function repairUnproven(deps: {
   if (log.fence === 0) return
   const found = new Set([...log.groups(), ...(await groupsWithRows(store))])
   for (const id of [...deps.groups, ...found]) if (lacksRefill(id, deps)) throw new TailLost(id)
+  const hasMembers = (id: GroupId): boolean => log.group(id).conf !== null
+  const lonely = [...found].filter((id) => lacksRefill(id, { ...deps, isOwn: hasMembers }))
+  if (lonely.length > 0) {
+    logger.error(
+      { groups: lonely.length, cure: 'if no refill comes: docs/operating/lost-majority.md' },
+      'the log names no other voter of some groups: they wait for a refill that may never come',
+    )
+  }
   let isRewound = false
   for (const id of found) {
     const here = log.group(id)

@@ -39,11 +39,14 @@ const append = (log: Log, id: number, step: Step): Promise<void> =>
   new Promise((done) => log.append(id, step, true, done))
 
 /** Opens the folder as a start does, and closes it after `use`. */
-async function started(use: (data: NodeData) => Promise<void> = async () => {}): Promise<void> {
+async function started(
+  use: (data: NodeData) => Promise<void> = async () => {},
+  logger = silentLogger,
+): Promise<void> {
   const data = await openNodeData(config, {
     ...realSystem(fatal),
     self: 1,
-    logger: silentLogger,
+    logger,
     fatal,
     openLog: (onFatal) =>
       SegmentedLog.open(join(dir, 'log'), { onFatal, metrics: noMetrics, segmentBytes: 65_536 }),
@@ -139,6 +142,13 @@ describe('a founder whose log has lost the joins of the others', () => {
       await started()
     },
   )
+
+  test('says what to do if nobody refills it', async () => {
+    await loseTail(stateOf(2), 3)
+    const said: unknown[] = []
+    await started(undefined, { ...silentLogger, error: (fields) => said.push(fields) })
+    expect(said).toEqual([{ groups: 2, cure: expect.stringContaining('lost-majority.md') }])
+  })
 
   test('does not forget them while meta goes through older states', () => {
     const state = stateOf(3)
