@@ -128,7 +128,11 @@ function ownGroups(
 }
 
 /** True if the cluster is this node and at most edges, so that nobody could refill it. `state`: what the rows of meta say. Null: there are none. */
-export function isOnlyMember(config: NodeConfig, self: NodeIndex, state: MetaState | null): boolean {
+export function isOnlyMember(
+  config: NodeConfig,
+  self: NodeIndex,
+  state: MetaState | null,
+): boolean {
   if (config.joined?.role === 'edge') return false
   const known = readKnownMembers(config.self.data)
   // A node that was removed may know of one that is left.

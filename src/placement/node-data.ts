@@ -122,7 +122,10 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
 }
 
 /** Throws StoreDamaged if all of the log is lost. The rows of partitions would be removed then, and may be the last copy. */
-async function refuseRowsWithoutLog(config: NodeConfig, { log, store, self }: NodeData & { self: NodeIndex }): Promise<void> {
+async function refuseRowsWithoutLog(
+  config: NodeConfig,
+  { log, store, self }: NodeData & { self: NodeIndex },
+): Promise<void> {
   if (!log.lostTail || log.groups().length > 0) return
   const { state } = await readSaved(store)
   if (isOnlyMember(config, self, null) || isOnlyMember(config, self, state)) return
