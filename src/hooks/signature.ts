@@ -1,9 +1,4 @@
-import { createHmac, randomBytes } from 'node:crypto'
-
-/** A new secret in the form of the Standard Webhooks specification. */
-export function newHookSecret(): string {
-  return `whsec_${randomBytes(32).toString('base64')}`
-}
+import { createHmac } from 'node:crypto'
 
 /**
  * The headers by which a receiver knows that a request is ours, and whether it had it before (Standard Webhooks 1.0,
