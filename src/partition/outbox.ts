@@ -144,10 +144,6 @@ export class Outbox {
     return this.#messages >= longOutbox
   }
 
-  get hasArrived(): boolean {
-    return this.#arrived.length > 0
-  }
-
   /** The entry with these messages has committed, so they may be sent. */
   committed(receipts: readonly Receipt[]): void {
     for (const { target, counter } of receipts) {
