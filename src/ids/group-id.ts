@@ -16,11 +16,6 @@ export function isPartitionCount(count: number): boolean {
   )
 }
 
-/** True for 1 to `partitions`. Meta is no partition. */
-export function isPartition(group: GroupId, partitions: number): boolean {
-  return Number.isInteger(group) && group >= 1 && group <= partitions
-}
-
 /**
  * The first two bytes of all keys of a group, big-endian, so that the rows of a group are one
  * range.

@@ -1,11 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import {
-  groupPrefix,
-  isPartition,
-  isPartitionCount,
-  maxPartitions,
-} from '../../src/ids/group-id.ts'
+import { groupPrefix, isPartitionCount, maxPartitions } from '../../src/ids/group-id.ts'
 import { isNodeIndex } from '../../src/ids/node-index.ts'
 import { murmur3, murmur3Bytes, partitionOf, uniqueNameKey } from '../../src/ids/routing-key.ts'
 
@@ -53,7 +48,7 @@ describe('partition of a key', () => {
       fc.property(fc.string({ unit: 'binary' }), fc.nat(12), (key, log) => {
         const count = 2 ** log
         const partition = partitionOf(key, count)
-        expect(isPartition(partition, count)).toBe(true)
+        expect(Number.isInteger(partition) && partition >= 1 && partition <= count).toBe(true)
         if (log > 0) {
           expect(partitionOf(key, count / 2)).toBe(((partition - 1) & (count / 2 - 1)) + 1)
         }
