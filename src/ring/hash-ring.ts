@@ -3,12 +3,6 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { murmur3 } from '../ids/routing-key.ts'
 
 /**
- * Points on the ring for a node of weight 1. More of them spread the load better, and cost memory
- * and time at the start.
- */
-export const defaultVirtualNodes = 128
-
-/**
  * A node of great weight gets no more points than this; more would not make its share more exact.
  */
 const maxVirtualNodes = 4_096

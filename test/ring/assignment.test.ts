@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { clusterDefaults } from '../../src/config/cluster-file.ts'
 import { assign } from '../../src/ring/assignment.ts'
 import type { RingMember } from '../../src/ring/assignment.ts'
-import { defaultVirtualNodes } from '../../src/ring/hash-ring.ts'
 import { tableHash } from '../../src/ring/table.ts'
 import type { Table } from '../../src/ring/table.ts'
 
-const vnodes = defaultVirtualNodes
+const vnodes = clusterDefaults.virtualNodes
 
 interface Shape {
   partitions?: number

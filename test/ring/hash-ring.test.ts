@@ -1,15 +1,16 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { clusterDefaults } from '../../src/config/cluster-file.ts'
 import { murmur3, partitionOf } from '../../src/ids/routing-key.ts'
 import { assign } from '../../src/ring/assignment.ts'
-import { HashRing, defaultVirtualNodes } from '../../src/ring/hash-ring.ts'
+import { HashRing } from '../../src/ring/hash-ring.ts'
 import { partitionsOf, placed, samePlacement, tableHash } from '../../src/ring/table.ts'
 import type { Table } from '../../src/ring/table.ts'
 
 function ringOf(indexes: readonly number[]): HashRing {
   return new HashRing(
     indexes.map((index) => ({ index, weight: 1 })),
-    defaultVirtualNodes,
+    clusterDefaults.virtualNodes,
   )
 }
 
