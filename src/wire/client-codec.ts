@@ -16,8 +16,7 @@ export interface Codec {
   readonly isBinary: boolean
   /** Reads one object. Never throws. The caller has checked `limits.maxBytes`. */
   decode(frame: Buffer, limits: ClientObjectLimits): DecodedObject
-  encode(value: object): string | Buffer
-  /** The same, when the object is at hand as JSON text. */
+  /** Writes one object, which is at hand as JSON text, as the bytes of one frame. */
   fromJson(json: string): string | Buffer
   /** Makes a reader that finds the id of a request too large to be decoded. */
   requestId(): RequestIdReader
@@ -75,7 +74,6 @@ export const codecs = {
     subprotocol: null,
     isBinary: false,
     decode: (frame, bounds) => decodeJson(frame.toString('utf8'), bounds),
-    encode: (value) => JSON.stringify(value),
     fromJson: (json) => json,
     requestId: () => new JsonRequestId(),
   },
@@ -83,7 +81,6 @@ export const codecs = {
     subprotocol: 'flotilla.msgpack.v1',
     isBinary: true,
     decode: (frame, bounds) => decodeMsgpack(frame, bounds),
-    encode: (value) => packClient(value),
     fromJson: (json) => packClient(parseExactly(withWholeCharacters(json))),
     requestId: () => new MsgpackRequestId(),
   },
@@ -114,11 +111,6 @@ export function decodeClient(
 ): DecodedObject {
   if (frame.length > limits.maxBytes) return refuse('too-large')
   return codecs[codec].decode(frame, limits)
-}
-
-/** Writes one object as the bytes of one frame. */
-export function encodeClient(codec: ClientCodec, value: object): string | Buffer {
-  return codecs[codec].encode(value)
 }
 
 /** Writes the msgpack of what JSON would carry: no `undefined`, and dates as text. */

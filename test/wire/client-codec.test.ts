@@ -6,15 +6,14 @@ import {
   codecNames,
   codecs,
   decodeClient,
-  encodeClient,
   packClient,
   type ClientCodec,
 } from '../../src/wire/client-codec.ts'
 import { commonPeerVersion, peerVersion } from '../../src/wire/versions.ts'
 
+/** What a client sends. */
 function bytes(codec: ClientCodec, value: object): Buffer {
-  const encoded = encodeClient(codec, value)
-  return typeof encoded === 'string' ? Buffer.from(encoded) : encoded
+  return codec === 'json' ? Buffer.from(JSON.stringify(value)) : packClient(value)
 }
 
 describe.for(codecNames)('%s', (codec) => {
