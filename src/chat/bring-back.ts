@@ -145,7 +145,8 @@ export function bringBackMember(
 ): EntityResult {
   const saved = Members.open(rows).subscribed(uid)
   if (saved === undefined || s.members.subscribed(uid) !== undefined) return respond(false)
-  const last = s.members.get(uid)
+  // Who had left before they read the channel comes back only as a reader.
+  const last = saved.reader ? s.members.get(uid) : s.members.get(uid)?.record
   if (last !== undefined && (last.banned || !last.wentWithAccount)) return respond('kept-out')
   const ceiling = last?.ceiling ?? fullMode
   const member = s.enter(uid, env.now, saved.reader)

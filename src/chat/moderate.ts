@@ -116,7 +116,9 @@ export function topicFacts(
 ): TopicFacts | null {
   if (!s.live) return null
   const members = withoutMembers ? [] : [...s.members.all()].filter((it) => !isNobody(s, it))
-  const restricted = members.filter((it) => it.banned || (it.taken & W) !== 0).map(({ uid }) => uid)
+  const restricted = members
+    .filter(({ record }) => record.banned || (record.taken & W) !== 0)
+    .map(({ uid }) => uid)
   const { owner, created, channel, tags } = s.description
   return {
     topic: s.name,

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import type { MeRow } from '../../src/chat/ask.ts'
 import type { Command } from '../../src/chat/command.ts'
 import { maxGone } from '../../src/chat/members.ts'
+import { tables } from '../../src/chat/tables.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { World } from './world.ts'
@@ -12,6 +13,7 @@ const [join, leave] = [{ kind: 'sub' }, { kind: 'leave', unsub: true }] as const
 const give = (mode: string) => ({ kind: 'set', sub: { user: ben, mode } }) as const
 const want = (mode: string) => ({ kind: 'set', sub: { mode } }) as const
 const invite = { kind: 'set', sub: { user: ben } } as const
+const removal = { kind: 'del', what: 'sub', user: ben, hard: false } as const
 const byOperator = { ...give('JRWPS'), byProgram: true, admin: 'app' } as const
 const close = { kind: 'set', desc: { defacs: { auth: 'N' } } } as const
 
@@ -34,7 +36,6 @@ const asReader = { asChan: true }
 test('an admin cannot tell whether a former member reads the channel, or has', () => {
   const given = fc.constantFrom('N', 'JR', 'JW', 'JRP', 'JRWP', 'JRWPS').map(give)
   const wanted = fc.constantFrom('N', 'JR', 'JRW').map(want)
-  const removal = { kind: 'del', what: 'sub', user: ben, hard: false } as const
   const step = fc.oneof(
     given,
     fc.constantFrom(invite, byOperator, removal),
@@ -93,4 +94,25 @@ test('a former member who reads is forgotten when others who have left are, and 
   expect(w.reopened(team).ask({ kind: 'row', uid: ben }, w.env(team)).response).toMatchObject({
     chan: true,
   })
+})
+
+test('an admin who was removed does not come back out of a backup because they have read since', () => {
+  const w = leftChannel([])
+  w.run(anna, team, give('JRWPAS'))
+  const rows = [...w.rows.get(team)!.values()].filter(({ table }) => table === tables.member)
+  w.run(anna, team, removal)
+  w.run(ben, team, join, asReader)
+  w.fact(team, { kind: 'user-state', uid: ben, state: 'del' })
+  expect(w.ask(team, { kind: 'restore-member', uid: ben, rows })).toBe('kept-out')
+})
+
+test('a former member does not count as restricted because they read', () => {
+  const w = leftChannel([])
+  w.run(anna, team, { kind: 'set', desc: { defacs: { auth: 'JRP' } } })
+  for (const command of [join, leave]) w.run(ben, team, command)
+  w.run(anna, team, { kind: 'set', desc: { defacs: { auth: 'JRWP' } } })
+  const facts = () => w.ask(team, { kind: 'topic', withoutReaders: true })
+  const before = facts()
+  expect(codes(w.run(ben, team, join, asReader))).toEqual([200])
+  expect(facts()).toEqual(before)
 })
