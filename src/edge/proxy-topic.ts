@@ -92,7 +92,9 @@ export class ProxyTopic {
   /** The owner lets the user in with these rights. What still waits here about them is older. */
   grant(uid: UserId, want: number, given: number, reader: boolean): void {
     const turns = this.#rights.set(uid, want, given, true, reader)
-    if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
+    const others = turns ? this.sessions.ofUser(uid) : []
+    for (const other of others) other.asChan ||= reader // they may be of the user's time as a member
+    this.#fanOut.pauseOrGoOn(others)
     const isOld = (event: Streamed): boolean => event.kind === 'modes' && event.uid === uid
     this.#backlog = this.#backlog?.filter((event) => !isOld(event)) ?? null
   }

@@ -225,3 +225,14 @@ test.each([mode, mode & ~R])(
     expect([attachment.live, attachment.isPaused]).toEqual([true, false])
   },
 )
+
+test('a paused stream of a removed member goes on as that of a reader, who learns no authors', () => {
+  const { proxy, session } = proxyWorld(mode)
+  const attachment = session('back')
+  attachment.resumes = true
+  proxy.enter(attachment, 0)
+  proxy.watched(1, 0, [[uid, 0, 0, false, false]])
+  // Another session of the user begins to read the channel.
+  proxy.grant(uid, mode, mode, true)
+  expect([attachment.isPaused, attachment.asChan]).toEqual([false, true])
+})
