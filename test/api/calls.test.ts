@@ -344,10 +344,10 @@ test('a description with thousands of levels is refused', async () => {
 })
 
 test('half a character stays in a message, and becomes U+FFFD in what nodes pass on as values', async () => {
-  await api.post('/v1/users', { externalId: 'shop:half', public: { fn: 'Eve\ud800' } })
-  const { body } = await api.call('GET', '/v1/users/shop:half')
+  const made = await api.post('/v1/groups', { owner: 'shop:7', public: { fn: 'Eve\ud800' } })
+  const { body } = await api.call('GET', `/v1/groups/${made.body.topic}`)
   expect(body.public).toEqual({ fn: 'Eve\ufffd' })
-  const path = '/v1/topics/shop:half/messages'
+  const path = `/v1/topics/${made.body.topic}/messages`
   await api.post(path, { from: 'shop:7', content: 'hi\ud800' })
   const { messages } = (await api.call('GET', `${path}?as=shop:7`)).body
   expect(messages).toMatchObject([{ content: 'hi\ud800' }])
