@@ -176,8 +176,15 @@ export async function askAny<T>(
     }
   }
   if (unaccepted !== undefined) throw new CommandFailed('refused', unaccepted)
-  if (isStopped) reasons.push('Start the cluster with: flotilla up; or a node with: flotilla serve')
+  if (isStopped) reasons.push(howToStart(nodes))
   throw new CommandFailed('unreachable', `no node answered:\n${reasons.join('\n')}`)
+}
+
+/** A node that is known only by its address may be one of many that run. */
+function howToStart(nodes: readonly KnownNode[]): string {
+  return nodes.every(({ name }) => name === null)
+    ? 'Start that node, or name another with --admin HOST:PORT'
+    : 'Start the cluster with: flotilla up; or a node with: flotilla serve'
 }
 
 export type NodeAnswer<T> = { readonly value: T } | { readonly error: string }
