@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { nodesReport } from '../../src/admin/nodes-report.ts'
 import type { LedPartition } from '../../src/admin/nodes-report.ts'
+import { progressText } from '../../src/cli/commands/nodes.ts'
 import { foundedBy } from './fake-meta.ts'
 
 const led = (
@@ -107,4 +108,23 @@ test('of two leaders the one with the newer term counts; removed members are not
     ],
     up: [true, false],
   })
+})
+
+test.for([
+  [[], '2 partitions have no known leader (flotilla doctor)'],
+  [
+    [led(1, [1])],
+    '1 partitions have no known leader (flotilla doctor); 1 partitions are on their way',
+  ],
+  [[led(1, [1]), led(2, [1, 2])], '1 partitions are on their way'],
+] as const)('a partition without a leader is not said to be on its way (%#)', ([leads, text]) => {
+  const state = wishing(
+    [
+      [1, 2],
+      [2, 1],
+    ],
+    2,
+  )
+  const reports = new Map([[1, { tableVersion: state.table.version, leads }]])
+  expect(progressText(nodesReport(state, reports, (node) => node === 1))).toBe(text)
 })

@@ -223,12 +223,19 @@ function shown(report: NodesReport): string {
     node.peer,
     ...(isTerminal ? [drawn(node)] : []),
   ])
-  const moving =
-    report.moving === 0
-      ? 'everything is where the table wants it'
-      : `${report.moving} partitions are on their way`
   const files = lackedFiles(report)
-  return `${table(isTerminal ? [...head, ''] : head, rows)}\n\ntable version ${report.tableVersion}; ${moving}${files === '' ? '' : `; ${files}`}`
+  return `${table(isTerminal ? [...head, ''] : head, rows)}\n\ntable version ${report.tableVersion}; ${progressText(report)}${files === '' ? '' : `; ${files}`}`
+}
+
+/** `moving` counts partitions without a leader, too. But those go nowhere until they have one. */
+export function progressText({ moving, nodes }: NodesReport): string {
+  if (moving === 0) return 'everything is where the table wants it'
+  const lacks = nodes.map(({ preferred, actual }) => preferred.leads - actual.leads)
+  const unled = lacks.reduce((a, b) => a + b, 0)
+  return [
+    ...(unled > 0 ? [`${unled} partitions have no known leader (flotilla doctor)`] : []),
+    ...(moving > unled ? [`${moving - Math.max(unled, 0)} partitions are on their way`] : []),
+  ].join('; ')
 }
 
 /**
