@@ -90,7 +90,6 @@ export class BackupSchedule {
       const isDue = (this.#countedFrom ?? -Infinity) + everyMs <= clock.now()
       if (isDue && this.#deps.isInCharge()) {
         await this.#create()
-        await this.#findNewest()
         logger.info({ newestAt: this.#newestAt }, 'the cluster has backed itself up')
       }
       this.#failure = this.#failedBackup?.why ?? this.#doubt
@@ -112,6 +111,10 @@ export class BackupSchedule {
     } catch (error) {
       this.#failedBackup = { at: this.#deps.clock.now(), why: reasonOf(error) }
       throw error
+    } finally {
+      // One that has failed may be saved. Behind the next one of another cluster it would be overlooked, and the two would take
+      // turns until no old backup is left.
+      await this.#findNewest()
     }
   }
 

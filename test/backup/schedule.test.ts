@@ -100,6 +100,19 @@ test('another cluster that is always first keeps this one from no backup', async
   expect(cluster.by).toEqual([1, 1])
 })
 
+test('a backup that is saved with a fault counts, also if another cluster makes one before the next look', async () => {
+  const cluster = new Cluster()
+  cluster.made.push(backupId(cluster.time.now() - 24 * hour))
+  cluster.lateFault = new Error('it lacks a file')
+  for (let minute = 0; minute < 5; minute++) {
+    cluster.isOfAnother = true
+    await cluster.pass(1 / 60)
+    cluster.made.push(backupId(cluster.time.now() + 1))
+  }
+  expect(cluster.by).toEqual([1])
+  expect(cluster.nodes[0]!.facts().failure).toBe('it lacks a file')
+})
+
 test('a place that has lost its backups is not begun anew, until somebody takes one there', async () => {
   const cluster = new Cluster()
   await cluster.pass(1)
