@@ -127,10 +127,13 @@ export class Repository {
   /** Throws BackupUnusable if a chunk of this backup is not there. The mark is no lock: a write that has hung can put it back. */
   async refuseGaps(manifest: BackupManifest): Promise<void> {
     const there = new Set(await this.storage.list(chunkFolder))
-    if (chunksIn(manifest).every((chunk) => there.has(pathOf(chunk)))) return
-    throw new BackupUnusable(
-      `somebody has removed parts of this backup from ${this.storage.name} while it was written. Start again`,
-    )
+    for (const path of new Set(chunksIn(manifest).map(pathOf))) {
+      // The list of a share or bucket may show a new chunk late.
+      if (there.has(path) || (await this.storage.read(path)) !== null) continue
+      throw new BackupUnusable(
+        `somebody has removed parts of this backup from ${this.storage.name} while it was written. Start again`,
+      )
+    }
   }
 
   /** From now on the backup exists. */

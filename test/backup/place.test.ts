@@ -130,3 +130,10 @@ test('a new backup keeps its chunks while the list of the place does not show it
   await to.prune(1, made.id)
   expect((await verifyBackup(made, opened(), quiet)).faults).toEqual([])
 })
+
+test('a backup is saved also if the list of the place does not show its chunks yet', async () => {
+  const to = opened()
+  to.storage.list = async () => []
+  const made = await backup(withFile(), to)
+  expect((await verifyBackup(made, opened(), quiet)).faults).toEqual([])
+})
