@@ -202,6 +202,8 @@ export class ClusterClock implements Clock, TimeExchange {
       this.#take('machine', machine)
     } else if (this.#believedIn(machine, mono) === 0) this.#take('machine', machine)
     else if (this.#source === 'machine') this.#take('held', this.#offset)
+    // A new folder knows only what its machine has said. That is no reason to doubt the others.
+    if (!this.#isSettled && this.#deps.remembered === undefined) this.#known = this.#offset
     if (ofMost !== null || others.length + 1 >= members) this.#isSettled = true
     if (this.#source === 'machine' && Math.abs(machine - this.#slept.offset) > evenMs) {
       this.#slept = { ms: this.#sleptSoFar(), offset: machine }
