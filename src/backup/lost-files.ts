@@ -1,7 +1,7 @@
-import type { FileId } from '../ids/file-id.ts'
 import { hasItsHash, partsIn } from './file-content.ts'
 import type { BackupManifest, StoredFile } from './manifest.ts'
 import type { Repository } from './repository.ts'
+import { BackupUnusable } from './seal.ts'
 
 /** A running cluster that takes the bytes of files back. */
 export interface FileTaker {
@@ -12,8 +12,8 @@ export interface FileTaker {
 
 export interface FilesBack {
   readonly files: number
-  /** Lost files that are not back, because they do not have their hash in the backup. */
-  readonly wrongFiles: readonly FileId[]
+  /** Lost files that the backup lists and cannot give, each with the reason. */
+  readonly faults: readonly string[]
 }
 
 /** Gives a cluster the files of a backup that it has lost. It changes no row, so it may be repeated. */
@@ -24,14 +24,19 @@ export async function restoreLostFiles(
   progress: (done: number, whole: number) => void,
 ): Promise<FilesBack> {
   let files = 0
-  const wrongFiles: FileId[] = []
+  const faults: string[] = []
   for (const [done, file] of manifest.files.entries()) {
     progress(done, manifest.files.length)
     if (!(await to.hasLost(file))) continue
-    if (manifest.areFilesChecked === true || (await hasItsHash(file, from))) {
-      await to.fileBytes(file, partsIn(file, from))
-      files++
-    } else wrongFiles.push(file.id)
+    try {
+      if (manifest.areFilesChecked === true || (await hasItsHash(file, from))) {
+        await to.fileBytes(file, partsIn(file, from))
+        files++
+      } else faults.push(`${file.id}: it is not what was uploaded`)
+    } catch (error) {
+      if (!(error instanceof BackupUnusable)) throw error
+      faults.push(`${file.id}: ${error.message}`)
+    }
   }
-  return { files, wrongFiles }
+  return { files, faults }
 }

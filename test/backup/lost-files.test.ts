@@ -2,8 +2,10 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { program } from '../../src/cli/program.ts'
 import { startNode } from '../../src/node/start-node.ts'
+import { realClock } from '../../src/node/system.ts'
 
 // From the command line to a node in this process.
 
@@ -59,4 +61,17 @@ test('a backup gives back the files that the cluster has lost, and no others', a
   expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 1 })
   expect(await Promise.all([kept, lost, deleted].map(download))).toEqual(['kept', 'lost', 404])
   expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 0 })
+})
+
+test('a file that is damaged in the backup holds up no other, and the command fails', async () => {
+  const { place, upload, download, lose, flotilla } = await begin()
+  const urls = [await upload('one'), await upload('two')]
+  await flotilla('backup', 'create', place)
+  urls.forEach(lose)
+  const { files } = await openRepository(place, undefined).named('latest', realClock)
+  const chunk = files[0]!.chunks[0]!
+  rmSync(join(place, 'chunks', chunk.slice(0, 2), chunk))
+
+  await expect(flotilla('backup', 'restore', place, '--files')).rejects.toThrow(files[0]!.id)
+  expect((await Promise.all(urls.map(download))).filter((it) => it === 503)).toHaveLength(1)
 })

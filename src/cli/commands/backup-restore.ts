@@ -33,6 +33,7 @@ import {
   contentOf,
   counted,
   firstFaults,
+  firstFaults,
   refuseFaults,
   shownOn,
   tellMissingFiles,
@@ -212,9 +213,11 @@ async function restoreFiles(options: OneBackup & Whereabouts): Promise<void> {
     }),
   )
   line.end()
-  tellWrongFiles(restored.wrongFiles)
-  if (options.json) return printJson({ id: found.id, ...restored })
-  say(`${found.id} has given back ${counted(restored.files, 'lost file')}`)
+  if (options.json) printJson({ id: found.id, ...restored })
+  else say(`${found.id} has given back ${counted(restored.files, 'lost file')}`)
+  if (restored.faults.length === 0) return
+  const says = `these files are still lost. Another backup may have them:\n${firstFaults(restored.faults)}`
+  throw new CommandFailed('failed', says)
 }
 
 /** Brings one topic or user back into the running cluster, and says what that was. */
