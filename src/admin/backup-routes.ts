@@ -88,6 +88,7 @@ async function rows(to: Backups, { params, query, reply }: BackupRequest): Promi
   return Buffer.from(found.buffer, found.byteOffset, found.byteLength)
 }
 
+/** Files never change, so no cut holds them and any name of one will do. `backup restore --files` counts on that. */
 function filePart(to: Backups, { params, query }: BackupRequest): Promise<Buffer> {
   const from = Number(query['from'])
   const size = Number(query['size'])
@@ -95,7 +96,10 @@ function filePart(to: Backups, { params, query }: BackupRequest): Promise<Buffer
   return to.files.read(fileOf(params), facts, from, Math.min(size, from + backupPartBytes))
 }
 
-/** A part of a file at `at`. With `hash`, which is that of the whole file, it is the last. */
+/**
+ * A part of a file at `at`. With `hash`, which is that of the whole file, it is the last. It writes no row, so a cluster in use
+ * takes it, too.
+ */
 async function putFile(to: Backups, { params, query, body }: BackupRequest): Promise<unknown> {
   const file = fileOf(params)
   const { at, hash, type = '' } = query

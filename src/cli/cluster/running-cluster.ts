@@ -84,7 +84,7 @@ export class ClusterInUse implements RunningCluster, FileTaker {
     const name = fileText(id)
     const lastByte = `from=${Math.max(0, size - 1)}&size=${size}`
     try {
-      await this.#parts.call('GET', `/v1/cuts/none/files/${name}?${lastByte}`) // files never change, so they need no cut
+      await this.#parts.call('GET', `/v1/cuts/none/files/${name}?${lastByte}`) // docs/operating/admin-endpoints.md
       return false
     } catch (error) {
       if (!(error instanceof AdminRefused && error.code === 'backup-failed')) throw error
