@@ -84,6 +84,8 @@ export interface ClientServerDeps {
 const maxSkippedBytes = 16 * 1024 * 1024
 /** How often to check whether the last sessions and transfers have ended, ms. */
 const lookMs = 20
+/** Logins that end sooner count as ended, ms. A node of 0.3.10 ends them at its own time, which may be still to come here. */
+const minKeptMs = 10_000
 
 function tableFor(
   { requestsPerUser, storedMibPerUser }: SessionOptions,
@@ -242,7 +244,7 @@ export class ClientServer {
    */
   secretChanged(loginsUntilMs: number): void {
     const { table, clock } = this.#deps
-    const areKept = loginsUntilMs > clock.now()
+    const areKept = loginsUntilMs > clock.now() + minKeptMs
     for (const session of table.all()) {
       if (!areKept || session.state !== 'auth' || session.level === 'root') session.sendAwayNow()
     }

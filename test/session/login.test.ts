@@ -170,12 +170,14 @@ describe('login', () => {
     ['auth', 'kept', 'goes on'],
     ['root', 'kept', 'ends'],
     ['auth', 'over', 'ends'],
+    ['auth', 'over by a clock that is ahead', 'ends'],
   ] as const)('a new secret, level %s, logins %s: the session %s', async ([level, logins, end]) => {
     await using edge = await TestEdge.open()
     const secret = edge.token(await edge.user('ann', level), { level })
     const client = await greeted(edge)
     await client.ask({ login: { scheme: 'token', secret } })
-    edge.edge.secretChanged(logins === 'kept' ? Infinity : 0)
+    const untilMs = { kept: Infinity, over: 0, 'over by a clock that is ahead': Date.now() + 2_000 }
+    edge.edge.secretChanged(untilMs[logins])
     expect(edge.edge.sessions).toBe(end === 'ends' ? 0 : 1)
     if (end === 'ends') expect((await client.closed).code).toBe(1012)
   })
