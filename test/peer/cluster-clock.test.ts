@@ -268,15 +268,18 @@ describe('a start with a clock that is far from the last known time', () => {
     expect(node.restart().isInDoubt).toBe(false)
   })
 
-  test.for([year, -year])('a new node whose clock is %i ms off knows the time of the others', (offset) => {
-    const world = started([0, 0, 0])
-    const node = Object.assign(world.nodes[2]!, { offset, remembered: undefined })
-    node.restart().decide()
-    world.run(5 * second)
-    expect(doubts(world)).toEqual([false, false, false])
-    node.offset = 0
-    expect(node.restart().isInDoubt).toBe(false)
-  })
+  test.for([year, -year])(
+    'a new node whose clock is %i ms off knows the time of the others',
+    (offset) => {
+      const world = started([0, 0, 0])
+      const node = Object.assign(world.nodes[2]!, { offset, remembered: undefined })
+      node.restart().decide()
+      world.run(5 * second)
+      expect(doubts(world)).toEqual([false, false, false])
+      node.offset = 0
+      expect(node.restart().isInDoubt).toBe(false)
+    },
+  )
 
   test.for([year, -year])('an administrator ends the doubt for good: %i ms off', (offset) => {
     const [node] = started([offset]).nodes as [Machine]

@@ -33,7 +33,6 @@ import {
   contentOf,
   counted,
   firstFaults,
-  firstFaults,
   refuseFaults,
   shownOn,
   tellMissingFiles,
