@@ -45,6 +45,7 @@ export interface BackupOrigin {
   readonly version: string
   /** Missing: a stopped node cannot say it. */
   readonly cluster?: ClusterName
+  readonly secretVersion?: number
   readonly clock: Clock
 }
 
@@ -65,11 +66,11 @@ const maxFileTries = 3
 export async function createBackup(
   source: BackupSource,
   to: Repository,
-  { version, cluster, clock }: BackupOrigin,
+  { clock, ...origin }: BackupOrigin,
   listener: BackupProgress,
 ): Promise<BackupManifest> {
   const began = clock.monotonic()
-  const before = await lastBackup(to, backupId(source.at), cluster)
+  const before = await lastBackup(to, backupId(source.at), origin.cluster)
   // What is left of a lost cluster may lack any account, and removes no backup.
   if (source.isRescued !== true) await refuseStranger(source, to)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
@@ -115,8 +116,7 @@ export async function createBackup(
     at: source.at,
     tookMs: Math.round(clock.monotonic() - began),
     heldMs: source.heldMs,
-    version,
-    ...(cluster === undefined ? {} : { cluster }),
+    ...origin,
     counts,
     partitions,
     files,
@@ -129,7 +129,7 @@ export async function createBackup(
   const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
   await to.refuseGaps(cleaned)
   await to.save(cleaned)
-  if (cluster !== undefined) await to.sign(cluster)
+  if (origin.cluster !== undefined) await to.sign(origin.cluster)
   return cleaned
 }
 

@@ -40,6 +40,8 @@ export interface BackupManifest {
   readonly version: string
   /** Missing: the program was too old to say it. */
   readonly cluster?: ClusterName
+  /** Of the secret that counted. 1: it was never changed. Missing: the program was too old to say it. */
+  readonly secretVersion?: number
   readonly counts: Counts
   /** The chunks of each partition, in the order of their rows. The first partition is 1. */
   readonly partitions: readonly (readonly string[])[]
@@ -63,8 +65,6 @@ export interface ClusterName {
   readonly disk?: string
   /** Those of all members that it has ever had. Missing: the node was too old to say them. */
   readonly disks?: readonly string[]
-  /** Of the secret that counted. 1: it was never changed. Missing: the program was too old to say it. */
-  readonly secretVersion?: number
 }
 
 export interface Counts {

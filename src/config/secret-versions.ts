@@ -121,6 +121,11 @@ function storedVersions(data: string): readonly SecretVersion[] | undefined {
   return versionsIn(Buffer.from(text), path)
 }
 
+/** Of the newest secret that a data folder knows. Throws ConfigRefused. */
+export function secretVersionIn(data: string): number {
+  return storedVersions(data)?.[0]?.version ?? 1
+}
+
 const copyCure = `copy ${secretsFile} from the data folder of another node, as it is`
 
 /** Of those that are known, newest first. */

@@ -60,7 +60,8 @@ async function scene(isOld = false) {
   app.get('/readyz', async () => ({ ready: true }))
   let disks: Pick<ClusterName, 'disk' | 'disks'> = {}
   app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat', ...disks } }))
-  app.get('/v1/secret', async () => ({ version: 1 }))
+  const secret = { version: 1 }
+  app.get('/v1/secret', async () => secret)
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
   const restored: string[] = []
   app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))
@@ -86,7 +87,7 @@ async function scene(isOld = false) {
     await create(keep)
     return (await at.ids()).at(-1)!
   }
-  return { w, bucket, create, createAs, where, restored }
+  return { w, bucket, create, createAs, where, restored, secret }
 }
 
 test.for([false, true])(
@@ -206,6 +207,15 @@ test('a full place loses what is more than --keep, and no more', async () => {
   await create(2)
   expect(await at.ids()).toEqual([before[2], expect.any(String)])
   for (const id of await at.ids()) await run('verify', id)
+})
+
+test('a restore warns if the cluster has an older secret than the backup', async () => {
+  const { create, where, secret } = await scene()
+  secret.version = 2
+  await create()
+  secret.version = 1
+  await run('restore', ...where)
+  expect(said).toContain('flotilla secret rotate')
 })
 
 const day = 86_400_000

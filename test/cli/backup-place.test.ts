@@ -37,8 +37,8 @@ test.for([
 ] as const)('a secret that was given up: %s', async ([, secretVersion, version, warns]) => {
   let said = ''
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((said += String(text)), true))
-  const cluster = { id: 'a', name: 'office', ...(secretVersion && { secretVersion }) }
-  await tellOldSecret({ cluster }, { secret: async () => ({ version }) as SecretReport })
+  const manifest = { ...(secretVersion && { secretVersion }) }
+  await tellOldSecret(manifest, { secret: async () => ({ version }) as SecretReport })
   if (warns) expect(said).toContain('flotilla secret rotate')
   else expect(said).toBe('')
 })

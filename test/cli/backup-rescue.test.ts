@@ -15,11 +15,12 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
 import { program } from '../../src/cli/program.ts'
 import { storedIdentity, storeIdentity } from '../../src/config/identity.ts'
+import { ClusterSecrets, secretsFile } from '../../src/config/secret-versions.ts'
 import { groupPrefix, metaGroup } from '../../src/ids/group-id.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { startNode } from '../../src/node/start-node.ts'
@@ -89,7 +90,7 @@ const rescue = (...words: string[]) => rescueFrom(data, ...words)
 /** `files`: what the backup has of them, the largest first. */
 async function rescueFrom(
   ...words: string[]
-): Promise<{ exit: string; err: string; files: Buffer[] }> {
+): Promise<{ exit: string; err: string; files: Buffer[]; secretVersion?: number | undefined }> {
   const place = mkdtempSync(join(dir, 'backup-'))
   let err = ''
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((err += String(text)), true))
@@ -105,13 +106,25 @@ async function rescueFrom(
   for (const { chunks } of manifest.files.toSorted((a, b) => b.size - a.size)) {
     files.push(Buffer.concat(await Promise.all(chunks.map((chunk) => backups.get(chunk)))))
   }
-  return { exit: 'ok', err, files }
+  return { exit: 'ok', err, files, secretVersion: manifest.secretVersion }
 }
 
 test('files are taken from the bucket', async () => {
   const { exit, files } = await rescue('--file-s3', settings)
   expect(exit).toBe('ok')
   expect(contents.map((it) => files.some((file) => file.equals(it)))).not.toContain(false)
+})
+
+test('it notes that the secret was changed, and goes on if the file that says so is damaged', async () => {
+  const path = join(data, secretsFile)
+  onTestFinished(() => rmSync(path))
+  new ClusterSecrets(randomBytes(32), data, 'chat', () => {}).rotate(0, 0)
+  expect(await rescue('--incomplete')).toMatchObject({ secretVersion: 2 })
+  truncateSync(path, 5)
+  expect(await rescue('--incomplete')).toMatchObject({
+    exit: 'ok',
+    err: expect.stringContaining(path),
+  })
 })
 
 test('without the bucket it goes on only if told to, and says what is missing', async () => {

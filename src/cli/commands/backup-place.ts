@@ -101,10 +101,9 @@ export async function tellOrigin(
 
 /** A cluster that is founded anew takes its first secret again, also if that was changed because somebody had copied it. */
 export async function tellOldSecret(
-  { cluster: origin }: Pick<BackupManifest, 'cluster'>,
+  { secretVersion: before = 1 }: Pick<BackupManifest, 'secretVersion'>,
   admin: Pick<AdminClient, 'secret'>,
 ): Promise<void> {
-  const before = origin?.secretVersion ?? 1
   if (before === 1) return
   const { version } = await admin.secret()
   if (version >= before) return

@@ -6,6 +6,7 @@ import { logFolder, storeFolder } from '../../store/folders.ts'
 import { createBackup } from '../../backup/create.ts'
 import { bucketOfFiles, filesKeptBy, Rescue } from '../../backup/rescue.ts'
 import type { LeftFolder } from '../../backup/rescue-source.ts'
+import { secretVersionIn } from '../../config/secret-versions.ts'
 import { realClock } from '../../node/system.ts'
 import { packageVersion } from '../../node/version.ts'
 import { whyNotOneCluster } from '../../placement/one-cluster.ts'
@@ -85,7 +86,8 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
       }
       const manifest = await explained(async () => {
         const to = openRepository(place, keyFile)
-        const about = { version: packageVersion(), clock: realClock }
+        const secretVersion = Math.max(...data.map(knownSecret))
+        const about = { version: packageVersion(), secretVersion, clock: realClock }
         return to.alone(realClock, () => createBackup(rescue, to, about, shownOn(line)))
       })
       line.end()
@@ -161,6 +163,16 @@ function tellWithoutCopy(
       : `Were they in a bucket? ${nameBucket}`
   const cure = fileS3 === undefined ? withoutBucket : `Does ${fileS3} name the right bucket?`
   say(`${counted(files.length, 'file')} had no whole copy. ${cure}\n${firstFaults(files)}`)
+}
+
+/** A damaged file must not stop a rescue. */
+function knownSecret(data: string): number {
+  try {
+    return secretVersionIn(data)
+  } catch (error) {
+    say((error as Error).message)
+    return 1
+  }
 }
 
 function bucketIn(path: string): ReturnType<typeof bucketOfFiles> {

@@ -65,8 +65,8 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
         const cut = await ClusterCut.take(admin)
         try {
           const { version: secretVersion } = await admin.secret()
-          const cluster = { ...(await admin.status()).cluster, secretVersion }
-          const about = { version: packageVersion(), cluster, clock: realClock }
+          const { cluster } = await admin.status()
+          const about = { version: packageVersion(), cluster, secretVersion, clock: realClock }
           const ofOthers = await backupsOfOthers(to, cluster, cut.at)
           const spared = ofOthers.map(({ id }) => id)
           const removed: string[] = []
