@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net'
 import { clusterDefaults } from './cluster-file.ts'
-import type { ClusterFile, Complaint, NodeSeed } from './cluster-file.ts'
+import type { ClusterFile, Complaint, NodeSeed, Profile } from './cluster-file.ts'
 import { isEveryNetwork } from './address.ts'
 import type { Options } from './options.ts'
 import { protocolContradictions, protocolDangers } from './protocol-contradictions.ts'
@@ -29,15 +29,8 @@ function ofCluster(file: ClusterFile, options: Options): Complaint[] {
       cure: `use ${below} or ${below * 2}`,
     })
   }
-  found.push(...protocolDangers(options, profile))
+  found.push(...profileDangers(options, profile))
   if (profile !== 'production') return found
-  if (options['debug-code'] !== 0) {
-    found.push({
-      at: 'options.debug-code',
-      says: 'with a code that everybody knows anybody could take over accounts',
-      cure: 'leave it out; it is for development',
-    })
-  }
   if (secret !== undefined) {
     found.push({
       at: 'cluster.secret',
@@ -51,6 +44,19 @@ function ofCluster(file: ClusterFile, options: Options): Complaint[] {
       at: 'cluster.replicationFactor',
       says: `${replicationFactor} replicas do not fit on ${file.nodes.length} node(s)`,
       cure: `list ${replicationFactor} nodes, or leave replicationFactor out: then there are as many replicas as nodes, and three when others have joined`,
+    })
+  }
+  return found
+}
+
+/** Options of development that would let anybody in. */
+export function profileDangers(options: Options, profile: Profile): Complaint[] {
+  const found = protocolDangers(options, profile)
+  if (profile === 'production' && options['debug-code'] !== 0) {
+    found.push({
+      at: 'options.debug-code',
+      says: 'with a code that everybody knows anybody could take over accounts',
+      cure: 'leave it out; it is for development',
     })
   }
   return found

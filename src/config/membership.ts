@@ -4,7 +4,7 @@ import { ConfigRefused, optionFaults } from './cluster-file.ts'
 import type { Addresses, Complaint, NodeSeed, Profile } from './cluster-file.ts'
 import { resolveOptions } from './config.ts'
 import type { FirstMember, NodeConfig, Overrides } from './config.ts'
-import { optionContradictions } from './contradictions.ts'
+import { optionContradictions, profileDangers } from './contradictions.ts'
 import { writeDurably } from './durable-file.ts'
 import { EditedFileRefused, parseEditedJson, readEditedText } from './edited-file.ts'
 import type { Options } from './options.ts'
@@ -105,6 +105,7 @@ export function memberConfig(
   const { options } = resolveOptions(ownOptions, folder, overrides, complaints)
   complaints.push(...optionContradictions(options), ...addressFaults(addresses))
   complaints.push(...addressFaults(listen, 'listen-'))
+  complaints.push(...profileDangers(options, known.cluster.profile))
   if (complaints.length > 0) throw new ConfigRefused(path, complaints)
   const heard = { ...known.self.listen, ...listen }
   const self = {

@@ -1,0 +1,28 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { noOverrides } from '../../src/config/config.ts'
+import { memberConfig } from '../../src/config/membership.ts'
+
+const data = mkdtempSync(join(tmpdir(), 'flotilla-membership-'))
+const file = join(data, 'membership.json')
+afterAll(() => rmSync(data, { recursive: true }))
+
+const cluster = { name: 'c', partitions: 4, replicationFactor: 3, virtualNodes: 128 }
+const self = { name: 'n4', zone: '', peer: 'h:1', client: 'h:2', admin: 'h:3' }
+
+function joined(profile: string, more: object = {}): void {
+  const known = { format: 1, clusterId: 'id', index: 4, self, members: [], options: {} }
+  writeFileSync(file, JSON.stringify({ ...known, cluster: { ...cluster, profile }, ...more }))
+}
+
+test.for([
+  ['debug-code', { 'debug-code': 123_456 }],
+  ['goim-trust-mids', { 'goim-trust-mids': true }],
+] as const)('in production a node that has joined refuses %s', ([name, options]) => {
+  joined('development', { options })
+  expect(memberConfig(data, {}, noOverrides).options).toMatchObject(options)
+  joined('production', { options })
+  expect(() => memberConfig(data, {}, noOverrides)).toThrow(`options.${name}`)
+})
