@@ -69,6 +69,14 @@ function explained(said: string, text: string, at: number): Omit<Fault, 'at'> {
   if ("“”„‟«»‘’‚'".includes(char)) {
     return { says: `${char} is no quotation mark of JSON`, cure: 'write " instead' }
   }
+  if (char === '\0') {
+    const cure = 'save the file again, with the encoding UTF-8'
+    return { says: 'there is a zero byte, as in UTF-16', cure }
+  }
+  if (/(?![ \r\n])[\p{Z}\p{Cc}\p{Cf}]/u.test(char)) {
+    const code = char.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
+    return { says: `there is a character that you cannot see (U+${code})`, cure: 'remove it' }
+  }
   if ('/#*'.includes(char)) return { says: 'JSON has no comments', cure: 'remove this one' }
   if ('}]'.includes(char) && /,\s*$/.test(text.slice(0, at))) {
     return { says: `there is a comma before ${char}`, cure: 'remove the comma' }

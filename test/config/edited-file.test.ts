@@ -44,6 +44,9 @@ test.for([
   ['{"a": "C:\\data"}', 'a backslash stands alone; write \\\\ for one, or / in a path'],
   ['{"a": "b\n}', 'line 1, column 9: a text does not end on its line; write " behind it'],
   ['{"a": {"b": 1}', 'the file ends too early; add the missing } or ]; was it copied whole?'],
+  ['{"a": 1\u00a0}', 'column 8: there is a character that you cannot see (U+00A0); remove it'],
+  ['{}\u200b', 'column 3: there is a character that you cannot see (U+200B); remove it'],
+  ['{\0}\0', 'there is a zero byte, as in UTF-16; save the file again, with the encoding UTF-8'],
   ['\n', 'the file is empty; was it saved, or copied whole?'],
   ['{"a": yes}', "it is not JSON: Object value expected after ':'; correct it"],
 ] as const)('%j is refused with its place and a cure', ([json, message]) => {
