@@ -1,11 +1,12 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import type { TlsCredentials } from '../ports.ts'
 import { splitAddress } from './address.ts'
 import { ConfigRefused } from './cluster-file.ts'
 import type { Complaint } from './cluster-file.ts'
+import { readAnyText } from './edited-file.ts'
 import type { OptionName, Options } from './options.ts'
 import { isReadableByOthers } from './secrets.ts'
 import { tryLink } from './trial-link.ts'
@@ -138,6 +139,11 @@ export function isFor(certificate: X509Certificate, host: string): boolean {
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
 }
 
+/** Without blanks before its lines: TLS silently passes over a certificate that is indented, also in a chain. */
+export function readPemText(path: string): string {
+  return readAnyText(path).replaceAll(/^[ \t]+/gm, '')
+}
+
 function readPem(path: string, at: OptionName, complaints: Complaint[]): string {
   if (path === '') {
     complaints.push({
@@ -148,7 +154,8 @@ function readPem(path: string, at: OptionName, complaints: Complaint[]): string 
     return ''
   }
   try {
-    const text = readFileSync(path, 'utf8')
+    // An authority that TLS has passed over must not come to be trusted.
+    const text = at.endsWith('-ca') ? readAnyText(path) : readPemText(path)
     const isKey = at.endsWith('-key') && !text.includes(begin.certificate)
     if (isKey && isReadableByOthers(statSync(path).mode)) {
       const says = `everybody on this machine may read the key ${path}`

@@ -26,9 +26,7 @@ type Fault = Pick<EditedFileRefused, 'at' | 'says' | 'cure'>
  */
 export function readEditedText(path: string): string {
   const bytes = readFileSync(path)
-  const [first, second] = bytes
-  const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
-  const encoding = isUtf16 ? (first === 0xff ? 'utf-16le' : 'utf-16be') : 'utf-8'
+  const encoding = encodingOf(bytes)
   const decode = (part: Uint8Array): string =>
     new TextDecoder(encoding, { fatal: true }).decode(part)
   try {
@@ -37,11 +35,22 @@ export function readEditedText(path: string): string {
     const says = 'there is a letter that is not UTF-8'
     const cure = 'save the file again, with the encoding UTF-8'
     throw new EditedFileRefused({
-      at: isUtf16 ? 'the file' : lineOfFault(bytes, decode),
+      at: encoding === 'utf-8' ? lineOfFault(bytes, decode) : 'the file',
       says,
       cure,
     })
   }
+}
+
+/** As readEditedText, but it refuses no letter: around a certificate there may be names in any encoding. */
+export function readAnyText(path: string): string {
+  const bytes = readFileSync(path)
+  return new TextDecoder(encodingOf(bytes)).decode(bytes)
+}
+
+function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  if (first === 0xff && second === 0xfe) return 'utf-16le'
+  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8'
 }
 
 /** Reads JSON that people edit. A key that is there twice is refused: one of them would count for nothing. */

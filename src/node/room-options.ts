@@ -5,13 +5,13 @@ import type { GroupOptions } from '../group/group-options.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { seedState } from '../meta/seed.ts'
 import { readKnownMembers } from '../placement/known-members.ts'
-import { readTurnSecret } from '../session/ice-servers.ts'
 import { defaultSessionOptions, maxTagLength, minTagLength } from '../session/session-options.ts'
 import type { SessionOptions } from '../session/session-options.ts'
 import type { LevelStoreOptions } from '../store/level-store.ts'
 import type { SegmentedLogOptions } from '../store/segmented-log.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { NodeDeps } from './running-node.ts'
+import { readTurnSecret } from './settings-files.ts'
 
 /*
  * Translates the option table into the options of each room. Only this file knows both.

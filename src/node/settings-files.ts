@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { ConfigRefused } from '../config/cluster-file.ts'
+import { readAnyText } from '../config/edited-file.ts'
 import type { OptionName, Options } from '../config/options.ts'
 import { readS3Settings } from '../files/bucket.ts'
 import { readHookSettings } from '../hooks/settings.ts'
 import { readKimTokens } from '../kim/tokens.ts'
 import { readProviderSettings } from '../providers/settings.ts'
 import { readPushSettings, readServiceAccount } from '../push/settings.ts'
-import { readTurnSecret } from '../session/ice-servers.ts'
 import { readCodeSettings } from '../validators/settings.ts'
 
 /** How the rooms read the files that options name. Certificates are checked apart (config/certificates.ts). */
@@ -40,4 +40,11 @@ export function checkSettingsFiles(options: Options): void {
     }
   })
   if (complaints.length > 0) throw new ConfigRefused('a file of settings', complaints)
+}
+
+/** Reads the secret that is shared with the TURN servers. A line end behind it does not count. */
+export function readTurnSecret(path: string): string {
+  const secret = path === '' ? '' : readAnyText(path).trim()
+  if (path !== '' && secret === '') throw new Error(`turn-secret: ${path} is empty`)
+  return secret
 }

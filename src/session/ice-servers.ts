@@ -1,5 +1,4 @@
 import { createHmac } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import type { Json } from '../chat/command.ts'
 
 /** Where clients find STUN and TURN servers for calls between two people (protocol.md 7.2). */
@@ -17,13 +16,6 @@ const address = /^(stuns?|turns?):[^\s/?]+(\?transport=(udp|tcp))?$/
 /** True for the address of a server that browsers accept as such. */
 export function isIceUrl(url: string): boolean {
   return address.test(url)
-}
-
-/** Reads the secret that is shared with the TURN servers. A line end behind it does not count. */
-export function readTurnSecret(path: string): string {
-  const secret = path === '' ? '' : readFileSync(path, 'utf8').trim()
-  if (path !== '' && secret === '') throw new Error(`turn-secret: ${path} is empty`)
-  return secret
 }
 
 /**

@@ -98,6 +98,16 @@ test('own certificates are good, and made once', async () => {
   expect(await makeOwnCertificates(other, inAYear)).toBe(true)
 })
 
+test.for([
+  ['UTF-16', (own: string, next: string) => Buffer.from(`\ufeff${own}${next}`, 'utf16le')],
+  ['an indented part', (own: string, next: string) => own + next.replaceAll(/^(?=.)/gm, '  ')],
+] as const)('a chain with %s is read whole', ([, saved]) => {
+  const [own, next] = ['node', 'ca'].map((it) => readFileSync(join(dir, `tls/${it}.pem`), 'utf8'))
+  writeFileSync(join(dir, 'saved'), saved(`${own}\n`, next!))
+  const named = options({ 'client-tls-cert': join(dir, 'saved') })
+  expect(readCertificate(named, clientCertificate).cert).toBe(`${own}\n${next}`)
+})
+
 test.for(faults)('%s', ([change, at, says, cure]) => {
   try {
     readCertificate(options(change()), peerCertificate)

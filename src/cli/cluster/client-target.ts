@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { createSecureContext, rootCertificates } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../../config/address.ts'
-import { isFor } from '../../config/certificates.ts'
+import { isFor, readPemText } from '../../config/certificates.ts'
 import type { ResolvedCluster } from '../../config/config.ts'
 import { CommandFailed } from '../exit-codes.ts'
 
@@ -24,7 +24,7 @@ export function clientTargetOf({ nodes, options }: ResolvedCluster): ClientTarge
   if (certificate === '') return { addresses: nodes.map(({ client }) => client) }
   const addresses = nodes.map(({ client }) => `wss://${client}`)
   const secureContext = trusting(certificate)
-  const serverName = nameIn(readFileSync(certificate, 'utf8'), nodes)
+  const serverName = nameIn(readPemText(certificate), nodes)
   return { addresses, secureContext, ...(serverName !== undefined && { serverName }) }
 }
 
@@ -46,7 +46,7 @@ export function trusting(file: string): SecureContext {
   // Who names authorities replaces Node's own, and those of this variable with them.
   const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? ''
   try {
-    const own = [file, ...(existsSync(extra) ? [extra] : [])].map((it) => readFileSync(it, 'utf8'))
+    const own = [file, ...(existsSync(extra) ? [extra] : [])].map(readPemText)
     return createSecureContext({ ca: [...rootCertificates, ...own], allowPartialTrustChain: true })
   } catch (error) {
     const says = error instanceof Error ? error.message : String(error)
