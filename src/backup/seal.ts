@@ -9,6 +9,7 @@ import {
 import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import { refuseNewer } from '../errors.ts'
+import { keyForms } from './key-forms.ts'
 
 /** Of everything that a backup writes. Higher: a newer version wrote it. */
 export const backupFormat = 1
@@ -36,12 +37,14 @@ export class BackupUnusable extends Error {
  * AES-256-GCM before its content. The checksums of gzip or the tag find every flipped bit and every cut.
  */
 export class Seal {
+  readonly #secret: Uint8Array | null
   readonly #keys: { readonly content: Uint8Array; readonly names: Uint8Array } | null
 
   /** `secret`: what the key file holds; null: nothing is encrypted. */
   constructor(secret: Uint8Array | null) {
     const key = (purpose: string) =>
       new Uint8Array(hkdfSync('sha256', secret ?? '', '', `flotilla backup ${purpose}`, 32))
+    this.#secret = secret
     this.#keys = secret === null ? null : { content: key('content'), names: key('names') }
   }
 
@@ -80,9 +83,26 @@ export class Seal {
     try {
       return await unzip(isSealed ? this.#open(packed.subarray(0, headBytes), body) : body)
     } catch {
-      throw isSealed
-        ? new BackupUnusable(`${path} is damaged, or encrypted with another key: check --key-file`)
-        : damaged(path)
+      throw isSealed ? this.#whyClosed(packed, path) : damaged(path)
+    }
+  }
+
+  /** A form of the key that fits is named, not used: a place would then get backups under two keys. */
+  #whyClosed(packed: Buffer, path: string): BackupUnusable {
+    const fitting = keyForms(this.#secret!).find(({ bytes }) => new Seal(bytes).#opens(packed))
+    return new BackupUnusable(
+      fitting === undefined
+        ? `${path} is damaged, or encrypted with another key: check --key-file. Each of its bytes counts`
+        : `${path} is encrypted with a key that differs from this key file only in what you cannot see, such as a line end. Make the right file from it: ${fitting.command}`,
+    )
+  }
+
+  #opens(packed: Buffer): boolean {
+    try {
+      this.#open(packed.subarray(0, headBytes), packed.subarray(headBytes))
+      return true
+    } catch {
+      return false
     }
   }
 

@@ -12,7 +12,7 @@ export interface RefusedHandshake {
 
 /** Without a secret in common nobody can prove to a node that it was removed, so it does not stop by itself. */
 const otherSecretCure =
-  'run flotilla nodes on a node that is ready. If it does not list the node with the other secret, it was removed: stop it, and give it no secret. If it does: docs/operating/changing-the-secret.md'
+  'run flotilla nodes on a node that is ready. If it does not list the node with the other secret, it was removed: stop it, and give it no secret. If it does: docs/operating/changing-the-secret.md. In a new cluster, compare the secret files with sha256sum: a line end counts, too'
 
 /**
  * Metrics and log lines of all links. A refusal is logged at once. The same reason is then logged

@@ -1,4 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { execSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -181,4 +182,22 @@ describe('a backup that was taken for dead', () => {
     })
     expect(await openStorage(place).read('running')).toEqual(othersMark)
   })
+})
+
+const typed = 'k'.repeat(44)
+
+test.for([
+  [`${typed}\n`, typed],
+  [typed, `${typed}\n`],
+  [`${typed}\n`, `\ufeff${typed} \r\n`],
+  [`\ufeff${typed}\r\n`, `${typed}\n`],
+  [`${typed}\t`, `${typed}\t\n`],
+] as const)('who has sealed with %j and comes with %j is told how to get it back', async (keys) => {
+  const [right, given] = keys
+  const packed = await new Seal(Buffer.from(right)).pack(content)
+  const said = await new Seal(Buffer.from(given)).unpack(packed, 'x').catch(String)
+  expect(said).toContain('only in what you cannot see')
+  writeFileSync(join(place, 'OLD'), given)
+  execSync(String(said).split('from it: ')[1]!, { cwd: place })
+  expect(readFileSync(join(place, 'NEW'), 'utf8')).toBe(right)
 })
