@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { ConfigRefused, optionFaults } from './cluster-file.ts'
+import { ConfigRefused, optionFaults, unknownKeyCure } from './cluster-file.ts'
 import type { Addresses, Complaint, NodeSeed, Profile } from './cluster-file.ts'
 import { resolveOptions } from './config.ts'
 import type { FirstMember, NodeConfig, Overrides } from './config.ts'
@@ -75,6 +75,31 @@ export function readMembership(data: string): Membership | undefined {
   // People edit it, and any other word would leave the stock API key valid.
   const isKnown = ['development', 'production'].includes(value.cluster.profile)
   return isKnown ? value : refuse('cluster.profile is neither development nor production')
+}
+
+const addressKeys = ['peer', 'client', 'admin']
+/** By the part of the file. `optionFaults` knows those of the options. */
+const knownKeys = {
+  '': ['format', 'clusterId', 'index', 'cluster', 'self', 'members', 'options'],
+  cluster: ['name', 'profile', 'partitions', 'replicationFactor', 'virtualNodes'],
+  self: ['name', 'zone', 'role', 'listen', 'api', ...addressKeys],
+  'self.listen': addressKeys,
+}
+
+/** Keys that count for nothing where they stand. They are not refused: a newer version may have written them. */
+export function membershipSlips(data: string): Complaint[] {
+  const known = readMembership(data)
+  if (known === undefined) return []
+  const parts = { '': known, ...known, 'self.listen': known.self.listen }
+  return Object.entries(knownKeys).flatMap(([part, keys]) =>
+    Object.keys(parts[part as keyof typeof knownKeys] ?? {})
+      .filter((key) => !keys.includes(key))
+      .map((key) => ({
+        at: join(data, membershipFile),
+        says: `"${key}" counts for nothing ${part === '' ? 'at the top' : `in "${part}"`}`,
+        cure: `"profile" belongs in "cluster", and options in "options"; else ${unknownKeyCure(key, keys)}`,
+      })),
+  )
 }
 
 export function writeMembership(data: string, membership: Membership): void {

@@ -20,6 +20,7 @@ import type { RunningNode, StartNode } from './running-node.ts'
 import { ClusterSecrets } from '../config/secret-versions.ts'
 import { createSecretFile, lastingKeys, readSecret } from '../config/secrets.ts'
 import type { LastingKeys } from '../config/secrets.ts'
+import { slipsOf } from '../config/slips.ts'
 import { isNoSpace } from '../errors.ts'
 import { DiskSpace } from '../store/disk-space.ts'
 import { makeFolder } from '../store/make-folder.ts'
@@ -214,6 +215,7 @@ export class NodeRun {
 
   async #openData(): Promise<void> {
     const { data } = this.config.self
+    for (const { at, says, cure } of slipsOf(this.config)) this.#log.warn({ at, cure }, says)
     makeFolder(data)
     this.#space = await DiskSpace.open({
       ...this.#system,

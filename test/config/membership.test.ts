@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { noOverrides } from '../../src/config/config.ts'
 import { memberConfig } from '../../src/config/membership.ts'
+import { slipsOf } from '../../src/config/slips.ts'
 
 const data = mkdtempSync(join(tmpdir(), 'flotilla-membership-'))
 const file = join(data, 'membership.json')
@@ -25,4 +26,20 @@ test.for([
   expect(memberConfig(data, {}, noOverrides).options).toMatchObject(options)
   joined('production', { options })
   expect(() => memberConfig(data, {}, noOverrides)).toThrow(`options.${name}`)
+})
+
+test.for([
+  [{ options: { 'backup-folder': '/mnt/my backups/~old' } }, []],
+  [{ self: { ...self, api: 'h:4', role: 'edge', listen: { peer: 'h:5' } } }, []],
+  [{ options: { 'backup-folder': '~/backups' } }, ['"~" is taken as a name']],
+  [{ options: { 'backup-folder': '$HOME/backups' } }, ['"$HOME" is taken as a name']],
+  [{ options: { 'backup-folder': '/mnt/backups ' } }, ['"backups " has a character']],
+  [{ options: { 'backup-folder': 'D:\backups' } }, ['"D:\\backups" has a character']],
+  [{ profile: 'production' }, ['"profile" counts for nothing at the top']],
+  [{ self: { ...self, 'sign-up': 'closed' } }, ['"sign-up" counts for nothing in "self"']],
+  [{ self: { ...self, listen: { clients: 'h:5' } } }, ['"clients" counts for nothing']],
+] as const)('with %j a node starts, and warns of %j', ([more, warnings]) => {
+  joined('development', more)
+  const said = slipsOf(memberConfig(data, {}, noOverrides)).map(({ says }) => says)
+  expect(said).toEqual(warnings.map((it) => expect.stringContaining(it)))
 })

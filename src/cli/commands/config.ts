@@ -9,6 +9,7 @@ import type { ResolvedCluster } from '../../config/config.ts'
 import { clusterFileSchema, ConfigRefused } from '../../config/cluster-file.ts'
 import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
 import { readSecret } from '../../config/secrets.ts'
+import { slipsOf } from '../../config/slips.ts'
 import { checkSettingsFiles } from '../../node/settings-files.ts'
 import { optionFlags, overridesOf } from '../option-flags.ts'
 import { optionReference } from '../option-reference.ts'
@@ -40,6 +41,10 @@ const checkCommand: CommandModule<object, ConfigArguments> = {
     const addresses = nodes.map(({ client }) => client)
     const remarks = [
       ...(await checkCertificates(options, addresses, Date.now())),
+      ...slipsOf({ cluster, nodes, options, joined: null }).map((it) => ({
+        ...it,
+        isRefused: false,
+      })),
       ...factorRemarks(cluster.replicationFactor),
       ...backupRemarks(options['backup-folder']),
     ]
