@@ -7,6 +7,7 @@ import type { FirstMember, NodeConfig, Overrides } from './config.ts'
 import { optionContradictions, profileDangers } from './contradictions.ts'
 import { writeDurably } from './durable-file.ts'
 import { EditedFileRefused, parseEditedJson, readEditedText } from './edited-file.ts'
+import { optionNames } from './options.ts'
 import type { Options } from './options.ts'
 import { isAddress } from './address.ts'
 
@@ -117,6 +118,33 @@ export function memberConfig(
   listen: Partial<Addresses> = {},
 ): NodeConfig {
   const folder = resolve(data)
+  return configOf(membershipIn(folder), folder, addresses, overrides, listen)
+}
+
+/**
+ * Stores a profile and the options of `overrides.flags` for the next start. Throws ConfigRefused, and changes
+ * nothing, if the node would refuse the result or `check` does.
+ */
+export async function changeMembership(
+  data: string,
+  profile: Profile | undefined,
+  overrides: Overrides,
+  check: (config: NodeConfig) => Promise<unknown>,
+): Promise<NodeConfig> {
+  const folder = resolve(data)
+  const known = membershipIn(folder)
+  const cluster = { ...known.cluster, profile: profile ?? known.cluster.profile }
+  const given = optionNames.filter((name) => overrides.flags[name] !== undefined)
+  const kept = { ...known.options }
+  for (const name of given) delete kept[name] // a wrong value must not be in the way of its cure
+  const config = configOf({ ...known, cluster, options: kept }, folder, {}, overrides, {})
+  await check(config)
+  const changed = Object.fromEntries(given.map((name) => [name, config.options[name]]))
+  writeMembership(folder, { ...known, cluster, options: { ...kept, ...changed } })
+  return config
+}
+
+function membershipIn(folder: string): Membership {
   const known = readMembership(folder)
   const path = join(folder, membershipFile)
   if (known === undefined) {
@@ -125,6 +153,17 @@ export function memberConfig(
       'join with --join HOST:PORT --token T; a founder starts with --config FILE --node NAME'
     throw new ConfigRefused(path, [{ at: 'the file', says, cure }])
   }
+  return known
+}
+
+function configOf(
+  known: Membership,
+  folder: string,
+  addresses: Partial<Addresses> & { readonly api?: string },
+  overrides: Overrides,
+  listen: Partial<Addresses>,
+): NodeConfig {
+  const path = join(folder, membershipFile)
   const ownOptions = known.options ?? {}
   const complaints: Complaint[] = optionFaults(ownOptions)
   const { options } = resolveOptions(ownOptions, folder, overrides, complaints)

@@ -187,7 +187,7 @@ describe('exit codes', () => {
 
   test.for([
     ['nodes remove', 'Something is missing.', 'flotilla nodes remove <name>'],
-    ['config check', 'Say --config.', 'flotilla config check'],
+    ['config print', 'Say --config.', 'flotilla config print'],
     ['status --colour', 'Unknown argument: colour', 'flotilla status'],
     ['status --admin', 'A value is missing behind --admin.', 'flotilla status'],
     ['statsu', 'Did you mean status?', 'flotilla <command>'],

@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { noOverrides } from '../../src/config/config.ts'
-import { memberConfig } from '../../src/config/membership.ts'
+import { changeMembership, memberConfig, readMembership } from '../../src/config/membership.ts'
 import { slipsOf } from '../../src/config/slips.ts'
 
 const data = mkdtempSync(join(tmpdir(), 'flotilla-membership-'))
@@ -42,4 +42,33 @@ test.for([
   joined('development', more)
   const said = slipsOf(memberConfig(data, {}, noOverrides)).map(({ says }) => says)
   expect(said).toEqual(warnings.map((it) => expect.stringContaining(it)))
+})
+
+const isGood = (): Promise<void> => Promise.resolve()
+
+test('a change stores the profile and the flags, keeps the rest, and leaves the environment out', async () => {
+  joined('development', { options: { 'debug-code': 123_456, 'tick-ms': 'slow', push: 'p.json' } })
+  const before = readMembership(data)!
+  const flags = { 'debug-code': '0', 'tick-ms': '40' }
+  const environment = { FLOTILLA_SIGN_UP: 'open' }
+  await changeMembership(data, 'production', { environment, flags }, isGood)
+  expect(readMembership(data)).toEqual({
+    ...before,
+    cluster: { ...cluster, profile: 'production' },
+    options: { 'debug-code': 0, 'tick-ms': 40, push: 'p.json' },
+  })
+})
+
+test('a change with which the node would not start is not stored', async () => {
+  joined('development', { options: { 'debug-code': 123_456 } })
+  const before = readFileSync(file, 'utf8')
+  await expect(changeMembership(data, 'production', noOverrides, isGood)).rejects.toThrow(
+    'debug-code',
+  )
+  const overrides = { environment: {}, flags: { hooks: 'none' } }
+  const changed = changeMembership(data, undefined, overrides, () =>
+    Promise.reject(new Error('no file')),
+  )
+  await expect(changed).rejects.toThrow('no file')
+  expect(readFileSync(file, 'utf8')).toBe(before)
 })

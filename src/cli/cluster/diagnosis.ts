@@ -134,7 +134,7 @@ function otherOptions(found: readonly Found[]): Finding {
     const own = ({ status: { profile } }: Said) => (profile ? `its profile is ${profile}` : '')
     return finding('options', 'bad', found, own, {
       good,
-      cure: 'in development a node takes the stock API key, and anybody may sign up. Set "profile" in the cluster file, and in membership.json of each node that has joined; restart those that differ',
+      cure: 'in development a node takes the stock API key, and anybody may sign up. Set "profile" in the cluster file, and on each node that has joined: flotilla config set --data DIR --profile production. Restart those that differ',
     })
   }
   return finding('options', 'care', found, ({ status }) => ownSettings(status, found), {

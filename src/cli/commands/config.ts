@@ -1,16 +1,20 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import type { CommandModule } from 'yargs'
 import { environmentName, optionNames, optionRow } from '../../config/options.ts'
 import { minKeyBytes } from '../../backup/seal.ts'
 import { checkCertificates } from '../../config/certificates.ts'
 import type { CertificateRemark } from '../../config/certificates.ts'
 import { loadCluster } from '../../config/config.ts'
-import type { ResolvedCluster } from '../../config/config.ts'
+import type { NodeConfig, ResolvedCluster } from '../../config/config.ts'
 import { clusterFileSchema, ConfigRefused } from '../../config/cluster-file.ts'
+import type { Profile } from '../../config/cluster-file.ts'
+import { changeMembership, memberConfig, membershipFile } from '../../config/membership.ts'
 import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
 import { readSecret } from '../../config/secrets.ts'
 import { slipsOf } from '../../config/slips.ts'
 import { checkSettingsFiles } from '../../node/settings-files.ts'
+import { CommandFailed } from '../exit-codes.ts'
 import { optionFlags, overridesOf } from '../option-flags.ts'
 import { optionReference } from '../option-reference.ts'
 import { print, printJson, printTable } from '../output.ts'
@@ -28,33 +32,101 @@ const fileOption = {
 } as const
 const jsonOption = { type: 'boolean', default: false, describe: 'print JSON' } as const
 
-const checkCommand: CommandModule<object, ConfigArguments> = {
+const dataOption = {
+  type: 'string',
+  requiresArg: true,
+  describe: 'data folder of a node that has joined',
+} as const
+
+interface CheckArguments {
+  readonly config: string | undefined
+  readonly data: string | undefined
+  readonly json: boolean
+}
+
+const checkCommand: CommandModule<object, CheckArguments> = {
   command: 'check',
-  describe: 'check a cluster file, the environment and the flags as serve would; start nothing',
+  describe:
+    'check a cluster file or a node that has joined, the environment and the flags as serve would; start nothing',
   builder: (y) =>
-    y.option('config', fileOption).option('json', jsonOption).options(optionFlags()) as never,
+    y
+      .option('config', { ...fileOption, demandOption: false, conflicts: 'data' })
+      .option('data', dataOption)
+      .option('json', jsonOption)
+      .options(optionFlags()) as never,
   handler: async (argv) => {
-    const { cluster, nodes, options } = loadCluster(argv.config, overridesOf({ ...argv }))
-    if (cluster.profile === 'production') readSecret(cluster.secret) // others make theirs at the first start
-    checkSettingsFiles(options)
-    checkBackupKey(options['backup-key-file'])
-    const addresses = nodes.map(({ client }) => client)
-    const remarks = [
-      ...(await checkCertificates(options, addresses, Date.now())),
-      ...slipsOf({ cluster, nodes, options, joined: null }).map((it) => ({
-        ...it,
-        isRefused: false,
-      })),
-      ...factorRemarks(cluster.replicationFactor),
-      ...backupRemarks(options['backup-folder']),
-    ]
+    const source = argv.config ?? argv.data
+    if (source === undefined) throw new CommandFailed('usage', 'say --config FILE or --data DIR')
+    const overrides = overridesOf({ ...argv })
+    const config =
+      argv.config === undefined
+        ? memberConfig(source, {}, overrides)
+        : { ...loadCluster(source, overrides), joined: null }
+    const { cluster, nodes } = config
+    const remarks = await checked(config)
     if (argv.json) {
       const names = nodes.map((node) => node.name)
       return printJson({ ok: true, cluster: cluster.name, nodes: names, remarks })
     }
-    print(`${argv.config} is good: cluster ${cluster.name}, ${nodes.length} node(s)`)
+    const which = config.joined === null ? `${nodes.length} node(s)` : `in ${cluster.profile}`
+    print(`${source} is good: cluster ${cluster.name}, ${which}`)
     for (const { at, says, cure } of remarks) print(`  ${at}: ${says}\n      cure: ${cure}`)
   },
+}
+
+interface SetArguments {
+  readonly data: string
+  readonly profile: Profile | undefined
+  readonly json: boolean
+}
+
+const setCommand: CommandModule<object, SetArguments> = {
+  command: 'set',
+  describe: 'store a profile or options for the next start of a node that has joined',
+  builder: (y) =>
+    y
+      .option('data', { ...dataOption, demandOption: true })
+      .option('profile', {
+        choices: ['development', 'production'] as const,
+        requiresArg: true,
+        describe: 'the one that the cluster file has now',
+      })
+      .option('json', jsonOption)
+      .options(optionFlags()) as never,
+  handler: async (argv) => {
+    const overrides = overridesOf({ ...argv })
+    if (argv.profile === undefined && Object.keys(overrides.flags).length === 0) {
+      throw new CommandFailed('usage', 'say what to set: --profile production, or an option')
+    }
+    refuseOtherUser(join(argv.data, membershipFile))
+    const { self, cluster } = await changeMembership(argv.data, argv.profile, overrides, checked)
+    if (argv.json) printJson({ node: self.name, profile: cluster.profile })
+    else print(`stored; ${self.name} has it from its next start, in ${cluster.profile}. Restart it`)
+  },
+}
+
+/** The new file would belong to this user, and the node could not read it. */
+function refuseOtherUser(path: string): void {
+  const owner = statSync(path, { throwIfNoEntry: false })?.uid
+  if (owner === undefined || owner === (process.getuid?.() ?? owner)) return
+  const cure = `Run this as the user of the node: sudo -u '#${owner}' flotilla config set …`
+  throw new CommandFailed('usage', `${path} belongs to another user. ${cure}`)
+}
+
+/** Reads the files that a start reads. Throws ConfigRefused; returns what else there is to say. */
+async function checked(config: Omit<NodeConfig, 'self'>): Promise<CertificateRemark[]> {
+  const { cluster, nodes, options, joined } = config
+  // Others make their secret at the first start.
+  if (cluster.profile === 'production' || joined !== null) readSecret(cluster.secret)
+  checkSettingsFiles(options)
+  checkBackupKey(options['backup-key-file'])
+  const addresses = nodes.map(({ client }) => client)
+  return [
+    ...(await checkCertificates(options, addresses, Date.now())),
+    ...slipsOf(config).map((slip) => ({ ...slip, isRefused: false })),
+    ...factorRemarks(cluster.replicationFactor),
+    ...backupRemarks(options['backup-folder']),
+  ]
 }
 
 /** A node starts with such a key, and each of its backups fails. */
@@ -107,14 +179,15 @@ const referenceCommand: CommandModule = {
 
 export const configCommand: CommandModule = {
   command: 'config <command>',
-  describe: 'check or print a configuration',
+  describe: 'check or print a configuration, or change that of a node that has joined',
   builder: (y) =>
     y
       .command(printCommand)
       .command(checkCommand)
+      .command(setCommand)
       .command(schemaCommand)
       .command(referenceCommand)
-      .demandCommand(1, 'Say what to do: print, check, schema or reference.'),
+      .demandCommand(1, 'Say what to do: print, check, set, schema or reference.'),
   handler: () => {},
 }
 
