@@ -118,9 +118,9 @@ export class CopyLinks {
   ): Promise<AsyncIterable<Uint8Array> | null> {
     const n = ++this.#lastNumber
     const stream = this.#await(n)
-    const isSent = (await this.#ask(node, [file, n, from, to])) === true
-    if (!isSent) this.#awaited.delete(n)
-    return isSent ? stream() : null
+    if ((await this.#ask(node, [file, n, from, to])) === true) return stream.read()
+    stream.giveUp()
+    return null
   }
 
   /**
@@ -229,8 +229,8 @@ export class CopyLinks {
     }
   }
 
-  /** Expects a stream with the number `n`, which may arrive before the answer. */
-  #await(n: number): () => AsyncIterable<Uint8Array> {
+  /** Expects a stream with the number `n`, which may arrive before the answer. Its sender waits until it is read or given up. */
+  #await(n: number): { read(): AsyncIterable<Uint8Array>; giveUp(): void } {
     let begin: (chunks: AsyncIterable<Uint8Array>) => void = () => undefined
     let fail: (error: Error) => void = () => undefined
     let end: () => void = () => undefined
@@ -245,14 +245,21 @@ export class CopyLinks {
       sometimes(this.#awaited.delete(n), 'files: a promised stream did not come')
       fail(new Error('no stream came'))
     })
-    return async function* () {
-      try {
-        const stream = await chunks
+    return {
+      async *read() {
+        try {
+          const stream = await chunks
+          cancel()
+          yield* stream
+        } finally {
+          end()
+        }
+      },
+      giveUp: () => {
+        this.#awaited.delete(n)
         cancel()
-        yield* stream
-      } finally {
         end()
-      }
+      },
     }
   }
 }

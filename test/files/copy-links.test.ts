@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { CopyLinks } from '../../src/files/copy-links.ts'
@@ -51,4 +52,17 @@ test('P10: parts that wait for their turn hold no file, and are dropped when nob
   for (const go of begun.splice(0)) go()
   await setImmediate()
   expect([files.open, begun.length]).toEqual([0, 0])
+})
+
+test('a stream that comes without its answer is given up, so that its sender has the place again', async () => {
+  const time = new VirtualTime()
+  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+  const links = new CopyLinks({ ...system, post: () => true } as unknown as CopyLinkDeps)
+  const fetched = links.fetch(2, 'a' as FileId, 0, 1)
+  let isGivenUp = false
+  void links.receiveBulk(['part', 1], Readable.from([])).then(() => (isGivenUp = true))
+  await time.advance(3_000)
+  expect(await fetched).toBeNull()
+  await setImmediate()
+  expect(isGivenUp).toBe(true)
 })
