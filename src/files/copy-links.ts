@@ -78,7 +78,8 @@ export class CopyLinks {
       serve: (from, question, reply) => {
         this.#serve(from, question as Question).then(reply, (error: unknown) => {
           this.#unreadable((question as Question)[0], error)
-          reply(false)
+          // A node that could not look may well have a copy.
+          reply(error instanceof CopyDamaged ? false : null)
         })
       },
     })
@@ -100,7 +101,7 @@ export class CopyLinks {
     return new EarlyCopies(new Map(sinks), this.#deps, () => this.#early--)
   }
 
-  /** True if the node has a copy. Undefined if it does not answer. */
+  /** True if the node has a copy. Undefined if it does not answer, or cannot tell. */
   async has(node: NodeIndex, file: FileId): Promise<boolean | undefined> {
     const answer = await this.#ask(node, [file, 0, 0, 0])
     return typeof answer === 'boolean' ? answer : undefined
@@ -185,7 +186,7 @@ export class CopyLinks {
 
   #unreadable(file: FileId, error: unknown): void {
     if (error instanceof CopyDamaged) this.#deps.onDamaged(file, error)
-    else this.#deps.logger.warn({ error: String(error) }, 'a copy could not be read')
+    else this.#deps.logger.warn({ file, error: String(error) }, 'a copy could not be read')
   }
 
   async #send(
