@@ -81,7 +81,7 @@ export class ClusterStore implements FileStore {
       'files_fetched_total',
       'Copies that this node lacked and has fetched',
     )
-    this.#damaged = metrics.counter('files_damaged_total', 'Copies whose checksums did not hold')
+    this.#damaged = metrics.counter('files_damaged_total', 'Copies that were found damaged')
     this.#lacking = metrics.gauge('files_missing', 'Copies that this node should have and lacks')
   }
 

@@ -1,6 +1,7 @@
 import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
+import { isDiskFailure } from '../errors.ts'
 import {
   blockBytes,
   blockCount,
@@ -116,9 +117,15 @@ async function readExactly(
   const bytes = memory?.subarray(0, length) ?? Buffer.allocUnsafeSlow(length)
   let at = 0
   while (at < length) {
-    const { bytesRead } = await handle.read(bytes, at, length - at, from + at)
+    const { bytesRead } = await handle.read(bytes, at, length - at, from + at).catch(asDamage)
     if (bytesRead === 0) throw new CopyDamaged('it is too short')
     at += bytesRead
   }
   return bytes
+}
+
+/** Most disks notice a bad sector themselves, and give no bytes at all. Other errors say nothing about the copy. */
+function asDamage(cause: unknown): never {
+  if (!isDiskFailure(cause)) throw cause
+  throw new CopyDamaged('EIO: the disk has failed to read it', { cause })
 }

@@ -1,6 +1,10 @@
 import { randomBytes } from 'node:crypto'
+import { fstatSync, readFileSync, statSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import type { FileHandle } from 'node:fs/promises'
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { parseFileUrl } from '../../src/ids/file-id.ts'
 import { anna, FileWorld } from './file-world.ts'
 
 /** What nodes do when the machine refuses to open, read or remove a copy. */
@@ -17,6 +21,18 @@ const soon = { timeout: 5_000 }
 
 function refusal(code: string): Error {
   return Object.assign(new Error(code), { code })
+}
+
+/** Each read of the file at `path` fails from now on. Those of another file in its place do not. */
+async function spoil(path: string, code: string): Promise<void> {
+  const handle = await open(path)
+  const { ino } = await handle.stat()
+  const all = Object.getPrototypeOf(handle) as FileHandle
+  const read = Reflect.get(all, 'read')
+  onTestFinished(() => handle.close()) // no other file gets its number meanwhile
+  vi.spyOn(all, 'read').mockImplementation(function (this: FileHandle, ...words) {
+    return fstatSync(this.fd).ino === ino ? Promise.reject(refusal(code)) : read.apply(this, words)
+  })
 }
 
 /** Returns the URL, or why the first node has refused it. */
@@ -37,4 +53,18 @@ test('a node that may open no file is not taken to have no copy', async () => {
   expect([files.lacking.length, files.problem]).toEqual([1, ''])
   reader.mockRestore()
   await expect.poll(() => world.holders(url), soon).toEqual([1, 2])
+})
+
+test('a copy that the disk fails to read is replaced', async () => {
+  const bytes = randomBytes(9)
+  const url = await upload(bytes)
+  const path = world.pathOf(1, url)
+  const [{ ino }, before] = [statSync(path), readFileSync(path)]
+  await spoil(path, 'EIO')
+  const facts = { size: 9, type: '', hash: '', at: 0 }
+  expect(await world.nodes.get(1)!.files.stored.read(parseFileUrl(url)!, facts, 0, 9)).toEqual(
+    bytes,
+  )
+  await expect.poll(() => statSync(path).ino, soon).not.toBe(ino)
+  expect(readFileSync(path)).toEqual(before)
 })
