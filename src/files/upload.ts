@@ -150,10 +150,10 @@ export class Uploads {
       if (!isNoSpace(error)) throw error
       return 'disk-full'
     } finally {
-      arrival?.early?.abort()
-      await arrival?.writer.abort() // there is nothing to remove once the copy has its place
       this.#open.set(--this.#count)
       this.#shares.leave(address)
+      arrival?.early?.abort()
+      await arrival?.writer.abort() // there is nothing to remove once the copy has its place
     }
   }
 
@@ -246,6 +246,19 @@ export class Uploads {
     return null
   }
 
+  /** Registers the file. Null if it may be stored. What was begun in vain is given up after a while: nobody can name it. */
+  async #begin(who: Uploader, file: FileId, size: number): Promise<ErrorCode | null> {
+    const uid: UserId | '' = who?.uid ?? ''
+    const [begun, revoked, overQuota] = await Promise.all([
+      this.#deps.order(file, { kind: 'file-begin', uid }),
+      this.#revoked(who),
+      this.#overQuota(who, size),
+    ])
+    const refused = revoked ?? overQuota
+    if (!(begun instanceof Unanswered)) return refused
+    return begun.why === 'disk-full' ? begun.why : (refused ?? 'no-owner')
+  }
+
   async #keep(
     who: Uploader,
     { file, writer, early }: Arrival,
@@ -255,19 +268,15 @@ export class Uploads {
     const { hash } = await writer.finish()
     const reader = await CopyReader.open(writer.path)
     if (reader === null) throw new Error('an upload has vanished from the disk')
-    const uid: UserId | '' = who?.uid ?? ''
-    const type = await contentTypeOf(await firstBytes(reader), said.type)
-    const [begun, revoked, overQuota] = await Promise.all([
-      this.#deps.order(file, { kind: 'file-begin', uid }),
-      this.#revoked(who),
-      this.#overQuota(who, writer.size),
-    ])
-    const refused = revoked ?? overQuota
-    if (begun instanceof Unanswered || refused !== null) {
-      await reader.close()
-      if (begun instanceof Unanswered && begun.why === 'disk-full') return begun.why
-      return refused ?? 'no-owner' // what was begun is given up after a while: nobody can name it
+    let type: string
+    let refused: ErrorCode | null | undefined
+    try {
+      type = await contentTypeOf(await firstBytes(reader), said.type)
+      refused = await this.#begin(who, file, writer.size)
+    } finally {
+      if (refused !== null) await reader.close() // otherwise the store does
     }
+    if (refused !== null) return refused
     this.#deps.copies.disk.uploaded()
     const isKept = await store.keep(file, { path: writer.path, reader, type, early })
     if (!isKept || said.isCancelled?.() === true) return this.#giveUp(file)

@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { CopyReader } from '../../src/files/copy-reader.ts'
 import { parseFileUrl } from '../../src/ids/file-id.ts'
 import { anna, FileWorld } from './file-world.ts'
 
@@ -67,4 +68,23 @@ test('a copy that the disk fails to read is replaced', async () => {
   )
   await expect.poll(() => statSync(path).ino, soon).not.toBe(ino)
   expect(readFileSync(path)).toEqual(before)
+})
+
+test('an upload that cannot be read again leaves no file open', async () => {
+  const opened = vi.spyOn(CopyReader, 'open')
+  vi.spyOn(CopyReader.prototype, 'read').mockImplementationOnce(() => {
+    throw refusal('ESTALE')
+  })
+  await expect(upload()).rejects.toThrow('ESTALE')
+  const reader = (await opened.mock.results[0]!.value) as CopyReader
+  await expect(reader.read(0, 9).next()).rejects.toThrow('file closed')
+})
+
+test('uploads whose rests cannot be removed give their places back', async () => {
+  const abort = () => Promise.reject(refusal('EROFS'))
+  const writer = { abort, write: abort, size: 0 }
+  const begin = vi.spyOn(world.nodes.get(1)!.copies, 'begin').mockResolvedValue(writer as never)
+  for (let n = 0; n < 512; n++) await expect(upload()).rejects.toThrow('EROFS')
+  begin.mockRestore()
+  expect(await upload()).toMatch('/v0/file/s/')
 })
