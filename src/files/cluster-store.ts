@@ -129,7 +129,10 @@ export class ClusterStore implements FileStore {
     if (keepers.includes(self)) sent.push(copies.place(path, file).then(() => true))
     const own = sent.slice(others.length)
     const isKept = await atLeast(sent, majority(keepers.length))
-    await Promise.allSettled(own) // the caller may use the path again
+    // The caller may use the path again afterwards.
+    await Promise.all(own).catch((error: unknown) => {
+      logger.warn({ file, error: String(error) }, 'this node could not keep its copy of an upload')
+    })
     return isKept
   }
 

@@ -88,3 +88,9 @@ test('uploads whose rests cannot be removed give their places back', async () =>
   begin.mockRestore()
   expect(await upload()).toMatch('/v0/file/s/')
 })
+
+test('the log says why a node could not keep its own copy of an upload', async () => {
+  vi.spyOn(world.nodes.get(1)!.copies, 'place').mockRejectedValue(refusal('EACCES'))
+  expect(await upload()).toBe('no-owner')
+  expect(world.warnings).toMatchObject([{ error: 'Error: EACCES' }])
+})

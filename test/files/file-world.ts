@@ -65,6 +65,8 @@ export class FileWorld {
   otherKeepers: readonly string[] = []
   /** Of all nodes. */
   readonly space = { isFull: false }
+  /** What all nodes have warned of. */
+  readonly warnings: object[] = []
   /** Ahead of the clock, ms. */
   later = 0
   readonly #entities = new Map<string, Entity>()
@@ -190,7 +192,7 @@ export class FileWorld {
       pauses: { roundMs: 20, soonMs: 20, partitionMs: 1 },
       clock: { ...clock, now: () => clock.now() + this.later },
       timers,
-      logger: silentLogger,
+      logger: { ...silentLogger, warn: (fields) => void this.warnings.push(fields) },
       metrics: noMetrics,
     })
   }
