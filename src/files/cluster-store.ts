@@ -181,16 +181,18 @@ export class ClusterStore implements FileStore {
       missing.count++
       if (await this.#isLost(file, partition)) missing.lost.add(file)
     }
+    const failures: unknown[] = []
     for (const file of here) {
       if (isKeeper && known.has(file)) continue
       if (await this.#isNeeded(file, isKeeper)) continue
-      await this.#deps.copies.remove(file)
+      await this.#deps.copies.remove(file).catch((error: unknown) => failures.push(error))
       this.#toReplace.delete(file)
       this.#lastResorts.delete(file)
     }
     if (missing.count === 0) this.#missing.delete(partition)
     else this.#missing.set(partition, missing)
     this.#countLacking()
+    if (failures.length > 0) throw failures[0] // only now: the others must not stay because of it
   }
 
   /** A partition that has moved away may never be tended here again. */

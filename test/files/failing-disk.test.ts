@@ -94,3 +94,15 @@ test('the log says why a node could not keep its own copy of an upload', async (
   expect(await upload()).toBe('no-owner')
   expect(world.warnings).toMatchObject([{ error: 'Error: EACCES' }])
 })
+
+test('a copy that cannot be removed keeps no other one on the disk', async () => {
+  world.keepers = [1]
+  // Of five files two share a partition.
+  const urls = await Promise.all(Array.from({ length: 5 }, () => upload()))
+  for (const url of urls) await world.ask(parseFileUrl(url)!, { kind: 'file-delete', admin: 'a' })
+  const { copies, files } = world.nodes.get(1)!
+  const remove = vi.spyOn(copies, 'remove').mockRejectedValue(refusal('EPERM'))
+  files.start()
+  await expect.poll(() => new Set(remove.mock.calls.flat()).size, soon).toBe(5)
+  await expect.poll(() => world.warnings, soon).toContainEqual({ error: 'Error: EPERM' })
+})
