@@ -317,6 +317,12 @@ export function isDiskFailure(error: unknown): boolean {
   return error instanceof Error && (error as NodeJS.ErrnoException).code === 'EIO'
 }
 
+/** True if the process or the machine may open no more files right now. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  const code = error instanceof Error && (error as NodeJS.ErrnoException).code
+  return code === 'EMFILE' || code === 'ENFILE'
+}
+
 /** True if a write failed because the disk is full. LevelDB says so only in the text of a cause. */
 export function isNoSpace(error: unknown): boolean {
   for (let at = error; at instanceof Error; at = at.cause) {

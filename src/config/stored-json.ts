@@ -1,4 +1,4 @@
-import { isNoSpace } from '../errors.ts'
+import { isNoSpace, isOutOfDescriptors } from '../errors.ts'
 import { ConfigRefused } from './cluster-file.ts'
 import { readIfThere, writeDurably } from './durable-file.ts'
 
@@ -20,13 +20,13 @@ export function readStoredList<T>(path: string, isItem: (it: unknown) => it is T
   return Array.isArray(list) && list.every(isItem) ? list : undefined
 }
 
-/** Writes a JSON file that a node can do without for now. False: the disk is full, and the file is as it was. */
+/** Writes a JSON file that a node can do without for now. False: there is no space on the disk, or no free descriptor. */
 export function storeJsonIfSpace(path: string, value: unknown): boolean {
   try {
     writeDurably(path, `${JSON.stringify(value)}\n`)
     return true
   } catch (error) {
-    if (!isNoSpace(error)) throw error
+    if (!isNoSpace(error) && !isOutOfDescriptors(error)) throw error
     return false
   }
 }

@@ -2,6 +2,7 @@ import type { Readiness } from '../admin/facts.ts'
 import type { MetricValues } from '../admin/metrics.ts'
 import type { HopNote, NodeNotes } from '../admin/trace.ts'
 import type { MemberVitals, Vitals, VitalsReport } from '../admin/vitals.ts'
+import { isOutOfDescriptors } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { BootId } from '../peer/identity.ts'
@@ -141,8 +142,7 @@ function memoryBytes(): number {
   try {
     return process.memoryUsage.rss()
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code !== 'EMFILE' && code !== 'ENFILE') throw error
+    if (!isOutOfDescriptors(error)) throw error
     return process.resourceUsage().maxRSS * 1024
   }
 }

@@ -19,7 +19,7 @@ export function rememberStart(data: string, start: LogStart, logger: Logger): re
   const path = join(data, startsFile)
   const starts = [...(readStoredList(path, isStart) ?? []), start].slice(-maxStarts)
   if (!storeJsonIfSpace(path, starts)) {
-    logger.warn({ file: startsFile }, 'no space for it: this start is not remembered')
+    logger.warn({ file: startsFile }, 'no space or descriptor for it: this start is not remembered')
   }
   return starts
 }

@@ -51,7 +51,10 @@ export function rememberMembers(
     if (text === written) return
     if (storeJsonIfSpace(join(data, knownMembersFile), members)) written = text
     else {
-      logger.warn({ file: knownMembersFile }, 'no space for it: it is written with the next change')
+      logger.warn(
+        { file: knownMembersFile },
+        'no space or descriptor for it: it is written with the next change',
+      )
     }
   }
 }
