@@ -151,6 +151,7 @@ export class ApiCalls {
       made.on('timeout', () => {
         made.destroy(Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' }))
       })
+      made.on('close', () => stream?.destroy()) // a pipe leaves its source open
       if (stream === undefined) made.end(json === undefined ? undefined : JSON.stringify(json))
       else stream.on('error', (error) => made.destroy(error)).pipe(made)
     })
