@@ -167,7 +167,8 @@ export function bringBackMember(
 
 /**
  * A deleted account is as a backup has it again, without login name and topics: those come back by themselves. All
- * tokens stay revoked, and one that was suspended then is so again.
+ * tokens stay revoked, and one that was suspended then is so again. Topics that have not heard of the deletion yet still have
+ * the user, so they stay in the list.
  */
 export function bringBackAccount(
   uid: UserId,
@@ -178,7 +179,7 @@ export function bringBackAccount(
   const state = new UserRecord(rows.filter((row) => row.table === tables.self))
   const { account, credentials } = state
   if (account === null) return null
-  before.forgetTopics(before.list.keys())
+  state.takeOverList(before)
   before.forgetSeen()
   const writes = before.takeWrites()
   if (account.state === 'del') account.state = 'ok'

@@ -162,6 +162,12 @@ export class UserRecord {
     }
   }
 
+  /** Into an empty list. The rows stay as they are. */
+  takeOverList(before: UserRecord): void {
+    for (const [topic, listed] of before.list) this.list.set(topic, listed)
+    this.#gone = before.#gone
+  }
+
   forgetSeen(): void {
     this.seen = null
     this.#seenDirty = true

@@ -1,27 +1,26 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import type { Entity, Row } from '../../src/chat/entity.ts'
-import { openInSteps, rowsPerStep } from '../../src/chat/open.ts'
+import { openEntity, openInSteps, rowsPerStep } from '../../src/chat/open.ts'
 import { RowWriter } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxCardTopics, maxStateTopics } from '../../src/chat/user-set.ts'
 import { topicKey } from '../../src/ids/topic-key.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
-import { anna, codes, people, team } from './world.ts'
+import { anna, ben, codes, people, team } from './world.ts'
 
 const w = people()
 const rename: Command = { kind: 'set', desc: { public: { fn: 'Bot' } } }
 
+const listed = new RowWriter().varint(1).varint(0).done()
+const listRow = (it: TopicName): Row => ({ table: tables.list, key: topicKey(it), value: listed })
+
 /** Anna with so many chats, and last of all one group; and in how many steps she was opened. */
 function bot(chats: number): { user: Entity; steps: number } {
-  const value = new RowWriter().varint(1).varint(0).done()
   const topics = Array.from({ length: chats }, (_, n) => p2pName(anna, userIdFromHalves(9, n)))
-  const list = [...topics, team].map((it): Row => ({
-    table: tables.list,
-    key: topicKey(it),
-    value,
-  }))
+  const list = [...topics, team].map(listRow)
   const opening = openInSteps(anna, [...w.rows.get(anna)!.values(), ...list])
   for (let steps = 0; ; steps++) {
     const step = opening.next()
@@ -67,4 +66,16 @@ test.for([
   expect([sizes, told.size]).toEqual([[maxStateTopics, 10], maxStateTopics + 10])
   const removed = user.takeWrites().filter((it) => it.table === tables.list && it.value === null)
   expect(removed.length).toBe(state === 'del' ? told.size : 0)
+})
+
+test('an account that is restored between two steps keeps the topics that have not heard of its deletion', () => {
+  const world = people()
+  const saved = [...world.rows.get(ben)!.values()]
+  world.ask(ben, { kind: 'close', admin: 'operator' })
+  const user = openEntity(ben, [...world.rows.get(ben)!.values(), listRow(team)])
+  const restore = { kind: 'restore-account', rows: saved, claimed: [], admin: 'operator' } as const
+  expect(user.ask(restore, world.env(ben)).response).toBe('ok')
+  // The user is still a member there, so nothing would put the topic into the list again.
+  expect(user.ask({ kind: 'list' }, world.env(ben)).response).toEqual([team])
+  expect(user.takeWrites().filter(({ table }) => table === tables.list)).toEqual([])
 })
