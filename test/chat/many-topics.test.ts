@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
-import type { Entity, Row } from '../../src/chat/entity.ts'
+import type { Entity, EntityResult, Row } from '../../src/chat/entity.ts'
 import { openEntity, openInSteps, rowsPerStep } from '../../src/chat/open.ts'
 import { RowWriter } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -47,25 +47,25 @@ test('while the outbox is long, only what would add much to it is refused, and c
   expect(answer(bot(3).user, rename)).toEqual([200])
 })
 
-test.for([
-  ['susp', { kind: 'set-state', state: 'susp', admin: 'operator' }],
-  ['del', { kind: 'close', admin: 'operator' }],
-] as const)('the state %s reaches any number of topics, in entries that fit', ([state, order]) => {
+test('a suspension, and a deletion that overtakes its rest, reach any number of topics in steps', () => {
   const { user } = bot(maxStateTopics + 9)
-  const told = new Set<string>()
-  const sizes: number[] = []
-  for (let { outbox } = user.ask(order, w.env(anna)); ;) {
+  const env = w.env(anna)
+  const step = ({ outbox }: EntityResult) => {
     const news = outbox.filter(({ to }) => /^(p2p|grp)/.test(to))
-    for (const { to, fact } of news) if ('state' in fact && fact.state === state) told.add(to)
-    sizes.push(news.length)
-    const rest = outbox.find(({ to }) => to === anna)
-    if (rest?.fact.kind !== 'user-state') break
-    // The rest of an earlier change may still be under way, so only the account says what holds.
-    outbox = user.fact({ ...rest.fact, state: 'ok' }, w.env(anna)).outbox
+    const states = new Set(news.map(({ fact }) => 'state' in fact && fact.state))
+    const rest = outbox.find(({ to }) => to === anna)?.fact
+    return { told: [news.length, ...states], rest }
   }
-  expect([sizes, told.size]).toEqual([[maxStateTopics, 10], maxStateTopics + 10])
-  const removed = user.takeWrites().filter((it) => it.table === tables.list && it.value === null)
-  expect(removed.length).toBe(state === 'del' ? told.size : 0)
+  const suspended = step(user.ask({ kind: 'set-state', state: 'susp', admin: 'operator' }, env))
+  expect(suspended.told).toEqual([maxStateTopics, 'susp'])
+  expect(step(user.fact(suspended.rest!, env))).toEqual({ told: [10, 'susp'], rest: undefined })
+
+  const deleted = step(user.ask({ kind: 'close', admin: 'operator' }, env))
+  expect(deleted.told).toEqual([maxStateTopics, 'del'])
+  // Only the account says what holds, and not the fact.
+  expect(step(user.fact(suspended.rest!, env))).toEqual({ told: [10, 'del'], rest: undefined })
+  expect(step(user.fact(deleted.rest!, env))).toEqual({ told: [0], rest: undefined })
+  expect(user.ask({ kind: 'list' }, env).response).toEqual([])
 })
 
 test('an account that is restored between two steps keeps the topics that have not heard of its deletion', () => {
