@@ -1,31 +1,14 @@
 import { sleep } from '../sleep.ts'
 import { ChangeRefused, majorityOf } from '../world/world.ts'
-import type { Administrator, World } from '../world/world.ts'
 import { cut } from './lost-majority.ts'
-import { healLinks, pickTarget, scopeOf, usable } from './nemesis.ts'
-import type { Complaint, Fault, Nemesis, NemesisContext, Scope } from './nemesis.ts'
-
-/** Partitions must be where the table wants them before the next step; above, it goes on and tells so. ms */
-const settleDeadlineMs = 60_000
-const pollMs = 500
-/** Joins and moves with a few partitions and little data. */
-const storyMs = 25_000
-
-/** What is done, told step by step: a change that the cluster refuses is told like one that it makes. */
-interface Story {
-  readonly admin: Administrator
-  readonly world: World
-  /** Rejects only when the world fails; a refusal is part of the story. */
-  step<T>(what: string, change: () => Promise<T>): Promise<T | undefined>
-  settle(): Promise<void>
-  /** What was seen and is no change. */
-  tell(what: string): void
-  complain(node: string, says: string): void
-}
+import { memberChange, settleDeadlineMs, settlePollMs } from './member-change.ts'
+import type { Story } from './member-change.ts'
+import { healLinks, pickTarget, usable } from './nemesis.ts'
+import type { Nemesis, NemesisContext } from './nemesis.ts'
 
 /** Who belongs to the cluster changes, by an administrator’s commands, while clients work. */
 export const memberNemeses: readonly Nemesis[] = [
-  change(
+  memberChange(
     'join-leave',
     'M1: a node joins, and later another one leaves.',
     async (context, story) => {
@@ -34,7 +17,7 @@ export const memberNemeses: readonly Nemesis[] = [
       await removed(story, await pickTarget(context), false)
     },
   ),
-  change(
+  memberChange(
     'replace',
     'M1: a node dies for good, is removed, and a new one joins.',
     async (context, story) => {
@@ -45,7 +28,7 @@ export const memberNemeses: readonly Nemesis[] = [
     },
     1,
   ),
-  change(
+  memberChange(
     'remove-leader',
     'M2: the meta leader leaves, and a new node joins first.',
     async (context, story) => {
@@ -54,7 +37,7 @@ export const memberNemeses: readonly Nemesis[] = [
       await removed(story, metaLeader ?? (await pickTarget(context)), false)
     },
   ),
-  change(
+  memberChange(
     'remove-cut-off',
     'M2: a node that is cut off is removed, and comes back.',
     async (context, story) => {
@@ -72,7 +55,7 @@ export const memberNemeses: readonly Nemesis[] = [
     },
     1,
   ),
-  change(
+  memberChange(
     're-add',
     'M7: a removed node comes back, with its old disk and then with an empty one under a new token.',
     async (context, story) => {
@@ -91,7 +74,7 @@ export const memberNemeses: readonly Nemesis[] = [
       if (back === undefined) story.complain(node, `${node} was not let in with an empty disk`)
     },
   ),
-  change(
+  memberChange(
     'two-administrators',
     'M3: changes that contradict each other are asked for at once.',
     async (context, story) => {
@@ -105,7 +88,7 @@ export const memberNemeses: readonly Nemesis[] = [
       for (const node of [a, b]) await activated(story, node)
     },
   ),
-  change(
+  memberChange(
     'kill-in-change',
     'M4: while a node joins, the leader that moves most dies, and then the new node.',
     async (context, story) => {
@@ -119,7 +102,7 @@ export const memberNemeses: readonly Nemesis[] = [
     },
     1,
   ),
-  change(
+  memberChange(
     'rebalance',
     'M5: a node gives up its partitions, and takes them back half way.',
     async (context, story) => {
@@ -129,7 +112,7 @@ export const memberNemeses: readonly Nemesis[] = [
       await activated(story, node)
     },
   ),
-  change(
+  memberChange(
     'grow-shrink',
     'M6: two nodes join, one after the other, and two leave.',
     async (context, story) => {
@@ -143,7 +126,7 @@ export const memberNemeses: readonly Nemesis[] = [
       }
     },
   ),
-  change(
+  memberChange(
     'flood',
     'M8: leadership is sent to and fro, to a node that has just died as well.',
     async (context, story) => {
@@ -159,7 +142,7 @@ export const memberNemeses: readonly Nemesis[] = [
     },
     1,
   ),
-  change(
+  memberChange(
     'remove-under-fire',
     'X4: a node is removed, the rest is parted, a majority is killed and started again.',
     async (context, story) => {
@@ -179,7 +162,7 @@ export const memberNemeses: readonly Nemesis[] = [
     },
     'majority',
   ),
-  change(
+  memberChange(
     'move-under-fire',
     'X8: while partitions move to a new node, the node that gives most and the new one die.',
     async (context, story) => {
@@ -199,90 +182,6 @@ export const memberNemeses: readonly Nemesis[] = [
     'majority',
   ),
 ]
-
-function change(
-  name: string,
-  says: string,
-  tell: (context: NemesisContext, story: Story) => Promise<void>,
-  /** Nodes that are down at times. */
-  lost: number | Scope = 0,
-): Nemesis {
-  return {
-    name,
-    says,
-    needs: ['members', ...(lost === 0 ? [] : (['processes', 'links'] as const))],
-    costsNode: true,
-    lastsMs: storyMs,
-    async start(context): Promise<Fault | undefined> {
-      const { world } = context
-      const admin = world.administrator
-      // A dead member would make every change wait for it.
-      if (!admin || world.out.size > 0 || usable(world).length < 3) return undefined
-      const steps: Steps = { told: [], changes: 0, complaint: undefined }
-      const story = storyOf(world, admin, steps)
-      return {
-        targets: usable(world),
-        scope: typeof lost === 'number' ? scopeOf(lost, world) : lost,
-        async carryOut() {
-          await tell(context, story)
-          await story.settle()
-        },
-        effect: async () => (steps.changes === 0 ? undefined : steps.told.join('; ')),
-        needsTheRest: true,
-        complaint: async () => steps.complaint,
-        async stop() {
-          healLinks(world)
-          for (const node of usable(world)) await world.restart(node)
-        },
-      }
-    },
-  }
-}
-
-interface Steps {
-  readonly told: string[]
-  /** That the cluster made. If it refuses all, the fault has had no effect. */
-  changes: number
-  complaint: Complaint | undefined
-}
-
-function storyOf(world: World, admin: Administrator, steps: Steps): Story {
-  return {
-    admin,
-    world,
-    tell: (what) => void steps.told.push(what),
-    complain: (node, says) => void (steps.complaint = { node, says }),
-    async step(what, doing) {
-      try {
-        const result = await doing()
-        steps.told.push(what)
-        steps.changes++
-        return result
-      } catch (error) {
-        if (!(error instanceof ChangeRefused)) throw error
-        steps.told.push(`${what} was refused (${error.message})`)
-        return undefined
-      }
-    },
-    async settle() {
-      const deadline = performance.now() + settleDeadlineMs
-      while (performance.now() < deadline) {
-        if (await isSettled(admin)) return
-        await sleep(pollMs)
-      }
-      steps.told.push(`not settled within ${settleDeadlineMs / 1000} s`)
-    },
-  }
-}
-
-async function isSettled(admin: Administrator): Promise<boolean> {
-  try {
-    return await admin.settled()
-  } catch (error) {
-    if (error instanceof ChangeRefused) return false
-    throw error
-  }
-}
 
 async function joined(story: Story): Promise<string | undefined> {
   return story.step('a node joined', () => story.admin.join())
@@ -311,7 +210,7 @@ async function activated(story: Story, node: string): Promise<void> {
         return await story.admin.activate(node)
       } catch (error) {
         if (!(error instanceof ChangeRefused) || performance.now() > deadline) throw error
-        await sleep(pollMs)
+        await sleep(settlePollMs)
       }
   }
   await story.step(`activate ${node}`, attempt)

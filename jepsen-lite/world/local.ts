@@ -4,11 +4,9 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { ClientAddress } from '../client/connection.ts'
 import { CouldNotRun } from '../could-not-run.ts'
-import type { Prng } from '../prng.ts'
 import { LinkProxy } from '../proxy/link-proxy.ts'
 import { sleep } from '../sleep.ts'
 import { makeRunFolder, writeJson } from '../store.ts'
-import type { RunFolder } from '../store.ts'
 import type { OpDraft } from '../op.ts'
 import type { AdminView } from './admin-view.ts'
 import { comeBack } from './come-back.ts'
@@ -21,6 +19,7 @@ import { LocalAdministrator } from './local-administrator.ts'
 import type { JoinAddresses, JoiningNode } from './local-administrator.ts'
 import { LocalBackups } from './local-backups.ts'
 import { LocalNode, noRoomToJoin } from './local-node.ts'
+import type { LocalOptions } from './local-options.ts'
 import { findFiles } from './found-file.ts'
 import type { FoundFiles } from './found-file.ts'
 import { adminsOf, locateBy, rolesOf } from './roles.ts'
@@ -37,23 +36,6 @@ import type {
   Roles,
   World,
 } from './world.ts'
-
-export interface LocalOptions {
-  readonly nodes: number
-  readonly partitions: number
-  readonly folder: RunFolder
-  readonly prng: Prng
-  /** The server's program; missing: the one built beside the harness. */
-  readonly program?: string
-  /** What the chosen faults need: only that is loaded in front of the servers. */
-  readonly uses?: ReadonlySet<Need>
-  /** Of the servers, besides ours: FLOTILLA_TICK_MS and the like. */
-  readonly environment?: Readonly<Record<string, string>>
-  /** Of another cluster, whose logins are to count here. Missing: a new one. */
-  readonly secretFile?: string
-  /** The names of the founders begin with it. Missing: n. */
-  readonly prefix?: string
-}
 
 const startDeadlineMs = 60_000
 const pollMs = 100
