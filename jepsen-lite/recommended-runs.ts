@@ -49,6 +49,11 @@ export const recommendedRuns: readonly RecommendedRun[] = [
     says: 'messages to those who were put out, and none to those who are in.',
   },
   {
+    workload: 'files',
+    nemeses: ['trust-settled', 'kill'],
+    says: 'files that stay behind when their partitions move.',
+  },
+  {
     workload: 'hooks',
     nemeses: ['kill-owner', 'restart-storm'],
     says: 'events that a hook never hears of, hears twice, or in the wrong order.',

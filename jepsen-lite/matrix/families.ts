@@ -69,6 +69,9 @@ export const clashes: readonly {
   },
 ]
 
+/** Workload → the fault that is aimed at it. Its cell gets that one first, whoever's turn it is. */
+export const aimedAt: Readonly<Record<string, string>> = { files: 'trust-settled' }
+
 /** The families that hold this nemesis; exactly one, as a test sees to. */
 export function familiesOf(nemesis: Pick<Nemesis, 'says'>): readonly Family[] {
   const number = /^[A-Z]\d+/.exec(nemesis.says)?.[0] ?? ''

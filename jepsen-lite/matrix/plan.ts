@@ -1,7 +1,7 @@
 import type { Nemesis } from '../nemesis/nemesis.ts'
 import type { Pace } from '../run.ts'
 import type { PlannedCell } from './cell.ts'
-import { alone, clashes, nemesesOf } from './families.ts'
+import { aimedAt, alone, clashes, nemesesOf } from './families.ts'
 import type { Family } from './families.ts'
 import { workloads as everyWorkload } from '../workload/registry.ts'
 
@@ -33,7 +33,12 @@ export function planOf(options: PlanOptions): PlannedCell[] {
     const at = { workload, family: family.name }
     const queue = queues.get(family) ?? []
     const { able, why } = withoutClashes(queue, workload)
-    const chosen = chosenFrom(able, family, options)
+    const rank = ({ name }: Nemesis): number => (name === aimedAt[workload] ? 0 : 1)
+    const chosen = chosenFrom(
+      able.toSorted((a, b) => rank(a) - rank(b)),
+      family,
+      options,
+    )
     for (const nemesis of chosen) {
       queue.splice(queue.indexOf(nemesis), 1)
       queue.push(nemesis)

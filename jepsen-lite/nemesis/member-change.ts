@@ -16,7 +16,10 @@ export interface Story {
   readonly world: World
   /** Rejects only when the world fails; a refusal is part of the story. */
   step<T>(what: string, change: () => Promise<T>): Promise<T | undefined>
-  settle(): Promise<void>
+  /** Ends at the moment when the cluster says that all is in place, and nothing on `without`. False: it did not in time. */
+  settle(without?: readonly string[]): Promise<boolean>
+  /** The story has not come to its point, so it has had no effect, whatever was changed. */
+  missPoint(): void
   /** What was seen and is no change. */
   tell(what: string): void
   complain(node: string, says: string): void
@@ -41,7 +44,7 @@ export function memberChange(
       const admin = world.administrator
       // A dead member would make every change wait for it.
       if (!admin || world.out.size > 0 || usable(world).length < 3) return undefined
-      const steps: Steps = { told: [], changes: 0, complaint: undefined }
+      const steps: Steps = { told: [], changes: 0, isInVain: false, complaint: undefined }
       const story = storyOf(world, admin, steps)
       return {
         targets: usable(world),
@@ -50,7 +53,8 @@ export function memberChange(
           await tell(context, story)
           await story.settle()
         },
-        effect: async () => (steps.changes === 0 ? undefined : steps.told.join('; ')),
+        effect: async () =>
+          steps.changes === 0 || steps.isInVain ? undefined : steps.told.join('; '),
         needsTheRest: true,
         complaint: async () => steps.complaint,
         async stop() {
@@ -66,6 +70,7 @@ interface Steps {
   readonly told: string[]
   /** That the cluster made. If it refuses all, the fault has had no effect. */
   changes: number
+  isInVain: boolean
   complaint: Complaint | undefined
 }
 
@@ -75,6 +80,7 @@ function storyOf(world: World, admin: Administrator, steps: Steps): Story {
     world,
     tell: (what) => void steps.told.push(what),
     complain: (node, says) => void (steps.complaint = { node, says }),
+    missPoint: () => void (steps.isInVain = true),
     async step(what, doing) {
       try {
         const result = await doing()
@@ -87,20 +93,21 @@ function storyOf(world: World, admin: Administrator, steps: Steps): Story {
         return undefined
       }
     },
-    async settle() {
+    async settle(without) {
       const deadline = performance.now() + settleDeadlineMs
       while (performance.now() < deadline) {
-        if (await isSettled(admin)) return
+        if (await isSettled(admin, without)) return true
         await sleep(settlePollMs)
       }
       steps.told.push(`not settled within ${settleDeadlineMs / 1000} s`)
+      return false
     },
   }
 }
 
-async function isSettled(admin: Administrator): Promise<boolean> {
+async function isSettled(admin: Administrator, without?: readonly string[]): Promise<boolean> {
   try {
-    return await admin.settled()
+    return await admin.settled(without)
   } catch (error) {
     if (error instanceof ChangeRefused) return false
     throw error

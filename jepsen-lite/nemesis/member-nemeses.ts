@@ -1,5 +1,6 @@
 import { sleep } from '../sleep.ts'
 import { ChangeRefused, majorityOf } from '../world/world.ts'
+import type { Roles } from '../world/world.ts'
 import { cut } from './lost-majority.ts'
 import { memberChange, settleDeadlineMs, settlePollMs } from './member-change.ts'
 import type { Story } from './member-change.ts'
@@ -143,6 +144,12 @@ export const memberNemeses: readonly Nemesis[] = [
     1,
   ),
   memberChange(
+    'trust-settled',
+    'M9: two replicas of a partition are drained; as soon as the cluster says that all is in place, they and the third die for good.',
+    trustSettled,
+    1,
+  ),
+  memberChange(
     'remove-under-fire',
     'X4: a node is removed, the rest is parted, a majority is killed and started again.',
     async (context, story) => {
@@ -182,6 +189,45 @@ export const memberNemeses: readonly Nemesis[] = [
     'majority',
   ),
 ]
+
+/** Two nodes are drained, and three must be left to hold the replicas. */
+const fewestToDrainTwo = 5
+
+/**
+ * Two empty machines and one more are a loss that every partition must survive. But these three had all copies of some
+ * files, so whatever was not yet copied when the cluster said so is lost.
+ */
+async function trustSettled({ world, prng }: NemesisContext, story: Story): Promise<void> {
+  const size = world.nodes.length
+  const old = prng.shuffled(commonestReplicas(await world.roles()))
+  const drained = old.slice(0, 2)
+  for (let nodes = size; nodes < fewestToDrainTwo; nodes++) await joined(story)
+  const isPossible = old.length > drained.length && world.nodes.length >= fewestToDrainTwo
+  if (!isPossible) return story.missPoint()
+  await Promise.all(drained.map((it) => story.step(`drain ${it}`, () => story.admin.drain(it))))
+  if (!(await story.settle(drained))) {
+    for (const node of drained) await activated(story, node)
+    return story.missPoint()
+  }
+  await Promise.all(old.map((node) => world.kill(node)))
+  for (const node of old) await removed(story, node, true)
+  const needed = old.find((node) => world.nodes.includes(node))
+  if (needed !== undefined)
+    story.complain(
+      needed,
+      `all was said to be in place, but the cluster cannot do without ${needed}`,
+    )
+  for (let nodes = world.nodes.length; nodes < size; nodes++) await joined(story)
+}
+
+/** The nodes that hold most partitions together. */
+function commonestReplicas({ groups }: Roles): readonly string[] {
+  const all = [...groups].flatMap(([group, { voters }]) =>
+    group === 'meta' || voters.length === 0 ? [] : [voters.toSorted()],
+  )
+  const count = (one: string[]): number => all.filter((it) => it.join() === one.join()).length
+  return all.toSorted((a, b) => count(b) - count(a))[0] ?? []
+}
 
 async function joined(story: Story): Promise<string | undefined> {
   return story.step('a node joined', () => story.admin.join())

@@ -25,6 +25,7 @@ export const plantedBugs = {
   K36: 'the next owner of a partition does not know which events the hook has not accepted',
   K37: 'a notice that the push service has refused counts as sent',
   K38: 'the publishes of a run are acknowledged with swapped numbers',
+  K39: 'a node reports that all files are in place before it has copied them',
 } as const
 
 export type PlantedBug = keyof typeof plantedBugs

@@ -287,4 +287,17 @@ export const serverPatches: readonly Patch[] = [
     find: "if (sent.kind === 'sent') return true",
     replace: "if (sent.kind === 'sent' || (planted('K37') && sent.kind === 'failed')) return true",
   },
+  {
+    plants: 'K39',
+    file: 'src/files/files.ts',
+    find: 'get lacking(): readonly GroupId[] {',
+    replace: "$&\n if (planted('K39')) return []",
+  },
+  // So that copying takes its time, as it does with many files, however fast the machine is.
+  {
+    plants: 'K39',
+    file: 'src/files/cluster-store.ts',
+    find: 'async #fetch(file: FileId, facts: FileFacts): Promise<boolean> {',
+    replace: "$&\n if (planted('K39')) await new Promise((go) => setTimeout(go, 30_000).unref())",
+  },
 ]

@@ -44,6 +44,9 @@ const usual = {
   environment: {},
 } as const
 
+/** A fault of 25 s gets its turn, also if a busy machine is late with it. */
+const long = { ...usual, seconds: 40 } as const
+
 /** A scene brings its own clients and faults, and takes as long as it takes. */
 const scene = { ...usual, nemeses: [], partitions: 1, seconds: 0, afterHealMs: 0 } as const
 
@@ -75,4 +78,5 @@ export const cases: readonly Case[] = [
   { ...scene, bug: 'K36', workload: 'kill-while-told', catchers: ['events'] },
   { ...scene, bug: 'K37', workload: 'refused-notice', catchers: ['notices'] },
   { ...usual, bug: 'K38', nemeses: ['kill'], catchers: ['fifo', 'order', 'durable'] },
+  { ...long, bug: 'K39', workload: 'files', nemeses: ['trust-settled'], catchers: ['files'] },
 ]

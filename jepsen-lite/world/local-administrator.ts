@@ -32,7 +32,10 @@ export interface JoiningNode {
 
 /** Of `nodes --json`, what is read here. */
 interface NodesReport {
-  readonly nodes: readonly { readonly name: string }[]
+  readonly nodes: readonly {
+    readonly name: string
+    readonly preferred: { readonly replicas: number }
+  }[]
   readonly moving: number
 }
 
@@ -193,9 +196,10 @@ export class LocalAdministrator implements Administrator {
     }
   }
 
-  async settled(): Promise<boolean> {
+  async settled(without: readonly string[] = []): Promise<boolean> {
     const report = JSON.parse(await this.#run(['nodes', '--json'])) as NodesReport
-    return report.moving === 0
+    const going = report.nodes.filter(({ name }) => without.includes(name))
+    return report.moving === 0 && going.every(({ preferred }) => preferred.replicas === 0)
   }
 
   /** Through any node that answers, `about` being the last to ask: it may end in the middle of it. */

@@ -235,8 +235,8 @@ export interface Administrator {
   remove(node: string, options: { readonly dead: boolean }): Promise<void>
   /** The user is logged out everywhere, and let in no more. Missing: this world cannot do that. */
   suspend?(user: string): Promise<void>
-  /** Whether every partition is where the table wants it. */
-  settled(): Promise<boolean>
+  /** Whether every partition is where the table wants it, by a table that wants none on the nodes `without`. */
+  settled(without?: readonly string[]): Promise<boolean>
   /** Sends a request to the admin address of a node, as the operator `by`. Missing: this world cannot do that. */
   readonly ask?: (method: 'GET' | 'POST', path: string, by: string) => Promise<AdminAnswer>
 }

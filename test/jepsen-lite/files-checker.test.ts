@@ -9,8 +9,41 @@ const fetched = (told: object, type: 'ok' | 'fail' = 'ok'): [Line, Line] =>
   call('fetch', type, 'files', { url: '/a' }, told)
 const atFour = (lines: readonly Line[]): Line[] => lines.map((line) => ({ ...line, node: 'n4' }))
 const fourIsOut: Line = { process: 'observer', type: 'ok', f: 'out', node: 'n4' }
+const at = (seconds: number, lines: readonly Line[]): Line[] =>
+  lines.map((line) => ({ ...line, time: seconds * 1e9 }))
+const refused = (seconds: number, error = 'HTTP 503'): Line[] => {
+  const [begin, end] = fetched({ url: '/a' }, 'fail')
+  return at(seconds, [begin, { ...end, error }])
+}
+const fault = (f: string, seconds: number): Line[] =>
+  at(seconds, [{ process: 'nemesis', type: 'info', f, key: 'kill', value: {} }])
 
 table(files, [
+  ['refused to the end', [...upload(), ...refused(1), ...refused(20)], ['unreadable-file']],
+  ['refused for a moment', [...upload(), ...refused(1), ...refused(5)], 'unknown'],
+  ['never reached', [...upload(), ...refused(1, 'reset'), ...refused(20, 'reset')], 'unknown'],
+  [
+    'refused, and served at last',
+    [...upload(), ...refused(1), ...refused(20), ...at(21, fetched(sent))],
+    [],
+  ],
+  [
+    'refused during a fault',
+    [...upload(), ...fault('start', 1), ...refused(2), ...fault('stop', 19), ...refused(20)],
+    'unknown',
+  ],
+  [
+    'served only before the fault',
+    [
+      ...upload(),
+      ...fetched(sent),
+      ...fault('start', 1),
+      ...fault('stop', 2),
+      ...refused(3),
+      ...refused(20),
+    ],
+    ['unreadable-file'],
+  ],
   ['whole', [...upload(), ...fetched(sent)], []],
   ['never acknowledged', upload('info'), []],
   ['gone', [...upload(), ...fetched({ url: '/a', absent: true })], ['lost-file']],

@@ -69,6 +69,14 @@ describe('the plan of everything', () => {
     expect(nemeses.filter(({ name }) => !used.has(name)).map(({ name }) => name)).toEqual([])
   })
 
+  test.for([45, 60, 120])(
+    'lets files meet the fault that is aimed at them, with %i s',
+    (seconds) => {
+      const cells = full(seconds).filter(({ workload }) => workload === 'files')
+      expect(cells.flatMap((cell) => cell.nemeses)).toContain('trust-settled')
+    },
+  )
+
   test('sees every workload before any comes twice, and soon every family', () => {
     const begin = full(60).slice(0, allWorkloads.length)
     expect(begin.map(({ workload }) => workload)).toEqual(allWorkloads)
