@@ -54,6 +54,11 @@ export const recommendedRuns: readonly RecommendedRun[] = [
     says: 'files that stay behind when their partitions move.',
   },
   {
+    workload: 'publish',
+    nemeses: ['zone-kill', 'zone-cut', 'zone-replace'],
+    says: 'a site that the cluster cannot do without; give it three minutes.',
+  },
+  {
     workload: 'hooks',
     nemeses: ['kill-owner', 'restart-storm'],
     says: 'events that a hook never hears of, hears twice, or in the wrong order.',

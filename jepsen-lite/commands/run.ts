@@ -13,6 +13,7 @@ interface LocalArguments extends RunArguments {
   readonly 'all-short': boolean
   readonly nodes: number
   readonly partitions: number
+  readonly zones: string | undefined
   readonly 'snapshot-every': number | undefined
   readonly server: string | undefined
 }
@@ -32,6 +33,11 @@ export const runCommand: CommandModule<object, LocalArguments> = {
         type: 'number',
         default: 16,
         describe: 'of the cluster; a power of two',
+      })
+      .option('zones', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'names, with commas, dealt to the nodes in turn: a,b,c or a,a,a,b,c',
       })
       .option('snapshot-every', {
         type: 'number',
@@ -66,10 +72,17 @@ function textOf(done: readonly Done[], result: Result): string {
 }
 
 function run(argv: LocalArguments): Promise<Done> {
-  const { nodes, partitions, server, 'snapshot-every': every } = argv
+  const { nodes, partitions, zones, server, 'snapshot-every': every } = argv
+  const config = {
+    nodes,
+    partitions,
+    ...(zones !== undefined && { zones }),
+    ...(every !== undefined && { 'snapshot-every': every }),
+  }
+  const flags = Object.entries({ ...config, ...(server !== undefined && { server }) })
   return oneRun(argv, {
-    config: { nodes, partitions, ...(every !== undefined && { 'snapshot-every': every }) },
-    again: `run --nodes ${nodes} --partitions ${partitions}${every === undefined ? '' : ` --snapshot-every ${every}`}${server === undefined ? '' : ` --server ${server}`}`,
+    config,
+    again: `run ${flags.map(([name, value]) => `--${name} ${value}`).join(' ')}`,
     makeWorld: ({ folder, prng, uses }) =>
       new LocalWorld({
         nodes,
@@ -77,6 +90,7 @@ function run(argv: LocalArguments): Promise<Done> {
         folder,
         prng: prng.split('world'),
         uses,
+        ...(zones !== undefined && { zones: zones.split(',') }),
         ...(server !== undefined && { program: resolve(server) }),
         ...(every !== undefined && {
           environment: { FLOTILLA_COMPACT_EVERY_ENTRIES: String(every) },

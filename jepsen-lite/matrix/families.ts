@@ -39,6 +39,12 @@ export const families: readonly Family[] = [
     stepsMs: 0,
   },
   {
+    name: 'zones',
+    says: 'a whole zone dies or is cut off, or a node in it is replaced.',
+    holds: ['Z'],
+    stepsMs: 0,
+  },
+  {
     name: 'members',
     says: 'nodes join, leave and move partitions.',
     holds: ['M'],
@@ -66,6 +72,11 @@ export const clashes: readonly {
     workload: 'admin',
     need: 'members',
     why: 'both change the members, and each takes for granted that a node it works on stays one; the other workloads meet these faults',
+  },
+  {
+    workload: 'admin',
+    need: 'zones',
+    why: 'it drains and removes nodes, and the loss of a zone costs nothing only while the other zones are whole',
   },
 ]
 

@@ -79,7 +79,7 @@ function withoutClashes(
       own.every(({ need }) => !needs.includes(need) && !wants.includes(need)) &&
       (load === undefined || load === 'any' || withoutLoad[load] === undefined),
   )
-  const [first] = own
+  const first = own.find(({ need }) => queue.every(({ needs }) => needs.includes(need)))
   return { able, ...(able.length === 0 && first && { why: first.why }) }
 }
 

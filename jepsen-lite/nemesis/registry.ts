@@ -14,6 +14,7 @@ import { memberNemeses } from './member-nemeses.ts'
 import type { Nemesis } from './nemesis.ts'
 import { processNemeses } from './process-nemeses.ts'
 import { shapeNemeses } from './shape-nemeses.ts'
+import { zoneNemeses } from './zone-nemeses.ts'
 
 const all: readonly Nemesis[] = [
   ...processNemeses,
@@ -31,4 +32,10 @@ const all: readonly Nemesis[] = [
 ]
 
 /** Every nemesis there is, as `list` shows them. */
-export const nemeses: readonly Nemesis[] = [...all, ...edgeNemeses, hostile, everything(all)]
+export const nemeses: readonly Nemesis[] = [
+  ...all,
+  ...zoneNemeses,
+  ...edgeNemeses,
+  hostile,
+  everything(all),
+]

@@ -26,6 +26,9 @@ export const plantedBugs = {
   K37: 'a notice that the push service has refused counts as sent',
   K38: 'the publishes of a run are acknowledged with swapped numbers',
   K39: 'a node reports that all files are in place before it has copied them',
+  K40: 'a node takes no clients unless it reaches most nodes, whatever they vote in',
+  K41: 'five vote in meta, though three of them are in one zone',
+  K42: '`nodes replace` prints a command without the zone',
 } as const
 
 export type PlantedBug = keyof typeof plantedBugs

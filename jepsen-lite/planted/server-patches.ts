@@ -300,4 +300,22 @@ export const serverPatches: readonly Patch[] = [
     find: 'async #fetch(file: FileId, facts: FileFacts): Promise<boolean> {',
     replace: "$&\n if (planted('K39')) await new Promise((go) => setTimeout(go, 30_000).unref())",
   },
+  {
+    plants: 'K40',
+    file: 'src/admin/reach.ts',
+    find: 'if (keepsMostPartitions(state.table, isThere)) return null',
+    replace: "if (!planted('K40') && keepsMostPartitions(state.table, isThere)) return null",
+  },
+  {
+    plants: 'K41',
+    file: 'src/meta/meta-voters.ts',
+    find: 'const isLopsided =',
+    replace: "$& !planted('K41') &&",
+  },
+  {
+    plants: 'K42',
+    file: 'src/cli/cluster/zones.ts',
+    find: "if (zonesOf(nodes).length === 0) return ''",
+    replace: "armFromEnvironment(process.env)\n if (planted('K42')) return ''\n $&",
+  },
 ]

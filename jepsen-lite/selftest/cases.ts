@@ -47,6 +47,9 @@ const usual = {
 /** A fault of 25 s gets its turn, also if a busy machine is late with it. */
 const long = { ...usual, seconds: 40 } as const
 
+/** The complaints of a fault stand in the history as lines of a log. */
+const inZones = { ...long, nodes: 5, rate: 100, catchers: ['log-lines'] } as const
+
 /** A scene brings its own clients and faults, and takes as long as it takes. */
 const scene = { ...usual, nemeses: [], partitions: 1, seconds: 0, afterHealMs: 0 } as const
 
@@ -79,4 +82,7 @@ export const cases: readonly Case[] = [
   { ...scene, bug: 'K37', workload: 'refused-notice', catchers: ['notices'] },
   { ...usual, bug: 'K38', nemeses: ['kill'], catchers: ['fifo', 'order', 'durable'] },
   { ...long, bug: 'K39', workload: 'files', nemeses: ['trust-settled'], catchers: ['files'] },
+  { ...inZones, bug: 'K40', nemeses: ['zone-cut'] },
+  { ...inZones, bug: 'K41', nemeses: ['zone-kill'] },
+  { ...inZones, bug: 'K42', nemeses: ['zone-replace'], nodes: 3 },
 ]

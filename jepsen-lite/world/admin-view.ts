@@ -43,6 +43,15 @@ interface RingReport {
   }[]
 }
 
+interface MembersReport {
+  readonly nodes?: readonly {
+    readonly name: string
+    /** Empty: it has none. */
+    readonly zone: string
+    readonly role?: string
+  }[]
+}
+
 interface DigestReport {
   readonly groups: readonly {
     readonly group: number
@@ -81,6 +90,10 @@ export class AdminView {
 
   async ring(): Promise<RingReport | undefined> {
     return this.#json<RingReport>('/v1/ring')
+  }
+
+  async members(): Promise<MembersReport['nodes']> {
+    return (await this.#json<MembersReport>('/v1/nodes'))?.nodes
   }
 
   /** The group of a topic, as `groupName` calls it. */

@@ -12,7 +12,8 @@ import { developmentApiKey } from './cluster-config.ts'
 import { locateBy, rolesOf } from './roles.ts'
 import { runInShell } from './shell-command.ts'
 import type { Lack, Link, Need, NodeClock, NodeDisk, NodeEnd, Roles, World } from './world.ts'
-import type { ImpostorEnd } from './world.ts'
+import type { ImpostorEnd, Zones } from './world.ts'
+import { zonesBy } from './zones.ts'
 
 const commandNames = ['kill', 'terminate', 'restart', 'pause', 'resume'] as const
 type CommandName = (typeof commandNames)[number]
@@ -94,6 +95,7 @@ export class AttachedWorld implements World {
       processes: ['kill', 'restart'],
       stops: ['terminate', 'restart'],
       pauses: ['pause', 'resume'],
+      zones: [],
     }
     const commands = wanted[need]
     if (!commands)
@@ -234,6 +236,10 @@ export class AttachedWorld implements World {
 
   roles(): Promise<Roles> {
     return rolesOf([...this.#byName.values()])
+  }
+
+  zones(): Promise<Zones> {
+    return zonesBy([...this.#byName.values()])
   }
 
   async locate(topic: string): Promise<string | undefined> {

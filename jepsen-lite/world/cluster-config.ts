@@ -16,7 +16,12 @@ export const developmentApiKey = 'AQEAAAABAAD_rAp4DJh05a1HAwFT3A6K'
 export function clusterConfig(
   nodes: readonly NodeAddresses[],
   folder: string,
-  options: { readonly partitions: number; readonly replicas: number; readonly secretFile: string },
+  options: {
+    readonly partitions: number
+    readonly replicas: number
+    readonly secretFile: string
+    readonly zones: readonly string[]
+  },
 ): unknown {
   return {
     cluster: {
@@ -26,7 +31,11 @@ export function clusterConfig(
       profile: 'development',
       secretFile: options.secretFile,
     },
-    nodes: nodes.map((node) => ({ ...node, data: join(folder, node.name) })),
+    nodes: nodes.map((node, i) => ({
+      ...node,
+      data: join(folder, node.name),
+      zone: options.zones[i],
+    })),
     options: {},
   }
 }

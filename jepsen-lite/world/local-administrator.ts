@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { sleep } from '../sleep.ts'
 import { ChangeRefused } from './world.ts'
 import type { AdminAnswer, Administrator, ImpostorEnd } from './world.ts'
+import { zoneToJoin } from './zones.ts'
 
 /** What the administrator needs of the world whose members it changes. */
 export interface Membership {
@@ -53,31 +54,59 @@ const joinDeadlineMs = 90_000
 const insistMs = 45_000
 const pollMs = 200
 const askDeadlineMs = 10_000
+/** The command for the new machine, as `nodes replace` prints it. */
+const printedJoin = /^flotilla serve (.*)\n/m
 
 /** Does what a person would do with the command line of the server. */
 export class LocalAdministrator implements Administrator {
   readonly #program: string
   readonly #secretFile: string
   readonly #members: Membership
+  /** That of the servers: a planted bug may be one of the command line. */
+  readonly #environment: NodeJS.ProcessEnv
+  readonly #foundingZones: readonly string[]
+  /** Where the machine of each member stands, if there are zones. */
+  readonly #zoneOf = new Map<string, string>()
   #joined: number
   #hasChanged = false
   #token: string | undefined
 
-  /** `founders`: so many names are taken. */
+  /** `zones`: of the founders, in their order; empty: there are none. */
   constructor(options: {
     program: string
     secretFile: string
     members: Membership
-    founders: number
+    founders: readonly string[]
+    zones: readonly string[]
+    environment: Readonly<Record<string, string>>
   }) {
     this.#program = options.program
     this.#secretFile = options.secretFile
     this.#members = options.members
-    this.#joined = options.founders
+    this.#environment = { ...process.env, ...options.environment }
+    this.#joined = options.founders.length
+    this.#foundingZones = options.zones
+    for (const [i, zone] of options.zones.entries())
+      this.#zoneOf.set(options.founders[i] ?? '', zone)
   }
 
-  join(as?: string): Promise<string> {
-    return this.#join(as ?? `n${++this.#joined}`, {})
+  async join(as?: string): Promise<string> {
+    const zone = zoneToJoin(this.#foundingZones, [...this.#zoneOf.values()])
+    const name = await this.#join(as ?? `n${++this.#joined}`, zone === undefined ? {} : { zone })
+    if (zone !== undefined) this.#zoneOf.set(name, zone)
+    return name
+  }
+
+  /** The command is ended when it has said how to join, and taken up again with `--with`, as the documents allow. */
+  async replace(node: string): Promise<string> {
+    this.#members.letGo(node)
+    const printed = await this.#run(['nodes', 'replace', node], node, printedJoin)
+    const name = await this.#enter(`n${++this.#joined}`, printed.split(' '))
+    const zone = this.#zoneOf.get(node)
+    if (zone !== undefined) this.#zoneOf.set(name, zone)
+    await this.#run(['nodes', 'replace', node, '--with', name], node)
+    await this.#forget(node)
+    return name
   }
 
   async joinEdge(name: string): Promise<void> {
@@ -87,9 +116,14 @@ export class LocalAdministrator implements Administrator {
   async #join(name: string, more: Readonly<Record<string, string>>): Promise<string> {
     const { token } = JSON.parse(await this.#run(['token', 'new', '--json'])) as { token: string }
     const doors = (await this.#members.admins()).slice(0, 3).flatMap((admin) => ['--join', admin])
+    return this.#enter(name, [...doors, ...flags({ token, ...more })])
+  }
+
+  /** `words`: of `serve`, without the name and the place of the node. */
+  async #enter(name: string, words: readonly string[]): Promise<string> {
     const node = await this.#members.add(name, ({ peer, client, admin, data }) => [
-      ...doors,
-      ...flags({ token, name, data, peer, client, admin, ...more }),
+      ...words,
+      ...flags({ name, data, peer, client, admin }),
     ])
     const deadline = performance.now() + joinDeadlineMs
     while (!(await node.isReady())) {
@@ -130,7 +164,12 @@ export class LocalAdministrator implements Administrator {
         if (performance.now() > deadline) throw error
         await sleep(pollMs)
       }
-    await this.#members.forget(node)
+    await this.#forget(node)
+  }
+
+  #forget(node: string): Promise<void> {
+    this.#zoneOf.delete(node)
+    return this.#members.forget(node)
   }
 
   async suspend(user: string): Promise<void> {
@@ -202,22 +241,32 @@ export class LocalAdministrator implements Administrator {
     return report.moving === 0 && going.every(({ preferred }) => preferred.replicas === 0)
   }
 
-  /** Through any node that answers, `about` being the last to ask: it may end in the middle of it. */
-  async #run(command: readonly string[], about?: string): Promise<string> {
+  /**
+   * Through any node that answers, `about` being the last to ask: it may end in the middle of it. With `until`, the command is
+   * ended when it has printed that, and the answer is the first group of the match.
+   */
+  async #run(command: readonly string[], about?: string, until?: RegExp): Promise<string> {
     if (command[0] !== 'users' && command[0] !== 'admin') this.#hasChanged = true
     const [admin = ''] = await this.#members.admins(about)
     const where = ['--admin', admin, '--secret-file', this.#secretFile]
     return new Promise((resolve, reject) => {
-      execFile(
+      const child = execFile(
         process.execPath,
         [this.#program, ...command, ...where],
-        { timeout: commandDeadlineMs },
+        { timeout: commandDeadlineMs, env: this.#environment },
         (error, told, complaint) => {
           const says = complaint.trim().split('\n').at(-1) ?? ''
           if (error) reject(new ChangeRefused(`${command.join(' ')}: ${says || error.message}`))
           else resolve(told)
         },
       )
+      let printed = ''
+      child.stdout?.on('data', (text: string) => {
+        const found = until?.exec((printed += text))?.[1]
+        if (found === undefined) return
+        resolve(found)
+        child.kill()
+      })
     })
   }
 }

@@ -6,6 +6,8 @@ import type { Need } from './world.ts'
 export interface LocalOptions {
   readonly nodes: number
   readonly partitions: number
+  /** Dealt to the founders in turn. */
+  readonly zones?: readonly string[]
   readonly folder: RunFolder
   readonly prng: Prng
   /** The server's program; missing: the one built beside the harness. */

@@ -35,7 +35,9 @@ import type {
   NodeEnd,
   Roles,
   World,
+  Zones,
 } from './world.ts'
+import { foundingZones, zonesBy } from './zones.ts'
 
 const startDeadlineMs = 60_000
 const pollMs = 100
@@ -72,7 +74,9 @@ export class LocalWorld implements World {
     const own = { program: this.#program, secretFile: this.#secretFile }
     this.administrator = new LocalAdministrator({
       ...own,
-      founders: options.nodes,
+      founders: [...this.nodes],
+      zones: foundingZones(options),
+      environment: options.environment ?? {},
       members: {
         add: (name, how) => this.#join(name, how),
         letGo: (name) => this.#node(name).allowFarewell(farewell),
@@ -103,7 +107,8 @@ export class LocalWorld implements World {
     if (receiver) this.receiver = receiver
     const [addresses, secretFile] = [await newAddresses(this.nodes), this.#secretFile]
     if (!existsSync(secretFile)) writeFileSync(secretFile, randomBytes(32), { mode: 0o600 })
-    const cluster = { partitions, replicas: this.#replicas, secretFile }
+    const zones = foundingZones(this.#options)
+    const cluster = { partitions, replicas: this.#replicas, secretFile, zones }
     writeJson(this.#config, clusterConfig(addresses, folder.nodes, cluster))
     for (const node of addresses)
       await this.#add(node, ['--config', this.#config, '--node', node.name])
@@ -216,6 +221,10 @@ export class LocalWorld implements World {
 
   roles(): Promise<Roles> {
     return rolesOf(this.#holders)
+  }
+
+  zones(): Promise<Zones> {
+    return zonesBy(this.#holders)
   }
 
   locate(topic: string): Promise<string | undefined> {

@@ -67,6 +67,8 @@ export interface World {
   /** Whether the node says that it serves. */
   isReady(node: string): Promise<boolean>
   roles(): Promise<Roles>
+  /** Zone → its nodes, as the cluster says. Empty: it has none, or nobody answers. */
+  zones(): Promise<Zones>
   /** The group of a topic, as `roles` calls it; undefined: nobody can tell. */
   locate(topic: string): Promise<string | undefined>
   /** Facts for the history: `cluster-state`, `ring`, `digest`, `log`. What cannot be reached is left out. */
@@ -121,6 +123,7 @@ export type AfterEnd = 'restart' | 'out' | 'again'
  * What a nemesis or workload cannot do without. `fault-points`: servers that can be told where in their code to die. `hooks`,
  * `push`: nodes that tell `World.receiver` of events, or notices. `folders`: the nodes' data and cluster file, to start a server with.
  * `processes`: nodes can be killed and started; `stops`: stopped politely and started. `members`: there is a `World.administrator`.
+ * `zones`: a world that founds its cluster gives the nodes zones, also if nobody has named any.
  */
 export type Need =
   | 'processes'
@@ -132,6 +135,7 @@ export type Need =
   | 'clock'
   | 'members'
   | 'edges'
+  | 'zones'
   | 'fault-points'
   | 'hooks'
   | 'push'
@@ -233,6 +237,8 @@ export interface Administrator {
   activate(node: string): Promise<void>
   /** A member no longer, nor in `World.nodes`; fine when it is none already. Its process is gone when this settles. */
   remove(node: string, options: { readonly dead: boolean }): Promise<void>
+  /** A new node joins by the command that `nodes replace` prints, and `node` is removed. Settles with the new name. */
+  replace(node: string): Promise<string>
   /** The user is logged out everywhere, and let in no more. Missing: this world cannot do that. */
   suspend?(user: string): Promise<void>
   /** Whether every partition is where the table wants it, by a table that wants none on the nodes `without`. */
@@ -262,6 +268,8 @@ export interface Link {
   /** The same in detail. */
   readonly stats: Readonly<LinkStats>
 }
+
+export type Zones = ReadonlyMap<string, readonly string[]>
 
 /** Who holds what, as far as the nodes tell. */
 export interface Roles {

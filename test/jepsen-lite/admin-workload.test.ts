@@ -42,6 +42,10 @@ class ToyAdministrator implements Administrator {
     members.splice(members.indexOf(node), 1)
   }
 
+  async replace(node: string): Promise<string> {
+    throw new Error(`nobody takes the place of ${node}`)
+  }
+
   async comeBack(node: string): Promise<ImpostorEnd> {
     throw new Error(`${node} is left where it is`)
   }

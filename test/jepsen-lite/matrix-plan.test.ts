@@ -38,6 +38,7 @@ describe('families', () => {
     ['impostor', 'identities'],
     ['wipe', 'identities'],
     ['old-copy', 'identities'],
+    ['zone-replace', 'zones'],
     ['flood', 'members'],
     ['move-under-fire', 'combos'],
     ['everything', 'combos'],
@@ -47,7 +48,7 @@ describe('families', () => {
   })
 
   test('a number that nobody names is in none', () => {
-    expect(familiesOf({ says: 'Z1: something else.' })).toEqual([])
+    expect(familiesOf({ says: 'Q1: something else.' })).toEqual([])
     expect(familiesOf({ says: 'no number.' })).toEqual([])
   })
 
@@ -91,8 +92,12 @@ describe('the plan of everything', () => {
     const names = changing.map(({ name }) => name)
     expect(cells.flatMap((cell) => cell.nemeses).filter((name) => names.includes(name))).toEqual([])
     const dashes = full(60).filter((cell) => cell.nemeses.length === 0)
-    expect(dashes.map(({ workload, family }) => `${workload} ${family}`)).toEqual(['admin members'])
-    expect(dashes[0]?.why).toMatch(/both change the members/)
+    expect(dashes.map(({ workload, family }) => `${workload} ${family}`)).toEqual([
+      'admin zones',
+      'admin members',
+    ])
+    expect(dashes[0]?.why).toMatch(/loss of a zone/)
+    expect(dashes[1]?.why).toMatch(/both change the members/)
   })
 
   test('has no cell with two faults that may cost a node its data, and leaves everything alone', () => {

@@ -16,6 +16,7 @@ import type {
   NodeEnd,
   Roles,
   World,
+  Zones,
 } from '../../jepsen-lite/world/world.ts'
 import { ToyServer } from './toy-server.ts'
 
@@ -121,6 +122,8 @@ export class ToyWorld implements World {
   readonly disks = new Map<string, ToyDisk>()
   readonly clocks = new Map<string, ToyClock>()
   readonly links = new Map<string, ToyLink>()
+  /** Each of the others is a zone of its own. */
+  readonly zoneOf = new Map<string, string>()
   readonly #ends = new Map<string, NodeEnd>()
   readonly #stalled = new Map<string, number>()
   #terms = 0
@@ -173,6 +176,12 @@ export class ToyWorld implements World {
       this.down.delete(node)
       for (const link of this.links.keys())
         if (link.split('→').includes(node)) this.links.delete(link)
+    },
+    replace: async (node) => {
+      const name = await this.toyAdministrator.join()
+      this.zoneOf.set(name, this.zoneOf.get(node) ?? node)
+      await this.toyAdministrator.remove(node, { dead: true })
+      return name
     },
     comeBack: async () => ({ refused: true, words: 'removed' }),
     settled: async () => true,
@@ -288,6 +297,11 @@ export class ToyWorld implements World {
       led: new Map(led),
       groups: this.#groups(able),
     }
+  }
+
+  async zones(): Promise<Zones> {
+    const zones = this.nodes.map((node) => this.zoneOf.get(node) ?? node)
+    return new Map(zones.map((zone) => [zone, this.nodes.filter((_, i) => zones[i] === zone)]))
   }
 
   async locate(topic: string): Promise<string> {
