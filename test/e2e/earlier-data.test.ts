@@ -26,6 +26,7 @@ const versions = [
   '0.3.8',
   '0.3.9',
   '0.3.10',
+  '0.3.11',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
