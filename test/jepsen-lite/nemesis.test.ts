@@ -106,27 +106,31 @@ test('a stall that is over before the asker gives up shows in a late answer', as
   expect(await fault?.effect()).toMatch(/mute for \d+ ms/)
 })
 
-test('a schedule logs start, effect and end of every fault, and leaves the world well', async () => {
-  const world = new ToyWorld(3)
-  const history = new HistoryWriter()
-  const schedule = new Schedule({
-    world,
-    nemeses,
-    history,
-    prng: new Prng(7),
-    quietMs: 5,
-    faultMs: [5, 20],
-    restMs: [1, 5],
-    stepMs: 1,
-  })
-  await schedule.run(performance.now() + 400)
-  expect(isWell(world)).toBe(true)
-  const bands = new History(history.ops).derived(faultBands)
-  expect(bands.length).toBeGreaterThan(4)
-  for (const { effects, optional, to } of bands)
-    expect([optional || effects.length === 1, to < Infinity]).toEqual([true, true])
-  expect(history.ops.at(-1)).toMatchObject({ f: 'heal', key: 'all' })
-})
+// A schedule ends at a time, so which faults find a turn depends on the machine. Each of them must be fit to come.
+test.for([1, 2, 3, 4])(
+  'a schedule logs start, effect and end of every fault, and leaves the world well (seed %i)',
+  async (seed) => {
+    const world = new ToyWorld(5, ['e1', 'e2'])
+    const history = new HistoryWriter()
+    const schedule = new Schedule({
+      world,
+      nemeses: inTurns,
+      history,
+      prng: new Prng(seed),
+      quietMs: 5,
+      faultMs: [5, 20],
+      restMs: [1, 5],
+      stepMs: 1,
+    })
+    await schedule.run(performance.now() + 2_000)
+    expect(isWell(world)).toBe(true)
+    const bands = new History(history.ops).derived(faultBands)
+    expect(bands.length).toBeGreaterThan(4)
+    expect(bands.filter(({ effects, optional }) => !optional && effects.length !== 1)).toEqual([])
+    expect(bands.filter(({ to }) => to === Infinity)).toEqual([])
+    expect(history.ops.at(-1)).toMatchObject({ f: 'heal', key: 'all' })
+  },
+)
 
 function bare(name: string, more: Partial<Nemesis> = {}, fault: Partial<Fault> = {}): Nemesis {
   return {

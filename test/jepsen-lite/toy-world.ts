@@ -322,7 +322,8 @@ export class ToyWorld implements World {
       const leader = voters.find(
         (node) =>
           able.includes(node) &&
-          voters.filter((other) => hears(node, other)).length * 2 > voters.length,
+          voters.filter((other) => able.includes(other) && hears(node, other)).length * 2 >
+            voters.length,
       )
       groups.set(i === 0 ? 'meta' : `p${i}`, { leader, voters })
     }

@@ -119,6 +119,15 @@ describe('one clock of three', () => {
   })
 })
 
+test('a node takes over the time of the others as soon as it hears of it', () => {
+  const world = new Machines(3)
+  world.run(5 * second)
+  const { clock } = world.nodes[0]!
+  const later = world.truth + hour
+  for (const node of [2, 3]) clock.heard(node, { agreed: later, machine: later }, 0)
+  expect([clock.report().source, clock.now()]).toEqual(['majority', later])
+})
+
 describe('all clocks at once', () => {
   const all = (world: Machines, offset: number): void => {
     for (const node of world.nodes) node.offset = offset

@@ -306,3 +306,16 @@ describe('the time for a handshake', () => {
     expect(peers.unlinked()['n2']).toContain(why)
   })
 })
+
+test('the clock decides once a second, also if no peer answers', async () => {
+  const time = new VirtualTime()
+  let decisions = 0
+  const times = {
+    read: () => ({ agreed: time.now(), machine: time.now() }),
+    heard() {},
+    decide: () => void decisions++,
+  }
+  await nodes(1, { timers: time, clock: time, times, settings: defaultPeerSettings })
+  time.advance(10_000)
+  expect(decisions).toBe(10)
+})
