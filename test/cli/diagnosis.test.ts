@@ -14,7 +14,7 @@ function node(
   changes: Partial<Said> = {},
   clientPort: Partial<Examined['clientPort']> = {},
 ): Examined {
-  const member = { name, state: 'voter', up: true, rttMs: 0.4 }
+  const member = { index: 1, name, state: 'voter', up: true, rttMs: 0.4 }
   const said = {
     readiness: { ready: true, reasons: [] },
     status: {
@@ -106,7 +106,9 @@ test.each<[string, 'bad' | 'care', string, Examined]>([
     'bad',
     'n2: no link to n1',
     node('n2', {
-      status: status({ members: [{ name: 'n1', state: 'voter', up: false, rttMs: null }] }),
+      status: status({
+        members: [{ index: 1, name: 'n1', state: 'voter', up: false, rttMs: null }],
+      }),
     }),
   ],
   [
@@ -249,7 +251,7 @@ test('what a node passes on from elsewhere has no control characters', () => {
   ])
 })
 
-const unlinked = [{ name: 'n2', state: 'voter', up: false, rttMs: null }]
+const unlinked = [{ index: 1, name: 'n2', state: 'voter', up: false, rttMs: null }]
 
 test('for a node that was shut out, neither the network nor the partitions are blamed', () => {
   const out = node('n1', {
@@ -360,4 +362,17 @@ test.each([
   const said = { nodes: { nodes: [{ name: 'n1', zone }] }, ring: { partitions: [] } }
   const examined = { ...node('n1', said as unknown as Said), zoneInFile: 'a' }
   expect(diagnose([examined], now).find(({ what }) => what === 'zones')?.says).toBe(says)
+})
+
+test.for([
+  [768, []],
+  [769, [{ grade: 'care', says: expect.stringMatching(/^254 more nodes can ever join/) }]],
+  [1023, [{ grade: 'bad', says: expect.stringMatching(/^0 more nodes can ever join/) }]],
+] as const)('a cluster that has granted %i node indexes', ([index, expected]) => {
+  const members = [
+    { index: 1, name: 'n2', state: 'voter', up: true, rttMs: 0.4 },
+    { index, name: 'removed', state: 'gone', up: false, rttMs: null },
+  ]
+  const findings = diagnose([node('n2', { status: status({ members }) })], now)
+  expect(findings.filter(({ what }) => what === 'node indexes')).toMatchObject(expected)
 })
