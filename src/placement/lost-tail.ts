@@ -21,6 +21,18 @@ import type { NodeConfig } from '../config/config.ts'
 import { joinedSince, readKnownMembers, rememberMembers } from './known-members.ts'
 import { notePartitions, openStoppedNode } from './stopped-node.ts'
 
+/** Without the file, the next start would take this node for the only one. */
+class MembersNotNoted extends Error {
+  override readonly name = 'MembersNotNoted'
+
+  constructor() {
+    super(
+      "the end of this node's log is gone, and members.json cannot be written, which must name the other " +
+        'nodes first. Make room on the disk, or raise the limit of open files, and start again',
+    )
+  }
+}
+
 /**
  * Repairs the rows of groups after a crash, or after the end of the log was lost. Call it before
  * anything reads rows. Throws TailLost if no other node can refill this one.
@@ -37,6 +49,8 @@ export async function prepareGroups(
     await notePartitions(store, saved.state.partitions)
     if (isOnlyMember(config, self, null) && !isOnlyMember(config, self, saved.state)) {
       rememberMembers(config.self.data, null, logger)(saved.state)
+      const isNewer = joinedSince(saved.state, readKnownMembers(config.self.data))
+      if (!isNewer && isOnlyMember(config, self, null)) throw new MembersNotNoted()
     }
   }
   const isOwn = ownGroups(config, self, log, saved)

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -142,6 +142,16 @@ describe('a founder whose log has lost the joins of the others', () => {
       await started()
     },
   )
+
+  test.runIf(existsSync('/dev/full'))('keeps the rows while it cannot note them', async () => {
+    await loseTail(stateOf(3), 7)
+    symlinkSync('/dev/full', join(dir, 'members.json.draft'))
+    const refusal = await started().catch(String)
+    expect(await acceptNodeLoss(config, 1)).toEqual([])
+    expect(refusal).toContain('members.json')
+    await started()
+    expect(readKnownMembers(dir)).toHaveLength(3)
+  })
 
   test('says what to do if nobody refills it', async () => {
     await loseTail(stateOf(2), 3)
