@@ -65,10 +65,12 @@ export function clockMembers(
   first: readonly FirstMember[],
   { joined }: Pick<NodeConfig, 'joined'>,
 ): { members(): number; counts(node: NodeIndex): boolean } {
+  // A join tells a node only of the others.
+  const lacksSelf = joined !== null && first.every(({ index }) => index !== joined.index)
   return {
     members: () => {
       const known = state()
-      if (known === null) return first.length
+      if (known === null) return first.length + (lacksSelf ? 1 : 0)
       return dataMembers(known).length + (joined?.role === 'edge' ? 1 : 0)
     },
     counts: (node) => {
