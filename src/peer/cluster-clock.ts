@@ -203,7 +203,7 @@ export class ClusterClock implements Clock, TimeExchange {
     } else if (this.#believedIn(machine, mono) === 0) this.#take('machine', machine)
     else if (this.#source === 'machine') this.#take('held', this.#offset)
     // A new folder knows only what its machine has said. That is no reason to doubt the others.
-    if (!this.#isSettled && this.#deps.remembered === undefined) this.#known = this.#offset
+    if (this.#isNew) this.#known = this.#offset
     if (ofMost !== null || others.length + 1 >= members) this.#isSettled = true
     if (this.#source === 'machine' && Math.abs(machine - this.#slept.offset) > evenMs) {
       this.#slept = { ms: this.#sleptSoFar(), offset: machine }
@@ -236,6 +236,11 @@ export class ClusterClock implements Clock, TimeExchange {
     }
   }
 
+  /** True while the data folder remembers no time, and no majority was heard. */
+  get #isNew(): boolean {
+    return !this.#isSettled && this.#deps.remembered === undefined
+  }
+
   get #hasGoneBack(): boolean {
     return this.#offset < this.#known
   }
@@ -264,7 +269,7 @@ export class ClusterClock implements Clock, TimeExchange {
 
   #remember(): void {
     const time = this.knownTime
-    if (Math.abs(time - this.#remembered) < rememberEveryMs) return
+    if (this.#isNew || Math.abs(time - this.#remembered) < rememberEveryMs) return
     this.#remembered = time
     this.#deps.remember?.(time)
   }

@@ -307,3 +307,15 @@ describe('a start with a clock that is far from the last known time', () => {
     expect([world.errors, doubts(world)]).toEqual([[0], [false]])
   })
 })
+
+test('a new folder remembers no time before it has heard the others', () => {
+  const world = new Machines(3)
+  const node = world.nodes[2]!
+  node.offset = 30 * day
+  node.restart().decide()
+  node.offset = 0
+  node.restart().decide()
+  expect(node.clock.isInDoubt).toBe(false)
+  world.run(second)
+  expect(Math.abs((node.remembered ?? 0) - world.truth)).toBeLessThan(toleranceMs)
+})
