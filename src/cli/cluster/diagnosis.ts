@@ -4,11 +4,11 @@ import type { Vitals } from '../../admin/vitals.ts'
 import { isInFuture } from '../../backup/manifest.ts'
 import { restoreCure } from '../../backup/restorer.ts'
 import { otherFactorCure } from '../../config/replication-factor.ts'
-import { maxNodeIndex } from '../../ids/node-index.ts'
 import { aheadText, leapText } from '../duration.ts'
 import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
 import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
+import { fewIndexes } from './few-indexes.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
 import { fewCopies, lackedFiles, lowFactor, moreNodes } from './too-few-copies.ts'
 import { ignoredZones, zoneRisks, zonesOf } from './zones.ts'
@@ -31,8 +31,6 @@ const manySyncs = 1_000
 const clockMs = 500
 const fewConnections = 1_000
 const littleSpaceBytes = 2 * 2 ** 30
-/** Three quarters, as in the alert of deploy/prometheus. */
-const manyIndexes = 768
 const dayMs = 24 * 3_600_000
 const certificateDays = 14
 const tlsPage = 'docs/operating/tls-and-proxies.md'
@@ -89,7 +87,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
     restore,
     copiesOf(witness),
     ...witness.flatMap((it) => zonesFinding(nodes, it)),
-    ...witness.flatMap(indexesFinding),
+    ...witness.flatMap(fewIndexes),
     ...upkeep(found, heard, now),
     closedPorts(nodes),
     clientCertificates(nodes, now),
@@ -198,20 +196,6 @@ function zonesFinding(nodes: readonly Examined[], witness: Found): Finding[] {
     'use three zones or more; only a new node gets a zone: docs/operating/changing-the-cluster.md'
   if (says !== '') return [{ what, grade: 'care', says, cure }]
   return hasZones ? [{ what, grade: 'good', says: good, cure: '' }] : []
-}
-
-/** None while they are plenty. A status lists removed members, too. */
-function indexesFinding({ status }: Found): Finding[] {
-  const used = Math.max(0, ...status.members.map(({ index }) => index))
-  if (used <= manyIndexes) return []
-  return [
-    {
-      what: 'node indexes',
-      grade: used < maxNodeIndex ? 'care' : 'bad',
-      says: `${maxNodeIndex - used} more nodes can ever join, also in place of dead ones`,
-      cure: 'restore a backup into a new cluster: docs/operating/over-the-years.md',
-    },
-  ]
 }
 
 function hopelessRefills(nodes: readonly Examined[], found: readonly Found[]): Finding {
