@@ -27,7 +27,7 @@ import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
 import { BackupUnusable } from './seal.ts'
 
-/** An account comes back with an empty list. So these are the topics that the user has been in since. */
+/** An account comes back with only the topics that had not heard of its deletion. Besides those, these are the topics that the user has been in since. */
 export type TopicsSince = Pick<AccountFacts, 'topics' | 'leftTopics'>
 
 /** A running cluster that takes single topics and users back. `rows`: as in a Raft entry. */

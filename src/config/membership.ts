@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { ConfigRefused, optionFaults, unknownKeyCure } from './cluster-file.ts'
 import type { Addresses, Complaint, NodeSeed, Profile } from './cluster-file.ts'
@@ -125,12 +125,12 @@ export function memberConfig(
  * Stores a profile and the options of `overrides.flags` for the next start. Throws ConfigRefused, and changes
  * nothing, if the node would refuse the result or `check` does.
  */
-export async function changeMembership(
+export async function changeMembership<Remarks>(
   data: string,
   profile: Profile | undefined,
   overrides: Overrides,
-  check: (config: NodeConfig) => Promise<unknown>,
-): Promise<NodeConfig> {
+  check: (config: NodeConfig) => Promise<Remarks>,
+): Promise<{ readonly config: NodeConfig; readonly remarks: Remarks }> {
   const folder = resolve(data)
   const known = membershipIn(folder)
   const cluster = { ...known.cluster, profile: profile ?? known.cluster.profile }
@@ -138,16 +138,17 @@ export async function changeMembership(
   const kept = { ...known.options }
   for (const name of given) delete kept[name] // a wrong value must not be in the way of its cure
   const config = configOf({ ...known, cluster, options: kept }, folder, {}, overrides, {})
-  await check(config)
+  const remarks = await check(config)
   const changed = Object.fromEntries(given.map((name) => [name, config.options[name]]))
   writeMembership(folder, { ...known, cluster, options: { ...kept, ...changed } })
-  return config
+  return { config, remarks }
 }
 
 function membershipIn(folder: string): Membership {
   const known = readMembership(folder)
   const path = join(folder, membershipFile)
   if (known === undefined) {
+    statSync(path, { throwIfNoEntry: false }) // throws if the folder cannot be entered
     const says = 'there is no such file: no node has joined a cluster from this folder'
     const cure =
       'join with --join HOST:PORT --token T; a founder starts with --config FILE --node NAME'

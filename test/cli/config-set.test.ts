@@ -38,5 +38,7 @@ test('config set stores for the user of a node what config check then finds', ()
 
   expect(node(program, ...set, '--goim-trust-mids', 'false').status).toBe(0)
   expect(readMembership(data)?.options).toEqual({ 'tick-ms': 40, 'goim-trust-mids': false })
+  const missing = node(program, ...set, '--backup-folder', join(data, 'unmounted', 'backups'))
+  expect(missing.stdout).toMatch(/backup-folder: .*\n +cure: /)
   expect(node(program, 'config', 'check', '--data', data).stdout).toContain('in production')
 })

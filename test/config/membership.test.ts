@@ -72,3 +72,8 @@ test('a change with which the node would not start is not stored', async () => {
   await expect(changed).rejects.toThrow('no file')
   expect(readFileSync(file, 'utf8')).toBe(before)
 })
+
+test('a folder that cannot be entered is not said to have no member', () => {
+  const file = import.meta.filename
+  expect(() => memberConfig(file, {}, noOverrides)).toThrow('ENOTDIR')
+})

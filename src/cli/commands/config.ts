@@ -70,7 +70,7 @@ const checkCommand: CommandModule<object, CheckArguments> = {
     }
     const which = config.joined === null ? `${nodes.length} node(s)` : `in ${cluster.profile}`
     print(`${source} is good: cluster ${cluster.name}, ${which}`)
-    for (const { at, says, cure } of remarks) print(`  ${at}: ${says}\n      cure: ${cure}`)
+    printRemarks(remarks)
   },
 }
 
@@ -99,10 +99,16 @@ const setCommand: CommandModule<object, SetArguments> = {
       throw new CommandFailed('usage', 'say what to set: --profile production, or an option')
     }
     refuseOtherUser(join(argv.data, membershipFile))
-    const { self, cluster } = await changeMembership(argv.data, argv.profile, overrides, checked)
-    if (argv.json) printJson({ node: self.name, profile: cluster.profile })
-    else print(`stored; ${self.name} has it from its next start, in ${cluster.profile}. Restart it`)
+    const { config, remarks } = await changeMembership(argv.data, argv.profile, overrides, checked)
+    const { self, cluster } = config
+    if (argv.json) return printJson({ node: self.name, profile: cluster.profile, remarks })
+    print(`stored; ${self.name} has it from its next start, in ${cluster.profile}. Restart it`)
+    printRemarks(remarks)
   },
+}
+
+function printRemarks(remarks: readonly CertificateRemark[]): void {
+  for (const { at, says, cure } of remarks) print(`  ${at}: ${says}\n      cure: ${cure}`)
 }
 
 /** The new file would belong to this user, and the node could not read it. */
