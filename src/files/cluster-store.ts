@@ -173,10 +173,14 @@ export class ClusterStore implements FileStore {
   async tend(partition: GroupId, known: ReadonlyMap<FileId, FileFacts>): Promise<void> {
     const here = await this.#deps.copies.of(partition)
     const isKeeper = this.#deps.keepersOf(partition).includes(this.#deps.self)
+    for (const file of this.#toReplace.keys()) {
+      const isGone = this.#deps.partitionOf(file) === partition && !here.has(file)
+      if (isGone) this.#toReplace.delete(file)
+    }
     const missing = { count: 0, lost: new Set<FileId>() }
     for (const [file, facts] of known) {
       if (!isKeeper) continue
-      if (this.#toReplace.has(file) && here.has(file)) await this.#repair(file)
+      if (this.#toReplace.has(file)) await this.#repair(file)
       if (here.has(file) || (await this.#fetch(file, facts))) continue
       missing.count++
       if (await this.#isLost(file, partition)) missing.lost.add(file)
@@ -218,17 +222,20 @@ export class ClusterStore implements FileStore {
     const answers = await Promise.all(this.#others(file).map((node) => links.has(node, file)))
     if (answers.includes(true)) return false
     if (wasLost) return true
-    if (answers.includes(undefined) || (await copies.of(partition)).has(file)) return false
+    if (answers.includes(undefined) || (await copies.has(file))) return false
     logger.error({ file }, 'no node has a copy of a file: docs/operating/files.md')
     return true
   }
 
   async #repair(file: FileId): Promise<void> {
-    const { clock } = this.#deps
+    const { clock, copies, self } = this.#deps
     const damage = this.#toReplace.get(file)
     if (damage === undefined || clock.monotonic() < damage.nextTry) return
     damage.nextTry = Infinity
     try {
+      // Of an upload that it only passes on, this node has no copy, and no round would forget it.
+      const isOwn = this.#keepersOf(file).includes(self) || (await copies.has(file))
+      if (!isOwn) return void this.#toReplace.delete(file)
       const found = await this.#deps.ask(file, { kind: 'file-find' })
       if (isFound(found)) await this.#fetch(file, found.file)
     } finally {

@@ -100,6 +100,11 @@ export class Copies {
     return new Set(names.map(parseFileUrl).filter((file) => file !== null))
   }
 
+  /** Also if the copy is damaged. */
+  async has(file: FileId): Promise<boolean> {
+    return (await this.of(this.#partitionOf(file))).has(file)
+  }
+
   #folder(file: FileId): string {
     return join(this.#root, String(this.#partitionOf(file)))
   }

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { fstatSync, readFileSync, statSync } from 'node:fs'
+import { fstatSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { CopyDamaged } from '../../src/files/copy-format.ts'
 import { CopyReader } from '../../src/files/copy-reader.ts'
 import { parseFileUrl } from '../../src/ids/file-id.ts'
 import { anna, FileWorld } from './file-world.ts'
@@ -68,6 +69,53 @@ test('a copy that the disk fails to read is replaced', async () => {
   )
   await expect.poll(() => statSync(path).ino, soon).not.toBe(ino)
   expect(readFileSync(path)).toEqual(before)
+})
+
+/** The disk fails when an upload is read for the other nodes. */
+function spoilSending(): void {
+  const read = Reflect.get(CopyReader.prototype, 'read')
+  vi.spyOn(CopyReader.prototype, 'read').mockImplementation(async function* (
+    this: CopyReader,
+    from,
+    to,
+    options,
+  ) {
+    if (options?.isRaw === true) throw new CopyDamaged('EIO')
+    yield* read.call(this, from, to, options)
+  })
+}
+
+const missing = (): number | undefined => world.gauges.get('1 files_missing')
+
+test('a node that fails to read an upload that it only passes on lacks no copy', async () => {
+  world.keepers = [2]
+  spoilSending()
+  world.nodes.get(1)!.files.start()
+  expect(await upload()).toBe('no-owner')
+  await expect.poll(missing, soon).toBe(0)
+})
+
+test('a keeper that fails to read an upload lacks its copy until that is removed', async () => {
+  spoilSending()
+  expect(await upload()).toBe('no-owner')
+  await expect.poll(missing, soon).toBe(1)
+  world.nodes.get(1)!.files.start()
+  await expect.poll(missing, soon).toBe(0)
+})
+
+test('a damaged copy that somebody removes by hand is not missed once its file is deleted', async () => {
+  world.keepers = [1]
+  const url = await upload()
+  const [file, { files }] = [parseFileUrl(url)!, world.nodes.get(1)!]
+  await spoil(world.pathOf(1, url), 'EIO')
+  await expect(
+    files.stored.read(file, { size: 9, type: '', hash: '', at: 0 }, 0, 9),
+  ).rejects.toThrow('no node has')
+  await expect.poll(missing, soon).toBe(1)
+  rmSync(world.pathOf(1, url))
+  await world.ask(file, { kind: 'file-delete', admin: 'a' })
+  files.start()
+  await expect.poll(missing, soon).toBe(0)
 })
 
 test('an upload that cannot be read again leaves no file open', async () => {

@@ -67,6 +67,8 @@ export class FileWorld {
   readonly space = { isFull: false }
   /** What all nodes have warned of. */
   readonly warnings: object[] = []
+  /** The latest values, by node and name: `1 files_missing`. */
+  readonly gauges = new Map<string, number>()
   /** Ahead of the clock, ms. */
   later = 0
   readonly #entities = new Map<string, Entity>()
@@ -193,7 +195,10 @@ export class FileWorld {
       clock: { ...clock, now: () => clock.now() + this.later },
       timers,
       logger: { ...silentLogger, warn: (fields) => void this.warnings.push(fields) },
-      metrics: noMetrics,
+      metrics: {
+        ...noMetrics,
+        gauge: (name) => ({ set: (value) => void this.gauges.set(`${self} ${name}`, value) }),
+      },
     })
   }
 
