@@ -30,17 +30,18 @@ export function joinedSince(state: MetaState, known: readonly FirstMember[] | nu
 
 /**
  * Writes the file when somebody joins, leaves or moves. `seed` is not committed yet, and is not written. Nor is a state from
- * before a join, as after a loss: the file may be all that shows that this node is not alone.
+ * before a join, as after a loss: the file may be all that shows that this node is not alone. The function returns false if the
+ * file had to be written, and could not be.
  */
 export function rememberMembers(
   data: string,
   seed: MetaState | null,
   logger: Logger,
-): (state: MetaState) => void {
+): (state: MetaState) => boolean {
   const atStart = readKnownMembers(data)
   let written = JSON.stringify(atStart)
   return (state) => {
-    if (state === seed || joinedSince(state, atStart)) return
+    if (state === seed || joinedSince(state, atStart)) return true
     const members = liveMembers(state).map(({ index, name, address, role }): FirstMember => ({
       index,
       name,
@@ -48,14 +49,15 @@ export function rememberMembers(
       ...(role === undefined ? {} : { role }),
     }))
     const text = JSON.stringify(members)
-    if (text === written) return
-    if (storeJsonIfSpace(join(data, knownMembersFile), members)) written = text
-    else {
-      logger.warn(
-        { file: knownMembersFile },
-        'no space or descriptor for it: it is written with the next change',
-      )
+    if (text === written || storeJsonIfSpace(join(data, knownMembersFile), members)) {
+      written = text
+      return true
     }
+    logger.warn(
+      { file: knownMembersFile },
+      'no space or descriptor for it: it is written with the next change',
+    )
+    return false
   }
 }
 

@@ -48,9 +48,8 @@ export async function prepareGroups(
     // The rows of meta may be dropped below. A rescue and the next start must know without them.
     await notePartitions(store, saved.state.partitions)
     if (isOnlyMember(config, self, null) && !isOnlyMember(config, self, saved.state)) {
-      rememberMembers(config.self.data, null, logger)(saved.state)
-      const isNewer = joinedSince(saved.state, readKnownMembers(config.self.data))
-      if (!isNewer && isOnlyMember(config, self, null)) throw new MembersNotNoted()
+      const isNoted = rememberMembers(config.self.data, null, logger)(saved.state)
+      if (!isNoted) throw new MembersNotNoted()
     }
   }
   const isOwn = ownGroups(config, self, log, saved)

@@ -26,9 +26,9 @@ function failingOnce(code: string) {
 
 test.for(['ENOSPC', 'EMFILE', 'ENFILE'])('after %s the members are written later', (code) => {
   const { data, remember } = failingOnce(code)
-  remember(state)
+  expect(remember(state)).toBe(false)
   expect(readKnownMembers(data)).toBeNull()
-  remember(state)
+  expect([remember(state), remember(state)]).toEqual([true, true])
   expect(readKnownMembers(data)).toEqual([{ index: 1, name: 'n1', peer: 'a:1' }])
 })
 

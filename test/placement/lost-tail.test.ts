@@ -34,7 +34,7 @@ const fatal = (error: unknown): never => {
 }
 const stateOf = (count: number, replicationFactor = 3): MetaState =>
   seedState({ ...seedOf(count), partitions: 1, replicationFactor })
-const remember = (state: MetaState): void => rememberMembers(dir, null, silentLogger)(state)
+const remember = (state: MetaState): boolean => rememberMembers(dir, null, silentLogger)(state)
 const append = (log: Log, id: number, step: Step): Promise<void> =>
   new Promise((done) => log.append(id, step, true, done))
 
