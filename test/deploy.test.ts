@@ -14,6 +14,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { parseClusterFile } from '../src/config/cluster-file.ts'
 import { noOverrides, resolveCluster } from '../src/config/config.ts'
+import { manyIndexes } from '../src/cli/cluster/few-indexes.ts'
 import { exitCodes } from '../src/cli/exit-codes.ts'
 import { root } from './tidy-scan.ts'
 
@@ -156,6 +157,11 @@ test.runIf(existsSync(promtool))('the alerts fire when they should, and only the
     const ran = spawnSync(promtool, [what, 'rules', file], { cwd: folder, encoding: 'utf8' })
     expect(ran.status, ran.stderr).toBe(0)
   }
+})
+
+test('the alert and doctor warn of node indexes above the same number', () => {
+  const alert = /flotilla_meta_node_indexes_used\) > (\d+)$/m.exec(read('prometheus/alerts.yml'))
+  expect(Number(alert?.[1])).toBe(manyIndexes)
 })
 
 test('the service may write to the place of backups that the first page names', () => {

@@ -2,7 +2,7 @@ import { maxNodeIndex } from '../../ids/node-index.ts'
 import type { Said } from './examined.ts'
 
 /** Three quarters, as in the alert of deploy/prometheus. */
-const manyIndexes = 768
+export const manyIndexes = 768
 
 /** A finding of `doctor`, or none while node indexes are plenty. A status lists removed members, too. */
 export function fewIndexes({ status }: Said) {
