@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { NewerFormat, refuseNewer } from '../errors.ts'
 import type { Clock } from '../ports.ts'
+import { endingWith } from './ending-with.ts'
 import { backupTime, futureText, isInFuture } from './manifest.ts'
 import type { BackupManifest, ClusterName } from './manifest.ts'
 import { backupFormat, BackupUnusable, damaged } from './seal.ts'
@@ -209,14 +210,12 @@ export class Repository {
         .then(renew)
         .catch(() => undefined)
     }, deadAfterMs / 5)
-    try {
-      return await write()
-    } finally {
+    return await endingWith(write, async () => {
       clearInterval(renewing)
       await renewal
       this.#ownMark = null
       if (await this.#isMarked(own)) await this.storage.remove(markPath)
-    }
+    })
   }
 
   /** Throws BackupUnusable if only some are dated in the future: that depends on which clock is wrong. */

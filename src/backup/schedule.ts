@@ -1,4 +1,5 @@
 import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Timers } from '../ports.ts'
+import { endingWith } from './ending-with.ts'
 import { backupTime, futureText, isInFuture } from './manifest.ts'
 
 /** Each node looks this often how old the newest backup is, ms. */
@@ -89,7 +90,12 @@ export class BackupSchedule {
       await this.#findNewest()
       const isDue = (this.#countedFrom ?? -Infinity) + everyMs <= clock.now()
       if (isDue && this.#deps.isInCharge()) {
-        await this.#create()
+        // One that has failed may be saved. Behind the next one of another cluster it would be overlooked, and the two would take
+        // turns until no old backup is left.
+        await endingWith(
+          () => this.#create(),
+          () => this.#findNewest(),
+        )
         logger.info({ newestAt: this.#newestAt }, 'the cluster has backed itself up')
       }
       this.#failure = this.#failedBackup?.why ?? this.#doubt
@@ -111,10 +117,6 @@ export class BackupSchedule {
     } catch (error) {
       this.#failedBackup = { at: this.#deps.clock.now(), why: reasonOf(error) }
       throw error
-    } finally {
-      // One that has failed may be saved. Behind the next one of another cluster it would be overlooked, and the two would take
-      // turns until no old backup is left.
-      await this.#findNewest()
     }
   }
 

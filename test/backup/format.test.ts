@@ -146,6 +146,16 @@ test('two backups at the same time in one place: the second has to wait, also fo
   await expect(there.alone(clock, () => Promise.resolve('ahead'))).resolves.toBe('ahead')
 })
 
+test('a backup fails with its own error, also if its mark cannot be removed afterwards', async () => {
+  const storage = openStorage(place)
+  vi.spyOn(storage, 'remove').mockRejectedValue(new Error('EROFS'))
+  const failing = new Repository(storage, new Seal(null)).alone({ now: () => 1_000 }, () =>
+    Promise.reject(new BackupUnusable('a part is lost')),
+  )
+  await expect(failing).rejects.toThrow(/a part is lost.*EROFS/)
+  await expect(failing).rejects.toThrow(BackupUnusable)
+})
+
 describe('a backup that was taken for dead', () => {
   const clock = { now: () => 1_000 }
   const opened = () => new Repository(openStorage(place), new Seal(null))

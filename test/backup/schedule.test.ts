@@ -16,13 +16,21 @@ class Cluster {
   fault: Error | null = null
   /** Comes when the backup is saved. */
   lateFault: Error | null = null
+  /** The place cannot be listed once a backup was begun. */
+  placeFault: Error | null = null
+  isBegun = false
+  readonly warnings: object[] = []
   readonly nodes = [1, 2].map((node) => {
     return new BackupSchedule({
       everyMs: 24 * hour,
-      ids: async () => this.made.toSorted(),
+      ids: async () => {
+        if (this.isBegun && this.placeFault !== null) throw this.placeFault
+        return this.made.toSorted()
+      },
       isOfAnother: async () => this.isOfAnother,
       isInCharge: () => this.leader === node,
       create: async () => {
+        this.isBegun = true
         if (this.fault !== null) throw this.fault
         this.by.push(node)
         this.isOfAnother = false
@@ -32,7 +40,10 @@ class Cluster {
       clock: this.time,
       timers: this.time,
       metrics: noMetrics,
-      logger: silentLogger,
+      logger:
+        node === 1
+          ? { ...silentLogger, warn: (fields) => void this.warnings.push(fields) }
+          : silentLogger,
     })
   })
 
@@ -67,6 +78,16 @@ test('a backup that failed is tried again, and its reason is known until one suc
   await cluster.pass(1)
   expect(first!.facts()).toMatchObject({ newestAt: expect.any(Number), failure: '' })
   expect(cluster.made).toHaveLength(1)
+})
+
+test('the log has the reason of a failed backup, also if the place cannot be listed afterwards', async () => {
+  const cluster = new Cluster()
+  cluster.fault = new Error('there is no room left')
+  cluster.placeFault = new Error('the place is gone')
+  await cluster.pass(1 / 60)
+  const error = 'there is no room left (and afterwards: the place is gone)'
+  expect(cluster.warnings).toEqual([{ error }])
+  expect(cluster.nodes[0]!.facts().failure).toBe(error)
 })
 
 test('a backup that is dated in the future is named, and keeps no other from being due', async () => {

@@ -1,4 +1,5 @@
 import type { CommandModule } from 'yargs'
+import { endingWith } from '../../backup/ending-with.ts'
 import { erasedIn, eraseFromAll } from '../../backup/erase.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { realClock } from '../../node/system.ts'
@@ -40,9 +41,8 @@ export const backupEraseCommand: CommandModule<object, PlaceArguments & Whereabo
 
 async function erasedUsers(where: Whereabouts): Promise<UserId[]> {
   const cut = await ClusterCut.take(await nodeOf(where))
-  try {
-    return await erasedIn(cut)
-  } finally {
-    await cut.end()
-  }
+  return await endingWith(
+    () => erasedIn(cut),
+    () => cut.end(),
+  )
 }

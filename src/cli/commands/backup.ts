@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import type { CommandModule } from 'yargs'
 import { createBackup } from '../../backup/create.ts'
+import { endingWith } from '../../backup/ending-with.ts'
 import { eraseFromAll } from '../../backup/erase.ts'
 import { backupId, futureText } from '../../backup/manifest.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
@@ -63,7 +64,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
       return to.alone(realClock, async () => {
         const admin = await nodeOf(where)
         const cut = await ClusterCut.take(admin)
-        try {
+        const write = async () => {
           const { version: secretVersion } = await admin.secret()
           const { cluster } = await admin.status()
           const about = { version: packageVersion(), cluster, secretVersion, clock: realClock }
@@ -92,9 +93,8 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
             future,
             failure: faults.filter(Boolean).join('\n'),
           }
-        } finally {
-          await cut.end()
         }
+        return await endingWith(write, () => cut.end())
       })
     })
     line.end()
