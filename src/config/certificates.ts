@@ -34,14 +34,15 @@ const soonMs = 14 * 24 * 3_600_000
 /** Reads and checks the files. Throws ConfigRefused with everything that keeps them from being used. */
 export function readCertificate(options: Options, files: CertificateFiles): TlsCredentials {
   const complaints: Complaint[] = []
-  const read = (name: OptionName): string => readPem(String(options[name]), name, complaints)
+  const read = (name: OptionName): string =>
+    readPem(String(options[name]), `options.${name}`, complaints)
   const cert = read(files.cert)
   const key = read(files.key)
   const ca = files.ca === undefined ? undefined : read(files.ca)
   if (complaints.length === 0) complaints.push(...pairFaults(cert, key, files))
   if (complaints.length === 0) complaints.push(...chainFaults(cert, key, files.cert))
   if (ca !== undefined && complaints.length === 0) {
-    complaints.push(...authorityFaults(cert, ca, files.ca as OptionName, options))
+    complaints.push(...authorityFaults(cert, ca, files.ca as OptionName))
   }
   if (complaints.length > 0) throw new ConfigRefused('the certificate', complaints)
   return ca === undefined ? { cert, key } : { cert, key, ca }
@@ -144,30 +145,63 @@ export function readPemText(path: string): string {
   return readAnyText(path).replaceAll(/^[ \t]+/gm, '')
 }
 
-function readPem(path: string, at: OptionName, complaints: Complaint[]): string {
+/** For commands: reads the file of `--ca` as a node reads that of `peer-tls-ca`. Throws ConfigRefused. */
+export function readAuthorities(path: string): string {
+  const complaints: Complaint[] = []
+  const text = readPem(path, '--ca', complaints)
+  if (complaints.length > 0) throw new ConfigRefused('the authority', complaints)
+  return text
+}
+
+function readPem(path: string, at: string, complaints: Complaint[]): string {
   if (path === '') {
-    complaints.push({
-      at: `options.${at}`,
-      says: 'no file is named',
-      cure: 'name a file in PEM form',
-    })
+    complaints.push({ at, says: 'no file is named', cure: 'name a file in PEM form' })
     return ''
   }
   try {
-    // An authority that TLS has passed over must not come to be trusted.
-    const text = at.endsWith('-ca') ? readAnyText(path) : readPemText(path)
+    if (at.endsWith('-ca')) {
+      // Blanks stay: an authority that TLS has passed over must not come to be trusted.
+      const text = readAnyText(path)
+      complaints.push(...unreadAuthorities(text, path, at))
+      return text
+    }
+    const text = readPemText(path)
     const isKey = at.endsWith('-key') && !text.includes(begin.certificate)
     if (isKey && isReadableByOthers(statSync(path).mode)) {
       const says = `everybody on this machine may read the key ${path}`
-      complaints.push({ at: `options.${at}`, says, cure: `chmod 640 ${path}` })
+      complaints.push({ at, says, cure: `chmod 640 ${path}` })
     }
     return text
   } catch (error) {
     const says = error instanceof Error ? error.message : String(error)
     const cure = 'correct the path; the process of the node must be allowed to read it'
-    complaints.push({ at: `options.${at}`, says, cure })
+    complaints.push({ at, says, cure })
     return ''
   }
+}
+
+/** TLS would pass over these without a word. */
+function unreadAuthorities(text: string, path: string, at: string): Complaint[] {
+  if (!text.includes('CERTIFICATE-----')) {
+    return [{ at, says: `${path} holds no certificate`, cure: pemCure(text, 'certificate') }]
+  }
+  for (const [n, { 0: block, index }] of [...text.matchAll(pemBlock)].entries()) {
+    const which = `certificate ${n + 1} in ${path}`
+    // TLS skips the mark with which Windows begins a file, also where files were joined.
+    if (index > 0 && !'\n\ufeff'.includes(text.charAt(index - 1))) {
+      const says = `${which} does not begin at the start of a line`
+      const cure =
+        'to trust it, let each of its lines begin at the left; otherwise take it out of the file'
+      return [{ at, says, cure }]
+    }
+    try {
+      void new X509Certificate(block)
+    } catch {
+      const cure = 'copy it whole again, or take it out of the file'
+      return [{ at, says: `${which} cannot be read`, cure }]
+    }
+  }
+  return []
 }
 
 type Pem = 'certificate' | 'private key'
@@ -219,18 +253,8 @@ function chainFaults(cert: string, key: string, at: OptionName): Complaint[] {
 }
 
 /** Intermediate certificates stand behind the node's own, so the last of the file is signed by the authority. */
-function authorityFaults(cert: string, ca: string, at: OptionName, options: Options): Complaint[] {
-  const authorities: X509Certificate[] = []
-  for (const text of pemBlocks(ca)) {
-    try {
-      authorities.push(new X509Certificate(text))
-    } catch {
-      const says = `certificate ${authorities.length + 1} in ${String(options[at])} cannot be read`
-      return [
-        { at: `options.${at}`, says, cure: 'copy it whole again, or take it out of the file' },
-      ]
-    }
-  }
+function authorityFaults(cert: string, ca: string, at: OptionName): Complaint[] {
+  const authorities = pemBlocks(ca).map((text) => new X509Certificate(text))
   const chain = pemBlocks(cert).map((text) => new X509Certificate(text))
   const isSigned = chain.some((one) => authorities.some((by) => one.verify(by.publicKey)))
   if (isSigned) return []
@@ -244,7 +268,9 @@ function authorityFaults(cert: string, ca: string, at: OptionName, options: Opti
   ]
 }
 
-/** Also those that have lost their end. */
+/** Also one that has lost its end. */
+const pemBlock = /-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g
+
 function pemBlocks(text: string): string[] {
-  return text.match(/-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g) ?? []
+  return text.match(pemBlock) ?? []
 }

@@ -72,7 +72,7 @@ const faults: readonly (readonly [
     'has not signed',
     'all nodes',
   ],
-  [() => ({ 'peer-tls-ca': join(dir, 'nonsense') }), 'peer-tls-ca', 'has not signed', 'all nodes'],
+  [() => ({ 'peer-tls-ca': join(dir, 'nonsense') }), 'peer-tls-ca', 'no certificate', 'PEM'],
   [
     () => ({ 'peer-tls-ca': join(dir, 'line-lost') }),
     'peer-tls-ca',

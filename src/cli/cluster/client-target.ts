@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { createSecureContext, rootCertificates } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../../config/address.ts'
-import { isFor, readPemText } from '../../config/certificates.ts'
+import { isFor, readAuthorities, readPemText } from '../../config/certificates.ts'
 import type { ResolvedCluster } from '../../config/config.ts'
 import { CommandFailed } from '../exit-codes.ts'
 
@@ -23,8 +23,9 @@ export function clientTargetOf({ nodes, options }: ResolvedCluster): ClientTarge
   const certificate = options['client-tls-cert']
   if (certificate === '') return { addresses: nodes.map(({ client }) => client) }
   const addresses = nodes.map(({ client }) => `wss://${client}`)
-  const secureContext = trusting(certificate)
-  const serverName = nameIn(readPemText(certificate), nodes)
+  const chain = asUsage(() => readPemText(certificate))
+  const secureContext = trustingText(chain)
+  const serverName = nameIn(chain, nodes)
   return { addresses, secureContext, ...(serverName !== undefined && { serverName }) }
 }
 
@@ -43,13 +44,23 @@ export const caOption = {
 
 /** The authorities that Node trusts, and every certificate of the file, also without its root. */
 export function trusting(file: string): SecureContext {
-  // Who names authorities replaces Node's own, and those of this variable with them.
+  return trustingText(asUsage(() => readAuthorities(file)))
+}
+
+function trustingText(pem: string): SecureContext {
+  // Who names authorities replaces Node's own, and those of this variable with them. Node takes that file as it is.
   const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? ''
+  const more = existsSync(extra) ? [asUsage(() => readFileSync(extra, 'utf8'))] : []
+  return createSecureContext({
+    ca: [...rootCertificates, pem, ...more],
+    allowPartialTrustChain: true,
+  })
+}
+
+function asUsage(read: () => string): string {
   try {
-    const own = [file, ...(existsSync(extra) ? [extra] : [])].map(readPemText)
-    return createSecureContext({ ca: [...rootCertificates, ...own], allowPartialTrustChain: true })
+    return read()
   } catch (error) {
-    const says = error instanceof Error ? error.message : String(error)
-    throw new CommandFailed('usage', `${file} holds no certificate that could be trusted: ${says}`)
+    throw new CommandFailed('usage', error instanceof Error ? error.message : String(error))
   }
 }
