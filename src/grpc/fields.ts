@@ -57,7 +57,7 @@ export const jsonMap: Kind = {
 
 function mapped(map: Fields, convert: (value: unknown) => unknown): Fields | undefined {
   const entries = Object.entries(map).map(
-    ([key, value]) => [wellFormed(withoutMark(key)), convert(value)] as const,
+    ([key, value]) => [wellFormed(key), convert(value)] as const,
   )
   const known = entries.filter(([, value]) => value !== undefined)
   return known.length === 0 ? undefined : Object.fromEntries(known)

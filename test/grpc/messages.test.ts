@@ -26,7 +26,7 @@ function answer(text: string): string {
   return answerText(responseDeserialize(responseSerialize(answerMessage(text))))
 }
 
-/** This character is taken out of all texts (wire/exact-numbers.ts). */
+/** This character is taken out of fields of the type string (wire/exact-numbers.ts). */
 const clean = (text: string): string => text.replaceAll('\ufdd0', '')
 const text = fc
   .string({ minLength: 1, unit: 'grapheme' })
@@ -36,7 +36,7 @@ const count = fc.integer({ min: 1, max: 2 ** 31 - 1 })
 const flag = fc.constant(true)
 const json = fc
   .jsonValue({ noUnicodeString: false })
-  .map((value) => JSON.parse(clean(JSON.stringify(value))))
+  .map((value) => JSON.parse(JSON.stringify(value)))
 const jsonMap = fc.dictionary(text, json, { minKeys: 1 })
 const secret = fc.uint8Array({ minLength: 1 }).map((bytes) => Buffer.from(bytes).toString('base64'))
 const time = fc.integer({ min: 1, max: 4e12 }).map((ms) => new Date(ms).toISOString())
@@ -189,10 +189,14 @@ test('numbers keep their digits', () => {
 })
 
 test('the mark of long numbers is no way to write them, or anything else, in other places', () => {
-  const pub = { id: '\ufdd07', topic: 'grp1\ufdd0', head: { '\ufdd0x': Buffer.from('"\ufdd0{}"') } }
+  const pub = {
+    id: '\ufdd07',
+    topic: 'grp1\ufdd0',
+    head: { '\ufdd0x': Buffer.from('"\ufdd0{}"'), y: Buffer.from('"\ufdd07"') },
+  }
   const tags = ['\ufdd07']
   expect(requestText(requestDeserialize(requestSerialize({ pub })))).toBe(
-    '{"pub":{"id":"7","topic":"grp1","head":{"x":"{}"}}}',
+    '{"pub":{"id":"7","topic":"grp1","head":{"\ufdd0x":"\ufdd0{}","y":"\ufdd07"}}}',
   )
   const set = { topic: 'me', query: { tags } }
   expect(requestText(requestDeserialize(requestSerialize({ set })))).toBe(

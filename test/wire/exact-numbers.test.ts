@@ -19,10 +19,18 @@ test('numbers that JavaScript keeps stay numbers', () => {
   })
 })
 
-test('a text cannot pass for a number, nor break the message', () => {
-  const hostile = ['\ufdd01', '\ufdd0,"x":1', 'say "\ufdd01"', '\\\ufdd0"', '\ufdd0\ufdd0']
-  const json = JSON.stringify({ hostile, ['\ufdd0key']: 1 })
-  const expected = { hostile: hostile.map((text) => text.replaceAll('\ufdd0', '')), key: 1 }
+test('a text with the mark comes back as it was: it cannot pass for a number, nor break the message', () => {
+  const hostile = [
+    '\ufdd01',
+    '\ufdd0,"x":1',
+    'say "\ufdd01"',
+    '\\\ufdd0"',
+    '\ufdd0\ufdd0',
+    '\ufdd0\ufdd0-1e5',
+    '\ufdd01\n',
+  ]
+  const expected = { hostile, ['\ufdd0key']: 1, ['\ufdd01']: 2, ['\ufdd0\ufdd01']: 3 }
+  const json = JSON.stringify(expected).replaceAll('":2', '" :2')
   expect(JSON.parse(writeKeptNumbers(parseKeepingNumbers(json)!))).toEqual(expected)
   expect(
     JSON.parse(writeKeptNumbers(parseKeepingNumbers(json.replaceAll('\ufdd0', '\\uFDD0'))!)),
