@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { program } from '../../src/cli/program.ts'
@@ -280,4 +281,27 @@ test('a progress that is ahead of a restored cluster is refused', async () => {
   await api.call('DELETE', `/v1/groups/${here['C1']}`)
   await flotilla('backup', 'restore', place, '--topic', here['C1']!)
   await expect(bring('rolled', later)).rejects.toThrow('lacks the latest messages of "rolled"')
+})
+
+test('an erasure leaves the quote in an imported answer, like one that an app has written', async () => {
+  const { Drafty } = createRequire(import.meta.url)('tinode-sdk')
+  const thread = { thread_ts: '1609500001.0' }
+  const here = await bring('erased', {
+    'users.json': people('Q1', 'Q2'),
+    'channels.json': [{ id: 'C1', name: 'erased', members: ['Q2', 'Q1'] }],
+    'erased/2021-01-01.json': [say(1, 'Q1', { ...thread, reply_count: 1 }), say(2, 'Q2', thread)],
+  })
+  const path = `/v1/topics/${here['C1']}/messages`
+  const content = Drafty.quote('Q1', here['Q1'], Drafty.init('at 1'))
+  await api.post(path, { from: here['Q2'], content, head: { reply: ':1' } })
+  await program(['users', 'erase', here['Q1']!, '--yes', ...adminWords()]).parseAsync()
+  const quote = {
+    txt: expect.stringMatching(/^Q1\sat 1/),
+    fmt: expect.arrayContaining([expect.objectContaining({ tp: 'QQ' })]),
+    ent: [{ tp: 'MN', data: { val: here['Q1'] } }],
+  }
+  expect((await api.get(path)).body.messages).toMatchObject([
+    { seq: 2, content: quote },
+    { seq: 3, content: quote },
+  ])
 })
