@@ -40,8 +40,16 @@ export type NoticeRequest =
    * → true | null (no such user, or the login was revoked)
    */
   | { readonly kind: 'device-add'; readonly device: Device; readonly serial?: number }
-  /** User: a device gets none any more. `at`: only if that is its latest registration. → boolean: it did */
-  | { readonly kind: 'device-remove'; readonly id: string; readonly at?: number }
+  /**
+   * User: a device gets none any more. `at`: only if that is its latest registration. `auth`: another user claims it with this
+   * key, or with none (''); owners up to 0.3.11 ignore it. → boolean: it did | 'taken' (a subscription with another key, which stays)
+   */
+  | {
+      readonly kind: 'device-remove'
+      readonly id: string
+      readonly at?: number
+      readonly auth?: string
+    }
   /** User: something in `topic` waits for them; in `seen` nothing does any more. → NoticeTargets | null */
   | { readonly kind: 'notice'; readonly topic: TopicName; readonly seen: readonly TopicName[] }
   /**
@@ -75,7 +83,7 @@ export interface NoticeReader {
 
 /**
  * The unique name that says whose device it is: of whoever claimed it last. Devices are lent, sold and shared, so their users come and go
- * without a word.
+ * without a word. For a subscription the session asks its holder first (session/devices.ts).
  */
 export function deviceName(id: string): string {
   return uniqueNameKey(`device:${id}`)
@@ -104,6 +112,12 @@ export class Devices {
     this.#devices = all.slice(-maxDevices)
     this.#lost.push(...all.slice(0, -maxDevices))
     this.dirty = true
+  }
+
+  /** True if it is a subscription, and `auth` is not its secret key. Apps write that with or without padding. */
+  hasOtherKey(id: string, auth: string): boolean {
+    const own = this.#devices.find((device) => device.id === id)?.keys?.auth
+    return own !== undefined && own.replaceAll('=', '') !== auth.replaceAll('=', '')
   }
 
   /** Returns false if there was none. */

@@ -307,7 +307,10 @@ function answerDevices(
   ask: Extract<EntityRequest, { kind: 'device-add' | 'device-remove' | 'notice' }>,
 ): EntityResponse {
   if (ask.kind === 'notice') return devices.notice(ask.topic, ask.seen)
-  if (ask.kind === 'device-remove') return devices.remove(ask.id, ask.at)
+  if (ask.kind === 'device-remove') {
+    const { id, at, auth } = ask
+    return auth !== undefined && devices.hasOtherKey(id, auth) ? 'taken' : devices.remove(id, at)
+  }
   if ((ask.serial ?? serial) < serial) return null
   devices.add(ask.device)
   return true

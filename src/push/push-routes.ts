@@ -59,6 +59,7 @@ async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
     ? deps.topics.order(who.uid, { kind: 'device-remove', id: device.id })
     : claimDevice(deps.topics, who, device))
   if (done instanceof Unanswered) return refuse(done.why)
+  if (done === 'taken') return refuse(done)
   if (done === null) return refuse('denied') // the account is suspended, or the login was revoked just now
   answer(call, deps, 200, {})
 }

@@ -18,7 +18,7 @@ const underWay = new WeakMap<Session, Promise<unknown>>()
 
 /**
  * Notices of the user reach this device from now on, and those of whoever had it before do not. They end with a limited
- * login, unless a later one claims the device again. → as `device-add`
+ * login, unless a later one claims the device again. → as `device-add` | 'taken' (another user has this subscription, with another key)
  */
 export async function claimDevice(
   topics: Pick<Topics, 'order'>,
@@ -26,6 +26,8 @@ export async function claimDevice(
   device: Device,
 ): Promise<EntityResponse | Unanswered> {
   const { uid, limit } = who
+  const mayBeEndpoint = device.id.startsWith('http')
+  if (mayBeEndpoint && (await takeFromOther(topics, uid, device)) === 'taken') return 'taken'
   const claim = { kind: 'name-claim', holder: uid, epoch: device.at, takesOver: true } as const
   const claimed = await topics.order(deviceName(device.id), claim)
   if (claimed !== 'ok') return claimed
@@ -58,7 +60,7 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
     if (before !== '') await topics.order(uid, { kind: 'device-remove', id: before })
     if (id === '') return
     if (options.takesDevices) await claimDevice(topics, session, device)
-    else await takeFromOther(topics, uid, id)
+    else await takeFromOther(topics, uid, device)
   }
   // In order: whoever logs out right after the login must not be registered afterwards.
   const done = (underWay.get(session) ?? Promise.resolve()).then(tell).catch((error: unknown) => {
@@ -68,11 +70,18 @@ export function tellDevice(session: Session, before = ''): Promise<void> | null 
   return done
 }
 
-/** Whoever else had the device loses it. Nothing is stored for `uid`. */
-async function takeFromOther(topics: Topics, uid: UserId, id: string): Promise<void> {
-  const holder = await topics.ask(deviceName(id), { kind: 'name-find' })
-  if (typeof holder !== 'string' || holder === uid) return
-  await topics.order(holder, { kind: 'device-remove', id })
+/**
+ * Whoever else had the device loses it, but a subscription only to somebody with its secret key: the endpoint alone does not
+ * show that it is the same browser. Nothing is stored for `uid`. → as `device-remove`
+ */
+async function takeFromOther(
+  topics: Pick<Topics, 'order'>,
+  uid: UserId,
+  { id, keys }: Device,
+): Promise<EntityResponse | Unanswered> {
+  const holder = await topics.order(deviceName(id), { kind: 'name-find' })
+  if (typeof holder !== 'string' || holder === uid) return false
+  return topics.order(holder, { kind: 'device-remove', id, auth: keys?.auth ?? '' })
 }
 
 function platformOf({ platform, userAgent }: Session): string {

@@ -7,12 +7,13 @@ import type { HttpCall } from '../../src/session/http-route.ts'
 import { refusal } from '../../src/session/refusal.ts'
 import { eventually, stockKey, TestEdge } from '../session/edge-fixture.ts'
 
-test('a subscription whose login ended while it was sent is refused', async () => {
+test('a subscription of another user is refused, and so is one whose login ended while it was sent', async () => {
   const orders: unknown[] = []
   const { clock } = realSystem(() => {})
-  const order = (...said: unknown[]): Promise<true> => {
-    orders.push(said)
-    return Promise.resolve(true)
+  let result: string | true = true
+  const order = (_entity: string, { kind }: { kind: string }): Promise<string | true> => {
+    if (kind === 'name-claim') orders.push(kind)
+    return Promise.resolve(result)
   }
   const [, route] = pushRoutes({ topics: { order }, clock, publicKey: '', allowsPrivate: false })
   let isRevoked = false
@@ -47,6 +48,7 @@ test('a subscription whose login ended while it was sent is refused', async () =
   }
   expect(await send(() => {})).toContain(' 200 ')
   expect(orders).toHaveLength(1)
+  expect(await send(() => (result = 'taken'))).toContain(' 409 ')
   expect(await send(() => (isRevoked = true))).toContain(' 401 ')
   expect(orders).toHaveLength(1)
 })
