@@ -340,7 +340,7 @@ export interface MeRow extends Readonly<ShownColumns & OwnColumns> {
   readonly joined?: number
 }
 
-/** Times in ms. `touched`: of the last message; 0 for a user. `online` as in MeRow; false for a user. */
+/** Times in ms. `touched`: of the last message, or `updated` without R; 0 for a user. `online` as in MeRow; false for a user. */
 export interface RowTimes {
   readonly updated: number
   readonly touched: number

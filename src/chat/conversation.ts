@@ -48,7 +48,7 @@ import {
   evaluateUnsub,
   sweepMembers,
 } from './unsubscribe.ts'
-import { missedAfter, ownReadOf, ownRecvOf, rowUpdated } from './read-marks.ts'
+import { missedAfter, ownReadOf, ownRecvOf, timesOfRow } from './read-marks.ts'
 
 /** A p2p topic, a group or channel, the saved messages of a user, or `sys`. */
 export class Conversation implements Entity {
@@ -294,14 +294,10 @@ export class Conversation implements Entity {
   }
 
   #rowTimes(uid: UserId, env: Env): RowTimes | null {
-    const { live, members, head } = this.#state
+    const { live, members } = this.#state
     const member = live ? members.subscribed(uid) : undefined
     if (member === undefined) return null
-    return {
-      updated: rowUpdated(this.#state, member),
-      touched: head.touched,
-      online: this.#isOnlineFor(member, env),
-    }
+    return { ...timesOfRow(this.#state, member), online: this.#isOnlineFor(member, env) }
   }
 
   #row(
@@ -313,8 +309,7 @@ export class Conversation implements Entity {
     if (member === undefined) return null
     const { description, head, kind } = s
     return {
-      updated: rowUpdated(this.#state, member),
-      touched: head.touched,
+      ...timesOfRow(s, member),
       acs: { want: member.want, given: member.given },
       seq: head.seq,
       clear: Math.max(head.clear, member.clear),

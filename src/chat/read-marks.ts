@@ -58,7 +58,15 @@ export function missedAfter(s: TopicState, member: Member, most: number): number
   return first === undefined ? seq : first[0] - 1
 }
 
-/** When the member's row on `me` last changed, other than by a message. A deletion changes what is unread. */
-export function rowUpdated({ description, head }: TopicState, member: Member): number {
-  return Math.max(description.updated, head.cleared, member.updated, member.marked)
+/**
+ * When the member's row on `me` last changed: `touched` by a message, `updated` by anything else. A deletion changes what is
+ * unread. Who may not read hears of neither messages nor deletions.
+ */
+export function timesOfRow(
+  { description, head }: TopicState,
+  member: Member,
+): { updated: number; touched: number } {
+  const updated = Math.max(description.updated, member.updated, member.marked)
+  if ((member.mode & R) === 0) return { updated, touched: updated }
+  return { updated: Math.max(updated, head.cleared), touched: head.touched }
 }

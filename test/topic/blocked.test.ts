@@ -43,6 +43,29 @@ test('who was banned from a group hears nothing of it, whatever other rights the
   expect(list).toMatchObject({ code: 204 })
 })
 
+test.each(['N', 'JW'])(
+  'who has the rights %s does not learn from their list when others write or delete',
+  async (mode) => {
+    const { world, clients } = await Scene.make(spread, 2)
+    const [owner, shutOut] = [clients[0]!, clients[1]!]
+    await shutOut.me()
+    await owner.ask(group, set({ user: shutOut.uid, mode }))
+    const query = { what: ['sub'], sub: { ims: world.time.now() } } as const
+    const news = async () => {
+      await world.settle()
+      return shutOut.ask(meTopic(shutOut.uid), { kind: 'get', query })
+    }
+    await world.settle()
+
+    owner.publish(group, 'he is out')
+    expect(await news()).toMatchObject({ code: 204 })
+    await owner.ask(group, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true })
+    expect(await news()).toMatchObject({ code: 204 })
+    await owner.ask(group, set({ user: shutOut.uid, mode: 'JRW' }))
+    expect((await news()).sub).toMatchObject([{ topic: group, seq: 1, clear: 1 }])
+  },
+)
+
 test.each<[string, Command, 'chat' | 'me']>([
   ['blocks the chat', set({ mode: 'N' }), 'chat'],
   ['mutes it', set({ mode: 'JRWA' }), 'chat'],
