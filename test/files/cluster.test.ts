@@ -222,7 +222,7 @@ test('a keeper lacks a file while a node that is away may have it; one that nobo
   world.keepers = [1, 2]
   world.nodes.set(1, Object.assign(first, { isUp: true }))
   await expect.poll(() => files.problem, soon).toBe('')
-  expect(await world.holders(url)).toEqual([2, 1])
+  await expect.poll(() => world.holders(url), soon).toEqual([2, 1])
 })
 
 test('a copy that a restore brings while the node looks for it is not named as lost', async () => {
