@@ -124,7 +124,7 @@ export function endCall(t: Turn, seq: number, isLate: boolean): void {
   end(t, call, isLate ? 'missed' : 'disconnected', '')
 }
 
-/** Comes before a member leaves or the topic is deleted: afterwards their devices would not hear that the call is over. */
+/** Comes before a member leaves or is banned, or the topic is deleted: afterwards their devices would not hear that the call is over. */
 export function breakCall(t: Turn): void {
   if (t.s.call !== null) end(t, t.s.call, 'disconnected', '')
 }

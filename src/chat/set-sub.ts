@@ -3,7 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { A, D, J, O, P, R, W, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SetCommand, UserCard } from './command.ts'
-import { breakCallIfCutOff } from './media-call.ts'
+import { breakCall, breakCallIfCutOff } from './media-call.ts'
 import type { Member } from './member.ts'
 import { changeOwnMode } from './own-mode.ts'
 import { acs, groupIsFull, ok, policy, replies, unreadableRights } from './replies.ts'
@@ -100,6 +100,7 @@ function setPeer(t: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart
   const silenced = (stays & ~asked & J) === 0 ? 0 : W | A // what is left of a ban then
   const given = (asPeer(asked, env.limits) | stays) & ~silenced
   if (given === target.given) return replies.notModified
+  if (silenced !== 0) breakCall(t)
   if (target.subscribed) return give(t, target, given)
   s.members.giveFormer(target, given)
   return ok({ acs: acs(0, given), user })

@@ -315,3 +315,15 @@ test('a ban in advance is no way to add somebody who takes no invitations', () =
   expect(w.ask(team, { kind: 'row', uid: ben })).toBeNull()
   expect(codes(w.run(ben, team, join))).toEqual([200])
 })
+
+test.each([true, false])('with p2p-delete %s, a ban ends a call, whoever began it', (p2pDelete) => {
+  for (const caller of [anna, ben]) {
+    const w = together()
+    w.limits = { ...w.limits, p2pDelete }
+    w.run(caller, chat, pub('call', { head: '{"webrtc":"started"}' }))
+    const head = '{"replace":":1","webrtc":"disconnected"}'
+    expect(w.run(anna, chat, give(ben, 'N')).events).toContainEqual(
+      expect.objectContaining({ kind: 'data', head }),
+    )
+  }
+})
