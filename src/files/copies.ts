@@ -1,4 +1,4 @@
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { FileId } from '../ids/file-id.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
@@ -95,14 +95,14 @@ export class Copies {
   async of(partition: GroupId): Promise<Set<FileId>> {
     if (!this.#partitions.has(partition)) return new Set()
     const placed = this.#placed
-    const names = await readdir(join(this.#root, String(partition))).catch(noneIfMissing)
+    const names = (await readdir(join(this.#root, String(partition))).catch(nullIfMissing)) ?? []
     if (names.length === 0 && placed === this.#placed) this.#partitions.delete(partition)
     return new Set(names.map(parseFileUrl).filter((file) => file !== null))
   }
 
   /** Also if the copy is damaged. */
   async has(file: FileId): Promise<boolean> {
-    return (await this.of(this.#partitionOf(file))).has(file)
+    return (await lstat(this.#path(file)).catch(nullIfMissing)) !== null
   }
 
   #folder(file: FileId): string {
@@ -122,8 +122,8 @@ function nameOf(file: FileId): string {
   return file.slice(file.indexOf(':') + 1)
 }
 
-function noneIfMissing(error: NodeJS.ErrnoException): string[] {
-  if (error.code === 'ENOENT') return []
+function nullIfMissing(error: NodeJS.ErrnoException): null {
+  if (error.code === 'ENOENT') return null
   throw error
 }
 
