@@ -312,6 +312,11 @@ export function refuseNewer(what: string, found: number | undefined, reads: numb
   if (found !== undefined && found > reads) throw new NewerFormat(what, found, reads)
 }
 
+/** What `catch` has caught may be any value. */
+export function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown))
+}
+
 /** True if the disk has failed a write or a sync. Nobody knows what it holds then, so the node must stop (P11). */
 export function isDiskFailure(error: unknown): boolean {
   return error instanceof Error && (error as NodeJS.ErrnoException).code === 'EIO'

@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Backups } from '../backup/backups.ts'
 import type { FileFacts } from '../chat/ask.ts'
+import { asError } from '../errors.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
 import type { FileId } from '../ids/file-id.ts'
 import { nextHeader } from './admin-call.ts'
@@ -65,7 +66,7 @@ export function backupRoutes(app: FastifyInstance, deps: BackupRoutesDeps): void
         try {
           return reply.send((await run(backups, { params, query, body, reply })) ?? {})
         } catch (error) {
-          const says = error instanceof Error ? error.message : String(error)
+          const says = asError(error).message
           // By its name, because this room only knows the types of that one.
           const isPassing =
             error instanceof Error && 'isPassing' in error && error.isPassing === true

@@ -1,3 +1,5 @@
+import { asError } from '../errors.ts'
+
 /**
  * Runs `work`, and then `end` in any case. What has made the work fail often makes the end fail, too. A `finally` would
  * then throw only the second error. This throws the first, and adds the second to its message.
@@ -17,8 +19,4 @@ export async function endingWith<T>(work: () => Promise<T>, end: () => Promise<v
   }
   await end()
   return result
-}
-
-function asError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown))
 }

@@ -1,3 +1,4 @@
+import { asError } from '../errors.ts'
 import type { Cancel, Clock, Counter, Gauge, Logger, Metrics, Timers } from '../ports.ts'
 import { endingWith } from './ending-with.ts'
 import { backupTime, futureText, isInFuture } from './manifest.ts'
@@ -100,7 +101,7 @@ export class BackupSchedule {
       }
       this.#failure = this.#failedBackup?.why ?? this.#doubt
     } catch (error) {
-      this.#failure = reasonOf(error)
+      this.#failure = asError(error).message
       this.#failures.add()
       logger.warn(
         { error: this.#failure },
@@ -115,7 +116,7 @@ export class BackupSchedule {
       await this.#deps.create()
       this.#failedBackup = null
     } catch (error) {
-      this.#failedBackup = { at: this.#deps.clock.now(), why: reasonOf(error) }
+      this.#failedBackup = { at: this.#deps.clock.now(), why: asError(error).message }
       throw error
     }
   }
@@ -137,8 +138,4 @@ export class BackupSchedule {
     if (ids.length === 0 && this.#hasSeenBackups) throw new Error(vanished)
     this.#hasSeenBackups = ids.length > 0
   }
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { isNoSpace } from '../errors.ts'
+import { asError, isNoSpace } from '../errors.ts'
 import { Bucket, BucketFailed, readS3Settings } from '../files/bucket.ts'
 import { makeFolder } from '../store/make-folder.ts'
 import { BackupUnusable } from './seal.ts'
@@ -87,7 +87,7 @@ class FolderStorage implements BackupStorage {
 
   readonly #refuse = (error: unknown): never => {
     if (isNoSpace(error)) throw error
-    const why = error instanceof Error ? error.message : String(error)
+    const why = asError(error).message
     const isReadOnly = (error as NodeJS.ErrnoException).code === 'EROFS'
     const cure = isReadOnly
       ? 'A service of systemd writes where ReadWritePaths says: docs/operating/backup.md'

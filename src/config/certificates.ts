@@ -2,6 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { createSecureContext } from 'node:tls'
+import { asError } from '../errors.ts'
 import type { TlsCredentials } from '../ports.ts'
 import { splitAddress } from './address.ts'
 import { ConfigRefused } from './cluster-file.ts'
@@ -34,11 +35,11 @@ const soonMs = 14 * 24 * 3_600_000
 /** Reads and checks the files. Throws ConfigRefused with everything that keeps them from being used. */
 export function readCertificate(options: Options, files: CertificateFiles): TlsCredentials {
   const complaints: Complaint[] = []
-  const read = (name: OptionName): string =>
-    readPem(String(options[name]), `options.${name}`, complaints)
-  const cert = read(files.cert)
-  const key = read(files.key)
-  const ca = files.ca === undefined ? undefined : read(files.ca)
+  const read = (kind: keyof CertificateFiles, name: OptionName): string =>
+    readPem(kind, String(options[name]), `options.${name}`, complaints)
+  const cert = read('cert', files.cert)
+  const key = read('key', files.key)
+  const ca = files.ca === undefined ? undefined : read('ca', files.ca)
   if (complaints.length === 0) complaints.push(...pairFaults(cert, key, files))
   if (complaints.length === 0) complaints.push(...chainFaults(cert, key, files.cert))
   if (ca !== undefined && complaints.length === 0) {
@@ -148,32 +149,37 @@ export function readPemText(path: string): string {
 /** For commands: reads the file of `--ca` as a node reads that of `peer-tls-ca`. Throws ConfigRefused. */
 export function readAuthorities(path: string): string {
   const complaints: Complaint[] = []
-  const text = readPem(path, '--ca', complaints)
+  const text = readPem('ca', path, '--ca', complaints)
   if (complaints.length > 0) throw new ConfigRefused('the authority', complaints)
   return text
 }
 
-function readPem(path: string, at: string, complaints: Complaint[]): string {
+function readPem(
+  kind: keyof CertificateFiles,
+  path: string,
+  at: string,
+  complaints: Complaint[],
+): string {
   if (path === '') {
     complaints.push({ at, says: 'no file is named', cure: 'name a file in PEM form' })
     return ''
   }
   try {
-    if (at.endsWith('-ca')) {
+    if (kind === 'ca') {
       // Blanks stay: an authority that TLS has passed over must not come to be trusted.
       const text = readAnyText(path)
       complaints.push(...unreadAuthorities(text, path, at))
       return text
     }
     const text = readPemText(path)
-    const isKey = at.endsWith('-key') && !text.includes(begin.certificate)
+    const isKey = kind === 'key' && !text.includes(begin.certificate)
     if (isKey && isReadableByOthers(statSync(path).mode)) {
       const says = `everybody on this machine may read the key ${path}`
       complaints.push({ at, says, cure: `chmod 640 ${path}` })
     }
     return text
   } catch (error) {
-    const says = error instanceof Error ? error.message : String(error)
+    const says = asError(error).message
     const cure = 'correct the path; the process of the node must be allowed to read it'
     complaints.push({ at, says, cure })
     return ''

@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path'
+import { asError } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { clusterDefaults, ConfigRefused, nearest, parseClusterFile } from './cluster-file.ts'
 import type { ClusterFile, ClusterSection, Complaint, NodeSeed, Profile } from './cluster-file.ts'
@@ -86,7 +87,7 @@ export function readClusterFile(path: string): ClusterFile {
     text = readEditedText(path)
   } catch (error) {
     if (error instanceof EditedFileRefused) throw new ConfigRefused(path, [error])
-    const says = error instanceof Error ? error.message : String(error)
+    const says = asError(error).message
     const cure = 'give the path of a cluster file; cluster-config/ has examples'
     throw new ConfigRefused(path, [{ at: 'the file', says, cure }])
   }

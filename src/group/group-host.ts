@@ -1,4 +1,5 @@
 import { assert } from '../assert.ts'
+import { asError } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Clock, Logger, Metrics, Random, Timers } from '../ports.ts'
 import type { ConfState, Index, RaftId } from '../raft/entry.ts'
@@ -348,7 +349,7 @@ export class GroupHost {
       this.#isStopped = true
       this.#ticker.stop()
       const isAsOpened = to !== undefined && this.#endsWhenOpened.get(to) === to.log.lastIndex()
-      stopNode(error instanceof Error ? error : new Error(String(error)), isAsOpened, this.#deps)
+      stopNode(asError(error), isAsOpened, this.#deps)
     } finally {
       this.#isGuarded = false
     }

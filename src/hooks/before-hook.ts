@@ -1,4 +1,5 @@
 import type { PubCommand } from '../chat/command.ts'
+import { asError } from '../errors.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
@@ -101,7 +102,7 @@ export class BeforeHook {
       return verdictOf(said, command)
     } catch (error) {
       this.#failed.add()
-      const why = error instanceof Error ? error.message : String(error)
+      const why = asError(error).message
       this.#logger.warn({ why, onFailure }, 'the hook did not decide about a message')
       return onFailure === 'accept' ? { kind: 'accept', command } : { kind: 'unknown' }
     }

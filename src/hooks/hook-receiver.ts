@@ -1,4 +1,5 @@
 import type { DeliveryEvent } from '../chat/delivery-event.ts'
+import { asError } from '../errors.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../partition/receiver.ts'
 import type { Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { eventBody, groupOf, lossBody } from './event-body.ts'
@@ -139,7 +140,7 @@ export class HookReceiver implements Receiver {
       return this.#failure(`it answered ${status}`, isRefusal)
     } catch (error) {
       this.#pacer.leave(kind, 'failed')
-      return this.#failure(error instanceof Error ? error.message : String(error), false)
+      return this.#failure(asError(error).message, false)
     }
   }
 

@@ -5,6 +5,7 @@ import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type { Entry, ZipFile } from 'yauzl'
 import yauzl from 'yauzl'
+import { asError } from '../errors.ts'
 import { ArchiveUnusable } from './archive.ts'
 import { ZipReader } from './zip-reader.ts'
 
@@ -23,7 +24,7 @@ export async function openArchive(path: string): Promise<ArchiveFiles> {
   try {
     return statSync(path).isDirectory() ? await folder(path) : await zip(path)
   } catch (error) {
-    const says = error instanceof Error ? error.message : String(error)
+    const says = asError(error).message
     throw new ArchiveUnusable(`${path} is neither a folder nor a zip that can be read: ${says}`)
   }
 }

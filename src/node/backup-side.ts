@@ -6,6 +6,7 @@ import { BackupPace } from '../backup/pace.ts'
 import { Restorer } from '../backup/restorer.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { Identity } from '../config/identity.ts'
+import { asError } from '../errors.ts'
 import type { Files } from '../files/files.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
@@ -71,7 +72,7 @@ export function backupSideOf(deps: BackupSideDeps): BackupSide {
     bootId,
     serve: (_from, body, reply) => {
       backups.serve(body as CutRequest).then(reply, (error: unknown) => {
-        reply({ failed: error instanceof Error ? error.message : String(error) })
+        reply({ failed: asError(error).message })
       })
     },
     timers,

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { ConfigRefused } from '../config/cluster-file.ts'
 import { readAnyText } from '../config/edited-file.ts'
 import type { OptionName, Options } from '../config/options.ts'
+import { asError } from '../errors.ts'
 import { readS3Settings } from '../files/bucket.ts'
 import { readHookSettings } from '../hooks/settings.ts'
 import { readKimTokens } from '../kim/tokens.ts'
@@ -34,7 +35,7 @@ export function checkSettingsFiles(options: Options): void {
       read(path)
       return []
     } catch (error) {
-      const says = error instanceof Error ? error.message : String(error)
+      const says = asError(error).message
       const cure = `correct ${path}, let this user read it, or name another file`
       return [{ at: `options.${name}`, says, cure }]
     }

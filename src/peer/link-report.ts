@@ -1,3 +1,4 @@
+import { asError } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
 import { handshakeRefusals, type HandshakeRefusal } from './handshake.ts'
@@ -101,7 +102,7 @@ export class LinkReport {
   }
 
   bulkFailed(node: NodeIndex, error: unknown): void {
-    const says = error instanceof Error ? error.message : String(error)
+    const says = asError(error).message
     // Many groups send theirs at once to a node that lost its data, and are taken in one after the other.
     const level = this.#mayTell(`bulk ${node}`) ? 'warn' : 'debug'
     this.#logger[level]({ node, says }, 'peer: a bulk stream was not read to its end')

@@ -1,4 +1,5 @@
 import type { ChatLimits } from '../chat/entity.ts'
+import { asError } from '../errors.ts'
 import type { GroupHost } from '../group/group-host.ts'
 import type { Group } from '../group/group.ts'
 import type { StateMachine } from '../group/state-machine.ts'
@@ -189,8 +190,7 @@ export class Replicas {
       if (!this.#isClosed) await task()
     })
     this.#turn.catch((error: unknown) => {
-      if (!this.#isClosed)
-        this.#deps.onFatal(error instanceof Error ? error : new Error(String(error)))
+      if (!this.#isClosed) this.#deps.onFatal(asError(error))
     })
   }
 

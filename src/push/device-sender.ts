@@ -1,5 +1,6 @@
 import type { Device } from '../chat/devices.ts'
 import { lruCache } from '../edge/lru-cache.ts'
+import { asError } from '../errors.ts'
 import { PrivateAddress } from '../hooks/http-sender.ts'
 import { maxRetryAfterMs, Pacer } from '../hooks/pacer.ts'
 import type { Try } from '../hooks/pacer.ts'
@@ -303,7 +304,7 @@ export class DeviceSender {
     try {
       sent = await way.send(uid, device, notice)
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error)
+      const why = asError(error).message
       const isForbidden = error instanceof PrivateAddress
       sent = isForbidden ? { kind: 'gone' } : { kind: 'failed', why, retryAfterMs: null }
     }

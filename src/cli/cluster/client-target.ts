@@ -5,6 +5,7 @@ import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../../config/address.ts'
 import { isFor, readAuthorities, readPemText } from '../../config/certificates.ts'
 import type { ResolvedCluster } from '../../config/config.ts'
+import { asError } from '../../errors.ts'
 import { CommandFailed } from '../exit-codes.ts'
 
 /** Where the nodes of a cluster take clients, and whom to trust there. */
@@ -61,6 +62,6 @@ function asUsage(read: () => string): string {
   try {
     return read()
   } catch (error) {
-    throw new CommandFailed('usage', error instanceof Error ? error.message : String(error))
+    throw new CommandFailed('usage', asError(error).message)
   }
 }

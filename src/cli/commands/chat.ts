@@ -6,6 +6,7 @@ import { realClientDeps } from '../../client/client-deps.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
 import { readEditedText } from '../../config/edited-file.ts'
 import { lastingKeys, readSecret, stockApiKey } from '../../config/secrets.ts'
+import { asError } from '../../errors.ts'
 import { TerminalChat } from '../chat/conversation.ts'
 import { StreamTerminal, type Terminal } from '../chat/terminal.ts'
 import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
@@ -189,7 +190,7 @@ function passwordIn(file: string | undefined): string | undefined {
   try {
     return readEditedText(file).split(/\r?\n/)[0]
   } catch (error) {
-    const says = error instanceof Error ? error.message : String(error)
+    const says = asError(error).message
     throw new CommandFailed('usage', `cannot read the password: ${says}`)
   }
 }
