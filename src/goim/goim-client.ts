@@ -187,7 +187,8 @@ export class GoimClient implements Translator {
       if (!this.#accepts.has(op)) return
       this.#client.sendShared(message, 'push', () => framePush(op, body, isWebSocket))
     } else if (data !== undefined) {
-      const isChat = data.topic !== this.#room.topic
+      const isChat = data.topic.startsWith('usr')
+      if (!isChat && !this.#room.is(data.topic)) return // of the room that it has just left
       // A push does not say who writes. Visitors of a room may share one user.
       const isOwn = isChat && data.from === this.#uid
       if (isOwn || (isChat && !this.#accepts.has(operationOf(data)))) return

@@ -60,18 +60,18 @@ export class OwnRoom {
 
   /** There is a message in a topic to which the session is not attached. */
   heard(topic: string, seq: number): void {
-    if (this.#isIn || !this.#is(topic)) return
+    if (this.#isIn || !this.is(topic)) return
     this.#cursor = Math.min(this.#cursor, seq - 1)
     this.comeBack()
   }
 
   /** The session is no longer attached to a topic. */
   left(topic: string): void {
-    if (this.#is(topic)) this.#stayOut()
+    if (this.is(topic)) this.#stayOut()
   }
 
-  /** Readers of a channel know it as `chn…`. */
-  #is(topic: string): boolean {
+  /** True if the topic is this room. Readers of a channel know it as `chn…`. */
+  is(topic: string): boolean {
     return topic.replace(/^chn/, 'grp') === this.#topic
   }
 
