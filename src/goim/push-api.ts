@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { publishAs } from '../api/acting.ts'
+import { isClosed, publishAs } from '../api/acting.ts'
 import { takeTheRest } from '../api/api-server.ts'
 import type { ApiFamily, ApiTools } from '../api/api-server.ts'
 import { keyForTopic, keyIn } from '../api/once.ts'
@@ -80,14 +80,15 @@ function routePushes(app: FastifyInstance, tools: ApiTools): void {
     const others = [...new Set(users)].filter((to) => to !== key.as)
     for (let at = 0; at < others.length; at += usersAtOnce) {
       const some = others.slice(at, at + usersAtOnce)
-      await Promise.all(some.map((to) => send(p2pName(key.as as UserId, to))))
+      // Whoever is not there, or takes nothing from this sender, keeps the push from nobody else.
+      await Promise.all(some.map((to) => send(p2pName(key.as as UserId, to), isClosed)))
     }
   })
   post('room', async (request, key) => {
     const topic = topicOfRoom(`${textIn(request, 'type')}://${textIn(request, 'room')}`)
     if (topic === null) throw new Problem('malformed', 'no room can have this name')
     const send = await senderOf(tools, key, request)
-    await send(topic)
+    await send(topic, isMissing)
   })
 }
 
@@ -138,14 +139,14 @@ function receiverOf(mid: bigint | null): UserId {
 }
 
 /**
- * Stores the body as a message of the key's user. A room or user that is not there is no error, as in goim. Under an
+ * Stores the body as a message of the key's user. A topic whose refusal `isPassedOver` is no error. Under an
  * `Idempotency-Key` each topic stores it once, so that a push which failed half-way can be sent again.
  */
 async function senderOf(
   { api }: ApiTools,
   key: AppKey,
   request: FastifyRequest,
-): Promise<(topic: TopicName) => Promise<void>> {
+): Promise<(topic: TopicName, isPassedOver: (error: unknown) => boolean) => Promise<void>> {
   if (key.as === undefined) {
     const cure = 'messages need a sender: use the key of a bot (flotilla app new --as goim:bot)'
     throw new Problem('malformed', cure)
@@ -160,16 +161,21 @@ async function senderOf(
   const files = filesInText(content, maxAttachments)
   const named = files.length === 0 ? {} : { files }
   const message = { head: headText, content: contentText, hash, noecho: false, ...named }
-  return async (topic) => {
+  return async (topic, isPassedOver) => {
     const id = api.mint.session()
     const once = idempotencyKey === undefined ? {} : { idempotencyKey: keyForTopic(write, id) }
     const command: PubCommand = { kind: 'pub', producer: id, n: 1, ...once, ...message }
     try {
       await publishAs(api.topics, user, id, topic, command)
     } catch (error) {
-      if (!(error instanceof Problem) || error.status !== 404) throw error
+      if (!isPassedOver(error)) throw error
     }
   }
+}
+
+/** A room that is not there is no error, as in goim. */
+function isMissing(error: unknown): boolean {
+  return error instanceof Problem && error.status === 404
 }
 
 /** What goim's clients among the sessions understand. */

@@ -1,6 +1,12 @@
+import Fastify from 'fastify'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { ApiTools } from '../../src/api/api-server.ts'
+import type { MeRow } from '../../src/chat/ask.ts'
+import type { UserCard } from '../../src/chat/command.ts'
 import type { FlotillaClient } from '../../src/client/client.ts'
 import { goimProtocol } from '../../src/goim/goim-protocol.ts'
+import { pushApi } from '../../src/goim/push-api.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
 import { userIdToBigInt } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { LiveWorld } from '../session/live-world.ts'
@@ -39,4 +45,34 @@ test('a reader of a channel gets its messages, whatever the connection accepts',
   await ann.publish(topic, 'accepted', { head: { goim: { op: 1000 } } })
   await goim.holds('the last', () => goim.pushed.includes('1000 accepted'))
   expect(goim.pushed).toEqual(['5 plain', '1000 accepted'])
+})
+
+test('a user who has blocked the bot keeps its push from nobody else', async () => {
+  const { hub } = live.world.node(1)
+  const [bot, cat] = [await live.client('bot'), await live.client('cat')]
+  const uid = bot.user as UserId
+  await cat.subscribe(uid)
+  await cat.set(uid, { sub: { user: uid, mode: 'N' } })
+  const { serial } = (await hub.ask(uid, { kind: 'card' })) as UserCard
+  let minted = 0
+  const tools = {
+    admit: async () => ({ id: 'key', as: uid }),
+    api: {
+      topics: hub,
+      accounts: { acting: async () => ({ uid, serial }) },
+      mint: { session: () => `api${minted++}` },
+    },
+  } as unknown as ApiTools
+  const api = Fastify()
+  pushApi({ listen: [], hosts: () => [] })(api, tools)
+  const dan = await live.client('dan')
+  const nobody = Array.from({ length: 40 }, (_, n) => n + 1)
+  const mids = [midOf(cat), ...nobody, midOf(dan)].map((mid) => `mids=${mid}`).join('&')
+  const url = `/goim/push/mids?operation=1000&${mids}`
+  const headers = { 'content-type': 'text/plain' }
+  const answer = await api.inject({ method: 'POST', url, headers, payload: 'news' })
+  const stored = async ({ user }: FlotillaClient): Promise<number | undefined> =>
+    ((await hub.ask(p2pName(uid, user as UserId), { kind: 'row', uid })) as MeRow | null)?.seq
+  expect([await stored(cat), await stored(dan)]).toEqual([0, 1])
+  expect(answer.json()).toEqual({ code: 0, message: '' })
 })
