@@ -130,7 +130,8 @@ export class FanOut {
     for (const me of this.#deps.meSessions(uid)) {
       const { live, subscriber } = me
       const isAttached = this.#sessions.get(subscriber.sid)?.live === true
-      if (!live || isAttached || subscriber.isSlow) continue
+      // A translator attaches when it hears of the message, and gets it in the stream.
+      if (!live || isAttached || subscriber.isSlow || subscriber.isTranslated === true) continue
       subscriber.deliver(frame)
       me.invited ??= new Map()
       me.invited.set(this.#name, message.seq)

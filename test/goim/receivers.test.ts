@@ -76,3 +76,14 @@ test('a user who has blocked the bot keeps its push from nobody else', async () 
   expect([await stored(cat), await stored(dan)]).toEqual([0, 1])
   expect(answer.json()).toEqual({ code: 0, message: '' })
 })
+
+test('the message that begins a call comes once', async () => {
+  const [eve, fay] = [await live.client('eve'), await live.client('fay')]
+  await eve.subscribe(fay.user!)
+  const goim = await goimOf(fay, { accepts: [5] })
+  const called = await eve.publish(fay.user!, 'call', { head: { webrtc: 'started' } })
+  expect(called.kind).toBe('ok')
+  await eve.publish(fay.user!, 'next')
+  await goim.holds('the next', () => goim.pushed.includes('5 next'))
+  expect(goim.pushed).toEqual(['5 call', '5 next'])
+})
