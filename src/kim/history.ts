@@ -1,4 +1,5 @@
 import type { MeRow } from '../chat/ask.ts'
+import { errors } from '../errors.ts'
 import { clientTopicName, kindOf, resolveTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -12,6 +13,8 @@ import { ConversionPace } from './conversion-pace.ts'
 
 /** Messages of one chat that are looked at for an index, the newest first. Above: older ones are left out. */
 const maxOfChat = 2_000
+/** Messages that are read at a time. */
+const pageSize = 100
 /** Chats whose rows are asked for at the same time. */
 const rowsAtOnce = 16
 /** Messages of all chats in an index, the newest ones. Above: older ones are left out. */
@@ -51,24 +54,32 @@ export class KimHistory {
   /** Behind which message their streams begin, and when that is known. */
   readonly #begins = new Map<string, number>()
   readonly #entered = new Map<string, Promise<number>>()
+  /** What their streams bring, but is older than the login or the membership: messages up to a number and before a time, ms. */
+  readonly #old = new Map<string, { readonly upTo: number; readonly before: number }>()
+  readonly #loggedInAt: number
   #reading: {
     readonly topic: string
     readonly found: Map<number, DataObject>
     wants(seq: number): boolean
   } | null = null
 
-  constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId) {
+  /** `loggedInAt`: by the clock of an owner, ms. */
+  constructor(client: TranslatedClient, services: ProtocolServices, uid: UserId, loggedInAt = 0) {
     this.#uid = uid
+    this.#loggedInAt = loggedInAt
     this.#client = client
     this.#services = services
   }
 
-  /** A message came. True if it belongs to a page that is being read. */
+  /** A message came. True if it is no push: it belongs to a page that is being read, or is old. */
   takes(data: DataObject): boolean {
-    const reading = this.#reading
-    if (reading === null || reading.topic !== data.topic || !reading.wants(data.seq)) return false
-    reading.found.set(data.seq, data)
-    return true
+    const { topic, seq, ts } = data
+    if (this.#reading?.topic === topic && this.#reading.wants(seq)) {
+      this.#reading.found.set(seq, data)
+      return true
+    }
+    const old = this.#old.get(topic)
+    return old !== undefined && seq <= old.upTo && Date.parse(ts) < old.before
   }
 
   knows(id: bigint): boolean {
@@ -106,24 +117,39 @@ export class KimHistory {
   }
 
   /**
-   * Attaches to a topic in which the user is, and gives the code of the answer. `cursor`: the stream begins behind it;
-   * missing: it is live.
+   * Attaches to a topic in which the user is, and gives the code of the answer. The stream begins with what came since the
+   * login, and at the latest behind `cursor`.
    */
-  async attach(topic: string, cursor = liveCursor): Promise<number> {
-    return this.attached.has(topic) ? 200 : this.#begin(topic, cursor, true)
+  attach(topic: string, cursor = liveCursor): Promise<number> {
+    return this.#entering(topic) ?? this.#begin(topic, this.#cursorOf(topic, cursor), true)
   }
 
   /** The same for what the user asks for: it makes them a member, and lifts their own block. */
   async join(topic: string): Promise<number> {
-    // An `attach` that is under way may be refused.
-    const isIn = this.attached.has(topic) && ((await this.#entered.get(topic)) ?? 200) < 300
-    return isIn ? 200 : this.#begin(topic, liveCursor, false)
+    const isIn = this.attached.has(topic) && ((await this.#entering(topic)) ?? 200) < 300
+    return isIn ? 200 : this.#begin(topic, this.#cursorOf(topic, liveCursor), false)
   }
 
-  #begin(topic: string, cursor: number, attachOnly: boolean): Promise<number> {
+  /** The code with which the session was attached, or will be: that may be refused. Undefined: it is not. */
+  #entering(topic: string): Promise<number> | undefined {
+    if (!this.attached.has(topic)) return undefined
+    return this.#entered.get(topic) ?? Promise.resolve(200)
+  }
+
+  #begin(
+    topic: string,
+    asked: Promise<number | undefined> | number,
+    attachOnly: boolean,
+  ): Promise<number> {
     this.attached.add(topic)
-    const entered = this.#enter(topic, cursor, attachOnly).then(({ code, params }) => {
+    const enter = async (): Promise<number> => {
+      const cursor = await asked
+      if (cursor === undefined) return errors['no-owner'].ctrl
+      const { code, params } = await this.#enter(topic, cursor, attachOnly)
       this.#begins.set(topic, Math.min(cursor, Number(params?.['seq'] ?? 0)))
+      return code
+    }
+    const entered = enter().then((code) => {
       if (code >= 300) this.attached.delete(topic)
       return code
     })
@@ -131,7 +157,26 @@ export class KimHistory {
     return entered
   }
 
-  /** There was a message in a topic while the session was not attached to it. The stream begins with that. */
+  /**
+   * Behind which message a stream begins, `latest` at most. News on `me` may name only the last of several messages, or come
+   * too late. So it begins with what none of the user's devices has had. Undefined: no answer came.
+   */
+  async #cursorOf(topic: string, latest: number): Promise<number | undefined> {
+    const resolved = resolveTopic(topic, this.#uid)
+    if (!('name' in resolved)) return latest
+    await this.#client.paysForQuestions(1)
+    const ask = { kind: 'row', uid: this.#uid, maxMissed: maxOfChat } as const
+    const row = (await this.#services.topics.ask(resolved.name, ask)) as MeRow | null | undefined
+    if (row === undefined) return undefined
+    if (row === null || row.visits === true) return latest
+    const upTo = Math.min(row.seq, latest)
+    const before = Math.max(this.#loggedInAt, row.joined ?? 0)
+    if (row.touched < before) return upTo
+    this.#old.set(topic, { upTo, before })
+    return Math.min(row.missedAfter ?? upTo, upTo)
+  }
+
+  /** There was a message in a topic while the session was not attached to it. The stream begins with that, or earlier. */
   async missed(topic: string, seq: number): Promise<void> {
     if (!this.attached.has(topic)) {
       if (isPassing(await this.attach(topic, seq - 1))) this.#again(topic, seq)
@@ -228,10 +273,10 @@ export class KimHistory {
     const found = new Map<bigint, DataObject>()
     for (const [topic, seqs] of wanted) {
       await this.attach(topic)
-      for (let at = 0; at < seqs.length; at += 100) {
-        const some = new Set(seqs.slice(at, at + 100))
+      for (let at = 0; at < seqs.length; at += pageSize) {
+        const some = new Set(seqs.slice(at, at + pageSize))
         const ranges = [...some].toSorted((a, b) => a - b).map((low) => ({ low }))
-        const page = await this.#read(topic, { ranges, limit: 100 }, (seq) => some.has(seq))
+        const page = await this.#read(topic, { ranges, limit: pageSize }, (seq) => some.has(seq))
         if (page === undefined) return undefined
         for (const data of page) found.set(this.note(data), data)
       }
@@ -247,12 +292,12 @@ export class KimHistory {
     since: number,
   ): Promise<FoundMessage[] | undefined> {
     if (high < low) return []
-    const code = await this.#patiently(() => this.attach(topic, high))
+    const code = await this.#patiently(() => this.#entering(topic) ?? this.#begin(topic, high, true))
     if (code >= 300) return code >= 500 ? undefined : []
     const all: FoundMessage[] = []
     for (let before = high + 1; before > low && all.length < maxOfChat;) {
       const end = before
-      const query = { since: low, before, limit: 100 }
+      const query = { since: low, before, limit: pageSize }
       const page = await this.#read(topic, query, (seq) => seq >= low && seq < end)
       if (page === undefined) return undefined
       const late = page.filter(({ ts }) => Date.parse(ts) >= since)
@@ -280,7 +325,9 @@ export class KimHistory {
           resolve(code)
         })
       })
-    return (await this.#patiently(ask)) >= 500 ? undefined : [...found.values()]
+    if ((await this.#patiently(ask)) >= 500) return undefined
+    // The stream may have brought older ones meanwhile. The next page must not begin below those.
+    return [...found.values()].toSorted((a, b) => b.seq - a.seq).slice(0, pageSize)
   }
 
   /** The requests for a long index use up the user's rate. Then this waits, or chats would be left out. */

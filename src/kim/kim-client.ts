@@ -188,9 +188,9 @@ export class KimClient implements Translator {
     if (code !== 200) return loginStatusOf(code)
     this.#uid = params?.['user'] as UserId
     this.#account = account
-    this.#history = new KimHistory(this.#client, this.#deps, this.#uid)
+    const { code: listed, ts } = await this.#client.ask('sub', { topic: 'me' })
+    this.#history = new KimHistory(this.#client, this.#deps, this.#uid, Date.parse(ts))
     this.#groups = new Groups(this.#client, this.#deps, this.#history, this.#uid)
-    const { code: listed } = await this.#client.ask('sub', { topic: 'me' })
     if (listed >= 300) return loginStatusOf(listed)
     await topics.ask(this.#uid, { kind: 'replaces', ua: `${replaces}${this.#client.sid}` })
     this.#isInPlace = true

@@ -5,6 +5,10 @@ import type { ProtocolServices } from '../../src/session/client-protocol.ts'
 import type { TranslatedClient } from '../../src/session/translated-client.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
+/** The owners know no row, so streams begin where they are asked to. */
+const noRows = { topics: { ask: async () => null } } as unknown as ProtocolServices
+const turn = (): Promise<void> => new Promise((go) => setImmediate(go))
+
 /** A session whose answers the test gives. `cursors`: where its streams were asked to begin. */
 function session() {
   const cursors: number[] = []
@@ -21,18 +25,22 @@ function session() {
       answers.push((seq) => answered({ code: 200, params: { seq } }))
     },
   } as unknown as TranslatedClient
-  const history = new KimHistory(client, {} as ProtocolServices, 'usrAAAAAAAAAAB' as UserId)
-  return { history, cursors, answer: (seq: number) => answers.shift()?.(seq) }
+  const history = new KimHistory(client, noRows, 'usrAAAAAAAAAAB' as UserId)
+  const answer = async (seq: number): Promise<void> => {
+    await turn()
+    answers.shift()?.(seq)
+  }
+  return { history, cursors, answer }
 }
 
 test('a message that comes while the session attaches is fetched, later ones are in the stream', async () => {
   const { history, cursors, answer } = session()
   const entered = history.attach('grpAbcDefGhiJk')
   const missed = [3, 4, 5].map((seq) => history.missed('grpAbcDefGhiJk', seq))
-  answer(4) // 3 and 4 were stored before
+  await answer(4) // 3 and 4 were stored before
   expect(await entered).toBe(200)
   await expect.poll(() => cursors).toEqual([Number.MAX_SAFE_INTEGER, 2])
-  answer(5)
+  await answer(5)
   await Promise.all(missed)
   expect(cursors).toHaveLength(2)
 })
@@ -40,7 +48,7 @@ test('a message that comes while the session attaches is fetched, later ones are
 test('news of a topic that the session does not read begins its stream', async () => {
   const { history, cursors, answer } = session()
   const missed = history.missed('grpAbcDefGhiJk', 7)
-  answer(9)
+  await answer(9)
   await missed
   await history.missed('grpAbcDefGhiJk', 8)
   expect(cursors).toEqual([6])
@@ -58,7 +66,7 @@ test('a message whose topic does not answer is asked for again, also after a lat
       answered({ code: codes.shift(), params: { seq: 9 } })
     },
   } as unknown as TranslatedClient
-  const services = { timers: time } as unknown as ProtocolServices
+  const services = { ...noRows, timers: time } as unknown as ProtocolServices
   const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
   await history.missed('grpAbcDefGhiJk', 7)
   await history.missed('grpAbcDefGhiJk', 8) // begins the stream behind 7
@@ -143,7 +151,7 @@ test('a message that comes while the session fails to attach is fetched', async 
       answered({ code: codes.shift() })
     },
   } as unknown as TranslatedClient
-  const history = new KimHistory(client, {} as ProtocolServices, 'usrAAAAAAAAAAB' as UserId)
+  const history = new KimHistory(client, noRows, 'usrAAAAAAAAAAB' as UserId)
   await Promise.all([history.attach('grpAbcDefGhiJk'), history.missed('grpAbcDefGhiJk', 7)])
   expect(cursors).toEqual([Number.MAX_SAFE_INTEGER, 6])
 })
@@ -197,7 +205,7 @@ test('contents are converted once each, and some at a time', async () => {
     atFirstPause = Math.min(atFirstPause, looks)
     setImmediate(task)
   }
-  const services = { timers: { soon } } as unknown as ProtocolServices
+  const services = { ...noRows, timers: { soon } } as unknown as ProtocolServices
   const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
   const ids = messages.map((data) => history.note(data))
   const contents = await history.contents([...ids, ...ids])
@@ -205,4 +213,56 @@ test('contents are converted once each, and some at a time', async () => {
   expect(contents?.map(({ body }) => body)).toEqual([...texts, ...texts])
   expect(looks).toBe(50)
   expect(atFirstPause).toBeLessThanOrEqual(16)
+})
+
+/** A group of 300 unread messages, one in each ms. The last came after the login. `reading` runs while a page is read. */
+function busyGroup(subs: number[], reading: () => void = () => {}) {
+  const topic = 'grpAbcDefGhiJk'
+  const at = (seq: number): number => 1.7e12 + seq
+  const message = (seq: number) => ({
+    topic,
+    seq,
+    ts: new Date(at(seq)).toISOString(),
+    content: `m${seq}`,
+  })
+  let isAttached = false
+  type Query = { since: number; before: number; ranges?: { low: number }[] }
+  const client = {
+    paysForQuestions: async () => {},
+    request: (verb: string, { data }: { data: Query }, answered: (ctrl: object) => void) => {
+      if (verb === 'sub') {
+        const code = subs.shift() ?? 200
+        isAttached = code === 200
+        return void setImmediate(() => answered({ code, params: { seq: 300 } }))
+      }
+      if (!isAttached) return answered({ code: 403 })
+      reading()
+      const page = Array.from({ length: 100 }, (_, n) => data.before - 1 - n)
+      const seqs = data.ranges?.map(({ low }) => low) ?? page.filter((seq) => seq >= data.since)
+      for (const seq of seqs) history.takes(message(seq))
+      answered({ code: 208 })
+    },
+  } as unknown as TranslatedClient
+  const row = { touched: at(300), seq: 300, missedAfter: 0 }
+  const services = {
+    clock: { now: () => at(300) },
+    timers: new VirtualTime(),
+    topics: {
+      ask: async (_name: string, { kind }: { kind: string }) => (kind === 'list' ? [topic] : row),
+    },
+  } as unknown as ProtocolServices
+  const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId, at(300))
+  return { history, topic, message }
+}
+
+test('an index is whole while the stream brings older messages', async () => {
+  const { history, topic, message } = busyGroup([], () => history.takes(message(1)))
+  await history.missed(topic, 300)
+  expect(await history.later(0n)).toHaveLength(300)
+})
+
+test('an index leaves no chat out to which the session fails to attach just then', async () => {
+  const { history, topic } = busyGroup([503])
+  void history.missed(topic, 300)
+  expect(await history.later(0n)).toBeUndefined()
 })

@@ -1,0 +1,58 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { FlotillaClient } from '../../src/client/client.ts'
+import { kimProtocol } from '../../src/kim/kim-protocol.ts'
+import { LiveWorld } from '../session/live-world.ts'
+import { kimSecret, StockKimClient } from './stock-client.ts'
+
+/** Real sockets, sessions and partitions of two nodes. The first owns everything, and KIM's clients are at the second. */
+let live: LiveWorld
+const clients: StockKimClient[] = []
+
+beforeAll(async () => {
+  const tokens = { secret: kimSecret, makesAccounts: true }
+  live = await LiveWorld.open(2, { upgradesPerAddress: 0 }, () => [
+    kimProtocol({ listen: ['ws://127.0.0.1:0'], tokens, maxMessageBytes: 128 * 1024 }),
+  ])
+})
+
+afterAll(async () => {
+  for (const client of clients) client.close()
+  await live.close()
+})
+
+async function enter(account: string): Promise<StockKimClient> {
+  const client = await StockKimClient.login(live.edges[1]!.otherPorts[0]!, account)
+  clients.push(client)
+  return client
+}
+
+const appOf = (login: string): Promise<FlotillaClient> =>
+  live.client(login, { addresses: live.addresses.slice(0, 1) })
+
+const textsOf = ({ pushes }: StockKimClient): string[] => pushes.map(({ body }) => body)
+
+/** The second node hears nothing of the first while this is done. */
+async function unheard(work: () => Promise<void>): Promise<void> {
+  const { world } = live
+  world.cut.add('1 2')
+  world.node(2).topics.nodeDown(1)
+  await work()
+  world.cut.clear()
+  world.node(2).topics.nodeUp(1)
+}
+
+test('all that is said in a quiet chat while a link is down comes, and nothing from before the login', async () => {
+  const [ann, bob] = [await appOf('ann'), await appOf('bob')]
+  await ann.subscribe(bob.user!)
+  await ann.publish(bob.user!, 'before')
+  const first = await enter('bob')
+  const [before] = await first.index()
+  first.close()
+  const phone = await enter('bob')
+  expect(await phone.index(before!.messageId + (1n << 23n))).toEqual([])
+  await unheard(async () => {
+    for (const text of ['one', 'two', 'three']) await ann.publish(bob.user!, text)
+  })
+  await phone.holds('the last', () => textsOf(phone).includes('three'))
+  expect(textsOf(phone)).toEqual(['one', 'two', 'three'])
+})
