@@ -29,8 +29,8 @@ interface Watching {
   isHidden: boolean
   /** How often all owners were to be told anew. Only the latest goes on. */
   renewals: number
-  /** The user wants to hear about all messages from then on, ms. Undefined once the list has been watched. */
-  since: number | undefined
+  /** The user wants to hear about all messages from then on, ms: also in topics that a later reading of the list finds. */
+  readonly since: number
   /**
    * Topics that changed while the list is being read. The list may be older than these changes. Null if
    * it is not being read.
@@ -207,7 +207,6 @@ export class Watches {
       each: (topic) => changed.has(topic) || this.#add(uid, watching, topic, watching.since),
       done: () => {
         watching.changed = null
-        watching.since = undefined
         this.#allKnown(watching)
       },
     })

@@ -56,3 +56,20 @@ test('all that is said in a quiet chat while a link is down comes, and nothing f
   await phone.holds('the last', () => textsOf(phone).includes('three'))
   expect(textsOf(phone)).toEqual(['one', 'two', 'three'])
 })
+
+test.for(['chat', 'group'])('a %s that begins while a link is down comes whole', async (kind) => {
+  const [cat, dan] = [await appOf(`cat.${kind}`), await appOf(`dan.${kind}`)]
+  const phone = await enter(`dan.${kind}`)
+  await phone.index()
+  await unheard(async () => {
+    const { topic } = (await cat.subscribe(kind === 'chat' ? dan.user! : 'new')).subscription!
+    if (kind === 'group') {
+      await cat.publish(topic, 'without him')
+      live.world.time.advance(1) // he joins later than that
+      await cat.set(topic, { sub: { user: dan.user! } })
+    }
+    for (const text of ['one', 'two', 'three']) await cat.publish(topic, text)
+  })
+  await phone.holds('the last', () => textsOf(phone).includes('three'))
+  expect(textsOf(phone)).toEqual(['one', 'two', 'three'])
+})
