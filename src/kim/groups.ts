@@ -157,7 +157,12 @@ export class Groups {
       return failed(statuses.noDestination, 'there is no such account or group')
     }
     if (user === this.#uid && joins) return kimResultOf(await this.#history.join(topic), true)
-    if (!joins) this.#history.attached.delete(user === this.#uid ? topic : '')
+    if (user === this.#uid) this.#history.attached.delete(topic)
+    else {
+      // Only a session that is attached may let others in or out.
+      const entered = await this.#history.attach(topic)
+      if (entered >= 300) return kimResultOf(entered, false)
+    }
     const { code } =
       user === this.#uid
         ? await this.#client.ask('leave', { topic, unsub: true })

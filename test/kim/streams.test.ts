@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { FlotillaClient } from '../../src/client/client.ts'
+import { bodies, decodeBody } from '../../src/kim/bodies.ts'
 import { kimProtocol } from '../../src/kim/kim-protocol.ts'
 import { LiveWorld } from '../session/live-world.ts'
 import { kimSecret, StockKimClient } from './stock-client.ts'
@@ -72,4 +73,21 @@ test.for(['chat', 'group'])('a %s that begins while a link is down comes whole',
   })
   await phone.holds('the last', () => textsOf(phone).includes('three'))
   expect(textsOf(phone)).toEqual(['one', 'two', 'three'])
+})
+
+test('members are added to a group, and removed, in which nothing was said since the login', async () => {
+  for (const account of ['fay', 'gus']) await enter(account)
+  const made = await (
+    await enter('eve')
+  ).ask('chat.group.create', '', bodies.newGroup, { members: ['fay'] })
+  const { groupId } = decodeBody(bodies.group, made.body)!
+  const status = async (command: string, account: string): Promise<number> =>
+    (await (await enter('eve')).ask(command, '', bodies.groupMember, { account, groupId })).header
+      .status
+  expect([await status('chat.group.join', 'gus'), await status('chat.group.quit', 'fay')]).toEqual([
+    0, 0,
+  ])
+  const detail = await (await enter('gus')).ask('chat.group.detail', '', bodies.group, { groupId })
+  const { members } = decodeBody(bodies.groupDetail, detail.body)!
+  expect(members.map(({ account }) => account).toSorted()).toEqual(['eve', 'gus'])
 })
