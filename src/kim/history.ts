@@ -56,6 +56,8 @@ export class KimHistory {
   readonly #entered = new Map<string, Promise<number>>()
   /** What their streams bring, but is older than the login or the membership: messages up to a number and before a time, ms. */
   readonly #old = new Map<string, { readonly upTo: number; readonly before: number }>()
+  /** The last message that each stream has brought. */
+  readonly #streamed = new Map<string, number>()
   readonly #loggedInAt: number
   #reading: {
     readonly topic: string
@@ -78,6 +80,7 @@ export class KimHistory {
       this.#reading.found.set(seq, data)
       return true
     }
+    this.#streamed.set(topic, seq)
     const old = this.#old.get(topic)
     return old !== undefined && seq <= old.upTo && Date.parse(ts) < old.before
   }
@@ -207,9 +210,9 @@ export class KimHistory {
 
   /**
    * All messages later than `id`, in their order; with 0, those that none of the user's devices has had. Undefined if
-   * somebody does not answer.
+   * somebody does not answer. What is found is not pushed any more. So `isIndex` false leaves out what streams have yet to bring.
    */
-  async later(id: bigint): Promise<FoundMessage[] | undefined> {
+  async later(id: bigint, isIndex = true): Promise<FoundMessage[] | undefined> {
     const uid = this.#uid
     await this.#client.paysForQuestions(1)
     const list = await this.#services.topics.ask(uid, { kind: 'list' })
@@ -228,7 +231,8 @@ export class KimHistory {
         if (row === null || row.touched < since) continue
         const low = id > 0n ? 1 : (row.missedAfter ?? row.recv) + 1
         const topic = clientTopicName(some[i] as TopicName, uid, row.chan === true)
-        const later = await this.#since(topic, low, row.seq, since)
+        const high = isIndex ? row.seq : await this.#placeIn(topic)
+        const later = high === undefined ? high : await this.#since(topic, low, high, since)
         if (later === undefined) return undefined
         found.push(...later.filter((message) => message.id > id))
         if (found.length > 2 * maxFound) found = newestOf(found)
@@ -261,7 +265,7 @@ export class KimHistory {
     const unknown = ids.filter((id) => id > 0n && !this.#known.has(id))
     // An earlier connection had them. Whatever came since the first of them is looked at once.
     const first = unknown.reduce((a, b) => (b < a ? b : a), unknown[0] ?? 0n)
-    if (unknown.length > 0 && (await this.later(first - 1n)) === undefined) return undefined
+    if (unknown.length > 0 && (await this.later(first - 1n, false)) === undefined) return undefined
     const wanted = new Map<string, number[]>()
     for (const id of ids) {
       const place = this.#known.get(id)
@@ -284,6 +288,13 @@ export class KimHistory {
     return found
   }
 
+  /** The message behind which the stream of the topic goes on. Undefined: no answer came. */
+  async #placeIn(topic: string): Promise<number | undefined> {
+    const code = await this.#patiently(() => this.attach(topic))
+    if (code >= 300) return code >= 500 ? undefined : 0
+    return Math.max(this.#begins.get(topic) ?? 0, this.#streamed.get(topic) ?? 0)
+  }
+
   /** Messages from `low` to `high` that came at `since` or later, the newest at most. */
   async #since(
     topic: string,
@@ -292,7 +303,9 @@ export class KimHistory {
     since: number,
   ): Promise<FoundMessage[] | undefined> {
     if (high < low) return []
-    const code = await this.#patiently(() => this.#entering(topic) ?? this.#begin(topic, high, true))
+    const code = await this.#patiently(
+      () => this.#entering(topic) ?? this.#begin(topic, high, true),
+    )
     if (code >= 300) return code >= 500 ? undefined : []
     const all: FoundMessage[] = []
     for (let before = high + 1; before > low && all.length < maxOfChat;) {

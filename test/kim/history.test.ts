@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { KimHistory } from '../../src/kim/history.ts'
+import { messageIdOf } from '../../src/kim/message-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { ProtocolServices } from '../../src/session/client-protocol.ts'
 import type { TranslatedClient } from '../../src/session/translated-client.ts'
@@ -265,4 +266,16 @@ test('an index leaves no chat out to which the session fails to attach just then
   const { history, topic } = busyGroup([503])
   void history.missed(topic, 300)
   expect(await history.later(0n)).toBeUndefined()
+})
+
+test('a search for contents of an earlier connection takes no message that is still to be pushed', async () => {
+  const taken: boolean[] = []
+  const { history, topic, message } = busyGroup([], () => {
+    if (taken.length === 0) taken.push(history.takes(message(300)))
+  })
+  await history.missed(topic, 300)
+  for (let seq = 1; seq < 300; seq++) history.takes(message(seq))
+  const idOf = (seq: number): bigint => messageIdOf(topic, seq, Date.parse(message(seq).ts))
+  expect(await history.contents([idOf(7)])).toMatchObject([{ body: 'm7' }])
+  expect([taken, history.knows(idOf(300))]).toEqual([[false], false])
 })

@@ -91,3 +91,16 @@ test('members are added to a group, and removed, in which nothing was said since
   const { members } = decodeBody(bodies.groupDetail, detail.body)!
   expect(members.map(({ account }) => account).toSorted()).toEqual(['eve', 'gus'])
 })
+
+test('contents are found by the numbers of an earlier connection, in quiet and in busy chats', async () => {
+  const [hal, ida] = [await enter('hal'), await enter('ida')]
+  ;(await enter('joe')).close()
+  const messageIds = [await hal.talk('user', 'joe', 'quiet'), await ida.talk('user', 'joe', 'busy')]
+  live.world.time.advance(1) // he logs in later than that
+  const joe = await enter('joe')
+  await ida.talk('user', 'joe', 'new')
+  await joe.holds('the new one', () => textsOf(joe).includes('new'))
+  const answer = await joe.ask('chat.offline.content', '', bodies.contentsOf, { messageIds })
+  const { contents } = decodeBody(bodies.contents, answer.body)!
+  expect([contents.map(({ body }) => body), textsOf(joe)]).toEqual([['quiet', 'busy'], ['new']])
+})
