@@ -9,6 +9,7 @@ import { Backlog } from './backlog.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
 import type { BodyOf, Schema } from './bodies.ts'
 import { kimContentOf, kimPublishOf } from './contents.ts'
+import { Echoes } from './echoes.ts'
 import { Groups } from './groups.ts'
 import { KimHistory } from './history.ts'
 import type { FoundMessage } from './history.ts'
@@ -25,10 +26,6 @@ const maxIndexes = 2_000
 const maxContents = 200
 /** What a replaced client has to close by itself, ms. */
 const replacedMs = 2_000
-/** A message without the right to read it comes back to nobody: then the time of the answer counts, ms. */
-const echoMs = 3_000
-/** Own messages whose times are remembered. */
-const maxEchoes = 256
 
 /** Turns the packets of a KIM client into requests of its session, and messages into pushes. */
 export class KimClient implements Translator {
@@ -36,6 +33,7 @@ export class KimClient implements Translator {
   readonly #deps: KimClientDeps
   readonly #backlog: Backlog
   readonly #pace: ConversionPace
+  readonly #echoes: Echoes
   #state: 'new' | 'joining' | 'open' = 'new'
   #uid = '' as UserId
   #account = ''
@@ -52,9 +50,6 @@ export class KimClient implements Translator {
   /** The rest of an index whose first pages were sent. */
   #rest: readonly FoundMessage[] = []
   #lastOfPage = 0n
-  /** Own messages whose answer waits for their time, by topic and number; and times that wait for an answer. */
-  readonly #unanswered = new Map<string, (ts: string) => void>()
-  readonly #echoes = new Map<string, string>()
   /** Later logins replace this one. */
   #isInPlace = false
   /** The client was told so. */
@@ -65,6 +60,7 @@ export class KimClient implements Translator {
     this.#deps = deps
     this.#backlog = new Backlog(client)
     this.#pace = new ConversionPace(deps.timers)
+    this.#echoes = new Echoes(deps.timers)
   }
 
   // --- from the client ---
@@ -232,7 +228,7 @@ export class KimClient implements Translator {
       if (code >= 300 || typeof seq !== 'number') {
         return this.#answer(header, answer, kimResultOf(code, true))
       }
-      this.#whenEchoed(topic, seq, ts, (sent) => {
+      this.#echoes.when(topic, seq, ts, (sent) => {
         const time = Date.parse(sent)
         const messageId = messageIdOf(this.#nameOf(topic), seq, time)
         const talked = encodeBody(bodies.talked, { messageId, sendTime: sendTimeOf(time) })
@@ -250,33 +246,6 @@ export class KimClient implements Translator {
       return uid === this.#uid ? null : uid
     }
     return this.#groups?.own(dest)
-  }
-
-  /** The number of a message holds its time, which comes with the message itself. */
-  #whenEchoed(topic: string, seq: number, answered: string, done: (ts: string) => void): void {
-    const place = `${topic} ${seq}`
-    const known = this.#echoes.get(place)
-    if (known !== undefined) return done(known)
-    const earlier = this.#unanswered.get(place) // the client has sent it twice
-    let isDone = false
-    const finish = (ts: string): void => {
-      if (isDone) return
-      isDone = true
-      if (this.#unanswered.get(place) === finish) this.#unanswered.delete(place)
-      earlier?.(ts)
-      done(ts)
-    }
-    this.#unanswered.set(place, finish)
-    this.#deps.timers.after(echoMs, () => finish(answered))
-  }
-
-  #echo({ topic, seq, ts }: DataObject): void {
-    const place = `${topic} ${seq}`
-    this.#unanswered.get(place)?.(ts)
-    // A repeated request, or an answer that comes late, asks for it again.
-    this.#echoes.set(place, ts)
-    const [first] = this.#echoes.keys()
-    if (this.#echoes.size > maxEchoes) this.#echoes.delete(first as string)
   }
 
   #nameOf(topic: string): string {
@@ -362,7 +331,7 @@ export class KimClient implements Translator {
 
   #take(message: ParsedMessage, data: DataObject): void {
     if (this.#history?.takes(data) === true) return
-    if (data.from === this.#uid) return this.#echo(data)
+    if (data.from === this.#uid) return this.#echoes.came(data)
     if (this.#held === null) return this.#push(message)
     this.#held.push(this.#backlog.add(message))
   }
