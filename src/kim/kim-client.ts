@@ -1,9 +1,10 @@
 import { errors } from '../errors.ts'
 import { resolveTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { Cancel } from '../ports.ts'
 import type { DataObject, ParsedMessage, Translator } from '../session/client-protocol.ts'
 import { isRefusal } from '../session/refusal.ts'
-import { attachmentsIn } from '../session/translated-client.ts'
+import { attachmentsIn, tryAgainLater } from '../session/translated-client.ts'
 import type { Answered, ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
 import { Backlog } from './backlog.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
@@ -24,6 +25,8 @@ import { accountIn } from './tokens.ts'
 /** Entries of one page of an offline index, and numbers in one request for contents. */
 const maxIndexes = 2_000
 const maxContents = 200
+/** What a client has to ask for the next page of its index, ms. Above: it is closed, because live messages wait meanwhile. */
+const nextPageMs = 30_000
 /** What a replaced client has to close by itself, ms. */
 const replacedMs = 2_000
 
@@ -50,6 +53,7 @@ export class KimClient implements Translator {
   /** The rest of an index whose first pages were sent. */
   #rest: readonly FoundMessage[] = []
   #lastOfPage = 0n
+  #awaitingPage: Cancel | null = null
   /** Later logins replace this one. */
   #isInPlace = false
   /** The client was told so. */
@@ -137,7 +141,14 @@ export class KimClient implements Translator {
       status,
       dest,
     }
-    answer(writePacket(fields, body), sent)
+    // Clients go on without an index, and their next ack would pass over all that they have missed.
+    const lacksIndex = command === 'chat.offline.index' && status === statuses.failed
+    answer(writePacket(fields, body), lacksIndex ? () => this.#comeAgain('no index now') : sent)
+  }
+
+  /** The client logs in again by itself, and fetches its index. */
+  #comeAgain(reason: string): void {
+    this.#client.refuse(reason, tryAgainLater)
   }
 
   // --- login ---
@@ -257,15 +268,13 @@ export class KimClient implements Translator {
 
   async #index(after: bigint): Promise<KimResult> {
     const history = this.#history as KimHistory
+    this.#awaitingPage?.()
     if (after > 0n) history.received(after)
     const goesOn = this.#rest.length > 0 || (after > 0n && after === this.#lastOfPage)
     if (!goesOn) {
       this.#held ??= []
       const found = await history.later(after > 0n ? after : 0n)
-      if (found === undefined) {
-        // Clients go on without an index, so what came meanwhile follows in any case.
-        return { ...unanswered, sent: () => this.#release(false) }
-      }
+      if (found === undefined) return unanswered
       this.#rest = found.filter(({ from }) => from !== undefined && from !== this.#uid)
     }
     const page = this.#rest.slice(0, maxIndexes)
@@ -281,18 +290,25 @@ export class KimClient implements Translator {
       group: topic.startsWith('usr') ? '' : topic,
     }))
     const body = encodeBody(bodies.indexes, { indexes })
-    return {
-      status: statuses.ok,
-      body,
-      ...(page.length === 0 && { sent: () => this.#release(true) }),
-    }
+    const sent = (): void => (page.length === 0 ? this.#release() : this.#awaitNextPage())
+    return { status: statuses.ok, body, sent }
+  }
+
+  /** A client for which a page came too late has given up its index, and would get no message any more. */
+  #awaitNextPage(): void {
+    this.#awaitingPage?.()
+    if (this.#held === null) return
+    this.#awaitingPage = this.#deps.timers.after(nextPageMs, () =>
+      this.#comeAgain('ask for pages of the index until one is empty'),
+    )
   }
 
   /** The client has fetched its index. What came meanwhile follows, unless it stands there. */
-  #release(isIndexed: boolean): void {
+  #release(): void {
+    this.#awaitingPage?.()
     const held = this.#held ?? []
     this.#held = null
-    for (const message of held) this.#push(this.#backlog.remove(message), isIndexed)
+    for (const message of held) this.#push(this.#backlog.remove(message))
   }
 
   async #contents(ids: readonly bigint[]): Promise<KimResult> {
@@ -336,12 +352,12 @@ export class KimClient implements Translator {
     this.#held.push(this.#backlog.add(message))
   }
 
-  #push(message: ParsedMessage, isIndexed = true): void {
+  #push(message: ParsedMessage): void {
     const data = message.value.data as DataObject
     const { topic, from, ts } = data
     const history = this.#history as KimHistory
     const id = messageIdOf(this.#nameOf(topic), data.seq, Date.parse(ts))
-    if (from === undefined || (isIndexed && history.knows(id))) return
+    if (from === undefined || history.knows(id)) return
     history.note(data)
     this.#backlog.add(message)
     this.#pushes = this.#pushes.then(async () => {

@@ -333,7 +333,7 @@ test('a login that nobody can check now is no wrong token, and the client comes 
   }
 })
 
-test('a client whose index fails gets what comes afterwards, and meanwhile', async () => {
+test('a client whose index fails must come again, and gets nothing that it could acknowledge before', async () => {
   const [ria, sam] = [await enter('ria', 0), await enter('sam', 1)]
   const { hub } = live.world.node(1)
   const ask = hub.ask.bind(hub)
@@ -348,9 +348,11 @@ test('a client whose index fails gets what comes afterwards, and meanwhile', asy
   } finally {
     hub.ask = ask
   }
-  await sam.talk('user', 'ria', 'afterwards')
-  await ria.holds('both', () => ria.pushes.length === 2)
-  expect(ria.pushes.map(textOf)).toEqual(['meanwhile', 'afterwards'])
+  await ria.holds('the end', () => ria.isClosed)
+  expect(ria.pushes).toEqual([])
+  const again = await enter('ria', 0)
+  const { body } = await again.ask('chat.offline.index', '', bodies.ack, {})
+  expect(decodeBody(bodies.indexes, body)?.indexes).toMatchObject([{ accountB: 'sam' }])
 })
 
 test('a chat that was deleted begins anew for a client that stays connected', async () => {

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { bodies, encodeBody } from '../../src/kim/bodies.ts'
+import { KimHistory } from '../../src/kim/history.ts'
 import { KimClient } from '../../src/kim/kim-client.ts'
 import { readPacket, statuses, writePacket } from '../../src/kim/packets.ts'
 import type { KimClientDeps } from '../../src/kim/results.ts'
@@ -22,7 +23,10 @@ async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
     paysForQuestions: async () => {},
     sid: 's1',
     isOpen: true,
-    owe: () => (bytes: Buffer) => answers.push(bytes),
+    owe: () => (bytes: Buffer, done?: () => void) => {
+      answers.push(bytes)
+      done?.()
+    },
     request: () => {},
     ask: async () => ({ code: 200, params: { user: 'usrAAAAAAAAAAE' } }),
     refuse: (_reason: string, code: number) => closed.push(code),
@@ -41,7 +45,7 @@ async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
       ask: (_name: string, { kind }: { kind: string }) => kind === 'list' && never(),
       isSure: () => lease.isSure,
     },
-    accounts: { nameOf },
+    accounts: { nameOf, namesOf: async () => new Map() },
   } as unknown as KimClientDeps)
   const token = kimToken('ann')
   kim.heard(writePacket({ command: 'login.signin' }, encodeBody(bodies.login, { token })))
@@ -102,9 +106,40 @@ test('many formatted messages are pushed some at a time, in their order', async 
 })
 
 test('nothing is looked up for a client whose lease is over', async () => {
-  const { kim, answers, lease } = await loggedIn()
+  const { kim, answers, closed, lease } = await loggedIn()
   lease.isSure = false
   kim.heard(writePacket({ command: 'chat.offline.index' }, Buffer.alloc(0)))
   await eventually(() => answers.length === 2)
   expect(readPacket(answers[1]!)).toMatchObject({ header: { status: statuses.failed } })
+  expect(closed).toEqual([1013])
 })
+
+test.for([true, false])(
+  'live messages wait for an index, but not for ever (paged: %s)',
+  async (pages) => {
+    const time = new VirtualTime()
+    const { kim, answers, sent, closed } = await loggedIn(time)
+    const found = {
+      id: 7n,
+      seq: 1,
+      topic: 'grpAbcDefGhiJk',
+      from: 'usrAAAAAAAAAAI',
+      ts: '2026-01-01T00:00:00Z',
+    }
+    const later = vi.spyOn(KimHistory.prototype, 'later').mockResolvedValue([found])
+    onTestFinished(() => later.mockRestore())
+    const index = (messageId: bigint): void =>
+      kim.heard(
+        writePacket({ command: 'chat.offline.index' }, encodeBody(bodies.ack, { messageId })),
+      )
+    index(0n)
+    await eventually(() => answers.length === 2)
+    kim.said(messageOf(1, 'meanwhile'))
+    time.advance(29_999)
+    if (pages) index(7n)
+    await turn()
+    expect(closed).toEqual([])
+    time.advance(60_000)
+    expect([sent.length, closed]).toEqual(pages ? [1, []] : [0, [1013]])
+  },
+)
