@@ -1,4 +1,5 @@
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
+import type { UserId } from '../ids/user-id.ts'
 import { each, infoKey, passing } from './news-key.ts'
 
 /** There are messages up to `seq`, which nobody on this node may read, or for which there was no room. */
@@ -12,6 +13,11 @@ export type Streamed = TopicEvent | PassedEvent
 
 /** Events that wait while missed messages are fetched. Above: the whole gap is fetched once more. */
 export const maxBacklog = 20_000
+
+/** What stays of a full backlog. */
+export function thinnedOut(backlog: readonly Streamed[]): Streamed[] {
+  return withoutOldNews(withoutMessages(backlog))
+}
 
 /**
  * The number of the last message stays: perhaps no later one comes to show the gap. The news of the messages go too, or they alone
@@ -27,7 +33,7 @@ export function withoutMessages(backlog: readonly Streamed[]): Streamed[] {
 export const maxNotes = maxBacklog / 4
 
 /** Typing goes. Of marks and of who is online only the last word stays. All that changes rights stays, in its order. */
-export function withoutOldNews(backlog: readonly Streamed[]): Streamed[] {
+function withoutOldNews(backlog: readonly Streamed[]): Streamed[] {
   const later = new Set<string>()
   let notes = 0
   const stays = (event: Streamed): boolean => {
@@ -37,6 +43,15 @@ export function withoutOldNews(backlog: readonly Streamed[]): Streamed[] {
     return event.kind !== 'info' || ++notes <= maxNotes
   }
   return backlog.toReversed().filter(stays).reverse()
+}
+
+/** The owner has said what these users may do now. A change that waits is older, and the one that undid it may be lost. */
+export function withoutRightsOf(
+  backlog: readonly Streamed[],
+  users: readonly UserId[],
+): Streamed[] {
+  const known = new Set(users)
+  return backlog.filter((event) => event.kind !== 'modes' || !known.has(event.uid))
 }
 
 /** Events with one key say the same kind of thing to the same people. */

@@ -9,7 +9,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
-import { maxBacklog, takesOut, withoutMessages, withoutOldNews } from './backlog.ts'
+import { maxBacklog, thinnedOut, takesOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { KnownWatchers } from './known-watchers.ts'
@@ -95,8 +95,7 @@ export class ProxyTopic {
     const others = turns ? this.sessions.ofUser(uid) : []
     for (const other of others) other.asChan ||= reader // they may be of the user's time as a member
     this.#fanOut.pauseOrGoOn(others)
-    const isOld = (event: Streamed): boolean => event.kind === 'modes' && event.uid === uid
-    this.#backlog = this.#backlog?.filter((event) => !isOld(event)) ?? null
+    this.#backlog &&= withoutRightsOf(this.#backlog, [uid])
   }
 
   /**
@@ -176,11 +175,13 @@ export class ProxyTopic {
     this.#backlog ??= []
   }
 
-  /** The answer of the owner: rights as of `seq`, the last message before its stream. */
+  /** The answer of the owner: rights as of `seq`, the last message before its stream. Those that still wait here are older. */
   attached(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (term < this.#term) return
     this.#term = term
     this.isUnconfirmed = false
+    const users = modes.map(([uid]) => uid)
+    this.#backlog &&= withoutRightsOf(this.#backlog, users)
     for (const [uid, want, given, member, reader] of modes) {
       this.#modes(uid, want, given, member, reader)
       if (this.watchers.has(uid)) this.#known.confirm(uid)
@@ -192,10 +193,7 @@ export class ProxyTopic {
       this.#backlog ??= []
       // Watchers only learn that there is something new, and the last message is enough for that.
       this.#deps.catchUp(this, this.#hasReaders() ? from + 1 : seq, seq + 1)
-    } else {
-      this.#cursor = Math.max(from, seq)
-      this.#drain()
-    }
+    } else this.#drain()
   }
 
   /** The owner has accepted a watcher. The stream goes on as before. */
@@ -232,7 +230,7 @@ export class ProxyTopic {
   #hear(event: Streamed): void {
     if (this.#backlog === null) return this.#take(event)
     if (this.#backlog.length >= Math.max(maxBacklog, 2 * this.#stayed)) {
-      this.#backlog = withoutOldNews(withoutMessages(this.#backlog))
+      this.#backlog = thinnedOut(this.#backlog)
       this.#stayed = this.#backlog.length
     }
     this.#backlog.push(event)

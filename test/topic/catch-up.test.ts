@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { TopicMessage } from '../../src/wire/topic-messages.ts'
+import { group, Scene } from '../conformance/topic.ts'
+import { Client } from './world.ts'
+import type { World } from './world.ts'
+
+// What happens in a topic while a node fetches messages that it has missed (P4).
+
+const seqs = (client: Client) => client.data(group).map(([seq]) => seq)
+
+/** Node 1 owns the group. Its admin is on node 2, and a reader on node 3. */
+async function scene() {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: (i) => i + 2 }, 2)
+  const [admin, reader] = [clients[0]!, clients[1]!]
+  const publish = () => (admin.publish(group, 'text'), world.settle(20))
+  const give = (mode: string) => admin.ask(group, { kind: 'set', sub: { user: reader.uid, mode } })
+  const unheard = async (act: () => Promise<unknown>): Promise<void> => {
+    world.cut.add('1 3')
+    await act()
+    world.cut.clear()
+  }
+  return { world, admin, reader, publish, give, unheard }
+}
+
+/** The next page waits on its way. Call the result to let it go. */
+function holdPage(world: World): () => void {
+  const post = world.post.bind(world)
+  let held: [number, number, TopicMessage] | undefined
+  world.post = (from, to, m) => {
+    if (held !== undefined || m[0] !== topicKinds.page) return post(from, to, m)
+    held = [from, to, m]
+    return true
+  }
+  return () => void post(...held!)
+}
+
+test('a right that waits behind a gap does not come back after a report has said that it is gone', async () => {
+  const { world, reader, publish, give, unheard } = await scene()
+  await give('JWP')
+  const letGo = holdPage(world)
+  await unheard(publish)
+  world.node(1).topics.nodeUp(3)
+  await world.settle(20)
+  await give('JRWP')
+  await unheard(() => give('JWP'))
+  world.node(1).topics.nodeUp(3)
+  await world.settle(20)
+  letGo()
+  await publish()
+  expect(seqs(reader)).toEqual([])
+})
