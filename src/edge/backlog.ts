@@ -2,7 +2,7 @@ import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { each, infoKey, passing } from './news-key.ts'
 
-/** There are messages up to `seq`, which nobody on this node may read, or for which there was no room. */
+/** There are messages up to `seq`, which nobody on this node may read, for which there was no room, or behind which a session has entered. */
 interface PassedEvent {
   readonly kind: 'passed'
   readonly seq: number
@@ -24,9 +24,9 @@ export function thinnedOut(backlog: readonly Streamed[]): Streamed[] {
  * would fill the backlog. Watchers are told when the gap is fetched.
  */
 export function withoutMessages(backlog: readonly Streamed[]): Streamed[] {
-  const last = backlog.findLast(isMessage)
+  const last = backlog.filter(isMessage).reduce((most, { seq }) => Math.max(most, seq), 0)
   const others = backlog.filter((event) => !isMessage(event) && !isNews(event))
-  return last === undefined ? others : [...others, { kind: 'passed', seq: last.seq }]
+  return last === 0 ? others : [...others, { kind: 'passed', seq: last }]
 }
 
 /** Marks and other notes that stay in a full backlog. Above: the oldest go. */

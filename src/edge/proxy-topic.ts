@@ -126,7 +126,9 @@ export class ProxyTopic {
     // behind the owner.
     sometimes(true, 'topic: a session entered elsewhere in the stream')
     this.#cursor = low
-    this.#backlog ??= []
+    // Pages that reach further would overtake what waits here: perhaps somebody's eviction.
+    if (this.#backlog !== null) return this.#hear({ kind: 'passed', seq: high })
+    this.#backlog = []
     this.#deps.catchUp(this, low + 1, high + 1)
   }
 

@@ -128,6 +128,9 @@ test('of many messages and their news only the last number stays in a full backl
   expect(withoutMessages([data(1), news(1), data(2), news(2)])).toEqual([
     { kind: 'passed', seq: 2 },
   ])
+  expect(withoutMessages([data(3), { kind: 'passed', seq: 2 }])).toEqual([
+    { kind: 'passed', seq: 3 },
+  ])
 })
 
 test('a backlog that is full of other events is not looked through for each further one', () => {

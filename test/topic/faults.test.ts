@@ -66,10 +66,7 @@ test('a page that begins behind the place of a session that came meanwhile is as
   proxy.enter(session('a'), 10)
   proxy.attached(1, 12, [])
   proxy.enter(session('b'), 5)
-  expect(asked).toEqual([
-    [11, 13],
-    [6, 11],
-  ])
+  expect(asked).toEqual([[11, 13]])
   proxy.caughtUp([], 13, false, 11)
   expect(asked.at(-1)).toEqual([6, 13])
 })
