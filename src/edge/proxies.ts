@@ -71,6 +71,7 @@ export class Proxies {
     this.#pulls = new Pulls(
       {
         now: () => clock.now(),
+        hasOwner: ({ partition }) => calls.ownerOf(partition) !== 0,
         page: (topic, attachment, low, high, took) =>
           pullPage(calls, topic, attachment, low, high, took),
       },

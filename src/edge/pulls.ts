@@ -28,6 +28,8 @@ export type Unpulled = 'denied' | 'too-large' | 'no-answer'
 
 export interface PullsDeps {
   now(): number
+  /** False while this node knows no owner of the topic. */
+  hasOwner(topic: ProxyTopic): boolean
   /** Asks the owner, as this session. */
   page(
     topic: ProxyTopic,
@@ -45,7 +47,7 @@ export interface PullsDeps {
 const maxPages = 64
 /** Messages in a session's first page, while their size is unknown. */
 const firstPage = 16
-/** Pause before a page that did not come is asked for again, ms. */
+/** Longest pause before a page that did not come, or had no owner, is tried again, ms. */
 const retryMs = 100
 
 /** Stands for messages that a reader without a cursor has lost the right to see. */
@@ -81,6 +83,8 @@ export class Pulls {
   readonly #lines = new Map<SessionId, Line>()
   /** Sessions that wait until fewer pages are under way. */
   readonly #waiting = new Set<SessionId>()
+  /** Sessions that try again after a pause. They share one timer: all may have lost the same owner. */
+  readonly #resting = new Set<SessionId>()
   #asking = 0
   readonly #sessions: Gauge
   readonly #begun: Counter
@@ -133,10 +137,22 @@ export class Pulls {
       if (!isCurrent(pull)) line.pulls.delete(topic.name)
       else if (attachment.since >= topic.cursor) this.#caughtUp(line, pull)
       else if (attachment.subscriber.isSlow) return // the session reports when it can take more
+      else if (!this.#deps.hasOwner(topic)) this.#rest(sid) // its page would only hold up others
       else if (this.#asking >= maxPages) return void this.#waiting.add(sid)
       else return this.#ask(sid, line, pull)
     }
     if (line.pulls.size === 0) this.forget(sid)
+  }
+
+  #rest(sid: SessionId): void {
+    if (this.#resting.size === 0) this.#timers.after(retryMs, () => this.#wake())
+    this.#resting.add(sid)
+  }
+
+  #wake(): void {
+    const sids = [...this.#resting]
+    this.#resting.clear()
+    for (const sid of sids) this.#next(sid)
   }
 
   #ask(sid: SessionId, line: Line, pull: Pull): void {
@@ -154,23 +170,21 @@ export class Pulls {
   }
 
   #took(sid: SessionId, line: Line, pull: Pull, high: number, page: PulledPage | Unpulled): void {
+    // Other topics come first, because they waited meanwhile. This one may fail for long.
+    if (line.pulls.get(pull.topic.name) === pull) {
+      line.pulls.delete(pull.topic.name)
+      line.pulls.set(pull.topic.name, pull)
+    }
     // The user has lost the right at the owner, and the stream will say so at the right place. Only
     // then may the denied messages be skipped. Otherwise the reader would see later messages
     // without earlier ones.
     const isEarly = page === 'denied' && pull.topic.hasRight(pull.attachment.uid, J | R)
-    if (page === 'no-answer' || isEarly) {
-      return void this.#timers.after(retryMs, () => this.#next(sid))
-    }
+    if (page === 'no-answer' || isEarly) return this.#rest(sid)
     if (page === 'too-large') {
       pull.size = Math.max(1, Math.floor(pull.size / 2))
       return this.#next(sid)
     }
     if (isCurrent(pull)) this.#pass(pull, high, page === 'denied' ? unreadable : page)
-    // Other topics come first, because they waited meanwhile.
-    if (line.pulls.get(pull.topic.name) === pull) {
-      line.pulls.delete(pull.topic.name)
-      line.pulls.set(pull.topic.name, pull)
-    }
     this.#next(sid)
   }
 

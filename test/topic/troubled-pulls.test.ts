@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { group, Scene } from '../conformance/topic.ts'
+import type { Client } from './world.ts'
+
+// Readers that are pulled while their pages do not come, or come late (P4, P10).
+
+const spread = { nodes: 3, owner: 1, place: () => 2 }
+const upTo = (n: number) => Array.from({ length: n }, (_, i) => i + 1)
+const seqs = (client: Client, topic: TopicName = group) => client.data(topic).map(([seq]) => seq)
+
+function many(client: Client, count: number, topic: TopicName = group): void {
+  for (let i = 0; i < count; i++) client.publish(topic, `m${i}`)
+}
+
+/** Readers that are behind in `group`, and then in a topic of another partition. Node 3 owns the first. */
+async function behindInTwo(count: number) {
+  const { world, clients } = await Scene.make(spread, 2)
+  const [a, b] = [clients[0]!, clients[1]!]
+  const other = upTo(20)
+    .map((i) => grpTopic(78, i))
+    .find((topic) => world.groupOf(topic) !== world.groupOf(group))!
+  await a.sub(other, { create: 'grp' }, 'new2')
+  world.groupOf(group).elect(3)
+  const readers = upTo(count).map((i) => b.beside(`slow${i}`))
+  for (const topic of [group, other]) {
+    for (const reader of readers) reader.send(topic, { kind: 'sub' })
+    await world.settle()
+  }
+  for (const reader of readers) reader.isSlow = true
+  for (const topic of [group, other]) {
+    many(a, 50, topic)
+    await world.settle()
+  }
+  return { world, readers, other }
+}
+
+test.for([1, 100])(
+  'a partition without an owner holds up no pulls in others, and goes on with its next (%i readers)',
+  async (count) => {
+    const { world, readers, other } = await behindInTwo(count)
+    world.kill(3)
+    for (const reader of readers) reader.ease()
+    await world.settle(1_000)
+    for (const reader of readers) expect(seqs(reader, other)).toEqual(upTo(50))
+    world.groupOf(group).elect(1)
+    await world.settle(1_000)
+    for (const reader of readers) expect(seqs(reader)).toEqual(upTo(50))
+  },
+)
+
+test('a topic whose pages cannot be read holds up no others of the session', async () => {
+  const { world, readers, other } = await behindInTwo(1)
+  world.node(3).store.range = () => Promise.reject(new Error('a damaged block'))
+  readers[0]!.ease()
+  await world.settle(1_000)
+  expect([seqs(readers[0]!), seqs(readers[0]!, other)]).toEqual([[], upTo(50)])
+})
