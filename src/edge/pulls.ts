@@ -86,6 +86,7 @@ export class Pulls {
   /** Sessions that try again after a pause. They share one timer: all may have lost the same owner. */
   readonly #resting = new Set<SessionId>()
   #asking = 0
+  #isLettingIn = false
   readonly #sessions: Gauge
   readonly #begun: Counter
   readonly #ended: Counter
@@ -230,11 +231,14 @@ export class Pulls {
 
   /** Fewer pages are under way, so the session that has waited longest goes on. */
   #letIn(): void {
+    if (this.#isLettingIn) return // a page has failed at once, and the loop goes on with the next
+    this.#isLettingIn = true
     for (const sid of this.#waiting) {
-      if (this.#asking >= maxPages) return
+      if (this.#asking >= maxPages) break
       this.#waiting.delete(sid)
       this.#next(sid)
     }
+    this.#isLettingIn = false
   }
 }
 

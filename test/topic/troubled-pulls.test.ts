@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { maxCalls } from '../../src/edge/calls.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
@@ -58,3 +59,21 @@ test('a topic whose pages cannot be read holds up no others of the session', asy
   await world.settle(1_000)
   expect([seqs(readers[0]!), seqs(readers[0]!, other)]).toEqual([[], upTo(50)])
 })
+
+test('thousands that wait for their turn survive a moment in which the node takes no calls', async () => {
+  const { world, clients } = await Scene.make(spread, 2)
+  const [a, b] = [clients[0]!, clients[1]!]
+  const readers = upTo(5_000).map((i) => b.beside(`slow${i}`))
+  for (const reader of readers) reader.send(group, { kind: 'sub' })
+  await world.settle()
+  for (const reader of readers) reader.isSlow = true
+  many(a, 1)
+  await world.settle()
+  for (const reader of readers) reader.ease()
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => m[0] === topicKinds.entityRequest || post(from, to, m)
+  const until = world.time.monotonic() + 200
+  for (let n = 0; n < maxCalls; n++) void world.node(2).hub.ask(group, { kind: 'sessions' }, until)
+  await world.settle(2_000)
+  expect(readers.filter((reader) => seqs(reader).length !== 1)).toHaveLength(0)
+}, 60_000)
