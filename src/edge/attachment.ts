@@ -1,4 +1,5 @@
 import type { TopicName } from '../ids/topic-name.ts'
+import type { SeqRange } from '../chat/command.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { KnownReader } from './member-rights.ts'
 import type { Reader } from './render.ts'
@@ -34,6 +35,8 @@ export class Attachment implements Reader, KnownReader {
   resumes = false
   /** It gave a cursor, and may not read now. It is behind and gets no pages, so its place stays. */
   isPaused = false
+  /** What was deleted for the user since the session's page was asked for. Null: none is under way. */
+  deletions: (readonly SeqRange[])[] | null = null
   /**
    * Counts how often the session has entered the topic. An answer to a request of an earlier stay
    * is ignored.

@@ -1,5 +1,5 @@
 import { J, P, R } from '../chat/access-mode.ts'
-import type { SessionId } from '../chat/command.ts'
+import type { SeqRange, SessionId } from '../chat/command.ts'
 import type { DataEvent, InfoEvent, InviteEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -115,7 +115,14 @@ export class FanOut {
 
   pres(event: PresEvent): void {
     if (event.to === 'watchers') return this.presToWatchers(event)
+    if (event.delseq !== undefined) this.#noteDeletion(event.delseq, event.onlyUser)
     this.#toAttached(event, event.onlyUser)
+  }
+
+  /** A page that is under way may still have these messages. `only`: they are deleted for nobody but this user. */
+  #noteDeletion(ranges: readonly SeqRange[], only: UserId | undefined): void {
+    const sessions = only === undefined ? this.#sessions.values() : this.#sessions.ofUser(only)
+    for (const { deletions } of sessions) deletions?.push(ranges)
   }
 
   info(event: InfoEvent): void {

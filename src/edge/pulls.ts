@@ -1,7 +1,9 @@
 import { J, R } from '../chat/access-mode.ts'
 import { sometimes } from '../assert.ts'
-import type { SessionId } from '../chat/command.ts'
+import type { SeqRange, SessionId } from '../chat/command.ts'
 import type { DataEvent } from '../chat/event.ts'
+import { isIn } from '../chat/seq-ranges.ts'
+import type { Span } from '../chat/seq-ranges.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
@@ -162,7 +164,10 @@ export class Pulls {
     const high = Math.min(low + pull.size, topic.cursor + 1)
     line.isAsking = true
     this.#asking++
-    this.#deps.page(topic, attachment, low, high, (page) => {
+    const deletions = (attachment.deletions = [])
+    this.#deps.page(topic, attachment, low, high, (answer) => {
+      const page = typeof answer === 'string' ? answer : deletions.reduce(withoutDeleted, answer)
+      attachment.deletions = null
       this.#asking--
       line.isAsking = false
       if (this.#lines.get(sid) === line) this.#took(sid, line, pull, high, page)
@@ -247,6 +252,12 @@ function isCurrent({ topic, attachment, visit }: Pull): boolean {
   const { subscriber, isBehind, isPaused } = attachment
   if (!isBehind || isPaused) return false
   return attachment.visit === visit && topic.sessions.get(subscriber.sid) === attachment
+}
+
+/** The client has heard of the deletion, and would keep a message that came behind that. `ranges` are ascending. */
+function withoutDeleted(page: PulledPage, ranges: readonly SeqRange[]): PulledPage {
+  const spans = ranges.map(({ low, hi = low + 1 }): Span => [low, hi])
+  return { ...page, messages: page.messages.filter(({ seq }) => !isIn(spans, seq)) }
 }
 
 function clip(

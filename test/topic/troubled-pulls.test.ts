@@ -77,3 +77,36 @@ test('thousands that wait for their turn survive a moment in which the node take
   await world.settle(2_000)
   expect(readers.filter((reader) => seqs(reader).length !== 1)).toHaveLength(0)
 }, 60_000)
+
+test.for([
+  ['for everybody', 0, true],
+  ['by the reader', 1, false],
+] as const)(
+  'messages that are deleted %s while their page is under way do not come behind the news of that',
+  async ([, by, hard]) => {
+    const { world, clients } = await Scene.make(spread, 2)
+    const [a, b] = [clients[0]!, clients[1]!]
+    const same = b.beside('same')
+    await same.sub(group)
+    b.isSlow = true
+    many(a, 6)
+    await world.settle()
+    const post = world.post.bind(world)
+    let letGo = (): boolean => false
+    world.post = (from, to, m) => {
+      if (m[0] !== topicKinds.page) return post(from, to, m)
+      letGo = () => post(from, to, m)
+      return true
+    }
+    b.ease()
+    await world.settle(20)
+    world.post = post
+    const delseq = [{ low: 2 }, { low: 4, hi: 6 }]
+    await [a, same][by]!.ask(group, { kind: 'del', what: 'msg', delseq, hard })
+    await a.ask(group, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: false })
+    expect(b.pres('del')).toHaveLength(1)
+    letGo()
+    await world.settle()
+    expect(seqs(b)).toEqual([1, 3, 6])
+  },
+)
