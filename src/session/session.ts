@@ -132,7 +132,7 @@ export class Session
   }
 
   get isSlow(): boolean {
-    return this.#connection.isSlow
+    return this.#connection.isSlow || this.#news !== null // nothing may overtake kept news
   }
 
   keep(key: string, frame: () => ServerMessage): void {
@@ -146,7 +146,7 @@ export class Session
 
   /** The client reads again. Sends the news that was kept, and then lets its topics go on. */
   eased(): void {
-    while (this.#news !== null && !this.isSlow && !this.#hasEnded) {
+    while (this.#news !== null && !this.#connection.isSlow && !this.#hasEnded) {
       const frame = this.#news.take()
       if (frame === undefined) this.#news = null
       else this.deliver(frame)

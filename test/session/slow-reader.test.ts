@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { VirtualEdge } from './virtual-edge.ts'
 
@@ -121,6 +122,28 @@ test('marks that could not be told are told once, the last of each', async () =>
   await world.settle()
   const told = slow.got.filter((m) => m.info !== undefined || m.pres?.what === 'del')
   expect(told.map((m) => m.info?.seq ?? m.pres.what)).toEqual([299, 'del'])
+})
+
+test('news that come in the turn in which the socket drains do not overtake those that were kept', async () => {
+  const { world, edge, a, b, publish } = await scene({ frames: 256, bytes: 4 * 1024 * 1024 })
+  const slow = edge.connect(b.uid, 'slow')
+  await slow.ask('sub', { topic: group })
+  slow.pipe.room = 0
+  slow.pipe.isStalled = true
+  publish(300)
+  await world.settle()
+  const hear = (what: 'on' | 'off'): void => {
+    const news = { kind: 'pres', to: 'attached', what, src: a.uid, needs: 0, anyOf: 0 } as const
+    world.node(2).hub.receive(1, [topicKinds.events, group, world.groupOf(group).term, [news]])
+  }
+  expect(slow.queue.isSlow).toBe(true)
+  hear('on')
+  slow.pipe.letGo()
+  const watch = (): void => (slow.queue.isSlow ? world.time.soon(watch) : hear('off'))
+  world.time.soon(watch)
+  await world.settle()
+  expect(slow.got.findLast((m) => m.pres?.src === a.uid).pres.what).toBe('off')
+  expect(slow.seqs(group)).toEqual(upTo(300))
 })
 
 test('over the hard bound with answers alone: closed with 1013', async () => {
