@@ -21,7 +21,7 @@ export interface FanOutTopic {
   readonly watchers: ReadonlyMap<UserId, Watcher>
   /** A watcher is told that somebody is on or off. False if that is what they were told last. */
   hears(uid: UserId, what: string): boolean
-  /** Messages are fetched at the session's own pace. `missed`: the first for which it was too slow; null after a pause. */
+  /** Messages are fetched at the session's own pace. `missed`: the first for which it was too slow; null after a pause or a hole. */
   behind(attachment: Attachment, missed: DataEvent | null): void
 }
 
@@ -201,6 +201,10 @@ export class FanOut {
     const { subscriber, uid, asChan } = attachment
     if (subscriber.isSlow && event.seq > attachment.since) {
       return this.#topic.behind(attachment, event)
+    }
+    // A stream from a cursor is told which messages are gone, and only its own pages say that.
+    if (attachment.resumes && event.seq > attachment.since + 1) {
+      return this.#topic.behind(attachment, null)
     }
     if (!attachment.takes(event) || !this.#rights.mayRead(attachment)) return
     subscriber.deliver(frameFor(clientTopicName(this.#name, uid, asChan), asChan))

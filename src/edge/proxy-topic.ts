@@ -246,6 +246,7 @@ export class ProxyTopic {
     }
     for (const message of messages) {
       if (message.seq <= this.cursor) continue
+      if (message.seq > this.cursor + 1) this.#fanOut.flush() // a run has no holes
       this.#cursor = message.seq
       this.#fanOut.data(message)
       if (!this.#isAnnounced(message.seq)) this.#fanOut.presToWatchers(newsOf(message))
@@ -260,9 +261,7 @@ export class ProxyTopic {
     const backlog = this.#backlog ?? []
     this.#backlog = null
     this.#stayed = 0
-    for (let i = 0; i < backlog.length; i++) {
-      const event = backlog[i]
-      if (event === undefined) continue
+    for (const event of backlog) {
       if (this.#backlog === null) this.#take(event)
       else (this.#backlog as Streamed[]).push(event) // a gap opened while the events were passed on
     }

@@ -82,3 +82,24 @@ test('a crowd that enters while a gap is filled does not have it fetched again f
   expect(asked).toBe(0)
   expect([seqs(reader), ...crowd.map(seqs)]).toEqual([[1, 2, 3], ...crowd.map(() => [3])])
 })
+
+test.for([[1], [2], [3]] as const)(
+  'a stream from a cursor is told that message %i was deleted, also if its node has not heard of that',
+  async ([gone]) => {
+    const { world, admin, reader, publish, unheard } = await scene()
+    const back = reader.beside('back')
+    back.send(group, { kind: 'sub' }, undefined, 0)
+    await world.settle(20)
+    await unheard(async () => {
+      for (let n = 0; n < 3; n++) await publish()
+      await admin.ask(group, { kind: 'del', what: 'msg', delseq: [{ low: gone }], hard: true })
+    })
+    world.node(1).topics.nodeUp(3)
+    await world.settle(20)
+    await publish()
+    const left = [1, 2, 3, 4].filter((seq) => seq !== gone)
+    expect([seqs(reader), seqs(back)]).toEqual([left, left])
+    const told = back.got.filter((m) => m.meta?.del !== undefined || m.data?.seq === gone + 1)
+    expect(told).toMatchObject([{ meta: { del: { delseq: [{ low: gone }] } } }, { data: {} }])
+  },
+)
