@@ -41,12 +41,15 @@ export class Interests {
     this.#topics.retell(partition.id, from, report)
     const users = new Map<UserId, AuthLevel>(watchers.map(([uid]) => [uid, 'auth']))
     for (const [, uid, , level = 'auth'] of sids) users.set(uid, level)
+    let unknown = users.size
     this.#modesOf(partition, name, users, from, call, (mode, _member, uid) => {
-      // The user was removed before the edge heard of it. The answer tells the edge.
-      if ((mode & J) !== 0) return
       const current = this.#topics.find(name)
-      current?.evict(uid)
-      current?.trim(from)
+      // The user was removed before the edge heard of it. The answer tells the edge.
+      if ((mode & J) === 0) {
+        current?.evict(uid)
+        current?.trim(from)
+      }
+      if (--unknown === 0) current?.reported(sids, watchers)
     })
   }
 

@@ -240,8 +240,8 @@ export class OwnerTopic {
   }
 
   /**
-   * An edge reports anew who is there. Nobody is announced, because they were there before. `isInherited`: another
-   * owner knew more about the topic, or this one has forgotten it.
+   * An edge reports anew who is there. `isInherited`: another owner knew more about the topic, or this one has
+   * forgotten it.
    */
   retell(
     node: NodeIndex,
@@ -252,14 +252,21 @@ export class OwnerTopic {
     if (this.presence.retell(node, sids, watchers)) this.#expireSoon(node)
     else this.#keep(node)
     if (isInherited) this.#notices.inherit()
+    // All may have left while the report waited for an owner.
+    if (sids.length === 0 && watchers.length === 0) this.trim(node)
+  }
+
+  /**
+   * The rules have told the rights of all in a report. Only now is it known whom others may see: not readers, visitors
+   * and those without P. Who was there before is not announced again.
+   */
+  reported(sids: Interest[3], watchers: readonly Watcher[]): void {
     for (const [uid, , visibility, isNew] of watchers) {
       if (isNew === true) this.#notices.came(uid, visibility === 'later')
       else this.#notices.wasHere(uid)
     }
     for (const [, uid] of sids) this.#notices.wasHere(uid)
     this.#notices.repeat()
-    // All may have left while the report waited for an owner.
-    if (sids.length === 0 && watchers.length === 0) this.trim(node)
   }
 
   /** The rules have told the rights of a user who listens on some node. */

@@ -159,3 +159,27 @@ test('with ims, the list takes back the name under which a device knew the chann
   await reader.sub(channel, {}, chn)
   expect(await names()).toEqual([`-${channel}`, `+${chn}`])
 })
+
+test('a reader whose node is back after a long break is not announced', async () => {
+  const { world, owner, member } = await scene()
+  world.node(1).topics.nodeDown(2)
+  world.node(2).topics.nodeDown(1)
+  await world.settle(1_500)
+  member.got.length = 0
+  world.node(1).topics.nodeUp(2)
+  world.node(2).topics.nodeUp(1)
+  await world.settle(1_500)
+  expect(member.pres('on')).toEqual([{ topic: channel, what: 'on', src: owner.uid }])
+})
+
+test('readers do not make the channel online for a new owner', async () => {
+  const { world, owner, member } = await scene()
+  const onMe = member.beside('member-on-me')
+  await onMe.me()
+  for (const client of [owner, member]) client.gone()
+  await world.settle(1_500)
+  onMe.got.length = 0
+  for (const line of world.groups.slice(1)) line.elect(3)
+  await world.settle(3_000)
+  expect(onMe.pres('on')).toEqual([])
+})
