@@ -162,9 +162,9 @@ export class FanOut {
       const isAllowed = this.#rights.allows(uid, event.needs, event.anyOf)
       if (!isAllowed && !(alsoMuted && this.#hearsMuted(uid))) continue
       const asChan = this.#rights.reads(uid)
-      if (isPresence(event) && (asChan || (event.needs !== 0 && !this.#deps.seesOthers(uid))))
-        continue
       const { what } = event
+      const reachesHidden = what === 'off' && event.needs === 0
+      if (isPresence(event) && (asChan || (!reachesHidden && !this.#deps.seesOthers(uid)))) continue
       if ((what === 'on' || what === 'off') && !this.#topic.hears(uid, what)) continue
       for (const me of this.#deps.meSessions(uid)) {
         if (me.subscriber.sid === event.skipSid) continue

@@ -89,6 +89,11 @@ export class OnlineNotices implements Audience {
     if (this.#kind === 'p2p' && this.#muted?.has(uid) !== true) this.tellOther(uid, true)
   }
 
+  /** A member has become hidden on `me`, or visible again. Who has no P here saw nobody before, and sees nobody now. */
+  hid(uid: UserId, isHidden: boolean): void {
+    if (this.#muted?.has(uid) !== true) this.tellOther(uid, !isHidden)
+  }
+
   left(uid: UserId): void {
     this.#check(uid, this.#deps.graceMs)
   }

@@ -229,7 +229,7 @@ export class OwnerTopic {
     else this.#notices.came(uid, visibility === 'later')
     if (isNew === true) this.#notices.met(uid)
     if (before === undefined) return
-    if (before.isHidden !== isHidden) this.#notices.tellOther(uid, !isHidden)
+    if (before.isHidden !== isHidden) this.#notices.hid(uid, isHidden)
     else if (!isHidden && ua !== '') this.#notices.agentChanged(uid, ua)
   }
 

@@ -235,3 +235,42 @@ test('who calls without the right to read can hang up', async () => {
   await scene.world.settle()
   expect(hangUps(onMe)).toBe(1)
 })
+
+/** a and b have a chat and are in the group. b is on `me`, and a has another session there. */
+async function bothOnMe() {
+  const { world, clients } = await Scene.make(spread, 3)
+  const [b, a, c] = [clients[0]!, clients[1]!, clients[2]!]
+  const chat = p2pName(a.uid, b.uid)
+  for (const client of [a, b]) await client.sub(chat)
+  const onMe = a.beside('on-me')
+  for (const client of [b, c, onMe]) await client.me()
+  const setOnMe = async (mode: string): Promise<void> => {
+    expect(await onMe.ask(meTopic(a.uid), set({ mode }))).toMatchObject({ code: 200 })
+    await world.settle()
+  }
+  return { world, a, b, c, chat, onMe, setOnMe }
+}
+
+test('who has no P in a chat or a group does not learn who is online there by hiding and coming back', async () => {
+  const { world, a, b, chat, onMe, setOnMe } = await bothOnMe()
+  await b.ask(chat, set({ user: a.uid, mode: 'JRWA' }))
+  await b.ask(group, set({ user: a.uid, mode: 'N' }))
+  await world.settle()
+  onMe.got.length = 0
+  await setOnMe('JS')
+  await setOnMe('JPS')
+  expect([...onMe.pres('on'), ...onMe.pres('off')]).toEqual([])
+})
+
+test('who hides is not told who is online in a new chat, or in one that is no longer muted', async () => {
+  const { world, a, c, chat, onMe, setOnMe } = await bothOnMe()
+  await a.ask(chat, set({ mode: 'JRWA' }))
+  await setOnMe('JS')
+  onMe.got.length = 0
+  await a.ask(chat, set({ mode: 'JRWPA' }))
+  await c.sub(p2pName(a.uid, c.uid))
+  await world.settle()
+  expect(onMe.pres('on')).toEqual([])
+  await setOnMe('JPS')
+  expect(onMe.pres('on')).toHaveLength(3)
+})
