@@ -80,20 +80,25 @@ export class WatchCalls {
         if (m[0] !== topicKinds.interested) return 'more'
         done()
         if (deps.isCurrent(proxy)) proxy.watched(m[2], m[3], m[4])
-        // They went while the owner was not known, or had not heard of them. Who has come back since may have a new proxy.
-        if (!deps.isWatching(uid, proxy.name))
-          deps.tellOwner(proxy.name, [topicKinds.unwatch, proxy.name, uid])
+        this.#takeBackIfGone(proxy.name, uid)
         deps.known(uid, proxy.name)
         if (since !== undefined && (m[5] ?? 0) >= since) this.#tellLast(proxy, uid, m[3], since)
         return 'done'
       },
       () => {
         done()
+        this.#takeBackIfGone(proxy.name, uid) // an owner counts a watcher also if it refuses, or answers too late
         deps.later(() => {
           if (proxy.watchers.get(uid) === watcher) this.watch(proxy, watcher, since)
         })
       },
     )
+  }
+
+  /** They may have gone while the owner was not known, or had not heard of them. Who has come back since may have a new proxy. */
+  #takeBackIfGone(topic: TopicName, uid: UserId): void {
+    if (!this.#deps.isWatching(uid, topic))
+      this.#deps.tellOwner(topic, [topicKinds.unwatch, topic, uid])
   }
 
   /** The topic is new to the user. A message may have come before its owner knew that they listen. */

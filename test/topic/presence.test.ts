@@ -220,3 +220,22 @@ test('of many changes that wait for their turn the owner is told only the last',
     [topicKinds.watch, 0, proxy.name, uid, 'app 10', 'hidden', true],
   ])
 })
+
+test('who went while their watch waited for the owner is not online, also if it is answered too late', async () => {
+  const { world, b, chat, told } = await contacts()
+  const post = world.post.bind(world)
+  let isLost = true
+  // The link takes nothing for that chat at first. Later it is the answer that does not come in time.
+  world.post = (from, to, m) => {
+    if (isLost && from === 3 && (m as readonly unknown[]).includes(chat)) return false
+    return (to === 3 && m[0] === topicKinds.interested) || post(from, to, m)
+  }
+  const session = b.beside('visit')
+  session.send(meTopic(b.uid), { kind: 'sub' })
+  await world.settle()
+  session.gone()
+  isLost = false
+  await world.settle(4_500 + graceMs)
+  expect(told().at(-1) ?? 'off').toBe('off')
+  expect(world.node(1).owner.online(chat, b.uid)).toBe(false)
+})
