@@ -86,11 +86,13 @@ export class Proxies {
       },
       later: (task) => this.#later(task),
     })
+    const isWatching = (uid: UserId, topic: TopicName): boolean =>
+      this.#proxies.get(topic)?.watchers.has(uid) === true
     const watchCalls = new WatchCalls({
       calls,
       metrics: deps.metrics,
       isCurrent: (proxy) => this.#isCurrent(proxy),
-      isWatching: (uid, topic) => this.#proxies.get(topic)?.watchers.has(uid) === true,
+      isWatching,
       tellOwner: (topic, message) => this.#tellOwner(topic, message),
       known: (uid, topic) => this.#watches.known(uid, topic),
       later: (task) => this.#later(task),
@@ -102,6 +104,7 @@ export class Proxies {
         this.#proxies.get(topic)?.unwatch(uid)
         this.#tellOwner(topic, [topicKinds.unwatch, topic, uid])
       },
+      isWatching,
       agent: (uid, ua) => void this.#ask(uid, { kind: 'agent', ua }),
       after: (ms, task) => void timers.after(ms, task),
     })

@@ -49,6 +49,8 @@ export interface WatchesDeps {
    */
   watch(topic: TopicName, watcher: Watcher, since?: number): void
   unwatch(topic: TopicName, uid: UserId): void
+  /** False also if the watch has ended with the topic. A deleted chat may begin again. */
+  isWatching(uid: UserId, topic: TopicName): boolean
   /** Tells all nodes of the user that the user works with that program. */
   agent(uid: UserId, userAgent: string): void
   after(ms: number, task: () => void): void
@@ -219,7 +221,7 @@ export class Watches {
     since: number | undefined,
     isNew = false,
   ): void {
-    if (watching.topics.has(topic)) return
+    if (watching.topics.has(topic) && this.#deps.isWatching(uid, topic)) return
     watching.topics.add(topic)
     watching.unknown.add(topic)
     const face = faceOf(uid, watching)

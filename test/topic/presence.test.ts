@@ -239,3 +239,21 @@ test('who went while their watch waited for the owner is not online, also if it 
   expect(told().at(-1) ?? 'off').toBe('off')
   expect(world.node(1).owner.online(chat, b.uid)).toBe(false)
 })
+
+test('a chat that was deleted and begun again while the changes of the list were lost tells of messages', async () => {
+  const { world, a, b, chat, onMe } = await contacts()
+  await b.sub(chat)
+  const post = world.post.bind(world)
+  world.post = (from, to, m) =>
+    (m[0] === topicKinds.events && m[1] === meTopic(a.uid)) || post(from, to, m)
+  expect(await b.ask(chat, { kind: 'del', what: 'topic', hard: true })).toMatchObject({ code: 200 })
+  await a.ask(chat, { kind: 'del', what: 'topic', hard: true })
+  await b.sub(chat)
+  await world.settle()
+  world.post = post
+  world.groupOf(a.uid).elect(3)
+  await world.settle()
+  b.publish(chat, 'hello again')
+  await world.settle()
+  expect(onMe.pres('msg')).toMatchObject([{ src: b.uid }])
+})

@@ -22,6 +22,7 @@ async function arrived() {
       watches.known(anna, topic)
     },
     unwatch: (topic) => void told.delete(topic),
+    isWatching: (_uid, topic) => told.has(topic),
     agent() {},
     after: (ms, task) => void (ms === 1 && later.push(task)),
   })
