@@ -75,9 +75,9 @@ export class OnlineNotices implements Audience {
     this.#inheriting?.()
   }
 
-  /** True if others were last told that the user is online. */
-  isOnline(uid: UserId): boolean {
-    return this.#announcer.isAnnounced(uid)
+  /** True if others were last told that the user, or the group, is online. */
+  isOnline(subject: Subject): boolean {
+    return this.#announcer.isAnnounced(subject)
   }
 
   came(uid: UserId, isBackground: boolean): void {

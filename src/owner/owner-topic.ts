@@ -157,6 +157,11 @@ export class OwnerTopic {
     return this.#notices.isOnline(uid)
   }
 
+  /** True if anybody is attached. Of a group: if members were last told so, because only a change of that is told later. */
+  get isActive(): boolean {
+    return kindOf(this.name) === 'grp' ? this.#notices.isOnline('topic') : this.presence.active
+  }
+
   /** `reader`: the session reads a channel or visits. Nobody is told when such sessions come and go. */
   attach(
     node: NodeIndex,

@@ -129,7 +129,7 @@ export class TopicOwner implements PartitionListener {
   }
 
   active(entity: string): boolean {
-    return this.#topics.find(entity)?.presence.active ?? false
+    return this.#topics.find(entity)?.isActive ?? false
   }
 
   isHere(entity: string, uid: string): boolean {

@@ -257,3 +257,23 @@ test('a chat that was deleted and begun again while the changes of the list were
   await world.settle()
   expect(onMe.pres('msg')).toMatchObject([{ src: b.uid }])
 })
+
+test.for(['somebody is back within the grace', 'a background session comes and goes'])(
+  'the list and the news behind it end with what is true of a group, if %s',
+  async (what) => {
+    const { world, a, b, onMe } = await contacts()
+    const isBack = what === 'somebody is back within the grace'
+    for (const client of [a, b]) client.gone()
+    await world.settle(isBack ? 100 : graceMs + 200)
+    const session = Object.assign(b.beside('next'), { isBackground: !isBack })
+    if (!isBack) await session.sub(group)
+    const list = await onMe.ask(meTopic(a.uid), { kind: 'get', query: { what: ['sub'] } })
+    const row = list.sub.find(({ topic }: { topic: string }) => topic === group)
+    onMe.got.length = 0
+    if (isBack) await session.sub(group)
+    else session.gone()
+    await world.settle(6_000)
+    const news = onMe.got.findLast(({ pres }) => pres?.src === group)?.pres.what
+    expect(news ?? (row.online === true ? 'on' : 'off')).toBe(isBack ? 'on' : 'off')
+  },
+)
