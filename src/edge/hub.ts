@@ -76,13 +76,16 @@ export class Hub implements Topics {
     const calls = new Calls(deps)
     this.#calls = calls
     const ask: AskEntity = (...question) => this.#ask(...question)
+    const askIfReadable: AskEntity = (...question) => this.askIfReadable(...question)
     const { partitions, post, clock, timers, logger, metrics } = deps
     this.#proxies = new Proxies({ partitions, post, calls, ask, clock, timers, metrics })
     const order: typeof this.order = (...request) => this.#order(...request)
     this.#publishes = new Publishes({ partitions, calls, order, clock, metrics, debts })
-    this.#requests = new Requests({ ...deps, calls, proxies: this.#proxies, ask, debts })
+    const proxies = this.#proxies
+    this.#requests = new Requests({ ...deps, calls, proxies, ask, askIfReadable, debts })
     this.#search = new Searches({
       ask,
+      askIfReadable,
       clock,
       logger,
       debts,
@@ -229,6 +232,16 @@ export class Hub implements Topics {
 
   order(entity: string, ask: EntityRequest, until?: number): Promise<EntityResponse | Unanswered> {
     return this.#order(entity, ask, until)
+  }
+
+  /**
+   * As `ask`, for one of many. An entity that cannot be read will never answer, and must not stop the others (P11). So the
+   * answer is null, as if it did not exist.
+   */
+  async askIfReadable(...question: Parameters<AskEntity>): ReturnType<AskEntity> {
+    const answer = await this.#order(...question)
+    if (!(answer instanceof Unanswered)) return answer
+    return answer.why === 'internal' ? null : undefined
   }
 
   async #ask(

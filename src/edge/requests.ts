@@ -42,6 +42,8 @@ export class Requests {
     calls: Calls
     proxies: Proxies
     ask: AskEntity
+    /** For what answers show. Commands must not take somebody who cannot be read for nobody. */
+    askIfReadable: AskEntity
     clock: Clock
     timers: Timers
     logger: Logger
@@ -53,7 +55,8 @@ export class Requests {
     this.#proxies = deps.proxies
     this.#ask = deps.ask
     this.#cards = new Cards(deps.ask)
-    this.#answering = new Answering({ ...deps, cards: this.#cards })
+    const ask = deps.askIfReadable
+    this.#answering = new Answering({ ...deps, ask, cards: new Cards(ask) })
     this.#clock = deps.clock
     this.#logger = deps.logger
     this.#debts = deps.debts

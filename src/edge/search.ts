@@ -40,6 +40,8 @@ const answerBytes = 512 * 1024
 
 export interface SearchesDeps {
   readonly ask: AskEntity
+  /** For the rows of hits: one that cannot be read is left out. */
+  readonly askIfReadable: AskEntity
   readonly clock: Clock
   readonly logger: Logger
   readonly debts: WorkDebts
@@ -55,6 +57,7 @@ export interface SearchesDeps {
  */
 export class Searches {
   readonly #ask: AskEntity
+  readonly #askIfReadable: AskEntity
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #debts: WorkDebts
@@ -64,6 +67,7 @@ export class Searches {
 
   constructor(deps: SearchesDeps) {
     this.#ask = deps.ask
+    this.#askIfReadable = deps.askIfReadable
     this.#clock = deps.clock
     this.#logger = deps.logger
     this.#debts = deps.debts
@@ -206,7 +210,7 @@ export class Searches {
     const { uid, level } = from
     const groups = hits.filter(({ topic }) => kindOf(topic) !== 'me')
     const found = await this.#each(from, groups, questionsAtOnce, ({ topic }) =>
-      this.#ask(topic, { kind: 'found-row', uid, level, brief: true }, until, uid),
+      this.#askIfReadable(topic, { kind: 'found-row', uid, level, brief: true }, until, uid),
     )
     if (found === undefined) return undefined
     const sizes = new Map(
@@ -227,7 +231,7 @@ export class Searches {
     for (let at = 0; at < hits.length; at += rowsAtOnce) {
       const some = hits.slice(at, at + rowsAtOnce)
       const found = await this.#each(from, some, rowsAtOnce, ({ topic }) =>
-        this.#ask(topic, { kind: 'found-row', uid, level }, until, uid),
+        this.#askIfReadable(topic, { kind: 'found-row', uid, level }, until, uid),
       )
       if (found === undefined) return undefined
       const rows = some.flatMap((hit, i) => {

@@ -35,6 +35,7 @@ function entities(tag: string, { name, index, isInAccount, isSuspended }: Known)
 async function holderOf(tag: string, known: Known): Promise<unknown> {
   const debts = { charge() {} } as never
   const searches = new Searches({
+    askIfReadable: async () => null,
     pass() {},
     isAttached: () => true,
     ask: entities(tag, known),

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest'
+import { tables } from '../../src/chat/tables.ts'
+import { fndTopic, grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { account, Client, World } from './world.ts'
+
+// A row that cannot be parsed stops only its topic or user (P11).
+
+const [anna, ben] = [userIdFromHalves(3, 1), userIdFromHalves(3, 2)]
+const [good, bad] = [grpTopic(9, 1), grpTopic(9, 2)]
+const subs = { kind: 'get', query: { what: ['sub'] } } as const
+
+/** Anna and Ben have a chat, and are in two groups. Then Ben's account and one group become unreadable. */
+async function spoilt() {
+  const world = await new World(3).start(1)
+  for (const uid of [anna, ben]) await account(world, 1, uid, uid, 'auth', {}, ['travel'])
+  const [a, b] = [new Client(world, 2, anna, 'sa'), new Client(world, 2, ben, 'sb')]
+  for (const group of [good, bad]) {
+    await a.sub(group, { create: 'grp', tags: ['travel'] })
+    await b.sub(group)
+  }
+  await a.sub(p2pName(anna, ben))
+  await a.me()
+  b.gone()
+  await world.settle(2_000)
+  const { store, partition } = world.node(3)
+  for (const name of [bad, ben]) {
+    const row = rowKey(entityKey(name), tables.self, new Uint8Array(0))
+    const key = Buffer.concat([partition(world.groupOf(name).id).rows.prefix, row])
+    await store.write([{ key, value: Uint8Array.of(1) }])
+  }
+  for (const group of world.groups.slice(1)) group.elect(3)
+  await world.settle(1_000)
+  return { world, a }
+}
+
+const column = (rows: any[] | undefined, name: string) => rows?.map((row) => row[name]).toSorted()
+
+test('the list of chats lacks only the unreadable group', async () => {
+  const { a } = await spoilt()
+  const { sub } = await a.ask(meTopic(anna), subs)
+  expect(column(sub, 'topic')).toEqual([good, ben])
+})
+
+test('the list of members has an unreadable one without a card', async () => {
+  const { a } = await spoilt()
+  const { sub } = await a.ask(good, subs)
+  expect(column(sub, 'user')).toEqual([anna, ben].toSorted())
+  expect(column(sub, 'public')).toEqual([{ fn: anna }, undefined])
+})
+
+test('a search finds the others', async () => {
+  const { a } = await spoilt()
+  await a.sub(fndTopic(anna))
+  await a.ask(fndTopic(anna), { kind: 'set', desc: { public: 'travel' } })
+  const { sub } = await a.ask(fndTopic(anna), subs)
+  expect(column(sub, 'topic')).toEqual([good])
+})
+
+test('nobody is told that an unreadable user does not exist', async () => {
+  const { a } = await spoilt()
+  await a.sub(grpTopic(9, 3), { create: 'grp' })
+  const invited = await a.ask(grpTopic(9, 3), { kind: 'set', sub: { user: ben } })
+  expect(invited.code).toBe(503)
+})
