@@ -95,7 +95,7 @@ function pushOf(deps: DeliverySideDeps): PushSide | null {
     hasContent: settings.content !== false,
     settleMs: graceMs + reportMs,
     idleMs: idleMs + noticeMs,
-    ask: (entity, question) => hub.ask(entity, question),
+    ask: (entity, question) => hub.askIfReadable(entity, question),
     reads: (topic, uid) => owner.reads(topic, uid),
     owns: (topic) => owner.owns(partitionOf(topic, partitions)),
   })

@@ -29,7 +29,7 @@ export interface PushDeps {
   readonly settleMs: number
   /** A session that says nothing for so long is gone, ms. Its user may not have got the message. */
   readonly idleMs: number
-  /** Asks an entity, wherever it lives. Undefined: no answer. */
+  /** Asks an entity, wherever it lives. Undefined: no answer. Null also if it cannot be read: to wait for that would hold up all others. */
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
   /** True if the user has a session attached to the topic. Only its owner knows. */
   reads(topic: TopicName, uid: UserId): boolean
