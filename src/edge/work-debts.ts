@@ -77,7 +77,7 @@ interface Debt {
 }
 
 interface Debtor extends Debt {
-  readonly waiting: (() => void)[]
+  waiting: (() => void)[]
 }
 
 /** Says whether users wait for the work of others: both must be so (pressure.ts). */
@@ -213,7 +213,9 @@ export class WorkDebts {
     waiting.shift()?.()
     if (waiting.length === 0) return
     if (!this.#debtors.has(payer)) this.#begin(payer, { ms: allowanceMs, at })
-    this.#debtors.get(payer)?.waiting.unshift(...waiting)
+    const debtor = this.#debtors.get(payer) as Debtor
+    for (const then of debtor.waiting) waiting.push(then) // not the other way round: these may be very many
+    debtor.waiting = waiting
   }
 
   /** Sees whether users wait for others. Returns true while somebody is in debt. */

@@ -319,3 +319,12 @@ test('100,000 tasks that end at once are no recursion', () => {
   first?.()
   expect(count).toBe(100_000)
 })
+
+test('any number may wait for one debt, and they go on in their order', () => {
+  const { time, debts } = scene()
+  debts.charge(anna, 51)
+  const woken: number[] = []
+  for (let n = 0; n < 300_000; n++) debts.whenPaid(anna, () => woken.push(n))
+  time.advance(100)
+  expect(woken.slice(0, 3)).toEqual([0, 1, 2])
+})
