@@ -43,6 +43,7 @@ export class Proxies {
   readonly #calls: Calls
   readonly #ask: AskEntity
   readonly #watches: Watches
+  readonly #watchCalls: WatchCalls
   readonly #deps: ProxyDeps
   readonly #timers: Timers
   readonly #clock: Clock
@@ -88,7 +89,7 @@ export class Proxies {
     })
     const isWatching = (uid: UserId, topic: TopicName): boolean =>
       this.#proxies.get(topic)?.watchers.has(uid) === true
-    const watchCalls = new WatchCalls({
+    this.#watchCalls = new WatchCalls({
       calls,
       metrics: deps.metrics,
       isCurrent: (proxy) => this.#isCurrent(proxy),
@@ -99,11 +100,8 @@ export class Proxies {
     })
     this.#watches = new Watches({
       list: (uid) => this.#listOf(uid),
-      watch: (topic, watcher, since) => watchCalls.watch(this.#proxy(topic), watcher, since),
-      unwatch: (topic, uid) => {
-        this.#proxies.get(topic)?.unwatch(uid)
-        this.#tellOwner(topic, [topicKinds.unwatch, topic, uid])
-      },
+      watch: (topic, watcher, since) => this.#watchCalls.watch(this.#proxy(topic), watcher, since),
+      unwatch: (topic, uid) => this.#unwatch(topic, uid),
       isWatching,
       agent: (uid, ua) => void this.#ask(uid, { kind: 'agent', ua }),
       after: (ms, task) => void timers.after(ms, task),
@@ -281,7 +279,15 @@ export class Proxies {
 
   /** Attaches the proxies of `partition` to its new owner. */
   ownerChanged(partition: GroupId): void {
+    this.#watchCalls.ownerChanged(partition)
     this.#reports.ownerChanged(partition)
+  }
+
+  #unwatch(topic: TopicName, uid: UserId): void {
+    const proxy = this.#proxies.get(topic)
+    if (proxy !== undefined) this.#watchCalls.forget(proxy, uid)
+    proxy?.unwatch(uid)
+    this.#tellOwner(topic, [topicKinds.unwatch, topic, uid])
   }
 
   /** Turns from push to pull. The client learns this by a notice, or by news on `me`. */

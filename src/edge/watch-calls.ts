@@ -1,3 +1,4 @@
+import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue, limits } from '../limits.ts'
@@ -40,6 +41,8 @@ export class WatchCalls {
   readonly #queue: FairQueue<UserId>
   /** By user and topic. A later call takes the place of one that waits: users can ask for them faster than owners answer. */
   readonly #waiting = new Map<string, Waiting>()
+  /** Those of them whose partition has no owner. As calls they could take all places from the other partitions. */
+  readonly #ownerless = new Map<GroupId, Map<string, UserId>>()
 
   constructor(deps: WatchCallsDeps) {
     this.#deps = deps
@@ -53,19 +56,41 @@ export class WatchCalls {
   /** If the topic's latest message came at `since` or later, the user is told about it, ms. */
   watch(proxy: ProxyTopic, latest: Watcher, since?: number): void {
     const [uid, ua, visibility = 'shown'] = latest
-    const key = `${uid} ${proxy.name}`
+    const key = keyOf(uid, proxy)
     const before = this.#waiting.get(key)
     const earlier = before?.proxy === proxy ? before : undefined
     const watcher: Watcher = earlier?.watcher[3] === true ? [uid, ua, visibility, true] : latest
     proxy.watch(watcher)
     this.#waiting.set(key, { proxy, watcher, since: since ?? earlier?.since })
-    if (before !== undefined) return
+    if (before === undefined) this.#enqueue(uid, key)
+  }
+
+  /** The user watches the topic no longer. */
+  forget(proxy: ProxyTopic, uid: UserId): void {
+    const key = keyOf(uid, proxy)
+    if (this.#ownerless.get(proxy.partition)?.delete(key) === true) this.#waiting.delete(key)
+  }
+
+  /** The partition has an owner again. */
+  ownerChanged(partition: GroupId): void {
+    const ownerless = this.#ownerless.get(partition) ?? []
+    this.#ownerless.delete(partition)
+    for (const [key, uid] of ownerless) this.#enqueue(uid, key)
+  }
+
+  #enqueue(uid: UserId, key: string): void {
     this.#queue.add(uid, (done) => {
       const it = this.#waiting.get(key)
       this.#waiting.delete(key)
       // They went while the call waited. The owner never heard of them.
-      if (it?.proxy.watchers.has(uid) === true) this.#call(it.proxy, it.watcher, it.since, done)
-      else done()
+      if (it?.proxy.watchers.has(uid) !== true) return done()
+      const { partition } = it.proxy
+      if (this.#deps.calls.ownerOf(partition) !== 0)
+        return this.#call(it.proxy, it.watcher, it.since, done)
+      const ownerless = this.#ownerless.get(partition) ?? new Map<string, UserId>()
+      this.#ownerless.set(partition, ownerless.set(key, uid))
+      this.#waiting.set(key, it)
+      done()
     })
   }
 
@@ -119,4 +144,8 @@ export class WatchCalls {
       },
     )
   }
+}
+
+function keyOf(uid: UserId, { name }: ProxyTopic): string {
+  return `${uid} ${name}`
 }

@@ -203,7 +203,7 @@ test('of many changes that wait for their turn the owner is told only the last',
     answers.push(answered)
   }
   const watchCalls = new WatchCalls({
-    calls: { call } as Calls,
+    calls: { call, ownerOf: (_partition) => 1 } as Calls,
     metrics: noMetrics,
     isCurrent: () => true,
     isWatching: () => true,
