@@ -193,6 +193,7 @@ export class LiveSession {
   }
 
   #attempt(): void {
+    if (this.#state === 'closed') return // by somebody who has just heard of the loss
     const { address, waitMs, isRecommended } = this.#reconnect.next()
     const { discover = false } = this.#options
     this.#cancelRetry()

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import { FlotillaClient, MessageList, Publisher } from '../../src/client/client.ts'
+import type { ClientDeps } from '../../src/client/client-deps.ts'
+import { realClientDeps } from '../../src/client/client-deps.ts'
+
+const nowhere = ['127.0.0.1:1']
+
+/** `running`: the timers that would keep a program alive. */
+function watchedDeps(): { deps: ClientDeps; running: Set<unknown> } {
+  const running = new Set<unknown>()
+  const after = (ms: number, task: () => void) => {
+    const cancel = realClientDeps.timers.after(ms, () => {
+      running.delete(cancel)
+      task()
+    })
+    running.add(cancel)
+    return () => void (running.delete(cancel) && cancel())
+  }
+  return { deps: { ...realClientDeps, timers: { ...realClientDeps.timers, after } }, running }
+}
+
+test('a client that is closed when it hears of a loss does not connect again', async () => {
+  const { deps, running } = watchedDeps()
+  const events = { lost: () => client.close() }
+  const client: FlotillaClient = new FlotillaClient({ addresses: nowhere, deps, events })
+  expect(await client.connect()).toMatchObject({ kind: 'fail', text: 'closed' })
+  expect(running.size).toBe(0)
+})
