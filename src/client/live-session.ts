@@ -120,6 +120,7 @@ export class LiveSession {
   async connect(timeoutMs = 10_000): Promise<CallOutcome> {
     if (this.#connection === null && this.#state === 'connecting') this.#attempt()
     if (this.#state === 'ready') return readyOutcome
+    if (this.#state === 'closed') return notSent('closed')
     return await new Promise((resolve) => {
       const cancel = this.#deps.timers.after(timeoutMs, () => {
         settle(notSent(`no node could be reached in time${this.#whyLost}`))

@@ -49,8 +49,9 @@ export function outcomeOf(ctrl: Ctrl): CallOutcome {
  * True if it failed for a reason that does not pass by itself, so that there is no use in repeating
  * it.
  */
-export function isFinal({ kind, code }: CallOutcome): boolean {
-  return kind === 'fail' && code > 0 && code < 500 && code !== 429
+export function isFinal({ kind, code, text }: CallOutcome): boolean {
+  if (kind !== 'fail') return false
+  return code === 0 ? text === 'closed' : code < 500 && code !== 429
 }
 
 /** The definite rows of errors.ts from 500 on, with their codes. Apps need not carry the texts of that table. */

@@ -26,3 +26,21 @@ test('a client that is closed when it hears of a loss does not connect again', a
   expect(await client.connect()).toMatchObject({ kind: 'fail', text: 'closed' })
   expect(running.size).toBe(0)
 })
+
+test('nothing tries again with a client that is closed', { timeout: 3_000 }, async () => {
+  const { deps, running } = watchedDeps()
+  const client = new FlotillaClient({ addresses: nowhere, deps })
+  const publisher = new Publisher(client, deps)
+  const list = new MessageList(client, 'slf', { deps })
+  list.subscribe(() => {})
+  const begun = [
+    publisher.publish('slf', 'one'),
+    publisher.publish('slf', 'two'),
+    client.schedule('slf', 'three', new Date()).then(({ outcome }) => outcome),
+  ]
+  client.close()
+  const closed = { kind: 'fail', code: 0, text: 'closed' }
+  for (const outcome of [...begun, client.connect()]) expect(await outcome).toMatchObject(closed)
+  expect(list.current().ended).toMatchObject(closed)
+  expect(running.size).toBe(0)
+})
