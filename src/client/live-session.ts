@@ -145,8 +145,15 @@ export class LiveSession {
     const text = JSON.stringify({ [verb]: { id, ...body }, extra: options.extra })
     if (this.#state === 'ready') this.#transmit(id, text)
     else if (this.#state === 'closed') this.#requests.refuse(id, 'closed')
-    else if (this.#waiting.length >= maxWaiting) this.#requests.refuse(id, 'too many wait')
-    else this.#waiting.push({ id, text })
+    else if (this.#hasRoom()) this.#waiting.push({ id, text })
+    else this.#requests.refuse(id, 'too many wait')
+  }
+
+  /** Requests whose time is over give up their places. */
+  #hasRoom(): boolean {
+    if (this.#waiting.length < maxWaiting) return true
+    this.#waiting = this.#waiting.filter(({ id }) => this.#requests.isOpen(id))
+    return this.#waiting.length < maxWaiting
   }
 
   /** Sends something that gets no answer. It is dropped while there is no connection. */

@@ -1,0 +1,38 @@
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import type { AddressInfo } from 'node:net'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { FlotillaClient, type ClientOptions } from '../../src/client/client.ts'
+import { realClientDeps } from '../../src/client/client-deps.ts'
+import { FakeCluster, type FakeNode } from './fake-server.ts'
+
+/** A client while it reaches no node. */
+let cluster: FakeCluster
+let node: FakeNode
+
+beforeEach(async () => {
+  cluster = new FakeCluster()
+  node = await cluster.start()
+})
+afterEach(() => cluster.stop())
+
+/** It tries the `others` before the node. */
+function clientOf(others: readonly string[], options: Partial<ClientOptions> = {}): FlotillaClient {
+  const client = new FlotillaClient({
+    addresses: [...others, node.address],
+    apiKey: 'key',
+    deps: { ...realClientDeps, random: { below: () => 0 } },
+    ...options,
+  })
+  onTestFinished(() => client.close())
+  return client
+}
+
+test('requests whose time is over leave their places to new ones', async () => {
+  const client = clientOf([])
+  const hi = async (timeoutMs: number) => (await client.request('hi', {}, { timeoutMs })).outcome
+  await Promise.all(Array.from({ length: 4_096 }, () => hi(0)))
+  const waiting = hi(10_000)
+  await client.connect()
+  expect(await waiting).toMatchObject({ kind: 'ok' })
+})
