@@ -61,7 +61,7 @@ export class Connection {
   readonly #socket: AnySocket
   readonly #deps: ClientDeps
   readonly #cancelTick: Cancel
-  readonly #bornAt: number
+  readonly #cancelDeadline: Cancel
   #heardAt: number
   #pauses: LongPauses | null = null
   /** A sign of life was asked for, and nothing has come since. Timers may be late: in a hidden tab by a minute. */
@@ -73,7 +73,7 @@ export class Connection {
     this.#options = options
     this.#events = events
     this.#deps = deps
-    this.#bornAt = this.#heardAt = deps.clock.monotonic()
+    this.#heardAt = deps.clock.monotonic()
     this.#socket = openSocket(options)
     this.#socket.onopen = () => this.#opened()
     this.#socket.onmessage = ({ data }) => this.#hear(data)
@@ -82,6 +82,9 @@ export class Connection {
     this.#socket.onclose = ({ code, reason }) =>
       this.close(reason || `closed by the server, ${code}`)
     this.#cancelTick = deps.timers.every(options.silenceMs / 3, () => this.#tick())
+    this.#cancelDeadline = deps.timers.after(options.connectTimeoutMs, () =>
+      this.close('no connection in time'),
+    )
   }
 
   send(text: string): void {
@@ -106,6 +109,7 @@ export class Connection {
   close(why: string): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#cancelDeadline()
     this.#cancelTick()
     this.#pauses?.close()
     // A browser waits for the other side by itself; ws would keep the process alive meanwhile.
@@ -116,6 +120,7 @@ export class Connection {
 
   #opened(): void {
     this.#isOpen = true
+    this.#cancelDeadline()
     this.#heard()
     this.#events.open()
   }
@@ -141,10 +146,9 @@ export class Connection {
   }
 
   #tick(): void {
+    if (!this.#isOpen) return
     const now = this.#deps.clock.monotonic()
-    if (!this.#isOpen) {
-      if (now - this.#bornAt > this.#options.connectTimeoutMs) this.close('no connection in time')
-    } else if (this.#hasAsked && now - this.#heardAt > this.#options.silenceMs) {
+    if (this.#hasAsked && now - this.#heardAt > this.#options.silenceMs) {
       this.close('nothing heard')
     } else {
       this.#hasAsked = true

@@ -36,3 +36,12 @@ test('requests whose time is over leave their places to new ones', async () => {
   await client.connect()
   expect(await waiting).toMatchObject({ kind: 'ok' })
 })
+
+test('an address at which nothing answers is left after connectTimeoutMs', async () => {
+  const silent = createServer((socket) => socket.on('error', () => {}).resume())
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void silent.close())
+  const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`
+  const client = clientOf([address], { connectTimeoutMs: 300, silenceMs: 60_000 })
+  expect(await client.connect(4_000)).toMatchObject({ kind: 'ok' })
+})
