@@ -14,9 +14,9 @@ export async function askForBest(
   timeoutMs: number,
 ): Promise<string[]> {
   const [, scheme = 'ws://', node = address] = /^(wss?:\/\/)(.*)$/.exec(address) ?? []
-  const url = new URL('/route', `${scheme.replace('ws', 'http')}${node}`)
-  if (zone !== undefined) url.searchParams.set('zone', zone)
   try {
+    const url = new URL('/route', `${scheme.replace('ws', 'http')}${node}`)
+    if (zone !== undefined) url.searchParams.set('zone', zone)
     const answer = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) })
     const { addresses } = (await answer.json()) as { addresses?: unknown }
     if (!Array.isArray(addresses)) return []

@@ -225,15 +225,17 @@ export class LiveSession {
   #open(address: string): void {
     const { apiKey, connectTimeoutMs = 5_000, silenceMs = 15_000 } = this.#options
     const { secureContext, serverName } = this.#options
-    this.#connection = new Connection(
-      { address, apiKey, connectTimeoutMs, silenceMs, secureContext, serverName },
-      this.#deps,
-      {
+    const options = { address, apiKey, connectTimeoutMs, silenceMs, secureContext, serverName }
+    try {
+      this.#connection = new Connection(options, this.#deps, {
         open: () => this.#hi(),
         object: (object) => this.#receive(object),
         closed: (why) => this.#lost(why),
-      },
-    )
+      })
+    } catch (error) {
+      // It makes no URL, or a page of HTTPS may not use it. No caller could catch that here.
+      this.#lost(`${address}: ${String(error)}`)
+    }
   }
 
   #hi(): void {

@@ -45,3 +45,16 @@ test('an address at which nothing answers is left after connectTimeoutMs', async
   const client = clientOf([address], { connectTimeoutMs: 300, silenceMs: 60_000 })
   expect(await client.connect(4_000)).toMatchObject({ kind: 'ok' })
 })
+
+test.each([false, true])(
+  'an address that is none is passed over; discover: %s',
+  async (discover) => {
+    const lost: string[] = []
+    const client = clientOf(['127.0.0.1:606060'], {
+      discover,
+      events: { lost: (why) => lost.push(why) },
+    })
+    expect(await client.connect(4_000)).toMatchObject({ kind: 'ok' })
+    expect(lost).toEqual([expect.stringContaining('127.0.0.1:606060')])
+  },
+)
