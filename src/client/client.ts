@@ -227,7 +227,7 @@ export class FlotillaClient {
     return await this.request('get', { topic, ...query }, { answers })
   }
 
-  /** Reads a page of history, oldest first: the newest `limit` messages of since to before - 1. */
+  /** Reads a page of history, oldest first: the newest `limit` messages, at most 100, of since to before - 1. */
   async history(
     topic: string,
     query: HistoryQuery,

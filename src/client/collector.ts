@@ -6,6 +6,9 @@ export interface HistoryQuery {
   readonly limit?: number
 }
 
+/** Messages in a page of the server (protocol.md 5.6). Older ones that come meanwhile may lie behind a hole. */
+const maxPage = 100
+
 /**
  * Collects a page of history from the stream. A `{data}` message does not say which request it
  * answers.
@@ -21,7 +24,8 @@ export class Collector {
     this.#topic = topic
     this.#since = query.since ?? 1
     this.#before = query.before ?? Infinity
-    this.#limit = query.limit ?? Infinity
+    const { limit = 0 } = query
+    this.#limit = limit > 0 ? Math.min(limit, maxPage) : maxPage
   }
 
   take(data: Data): void {

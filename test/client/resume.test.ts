@@ -317,3 +317,17 @@ test('a message right behind the first attach is a new one', async () => {
   await until(() => seen.length > 0, 'the new one')
   expect(seen).toEqual([2])
 })
+
+test.each([undefined, 500])(
+  'a page of history has no hole when older messages come meanwhile; limit: %s',
+  async (limit) => {
+    const anna = await ready('anna')
+    for (let n = 1; n <= 300; n++) cluster.publish('slf', 'x', n)
+    await anna.subscribe('slf')
+    const [, { messages }] = await Promise.all([
+      anna.history('slf', { before: 10 }),
+      anna.history('slf', limit === undefined ? {} : { limit }),
+    ])
+    expect(messages.map(({ seq }) => seq)).toEqual(upTo(300, 201))
+  },
+)
