@@ -315,7 +315,7 @@ export class FlotillaClient {
     return { outcome, seq: typeof seq === 'number' ? seq : null }
   }
 
-  /** Sends `{set}` and waits for one answer for each part. */
+  /** Sends `{set}`. Each part is carried out by itself: if one fails, so does the call, but the others may be done. */
   async set(topic: string, parts: object): Promise<RequestAnswer> {
     return await this.request('set', { topic, ...parts }, { answers: Object.keys(parts).length })
   }
