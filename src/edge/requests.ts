@@ -270,6 +270,8 @@ export class Requests {
     if (rest.length === 0) return done()
     // Later requests need not wait for the lists of a `{sub}`, unless too many answers are open.
     const isEarly = request.command.kind === 'sub' && !this.#answering.isCrowded(from.sid)
+    // But a session that ends when all is answered must wait for them.
+    const written = isEarly ? from.begin?.(false, false) : done
     if (isEarly) done()
     const { topic, asChan } = request
     const reader = { topic, partition: partitionOf(topic, this.#count), asChan, subscriber: from }
@@ -283,9 +285,7 @@ export class Requests {
         this.#logger.error({ error: String(error) }, 'an answer could not be written')
         this.fail(from, request, 'internal')
       })
-      .finally(() => {
-        if (!isEarly) done()
-      })
+      .finally(written)
   }
 
   #notEntered(from: Subscriber, { topic }: TopicRequest, place: Attachment | boolean): void {

@@ -43,6 +43,8 @@ export interface Subscriber {
    * Missing: they always may.
    */
   mayApproach?(): boolean
+  /** Counts something as an open request until the result is called. Missing: nobody waits for its end. */
+  begin?(isBarrier: boolean, isTimed: boolean): () => void
   /** The client speaks another protocol, and a translator attaches for it. Missing: it does not. */
   readonly isTranslated?: boolean
   /** A program of the operator acts as `uid`. Missing: the user does. */

@@ -139,6 +139,10 @@ class OnBehalf implements Subscriber {
     return this.#session.knowsNotices
   }
 
+  begin(isBarrier: boolean, isTimed: boolean): () => void {
+    return this.#session.begin(isBarrier, isTimed)
+  }
+
   deliver(frame: ServerMessage): boolean {
     return this.#session.deliver(frame)
   }

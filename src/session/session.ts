@@ -252,8 +252,8 @@ export class Session
   }
 
   /** A request begins. Call the result when it is done; further calls do nothing. */
-  begin(isBarrier: boolean): () => void {
-    return this.#requests.begin(isBarrier)
+  begin(isBarrier: boolean, isTimed = true): () => void {
+    return this.#requests.begin(isBarrier, isTimed)
   }
 
   allAnswered(): void {

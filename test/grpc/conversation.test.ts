@@ -250,3 +250,18 @@ test('a node that stops says goodbye, and its clients find the next address by t
   expect(await again.ask('hi', { ver: '0.25' })).toMatchObject({ code: 201 })
   expect(await connect(1).ended()).toMatchObject({ code: 14 })
 })
+
+test('a client that half-closes behind a sub gets the history that it has asked for with it', async () => {
+  const client = connect(0)
+  await client.signUp('hal')
+  const { topic } = await client.ask('sub', { topic: 'new1' })
+  for (const text of ['one', 'two']) await client.ask('pub', { topic, content: json(text) })
+  await client.ask('leave', { topic })
+  const before = client.heard.length
+  client.call.write({ sub: { id: 'last', topic, get_query: { what: 'sub data' } } })
+  client.call.end()
+  expect((await client.ended()).code).toBe(0)
+  const heard = client.heard.slice(before).filter(({ pres }) => pres === undefined)
+  const said = heard.map(({ ctrl, data }) => ctrl?.code ?? data?.seq_id ?? 'meta')
+  expect(said).toEqual([200, 'meta', 2, 1, 208])
+})
