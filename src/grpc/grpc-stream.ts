@@ -149,12 +149,14 @@ export const grpcStatus = {
   deadlineExceeded: 4,
   resourceExhausted: 8,
   failedPrecondition: 9,
+  internal: 13,
   unavailable: 14,
 } as const
 
 /** What WebSockets are told by a close code (session/close-reasons.ts). */
 const statuses: Readonly<Record<number, number>> = {
   1008: grpcStatus.failedPrecondition,
+  1011: grpcStatus.internal,
   1012: grpcStatus.unavailable,
   1013: grpcStatus.resourceExhausted,
   1009: grpcStatus.resourceExhausted,
