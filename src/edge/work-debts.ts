@@ -139,6 +139,11 @@ export class WorkDebts {
     return this.#debtors.size > 0 && this.#debtors.has(payer)
   }
 
+  /** How many pieces of work wait until the user has paid. */
+  waitingOf(payer: string): number {
+    return this.#debtors.get(payer)?.waiting.length ?? 0
+  }
+
   /** The user has caused work, ms. `payer` '': a program of the operator, which pays nothing. */
   charge(payer: string, ms: number): void {
     if (ms === 0 || payer === '') return

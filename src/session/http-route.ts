@@ -73,3 +73,17 @@ export class HttpRoutes {
     )
   }
 }
+
+/** What a browser asks before a request to another origin. */
+export function answerPreflight(response: ServerResponse, { methods }: HttpRoute): void {
+  response.writeHead(204, {
+    'access-control-allow-methods': methods.join(', '),
+    'access-control-allow-headers':
+      'X-Tinode-APIKey, X-Tinode-Auth, Authorization, Content-Type, Range',
+    'access-control-max-age': String(preflightS),
+  })
+  response.end()
+}
+
+/** How long a browser may remember the answer, s. Chromium keeps none for longer. */
+const preflightS = 7_200

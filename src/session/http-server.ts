@@ -14,7 +14,7 @@ import { timeText } from '../edge/times.ts'
 import { work } from '../edge/work-debts.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import { BrokenInvariant } from '../assert.ts'
-import { HttpRoutes } from './http-route.ts'
+import { answerPreflight, HttpRoutes } from './http-route.ts'
 import type { HttpCall, HttpRoute } from './http-route.ts'
 import type { FormFields } from './http-who.ts'
 import type { Person } from './check-secret.ts'
@@ -37,6 +37,8 @@ import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 const channelsPath = '/v0/channels'
 /** How long a client may take to answer our close frame, ms. */
 const closeTimeoutMs = 5_000
+/** Plain requests of one address that wait for its debt. Those whose client has gone hold no connection, but count here. Above: 429. */
+const maxUnpaid = 1_024
 
 export interface HttpServerDeps {
   readonly options: SessionOptions
@@ -173,6 +175,10 @@ export class HttpServer {
     }
     if (route.needsKey && !this.#hasKey(request, query)) return this.#answer(response, 403)
     const address = this.addressOf(request)
+    if (this.#deps.debts.waitingOf(payerAt(address)) >= maxUnpaid) {
+      this.#deps.metrics.unpaidRequests.add()
+      return this.#answer(response, 429)
+    }
     const who = (form?: FormFields): Promise<Person | Refusal | null> =>
       this.#deps.who(request, query, form, address)
     const hasKey = (form?: FormFields): boolean => this.#hasKey(request, query, form)
@@ -182,7 +188,7 @@ export class HttpServer {
 
   /** As in HttpCall. */
   pays(address: string, ms: number): Promise<void> | undefined {
-    const payer = `http ${address}` // so that files hold up no logins
+    const payer = payerAt(address)
     this.#deps.debts.charge(payer, ms)
     return this.#deps.debts.paid(payer)
   }
@@ -333,6 +339,11 @@ export class HttpServer {
   }
 }
 
+/** Apart from the address itself, so that files hold up no logins. */
+function payerAt(address: string): string {
+  return `http ${address}`
+}
+
 /** Some clients write a slash behind it. */
 function isForWebSockets(path: string): boolean {
   return path === channelsPath || path === `${channelsPath}/`
@@ -384,17 +395,3 @@ function websocketOptions(options: SessionOptions): ServerOptions<typeof ClientS
   }
   return known
 }
-
-/** What a browser asks before a request to another origin. */
-function answerPreflight(response: ServerResponse, { methods }: HttpRoute): void {
-  response.writeHead(204, {
-    'access-control-allow-methods': methods.join(', '),
-    'access-control-allow-headers':
-      'X-Tinode-APIKey, X-Tinode-Auth, Authorization, Content-Type, Range',
-    'access-control-max-age': String(preflightS),
-  })
-  response.end()
-}
-
-/** How long a browser may remember the answer, s. Chromium keeps none for longer. */
-const preflightS = 7_200

@@ -80,6 +80,27 @@ test('requests that cause much work wait while others wait for that, and hold up
   for (const answer of answers) expect((await answer).status).toBe(200)
 })
 
+test('requests that wait for a debt are bounded, also if their clients have gone', async () => {
+  const edge = await TestEdge.open({}, routes)
+  open.push(edge)
+  const { debts, pressure } = edge.topics
+  const [payer, url] = ['http 127.0.0.1', `http://127.0.0.1:${edge.port}/about`]
+  pressure.all = { isLate: true, isWaitedFor: true }
+  await eventually(() => {
+    debts.charge(payer, 1e6) // more than the node does while this test lasts
+    return debts.isInDebt(payer)
+  })
+  for (let n = 1; n <= 1_024; n++) {
+    const socket = connect(edge.port, '127.0.0.1')
+    socket.end('GET /about HTTP/1.1\r\nhost: x\r\n\r\n').resume()
+    await once(socket, 'close')
+  }
+  expect((await fetch(url)).status).toBe(429)
+  pressure.all = { isLate: false, isWaitedFor: false }
+  await eventually(() => !debts.isInDebt(payer))
+  expect((await fetch(url)).status).toBe(200)
+})
+
 test('a page of another origin may use what is served', async () => {
   const edge = await TestEdge.open({}, routes)
   open.push(edge)
