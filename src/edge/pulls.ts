@@ -1,6 +1,6 @@
 import { J, R } from '../chat/access-mode.ts'
 import { sometimes } from '../assert.ts'
-import type { SeqRange, SessionId } from '../chat/command.ts'
+import type { Json, SeqRange, SessionId } from '../chat/command.ts'
 import type { DataEvent } from '../chat/event.ts'
 import { isIn } from '../chat/seq-ranges.ts'
 import type { Span } from '../chat/seq-ranges.ts'
@@ -20,6 +20,8 @@ export interface PulledPage {
   readonly messages: readonly DataEvent[]
   /** Half-open, ascending. */
   readonly hidden: readonly (readonly [number, number])[]
+  /** By message. The news of them may have come before the message. */
+  readonly reactions?: ReadonlyMap<number, Json>
 }
 
 /**
@@ -195,7 +197,7 @@ export class Pulls {
   }
 
   /** Sends as much as the session takes. The rest is fetched again when it can take more. */
-  #pass(pull: Pull, high: number, { messages, hidden }: PulledPage): void {
+  #pass(pull: Pull, high: number, { messages, hidden, reactions }: PulledPage): void {
     const { attachment, topic } = pull
     const { subscriber, asChan, uid } = attachment
     const name = clientTopicName(topic.name, uid, asChan)
@@ -211,7 +213,8 @@ export class Pulls {
         return
       }
       bytes += event.content.length + (event.head?.length ?? 0)
-      if (attachment.takes(event)) subscriber.deliver(dataMessage(name, event, asChan))
+      if (!attachment.takes(event)) continue
+      subscriber.deliver(dataMessage(name, event, asChan, reactions?.get(event.seq)))
     }
     const passed = high - 1 - attachment.since
     attachment.since = Math.max(attachment.since, high - 1)

@@ -120,7 +120,8 @@ export function pullPage(
 ): void {
   const reader = { topic: topic.name, partition: topic.partition, asChan, subscriber }
   const data = { since: low, before: high, limit: high - low }
-  readAs(calls, reader, { what: ['data'], data }, mostPulledBytes, (answer) => {
+  const more = subscriber.knowsReactions === true ? { withReactions: true } : {}
+  readAs(calls, reader, { what: ['data'], data, ...more }, mostPulledBytes, (answer) => {
     if (answer === null) return took('no-answer')
     const { parts, page } = answer
     const part = parts.find((found) => found.kind === 'history')
@@ -131,7 +132,8 @@ export function pullPage(
       // The owner says nothing about what lies below the oldest message that it keeps.
       const kept = Math.min(part.ranges[0]?.[0] ?? high, part.hidden[0]?.[0] ?? high)
       const hidden = kept > low ? joinSpans([[low, kept], ...part.hidden]) : part.hidden
-      return took({ messages: page.messages.map(expandData), hidden })
+      const reactions = new Map(part.reactions)
+      return took({ messages: page.messages.map(expandData), hidden, reactions })
     }
     const code = parts[0]?.kind === 'ctrl' ? parts[0].code : 0
     took(code >= 400 ? 'denied' : { messages: [], hidden: code === 204 ? [[low, high]] : [] })

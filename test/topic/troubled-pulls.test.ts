@@ -110,3 +110,18 @@ test.for([
     expect(seqs(b)).toEqual([1, 3, 6])
   },
 )
+
+test('pulled messages come with their reactions, for clients that know them', async () => {
+  const { world, clients } = await Scene.make(spread, 2)
+  const [a, b] = [clients[0]!, clients[1]!]
+  const newer = Object.assign(b.beside('newer'), { knowsReactions: true })
+  await newer.sub(group)
+  for (const reader of [b, newer]) reader.isSlow = true
+  many(a, 2)
+  await a.ask(group, { kind: 'set', react: { seq: 2, val: '👍' } })
+  for (const reader of [b, newer]) reader.ease()
+  await world.settle()
+  const reactions = ({ got }: Client) => got.filter((m) => m.data).map((m) => m.data.react)
+  expect(reactions(b)).toEqual([undefined, undefined])
+  expect(reactions(newer)).toMatchObject([undefined, [{ val: '👍', count: 1, users: [a.uid] }]])
+})
