@@ -13,6 +13,7 @@ import { payerOf } from './addressee.ts'
 import type { Calls } from './calls.ts'
 import type { Cards } from './cards.ts'
 import type { AskEntity } from './cards.ts'
+import type { IsDeleted } from './heard-deletions.ts'
 import { ListFrames } from './list-frames.ts'
 import { LongAnswers } from './long-answers.ts'
 import type { Steps } from './long-answers.ts'
@@ -43,6 +44,8 @@ export interface Answer {
   readonly until: number
   /** What was asked for, if that is a search for words or for a time. */
   readonly search?: GetQuery['data'] | undefined
+  /** Says which messages were deleted since the request. */
+  readonly isDeleted?: IsDeleted | undefined
 }
 
 export interface AnsweringDeps {
@@ -118,8 +121,7 @@ export class Answering {
     const { subscriber } = reader
     for (const part of parts) {
       if (part.kind === 'ctrl') subscriber.deliver(replyMessage(to, part, ts))
-      else if (part.kind === 'history')
-        await this.#write(answer, this.#messages(answer, part, page))
+      else if (part.kind === 'history') await this.#writeMessages(answer, part, page)
       else if (part.kind === 'list') {
         const { search } = answer
         const steps = search ? this.#inAll(answer, part, search) : this.#list(answer, part)
@@ -133,9 +135,19 @@ export class Answering {
     return this.#long.write(reader.subscriber, steps)
   }
 
-  #messages(answer: Answer, part: HistoryPart, first: NextPage): Steps {
-    const { reader, search: asked } = answer
-    if (asked === undefined) return this.#history(answer, part, first)
+  #writeMessages(answer: Answer, part: HistoryPart, first: NextPage): Promise<void> {
+    const { reader, search: asked, isDeleted } = answer
+    if (asked !== undefined) return this.#write(answer, this.#found(answer, asked, part, first))
+    const seqs = new WeakMap<ServerMessage, number>()
+    const isStale = (frame: ServerMessage): boolean => {
+      const seq = seqs.get(frame)
+      return seq !== undefined && isDeleted?.(seq) === true
+    }
+    return this.#long.write(reader.subscriber, this.#history(answer, part, first, seqs), isStale)
+  }
+
+  #found(answer: Answer, asked: MessageSearch['asked'], part: HistoryPart, first: NextPage): Steps {
+    const { reader } = answer
     const search = this.#search(answer, asked, (data) =>
       this.#again(() => this.#read(reader, { what: ['data'], data })),
     )
@@ -181,8 +193,13 @@ export class Answering {
     }
   }
 
-  /** The messages, newest first and page by page; then a ctrl with their number. */
-  async *#history(answer: Answer, part: HistoryPart, first: NextPage): Steps {
+  /** The messages, newest first and page by page; then a ctrl with their number. `seqs` learns which frame is which message. */
+  async *#history(
+    answer: Answer,
+    part: HistoryPart,
+    first: NextPage,
+    seqs: WeakMap<ServerMessage, number>,
+  ): Steps {
     const { reader, to, ts } = answer
     let { ranges } = part
     const reactions = new Map(part.reactions)
@@ -191,14 +208,12 @@ export class Answering {
     while (page !== undefined) {
       const { messages, cutAt } = page
       count += messages.length
-      const shown = messages.map(([seq, from, at, head, content]) =>
-        dataMessage(
-          to.topic ?? '',
-          { seq, from, ts: at, head, content },
-          part.anonymous,
-          reactions.get(seq),
-        ),
-      )
+      const shown = messages.map(([seq, from, at, head, content]) => {
+        const data = { seq, from, ts: at, head, content }
+        const frame = dataMessage(to.topic ?? '', data, part.anonymous, reactions.get(seq))
+        seqs.set(frame, seq)
+        return frame
+      })
       ranges = cutAt === null ? [] : below(ranges, cutAt)
       if (ranges.length === 0 || count >= part.limit) {
         return yield [...shown, counted(to, ts, count)]

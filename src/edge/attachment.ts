@@ -1,6 +1,7 @@
 import type { TopicName } from '../ids/topic-name.ts'
-import type { SeqRange } from '../chat/command.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
+import { HeardDeletions } from './heard-deletions.ts'
+import type { IsDeleted } from './heard-deletions.ts'
 import type { KnownReader } from './member-rights.ts'
 import type { Reader } from './render.ts'
 import type { Subscriber } from './topics.ts'
@@ -35,8 +36,8 @@ export class Attachment implements Reader, KnownReader {
   resumes = false
   /** It gave a cursor, and may not read now. It is behind and gets no pages, so its place stays. */
   isPaused = false
-  /** What was deleted for the user since the session's page was asked for. Null: none is under way. */
-  deletions: (readonly SeqRange[])[] | null = null
+  /** Null until the session asks for a page. */
+  deletions: HeardDeletions | null = null
   /**
    * Counts how often the session has entered the topic. An answer to a request of an earlier stay
    * is ignored.
@@ -84,6 +85,12 @@ export class Attachment implements Reader, KnownReader {
     this.past = []
     this.isBehind = false
     this.visit++
+  }
+
+  /** A page is asked for. The result says which of its messages must not be sent any more. */
+  deletedFromNow(): IsDeleted {
+    this.deletions ??= new HeardDeletions()
+    return this.deletions.fromNow()
   }
 
   /** Keeps an event for later. Returns false if the session is live and must get the event now. */

@@ -122,7 +122,7 @@ export class FanOut {
   /** A page that is under way may still have these messages. `only`: they are deleted for nobody but this user. */
   #noteDeletion(ranges: readonly SeqRange[], only: UserId | undefined): void {
     const sessions = only === undefined ? this.#sessions.values() : this.#sessions.ofUser(only)
-    for (const { deletions } of sessions) deletions?.push(ranges)
+    for (const { deletions } of sessions) deletions?.add(ranges)
   }
 
   info(event: InfoEvent): void {

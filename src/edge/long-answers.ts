@@ -13,6 +13,9 @@ import type { WorkDebts } from './work-debts.ts'
  */
 export type Steps = AsyncGenerator<readonly ServerMessage[], void>
 
+/** True for a message that must not be sent any more. Asked at the last moment: it may have waited for a slow client. */
+type IsStale = (frame: ServerMessage) => boolean
+
 /** Steps of one session that run at the same time. With one, an answer that waits for a lost owner would stop all others. */
 const maxSteps = 8
 
@@ -55,12 +58,12 @@ export class LongAnswers {
   }
 
   /** Resolves when everything is sent, or the session is gone. Rejects if a step throws. */
-  async write(to: Subscriber, steps: Steps): Promise<void> {
+  async write(to: Subscriber, steps: Steps, isStale?: IsStale): Promise<void> {
     if (to.hasEnded) return
     const line = this.#lineOf(to)
     line.count++
     try {
-      while (!line.isGone && (await this.#step(line, steps)));
+      while (!line.isGone && (await this.#step(line, steps, isStale)));
     } finally {
       line.count--
       if (line.count === 0 && !line.isGone) this.#remove(line)
@@ -82,7 +85,7 @@ export class LongAnswers {
   }
 
   /** Returns false after the last step. */
-  async #step(line: Line, steps: Steps): Promise<boolean> {
+  async #step(line: Line, steps: Steps, isStale?: IsStale): Promise<boolean> {
     if (line.steps >= maxSteps) await new Promise<void>((resolve) => line.waiting.push(resolve))
     line.steps++
     try {
@@ -97,7 +100,7 @@ export class LongAnswers {
       for (const frame of value ?? []) {
         if (line.to.isSlow) await this.#eased(line)
         if (line.isGone) return false
-        line.to.deliver(frame)
+        if (isStale?.(frame) !== true) line.to.deliver(frame)
       }
       return done !== true
     } finally {

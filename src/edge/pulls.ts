@@ -1,14 +1,13 @@
 import { J, R } from '../chat/access-mode.ts'
 import { sometimes } from '../assert.ts'
-import type { Json, SeqRange, SessionId } from '../chat/command.ts'
+import type { Json, SessionId } from '../chat/command.ts'
 import type { DataEvent } from '../chat/event.ts'
-import { isIn } from '../chat/seq-ranges.ts'
-import type { Span } from '../chat/seq-ranges.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
 import type { Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import type { Attachment } from './attachment.ts'
+import type { IsDeleted } from './heard-deletions.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import { dataMessage, deletedMessage, modeMessage } from './render.ts'
 
@@ -166,10 +165,9 @@ export class Pulls {
     const high = Math.min(low + pull.size, topic.cursor + 1)
     line.isAsking = true
     this.#asking++
-    const deletions = (attachment.deletions = [])
+    const isDeleted = attachment.deletedFromNow()
     this.#deps.page(topic, attachment, low, high, (answer) => {
-      const page = typeof answer === 'string' ? answer : deletions.reduce(withoutDeleted, answer)
-      attachment.deletions = null
+      const page = typeof answer === 'string' ? answer : withoutDeleted(answer, isDeleted)
       this.#asking--
       line.isAsking = false
       if (this.#lines.get(sid) === line) this.#took(sid, line, pull, high, page)
@@ -257,10 +255,8 @@ function isCurrent({ topic, attachment, visit }: Pull): boolean {
   return attachment.visit === visit && topic.sessions.get(subscriber.sid) === attachment
 }
 
-/** The client has heard of the deletion, and would keep a message that came behind that. `ranges` are ascending. */
-function withoutDeleted(page: PulledPage, ranges: readonly SeqRange[]): PulledPage {
-  const spans = ranges.map(({ low, hi = low + 1 }): Span => [low, hi])
-  return { ...page, messages: page.messages.filter(({ seq }) => !isIn(spans, seq)) }
+function withoutDeleted(page: PulledPage, isDeleted: IsDeleted): PulledPage {
+  return { ...page, messages: page.messages.filter(({ seq }) => !isDeleted(seq)) }
 }
 
 function clip(

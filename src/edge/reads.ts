@@ -10,6 +10,7 @@ import type { Page, PageMessage } from '../wire/topic-messages.ts'
 import { payerOf, principalOf } from './addressee.ts'
 import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
+import type { IsDeleted } from './heard-deletions.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import type { PulledPage, Unpulled } from './pulls.ts'
 import type { Subscriber } from './topics.ts'
@@ -54,9 +55,11 @@ export function historyQuery({
 export class AwaitedPage {
   readonly command: Command
   readonly page: Promise<HistoryPage | undefined>
+  readonly isDeleted: IsDeleted | undefined
   take!: (page: HistoryPage | undefined) => void
 
-  constructor(part: HistoryPart) {
+  constructor(part: HistoryPart, isDeleted: IsDeleted | undefined) {
+    this.isDeleted = isDeleted
     this.command = { kind: 'get', query: historyQuery(part) }
     this.page = new Promise((resolve) => (this.take = resolve))
   }

@@ -18,6 +18,7 @@ import type { AskEntity } from './cards.ts'
 import type { AnswerMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { claimAlias } from './claim-alias.ts'
+import type { IsDeleted } from './heard-deletions.ts'
 import type { Proxies } from './proxies.ts'
 import { AwaitedPage, pageOf } from './reads.ts'
 import { errorMessage, replyMessage } from './render.ts'
@@ -86,6 +87,7 @@ export class Requests {
     isDoubted = false,
   ): void {
     let awaited: AwaitedPage | null = null
+    const isDeleted = this.#deletedFromNow(from, request)
     this.#calls.call(
       partitionOf(request.topic, this.#count),
       (call, isDoubtful) => [
@@ -139,7 +141,7 @@ export class Requests {
           this.#unanswered(from, request, place, 'no-answer', done)
           return 'done'
         }
-        if (history !== undefined) awaited = new AwaitedPage(history)
+        if (history !== undefined) awaited = new AwaitedPage(history, isDeleted)
         this.#answered(from, request, place, m, awaited, done, until)
         return history === undefined ? 'done' : 'more'
       },
@@ -150,6 +152,12 @@ export class Requests {
       'key' in command ? 'again' : verbs[command.kind].repeat,
       payerOf(from),
     )
+  }
+
+  /** Undefined if the request brings no messages. */
+  #deletedFromNow({ sid }: Subscriber, { topic, command }: TopicRequest): IsDeleted | undefined {
+    if (command.kind !== 'get' && command.kind !== 'sub') return undefined
+    return this.#proxies.get(topic)?.sessions.get(sid)?.deletedFromNow()
   }
 
   #unanswered(
@@ -277,7 +285,7 @@ export class Requests {
     const reader = { topic, partition: partitionOf(topic, this.#count), asChan, subscriber: from }
     this.#answering
       .writeRest(
-        { reader, to, ts, until, search: searchOf(request.command) },
+        { reader, to, ts, until, search: searchOf(request.command), isDeleted: awaited?.isDeleted },
         rest,
         () => awaited?.page ?? nothing,
       )
