@@ -162,7 +162,8 @@ function attach(t: Turn, command: SubCommand, member: Member, isNew: boolean): v
     const { want, given } = member
     const isVisit = s.members.subscribed(actor.uid) === undefined
     const more = { ...(isVisit && { isVisit }), ...(s.description.channel && { isChannel: true }) }
-    d.attach = { want, given, seq: s.head.seq, asChan: member.reader, ...more }
+    const clear = Math.max(s.head.clear, member.clear)
+    d.attach = { want, given, seq: s.head.seq, asChan: member.reader, clear, ...more }
   }
   if (command.get !== undefined)
     getAfterSub({ ...t, actor: { ...actor, attached: true } }, command.get)

@@ -121,6 +121,8 @@ export interface Outcome {
     readonly isVisit?: boolean
     /** The topic is a channel, also for those who write in it. */
     readonly isChannel?: boolean
+    /** The last delete transaction before that which concerns the user. */
+    readonly clear?: number
   }
   /** The session is detached, because the user leaves or bans themselves. */
   readonly detach?: boolean

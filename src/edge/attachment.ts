@@ -36,6 +36,8 @@ export class Attachment implements Reader, KnownReader {
   resumes = false
   /** It gave a cursor, and may not read now. It is behind and gets no pages, so its place stays. */
   isPaused = false
+  /** The session was told of the delete transactions up to this one, or came after them. Null: its owner did not say. */
+  clear: number | null = null
   /** Null until the session asks for a page. */
   deletions: HeardDeletions | null = null
   /**
@@ -85,6 +87,11 @@ export class Attachment implements Reader, KnownReader {
     this.past = []
     this.isBehind = false
     this.visit++
+  }
+
+  /** Deletions that were held until the session is live do not count: one before them may be lost. */
+  heardOf(clear: number): void {
+    if (this.live) this.clear = Math.max(this.clear ?? 0, clear)
   }
 
   /** A page is asked for. The result says which of its messages must not be sent any more. */

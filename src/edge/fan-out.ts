@@ -115,14 +115,17 @@ export class FanOut {
 
   pres(event: PresEvent): void {
     if (event.to === 'watchers') return this.presToWatchers(event)
-    if (event.delseq !== undefined) this.#noteDeletion(event.delseq, event.onlyUser)
+    if (event.delseq !== undefined) this.#noteDeletion(event, event.delseq)
     this.#toAttached(event, event.onlyUser)
   }
 
-  /** A page that is under way may still have these messages. `only`: they are deleted for nobody but this user. */
-  #noteDeletion(ranges: readonly SeqRange[], only: UserId | undefined): void {
+  /** A page that is under way may still have these messages. With `onlyUser` they are deleted for nobody else. */
+  #noteDeletion({ clear = 0, onlyUser: only }: PresEvent, ranges: readonly SeqRange[]): void {
     const sessions = only === undefined ? this.#sessions.values() : this.#sessions.ofUser(only)
-    for (const { deletions } of sessions) deletions?.add(ranges)
+    for (const attachment of sessions) {
+      attachment.deletions?.add(ranges)
+      attachment.heardOf(clear)
+    }
   }
 
   info(event: InfoEvent): void {

@@ -15,6 +15,7 @@ import type { AskEntity } from './cards.ts'
 import type { Attached, Post, TopicMessage } from '../wire/topic-messages.ts'
 import { topicKinds, expandData } from '../wire/topic-messages.ts'
 import { newsOf } from './fan-out.ts'
+import { LostDeletions } from './lost-deletions.ts'
 import { ProxyTopic } from './proxy-topic.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import { pullPage } from './reads.ts'
@@ -79,9 +80,11 @@ export class Proxies {
       timers,
       deps.metrics,
     )
+    const lostDeletions = new LostDeletions({ ...deps, later: (task) => this.#later(task) })
     this.#reports = new Reports({
       ...deps,
       answered: (proxy, [, , term, seq, modes]) => {
+        if (proxy.isUnconfirmed) lostDeletions.compare(proxy, modes) // nothing else loses news
         proxy.attached(term, seq, modes)
         if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
       },
@@ -188,7 +191,7 @@ export class Proxies {
     from: Subscriber,
     request: TopicRequest,
     attachment: Attachment,
-    [, , seq, asChan, term, , isChannel = false]: Attached,
+    [, , seq, asChan, term, , isChannel = false, clear]: Attached,
   ): void {
     attachment.asked--
     const proxy = this.#proxies.get(request.topic)
@@ -202,6 +205,7 @@ export class Proxies {
     this.#reports.use(proxy)
     attachment.asChan ||= asChan
     attachment.isInChannel = isChannel
+    if (!attachment.live) attachment.clear = clear ?? null
     attachment.resumes = request.cursor !== undefined
     proxy.enter(attachment, seq, request.cursor)
     // The owner that let the session in has lost the topic, or has meanwhile had a report of this

@@ -127,7 +127,7 @@ export class ProxyTopic {
     sometimes(true, 'topic: a session entered elsewhere in the stream')
     this.#cursor = low
     // Pages that reach further would overtake what waits here: perhaps somebody's eviction.
-    if (this.#backlog !== null) return this.#hear({ kind: 'passed', seq: high })
+    if (this.#backlog !== null) return this.receive({ kind: 'passed', seq: high })
     this.#backlog = []
     this.#deps.catchUp(this, low + 1, high + 1)
   }
@@ -216,7 +216,7 @@ export class ProxyTopic {
   events(term: Term, events: readonly TopicEvent[]): void {
     if (term < this.#term) return
     this.#term = term
-    for (const event of events) this.#hear(event)
+    for (const event of events) this.receive(event)
     this.#fanOut.flush()
     const hasMessages = events.some(({ kind }) => kind === 'data')
     if (hasMessages && !this.#isRead()) this.#deps.numbersOnly(this, true)
@@ -226,10 +226,11 @@ export class ProxyTopic {
   passed(term: Term, seq: number): void {
     if (term < this.#term) return
     this.#term = term
-    this.#hear({ kind: 'passed', seq })
+    this.receive({ kind: 'passed', seq })
   }
 
-  #hear(event: Streamed): void {
+  /** The event is passed on, or waits until missed messages have come. */
+  receive(event: Streamed): void {
     if (this.#backlog === null) return this.#take(event)
     if (this.#backlog.length >= Math.max(maxBacklog, 2 * this.#stayed)) {
       this.#backlog = thinnedOut(this.#backlog)

@@ -96,7 +96,7 @@ export class Interests {
           const { want, given } = row?.acs ?? (own ? ownTopicModes : { want: 0, given: 0 })
           const member = own || row !== null
           const reader = row?.chan === true
-          modes.push([uid, want, given, member, reader])
+          modes.push([uid, want, given, member, reader, row?.clear ?? 0])
           this.#topics.find(name)?.knows(uid, want & given, reader || row?.visits === true)
           each(want & given, member, uid)
           done()

@@ -65,5 +65,5 @@ function acceptedParams({ parts }: Outcome): CtrlPart['params'] {
 function attachedBy({ attach }: Outcome, term: Term): Attached | null {
   if (attach === undefined) return null
   const { want, given, seq, asChan = false, isAnother = false, isChannel = false } = attach
-  return [want, given, seq, asChan, term, isAnother, isChannel]
+  return [want, given, seq, asChan, term, isAnother, isChannel, attach.clear ?? 0]
 }

@@ -73,17 +73,16 @@ export type PageMessage = readonly [
   skipSid: SessionId,
 ]
 
-/** What a session got when it was attached. `term`: of the owner that attached it. */
+/** What a session got when it was attached. `term`: of the owner that attached it. Older nodes do not say the optional ones. */
 export type Attached = readonly [
   want: number,
   given: number,
   seq: number,
   asChan: boolean,
   term: Term,
-  /** On `me`: the user was there already. An older node does not say. */
-  isAnother?: boolean,
-  /** Owners up to 0.3.7 do not say. */
-  isChannel?: boolean,
+  isAnother?: boolean, // on `me`: the user was there already
+  isChannel?: boolean, // from 0.3.8 on
+  clear?: number, // the last delete transaction that concerns the user
 ]
 
 /** edge → owner: a command of a session. */
@@ -249,6 +248,7 @@ export type MemberModes = readonly [
   given: number,
   member: boolean,
   reader: boolean,
+  clear?: number, // as in Attached
 ]
 /** owner → edge: the stream of events begins here. `seq`: the last message before it. */
 export type Interested = readonly [

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
-import type { Client } from './world.ts'
+import { Client } from './world.ts'
+import type { World } from './world.ts'
 
 // News of deletions that overtake a page of history, or are lost between nodes.
 
@@ -55,3 +56,70 @@ test('nor does the rest of a page that has waited for a slow reader', async () =
   expect(seqs(reader)).toEqual([3, 1])
   expect(reader.answer(id)).toMatchObject({ code: 208 })
 })
+
+/** How node 3 comes to hear the owner again. */
+const repairs = {
+  'its link is back': (world: World) => world.node(1).topics.nodeUp(3),
+  'another node owns the topic': (world: World) => {
+    world.kill(1)
+    for (const each of world.groups.slice(1)) each.elect(2)
+  },
+}
+const ways = Object.keys(repairs) as (keyof typeof repairs)[]
+
+async function unheard(world: World, act: () => Promise<unknown>, way = ways[0]!): Promise<void> {
+  world.cut.add('1 3')
+  await act()
+  world.cut.clear()
+  repairs[way](world)
+  await world.settle()
+}
+
+test.for(ways)('a deletion that a node has missed is told when %s', async (way) => {
+  const { world, admin, reader, remove } = await scene()
+  await remove(1)
+  const later = reader.beside('later')
+  await later.sub(group)
+  await unheard(world, () => remove(2), way)
+  const missed = { topic: group, what: 'del', clear: 2, delseq: [{ low: 2 }] }
+  expect(reader.pres('del')).toMatchObject([{ clear: 1 }, missed])
+  expect([later.pres('del'), admin.pres('del')]).toEqual([[missed], []])
+  await unheard(world, async () => {}, ways[1])
+  expect(reader.pres('del')).toHaveLength(2)
+})
+
+test('what the user has deleted for themselves elsewhere is told behind the catch-up that brings it, and to nobody else', async () => {
+  const { world, admin, reader, publish, remove } = await scene()
+  const elsewhere = new Client(world, 2, reader.uid, 'elsewhere')
+  const other = new Client(world, 3, admin.uid, 'other')
+  for (const client of [elsewhere, other]) await client.sub(group)
+  await unheard(world, () => publish().then(() => remove(4, elsewhere)))
+  const told = reader.got.filter((m) => m.data !== undefined || m.pres?.what === 'del')
+  expect(told).toMatchObject([{ data: { seq: 4 } }, { pres: { delseq: [{ low: 4 }] } }])
+  expect(other.pres('del')).toEqual([])
+})
+
+test('a missed deletion is told although a later one comes first, and its session has gone', async () => {
+  const { world, reader, remove } = await scene()
+  const stays = reader.beside('stays')
+  await stays.sub(group)
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => (from === 3 && m[0] === topicKinds.request) || post(from, to, m)
+  await unheard(world, () => remove(1))
+  await remove(2)
+  reader.gone()
+  world.post = post
+  await world.settle(5_000)
+  expect(stays.pres('del').map(({ delseq }) => delseq)).toEqual([[{ low: 2 }], [{ low: 1, hi: 3 }]])
+})
+
+test.for(['topic', 'sub'] as const)(
+  'a session is evicted if its node has missed the {del %s}',
+  async (what) => {
+    const { world, admin, reader } = await scene()
+    await unheard(world, () =>
+      admin.ask(group, { kind: 'del', what, user: reader.uid, hard: true }),
+    )
+    expect(reader.got.filter((m) => m.ctrl?.code === 205)).toHaveLength(1)
+  },
+)
