@@ -176,7 +176,7 @@ export class HttpServer {
     if (route.needsKey && !this.#hasKey(request, query)) return this.#answer(response, 403)
     const address = this.addressOf(request)
     if (this.#deps.debts.waitingOf(payerAt(address)) >= maxUnpaid) {
-      this.#deps.metrics.unpaidRequests.add()
+      this.#deps.metrics.rateLimited.add()
       return this.#answer(response, 429)
     }
     const who = (form?: FormFields): Promise<Person | Refusal | null> =>

@@ -38,7 +38,6 @@ export interface SessionMetrics extends MemoryMetrics {
   readonly idleTimeouts: Counter
   readonly slowBodies: Counter
   readonly crowded: Counter
-  readonly unpaidRequests: Counter
   readonly loginOk: Counter
   readonly loginRefused: Counter
   readonly loginUnavailable: Counter
@@ -101,10 +100,6 @@ export function sessionMetrics(from: Metrics): SessionMetrics {
     ),
     idleTimeouts: counter('idle_timeouts', 'Sessions closed that were silent for too long.'),
     slowBodies: counter('slow_bodies', 'Request bodies given up because they came too slowly.'),
-    unpaidRequests: counter(
-      'unpaid_requests',
-      'Plain requests refused because too many of their address waited for its debt of work',
-    ),
     crowded: counter(
       'crowded_connections',
       'Connections cut because too many plain requests waited on them for their turn.',
