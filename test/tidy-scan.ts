@@ -37,7 +37,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   push: ['ids', 'chat', 'types:partition', 'edge', 'session', 'config', 'hooks'],
   web: ['session'],
   goim: ['ids', 'types:chat', 'types:edge', 'wire', 'session', 'api'],
-  kim: ['ids', 'chat', 'session', 'config'],
+  kim: ['ids', 'chat', 'edge', 'session', 'config'],
   grpc: ['wire', 'types:edge', 'session'],
   validators: ['types:chat', 'types:session', 'config'],
   providers: ['ids', 'types:chat', 'session', 'config'],

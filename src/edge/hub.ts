@@ -27,7 +27,7 @@ import { Proxies } from './proxies.ts'
 import { Publishes } from './publishes.ts'
 import { Requests } from './requests.ts'
 import { Searches } from './search.ts'
-import { Unanswered } from './topics.ts'
+import { ifReadable, Unanswered } from './topics.ts'
 import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
 import { WorkDebts, work } from './work-debts.ts'
 
@@ -234,14 +234,9 @@ export class Hub implements Topics {
     return this.#order(entity, ask, until)
   }
 
-  /**
-   * As `ask`, for one of many. An entity that cannot be read will never answer, and must not stop the others (P11). So the
-   * answer is null, as if it did not exist.
-   */
+  /** As `ask`, for one of many: null also if the entity cannot be read. */
   async askIfReadable(...question: Parameters<AskEntity>): ReturnType<AskEntity> {
-    const answer = await this.#order(...question)
-    if (!(answer instanceof Unanswered)) return answer
-    return answer.why === 'internal' ? null : undefined
+    return ifReadable(await this.#order(...question))
   }
 
   async #ask(

@@ -1,4 +1,5 @@
 import type { MeRow } from '../chat/ask.ts'
+import { ifReadable } from '../edge/topics.ts'
 import { errors } from '../errors.ts'
 import { clientTopicName, kindOf, resolveTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -224,7 +225,8 @@ export class KimHistory {
     for (let at = 0; at < topics.length; at += rowsAtOnce) {
       const some = topics.slice(at, at + rowsAtOnce)
       await this.#client.paysForQuestions(some.length)
-      const rows = await Promise.all(some.map((topic) => this.#services.topics.ask(topic, ask)))
+      const answers = await Promise.all(some.map((it) => this.#services.topics.order(it, ask)))
+      const rows = answers.map(ifReadable)
       for (const [i, answer] of rows.entries()) {
         if (answer === undefined) return undefined
         const row = answer as MeRow | null

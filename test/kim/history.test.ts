@@ -1,12 +1,20 @@
 import { expect, test } from 'vitest'
 import { KimHistory } from '../../src/kim/history.ts'
 import { messageIdOf } from '../../src/kim/message-id.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { ProtocolServices } from '../../src/session/client-protocol.ts'
 import type { TranslatedClient } from '../../src/session/translated-client.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 /** The owners know no row, so streams begin where they are asked to. */
+/** A user's list of topics, and the answers of these for the user's row. */
+function topicsWith(list: readonly string[], rowOf: (topic: string) => unknown) {
+  const ask = async (name: string, { kind }: { kind: string }) =>
+    kind === 'list' ? list : rowOf(name)
+  return { ask, order: ask }
+}
+
 const noRows = { topics: { ask: async () => null } } as unknown as ProtocolServices
 const turn = (): Promise<void> => new Promise((go) => setImmediate(go))
 
@@ -90,10 +98,7 @@ test('an index asks for what is there, and not for a million messages that were 
   const row = { touched: 1e15, seq: 1_000_000, recv: 0 }
   const services = {
     clock: { now: () => 1e14 },
-    topics: {
-      ask: async (_name: string, { kind }: { kind: string }) =>
-        kind === 'list' ? ['grpAbcDefGhiJk'] : row,
-    },
+    topics: topicsWith(['grpAbcDefGhiJk'], () => row),
   } as unknown as ProtocolServices
   const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
   expect(await history.later(0n)).toEqual([])
@@ -116,10 +121,7 @@ test.for([
     const row = { touched: 1e15, seq: 2, recv: 0 }
     const services = {
       clock: { now: () => 1e14 },
-      topics: {
-        ask: async (_name: string, { kind }: { kind: string }) =>
-          kind === 'list' ? ['grpAbcDefGhiJk'] : row,
-      },
+      topics: topicsWith(['grpAbcDefGhiJk'], () => row),
     } as unknown as ProtocolServices
     const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
     expect((await history.later(0n))?.length).toBe(length)
@@ -172,10 +174,7 @@ test.for(['sub', 'get'])("an index waits if a {%s} is above the user's rate", as
   const services = {
     clock: { now: () => 1e12 },
     timers: { after: (_ms: number, task: () => void) => setImmediate(task) },
-    topics: {
-      ask: async (_name: string, { kind }: { kind: string }) =>
-        kind === 'list' ? ['grpAbcDefGhiJk'] : { touched: 1e15, seq: 1, recv: 0 },
-    },
+    topics: topicsWith(['grpAbcDefGhiJk'], () => ({ touched: 1e15, seq: 1, recv: 0 })),
   } as unknown as ProtocolServices
   const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
   expect(await history.later(0n)).toHaveLength(1)
@@ -248,9 +247,7 @@ function busyGroup(subs: number[], reading: () => void = () => {}) {
   const services = {
     clock: { now: () => at(300) },
     timers: new VirtualTime(),
-    topics: {
-      ask: async (_name: string, { kind }: { kind: string }) => (kind === 'list' ? [topic] : row),
-    },
+    topics: topicsWith([topic], () => row),
   } as unknown as ProtocolServices
   const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId, at(300))
   return { history, topic, message }
@@ -279,3 +276,26 @@ test('a search for contents of an earlier connection takes no message that is st
   expect(await history.contents([idOf(7)])).toMatchObject([{ body: 'm7' }])
   expect([taken, history.knows(idOf(300))]).toEqual([[false], false])
 })
+
+test.for([
+  ['internal', 1],
+  ['no-owner', undefined],
+] as const)(
+  'an index of two groups, of which one answers %s, has %s entries',
+  async ([why, length]) => {
+    const [good, bad] = ['grpAbcDefGhiJk', 'grpAbcDefGhiJg']
+    const client = {
+      paysForQuestions: async () => {},
+      request(verb: string, _body: object, answered: (ctrl: object) => void) {
+        const ts = '2026-01-01T00:00:00Z'
+        if (verb === 'get') history.takes({ topic: good, seq: 1, ts, content: '' })
+        answered({ code: 200, params: { seq: 1 } })
+      },
+    } as unknown as TranslatedClient
+    const row = { touched: 1e15, seq: 1, recv: 0 }
+    const topics = topicsWith([bad, good], (topic) => (topic === bad ? new Unanswered(why) : row))
+    const services = { clock: { now: () => 1e12 }, topics } as unknown as ProtocolServices
+    const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
+    expect((await history.later(0n))?.length).toBe(length)
+  },
+)

@@ -25,6 +25,7 @@ const answers: Readonly<Record<string, unknown>> = {
 async function connected(token = kimToken('ann')) {
   const seen = { questions: 0, ms: 0, sent: [] as Buffer[] }
   const world = { debt: undefined as Promise<void> | undefined, endsAt: Infinity }
+  const askTopic = (_: string, it: { kind: string }) => ask(answers[it.kind])
   const ask = async (answer: unknown): Promise<unknown> => {
     if (++seen.questions === world.endsAt) client.gone(1006)
     return answer
@@ -36,7 +37,7 @@ async function connected(token = kimToken('ann')) {
   const services = {
     clock: { now: () => Date.now() },
     vouching: { forLogin: async () => ({ token: 'T' }), userOf: () => ask({ uid: members[0] }) },
-    topics: { ask: (_: string, it: { kind: string }) => ask(answers[it.kind]), isSure: () => true },
+    topics: { ask: askTopic, order: askTopic, isSure: () => true },
   } as unknown as ProtocolServices
   const kim = kimProtocol({ listen: [], tokens: { secret: kimSecret }, maxMessageBytes: 65_536 })
   const carrier = { outlet: {}, close() {} } as unknown as Carrier
