@@ -27,6 +27,7 @@ const versions = [
   '0.3.9',
   '0.3.10',
   '0.3.11',
+  '0.3.12',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
