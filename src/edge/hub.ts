@@ -27,7 +27,7 @@ import { Proxies } from './proxies.ts'
 import { Publishes } from './publishes.ts'
 import { Requests } from './requests.ts'
 import { Searches } from './search.ts'
-import { ifReadable, Unanswered } from './topics.ts'
+import { nullIfUnreadable, Unanswered } from './topics.ts'
 import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
 import { WorkDebts, work } from './work-debts.ts'
 
@@ -236,7 +236,7 @@ export class Hub implements Topics {
 
   /** As `ask`, for one of many: null also if the entity cannot be read. */
   async askIfReadable(...question: Parameters<AskEntity>): ReturnType<AskEntity> {
-    return ifReadable(await this.#order(...question))
+    return nullIfUnreadable(await this.#order(...question))
   }
 
   async #ask(

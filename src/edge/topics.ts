@@ -138,7 +138,7 @@ export class Unanswered {
  * For the answer of one among many. An entity that cannot be read will never answer, and must not stop the others (P11). So it
  * gives null, as if it did not exist. Undefined: no answer now.
  */
-export function ifReadable(answer: EntityResponse | Unanswered): EntityResponse | undefined {
+export function nullIfUnreadable(answer: EntityResponse | Unanswered): EntityResponse | undefined {
   if (!(answer instanceof Unanswered)) return answer
   return answer.why === 'internal' ? null : undefined
 }

@@ -1,5 +1,5 @@
 import type { MeRow } from '../chat/ask.ts'
-import { ifReadable } from '../edge/topics.ts'
+import { nullIfUnreadable } from '../edge/topics.ts'
 import { errors } from '../errors.ts'
 import { clientTopicName, kindOf, resolveTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -226,7 +226,7 @@ export class KimHistory {
       const some = topics.slice(at, at + rowsAtOnce)
       await this.#client.paysForQuestions(some.length)
       const answers = await Promise.all(some.map((it) => this.#services.topics.order(it, ask)))
-      const rows = answers.map(ifReadable)
+      const rows = answers.map(nullIfUnreadable)
       for (const [i, answer] of rows.entries()) {
         if (answer === undefined) return undefined
         const row = answer as MeRow | null
