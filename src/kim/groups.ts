@@ -31,7 +31,7 @@ export class Groups {
 
   /** Null: it is no command for groups. */
   carryOut(command: string, body: Buffer): Promise<KimResult | null> | null {
-    const run = this.#handlers[command]
+    const run = Object.hasOwn(this.#handlers, command) ? this.#handlers[command] : undefined
     return run === undefined ? null : run(body)
   }
 

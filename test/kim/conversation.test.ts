@@ -259,6 +259,7 @@ test('bad input costs its sender alone, and is answered as the clients understan
   expect(await status('chat.user.talk', 'jan')).toBe(100)
   expect(await status('chat.group.talk', 'no group')).toBe(100)
   expect(await status('unknown.command')).toBe(301)
+  expect(await status('constructor')).toBe(301)
   const none = await calm.ask('chat.offline.content', '', bodies.contentsOf, { messageIds: [] })
   expect(none.header.status).toBe(101)
 })
