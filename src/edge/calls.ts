@@ -9,7 +9,10 @@ import type { Term } from '../raft/entry.ts'
 import type { Post, RefusedMessage, TopicMessage } from '../wire/topic-messages.ts'
 import { IdTable } from './id-table.ts'
 
-/** Calls of this node that have no answer yet; of one user as many as there is room for. Above: a new call fails at once as `queue-full`. */
+/**
+ * Calls of this node that have no answer yet. One user, and one partition without an owner, may have as many as are free. Above: a new
+ * call fails at once as `queue-full`.
+ */
 export const maxCalls = 50_000
 /** Calls that are held back are tried again after this time, ms. Deadlines are checked no more often than that. */
 const sweepMs = 25
@@ -149,7 +152,7 @@ export class Calls {
     payer = '',
   ): void {
     const lane = this.#lanes[partition]
-    if (lane === undefined || !this.#admits(payer)) {
+    if (lane === undefined || !this.#admits(lane, payer)) {
       this.#refusedFull.add()
       return failed('queue-full')
     }
@@ -290,8 +293,9 @@ export class Calls {
     call.failed('no-answer')
   }
 
-  #admits(payer: string): boolean {
+  #admits(lane: Lane, payer: string): boolean {
     const free = maxCalls - this.#size
+    if (lane.owner === 0 && lane.open > free) return false
     return payer === '' ? free > 0 : this.#shares.admits(payer, free)
   }
 

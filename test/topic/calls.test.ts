@@ -262,8 +262,19 @@ test('what may not be done twice waits for the word of the owner before', () => 
   expect(ends).toEqual(['a answered', 'b no-answer'])
 })
 
+test('calls that wait for the owner of one partition leave room for the other partitions', () => {
+  const { calls, sent, ends, call } = world()
+  for (let n = 0; n < maxCalls; n++) call('waiting')
+  expect(ends).toHaveLength(maxCalls / 2 - 1)
+  calls.owns(1, 3, 1)
+  const card = (id: number) => [32, id, 'other', { kind: 'card' }] as TopicMessage
+  calls.call(1, card, 1_000, vi.fn(), vi.fn())
+  expect(sent).toHaveLength(1)
+})
+
 test('one user cannot take the calls of the others, and has them back when they end', () => {
-  const { time, ends, call } = world()
+  const { time, calls, ends, call } = world()
+  calls.owns(2, 3, 1)
   const flood = (): number => {
     ends.length = 0
     for (let n = 0; n < maxCalls; n++) call('flood', 1_000, 'done', 'again', 'anna')
