@@ -4,28 +4,29 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue, limits } from '../limits.ts'
 import type { EndTask } from '../limits.ts'
-import type { Metrics } from '../ports.ts'
+import type { Metrics, Timers } from '../ports.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
 import type { Calls } from './calls.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import { readAs } from './reads.ts'
 
-/** Questions for lost deletions that a node has under way. Above: they wait, and partitions take turns. */
+/** Questions for lost deletions that a node has under way. Above: they wait, one for each user and topic, and partitions take turns. */
 const maxQuestions = 16
+/** Pause before a question that has failed is asked again, ms. */
+const askAgainMs = 1_000
 
 export interface LostDeletionsDeps {
   readonly calls: Calls
   readonly metrics: Metrics
-  /** Runs a task after a short pause. */
-  later(task: () => void): void
+  readonly timers: Timers
 }
 
 /** The delete transactions from `since` to `last`, of which some sessions of the user may not have heard. */
 interface Lost {
   readonly proxy: ProxyTopic
   readonly uid: UserId
-  readonly since: number
-  readonly last: number
+  since: number
+  last: number
 }
 
 /** The answer to `{get del}`. */
@@ -38,6 +39,8 @@ type Listed = { readonly clear: number; readonly delseq: readonly SeqRange[] }
 export class LostDeletions {
   readonly #deps: LostDeletionsDeps
   readonly #queue: FairQueue<GroupId>
+  /** What waits or is being asked for. What is lost meanwhile joins it. */
+  readonly #lost = new Map<ProxyTopic, Map<UserId, Lost>>()
 
   constructor(deps: LostDeletionsDeps) {
     this.#deps = deps
@@ -64,26 +67,54 @@ export class LostDeletions {
   }
 
   #add(lost: Lost): void {
+    const ofTopic = this.#lost.get(lost.proxy) ?? new Map<UserId, Lost>()
+    const earlier = ofTopic.get(lost.uid)
+    if (earlier === undefined) {
+      this.#lost.set(lost.proxy, ofTopic.set(lost.uid, lost))
+      return this.#enqueue(lost)
+    }
+    earlier.since = Math.min(earlier.since, lost.since)
+    earlier.last = Math.max(earlier.last, lost.last)
+  }
+
+  #remove({ proxy, uid }: Lost): void {
+    const ofTopic = this.#lost.get(proxy)
+    ofTopic?.delete(uid)
+    if (ofTopic?.size === 0) this.#lost.delete(proxy)
+  }
+
+  #enqueue(lost: Lost): void {
     this.#queue.add(lost.proxy.partition, (done) => this.#ask(lost, done))
   }
 
   #ask(lost: Lost, done: EndTask): void {
     const { proxy, uid, since, last } = lost
     const attachment = proxy.sessions.ofUser(uid).find(({ live }) => live)
-    if (attachment === undefined) return done()
+    if (attachment === undefined) {
+      this.#remove(lost)
+      return done()
+    }
     const { subscriber, asChan } = attachment
     const reader = { topic: proxy.name, partition: proxy.partition, asChan, subscriber }
     const query = { what: ['del'], del: { since } } as const
     readAs(this.#deps.calls, reader, query, limits.historyPageBytes, (answer) => {
       done()
-      if (answer === null) return this.#deps.later(() => this.#add(lost))
+      if (answer === null)
+        return void this.#deps.timers.after(askAgainMs, () => this.#enqueue(lost))
       const [part] = answer.parts
-      if (part?.kind !== 'meta') return // there are none, or the user may not read any more
-      const { clear, delseq } = part.value as unknown as Listed
-      // It waits behind a catch-up, which also brings what is deleted only for this user.
-      const whom = { to: 'attached', onlyUser: uid, needs: R, anyOf: 0 } as const
-      proxy.receive({ kind: 'pres', what: 'del', clear, delseq, ...whom })
-      if (clear >= since && clear < last) this.#add({ ...lost, since: clear + 1 }) // the list was cut
+      // Otherwise there are none, or the user may not read any more.
+      const told = part?.kind === 'meta' ? tell(lost, part.value as unknown as Listed) : 0
+      // A list may be cut, and more may have been lost meanwhile.
+      if (lost.since === since) lost.since = told >= since ? told + 1 : last + 1
+      if (lost.since <= lost.last) this.#enqueue(lost)
+      else this.#remove(lost)
     })
   }
+}
+
+/** Returns the last transaction of the list. The news wait behind a catch-up, which also brings what is deleted only for this user. */
+function tell({ proxy, uid }: Lost, { clear, delseq }: Listed): number {
+  const whom = { to: 'attached', onlyUser: uid, needs: R, anyOf: 0 } as const
+  proxy.receive({ kind: 'pres', what: 'del', clear, delseq, ...whom })
+  return clear
 }

@@ -3,6 +3,7 @@ import { P } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { DataEvent } from '../chat/event.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { clientTopicName, kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -28,6 +29,8 @@ import { Watches } from './watches.ts'
 
 /** Pause before an owner that did not answer is asked again, ms. */
 const retryMs = 50
+/** The same after it has failed on a topic. It may do so for good, and every listener of the topic asks again. */
+const brokenRetryMs = 2_000
 /**
  * The longest time that an answer to `{sub me}` waits for the owners of the user's topics, ms. Above:
  * it leaves without them.
@@ -80,7 +83,7 @@ export class Proxies {
       timers,
       deps.metrics,
     )
-    const lostDeletions = new LostDeletions({ ...deps, later: (task) => this.#later(task) })
+    const lostDeletions = new LostDeletions(deps)
     this.#reports = new Reports({
       ...deps,
       answered: (proxy, [, , term, seq, modes]) => {
@@ -88,7 +91,7 @@ export class Proxies {
         proxy.attached(term, seq, modes)
         if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
       },
-      later: (task) => this.#later(task),
+      later: (task, why) => this.#later(task, why),
     })
     const isWatching = (uid: UserId, topic: TopicName): boolean =>
       this.#proxies.get(topic)?.watchers.has(uid) === true
@@ -99,7 +102,7 @@ export class Proxies {
       isWatching,
       tellOwner: (topic, message) => this.#tellOwner(topic, message),
       known: (uid, topic) => this.#watches.known(uid, topic),
-      later: (task) => this.#later(task),
+      later: (task, why) => this.#later(task, why),
     })
     this.#watches = new Watches({
       list: (uid) => this.#listOf(uid),
@@ -365,17 +368,17 @@ export class Proxies {
         proxy.caughtUp(messages.map(expandData), high, more, low)
         return 'done'
       },
-      () => {
+      (why) => {
         this.#later(() => {
           if (this.#isCurrent(proxy)) this.#catchUp(proxy, low, high) // held back until there is an owner again
-        })
+        }, why)
       },
     )
   }
 
   /** A refusal may come at once. To ask again in the same turn could go on for ever. */
-  #later(task: () => void): void {
-    this.#timers.after(retryMs, task)
+  #later(task: () => void, why?: ErrorCode): void {
+    this.#timers.after(why === 'internal' ? brokenRetryMs : retryMs, task)
   }
 
   async #listOf(uid: UserId): Promise<readonly TopicName[] | undefined> {

@@ -1,4 +1,5 @@
 import { sometimes } from '../assert.ts'
+import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
@@ -17,8 +18,8 @@ export interface ReportsDeps {
   readonly metrics: Metrics
   /** The owner has answered the report of a proxy that is still there. */
   answered(proxy: ProxyTopic, answer: Interested): void
-  /** Runs a task after a short pause. */
-  later(task: () => void): void
+  /** Runs a task after a pause that fits the reason why a call has failed. */
+  later(task: () => void, why?: ErrorCode): void
 }
 
 /** The proxies of one partition. */
@@ -143,7 +144,7 @@ export class Reports {
       (why) => {
         // It may fail so for good, and must hold up neither other reports nor the owner's grace.
         const isBroken = why === 'internal'
-        this.#deps.later(() => this.#send(proxy, isBroken ? () => {} : ended))
+        this.#deps.later(() => this.#send(proxy, isBroken ? () => {} : ended), why)
         if (isBroken) ended()
       },
     )

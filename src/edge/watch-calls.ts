@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -23,10 +24,10 @@ export interface WatchCallsDeps {
   /** True if the user watches the topic now, through whichever proxy. */
   isWatching(uid: UserId, topic: TopicName): boolean
   tellOwner(topic: TopicName, message: TopicMessage): void
-  /** The owner knows the watcher. */
+  /** The owner knows the watcher, or cannot read the topic. */
   known(uid: UserId, topic: TopicName): void
-  /** Runs a task after a short pause. */
-  later(task: () => void): void
+  /** Runs a task after a pause that fits the reason why a call has failed. */
+  later(task: () => void, why?: ErrorCode): void
 }
 
 interface Waiting {
@@ -110,12 +111,13 @@ export class WatchCalls {
         if (since !== undefined && (m[5] ?? 0) >= since) this.#tellLast(proxy, uid, m[3], since)
         return 'done'
       },
-      () => {
+      (why) => {
         done()
+        if (why === 'internal') deps.known(uid, proxy.name) // no news will come of it
         this.#takeBackIfGone(proxy.name, uid) // an owner counts a watcher also if it refuses, or answers too late
         deps.later(() => {
           if (proxy.watchers.get(uid) === watcher) this.watch(proxy, watcher, since)
-        })
+        }, why)
       },
     )
   }

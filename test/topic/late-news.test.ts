@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { Client } from './world.ts'
 import type { World } from './world.ts'
@@ -111,6 +112,17 @@ test('a missed deletion is told although a later one comes first, and its sessio
   world.post = post
   await world.settle(5_000)
   expect(stays.pres('del').map(({ delseq }) => delseq)).toEqual([[{ low: 2 }], [{ low: 1, hi: 3 }]])
+})
+
+test('deletions that are missed again and again wait as one question', async () => {
+  const { world, reader, remove } = await scene()
+  const post = world.post.bind(world)
+  const isQuestion = (from: number, m: TopicMessage) => from === 3 && m[0] === topicKinds.request
+  world.post = (from, to, m) => isQuestion(from, m) || post(from, to, m)
+  for (const seq of [1, 2, 3]) await unheard(world, () => remove(seq))
+  world.post = post
+  await world.settle(12_000)
+  expect(reader.pres('del').map(({ delseq }) => delseq)).toEqual([[{ low: 1, hi: 4 }]])
 })
 
 test.for(['topic', 'sub'] as const)(

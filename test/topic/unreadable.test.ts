@@ -3,6 +3,7 @@ import { tables } from '../../src/chat/tables.ts'
 import { fndTopic, grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { account, Client, World } from './world.ts'
 
 // A row that cannot be parsed stops only its topic or user (P11).
@@ -64,3 +65,28 @@ test('nobody is told that an unreadable user does not exist', async () => {
   const invited = await a.ask(grpTopic(9, 3), { kind: 'set', sub: { user: ben } })
   expect(invited.code).toBe(503)
 })
+
+test('a member of the unreadable group comes to `me` without waiting for it', async () => {
+  const { world } = await spoilt()
+  const elsewhere = new Client(world, 1, anna, 'elsewhere')
+  const id = elsewhere.send(meTopic(anna), { kind: 'sub' })
+  await world.settle(200)
+  expect(elsewhere.answer(id)?.code).toBe(200)
+})
+
+test.for(['watch', 'interest'] as const)(
+  'the owner of an unreadable group gets no flood of the kind %s',
+  async (kind) => {
+    const { world } = await spoilt()
+    await new Client(world, 1, anna, 'elsewhere').me()
+    let calls = 0
+    const post = world.post.bind(world)
+    world.post = (from, to, m) => {
+      if (m[0] === topicKinds[kind] && m[2] === bad) calls++
+      return post(from, to, m)
+    }
+    await world.settle(10_000)
+    expect(calls).toBeGreaterThan(0)
+    expect(calls).toBeLessThan(10)
+  },
+)
