@@ -5,7 +5,7 @@ import type { UserCard } from '../chat/command.ts'
 import { normalName } from '../chat/spelling.ts'
 import type { Hub } from '../edge/hub.ts'
 import { lruCache } from '../edge/lru-cache.ts'
-import { Unanswered } from '../edge/topics.ts'
+import { nullIfUnreadable, Unanswered } from '../edge/topics.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
 import { nobodyOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -40,6 +40,14 @@ export class Accounts {
 
   async order(entity: string, request: EntityRequest): Promise<EntityResponse> {
     const answer = await this.#hub.order(entity, request)
+    if (answer instanceof Unanswered) throw new Problem(answer.why)
+    return answer
+  }
+
+  /** As `order`, for one of many: null also if the entity cannot be read (P11). */
+  async orderIfReadable(entity: string, request: EntityRequest): Promise<EntityResponse> {
+    const answer = await this.#hub.order(entity, request)
+    if (nullIfUnreadable(answer) === null) return null
     if (answer instanceof Unanswered) throw new Problem(answer.why)
     return answer
   }

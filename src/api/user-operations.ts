@@ -188,10 +188,10 @@ const unread = operation({
     for (let at = 0; at < topics.length; at += askedAtOnce) {
       const some = topics.slice(at, at + askedAtOnce)
       const rows = await Promise.all(
-        some.map((topic) => api.accounts.order(topic, { kind: 'row', uid })),
+        some.map((topic) => api.accounts.orderIfReadable(topic, { kind: 'row', uid })),
       )
       for (const [i, row] of rows.entries()) {
-        if (row === null) continue // no member any more
+        if (row === null) continue // no member any more, or it cannot be read
         const { seq, read } = row as MeRow
         if (seq > read) found.push({ topic: some[i]!, unread: seq - read, last: seq })
       }

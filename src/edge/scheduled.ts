@@ -4,7 +4,7 @@ import { errors } from '../errors.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { timeText } from './times.ts'
-import { Unanswered } from './topics.ts'
+import { nullIfUnreadable, Unanswered } from './topics.ts'
 import type { Topics } from './topics.ts'
 
 /** Topics that are asked at the same time. */
@@ -22,8 +22,8 @@ export interface ScheduledList {
 }
 
 /**
- * Asks one topic, or all that the user is in or has left: there they learn what was not sent. `maxBytes`: leave out the last
- * ones above that.
+ * Asks one topic, or all that the user is in or has left: there they learn what was not sent. Of all, one that cannot be read
+ * is left out (P11). `maxBytes`: leave out the last ones above that.
  */
 export async function scheduledOf(
   topics: Pick<Topics, 'order'>,
@@ -40,6 +40,7 @@ export async function scheduledOf(
       some.map((name) => topics.order(name, { kind: 'scheduled', uid })),
     )
     for (const [i, answer] of answers.entries()) {
+      if (topic === undefined && nullIfUnreadable(answer) === null) continue
       if (answer instanceof Unanswered) return answer
       // Owners of an earlier version answer null: they keep none.
       for (const one of (answer ?? []) as readonly ScheduledMessage[]) {

@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
+import { Accounts } from '../../src/api/accounts.ts'
+import { userOperations } from '../../src/api/user-operations.ts'
 import { tables } from '../../src/chat/tables.ts'
+import { scheduledOf } from '../../src/edge/scheduled.ts'
 import { fndTopic, grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
@@ -90,3 +93,33 @@ test.for(['watch', 'interest'] as const)(
     expect(calls).toBeLessThan(10)
   },
 )
+
+test('the list of scheduled messages has those of the other topics; who asks that one hears of the fault', async () => {
+  const { world } = await spoilt()
+  const { hub } = world.node(2)
+  const idempotencyKey = { key: '1'.repeat(16), request: 1 }
+  const message = { at: world.time.now() + 60_000, head: null, content: '"later"', idempotencyKey }
+  void hub.order(good, { kind: 'schedule', uid: anna, ...message })
+  await world.settle()
+  const lists = Promise.all([scheduledOf(hub, anna), scheduledOf(hub, anna, bad)])
+  await world.settle()
+  expect(await lists).toMatchObject([{ messages: [{ topic: good }] }, { why: 'internal' }])
+})
+
+test('the API counts what is unread in the other topics', async () => {
+  const { world, a } = await spoilt()
+  const carl = userIdFromHalves(3, 3)
+  await account(world, 1, carl, carl)
+  const c = new Client(world, 2, carl, 'sc')
+  await c.sub(good)
+  c.publish(good, 'news')
+  await world.settle()
+  const { hub } = world.node(2)
+  const unread = userOperations.find(({ path }) => path.endsWith('/unread'))!
+  const answer = unread.run(
+    { hub, accounts: new Accounts(hub) } as any,
+    { params: { user: a.uid } } as any,
+  )
+  const [found] = await Promise.all([answer, world.settle()])
+  expect(found).toEqual({ unread: 1, topics: [{ topic: good, unread: 1, last: 1 }] })
+})
