@@ -13,6 +13,7 @@ import { payerOf } from './addressee.ts'
 import type { Calls } from './calls.ts'
 import type { Cards } from './cards.ts'
 import type { AskEntity } from './cards.ts'
+import { PageFrames } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import { ListFrames } from './list-frames.ts'
 import { LongAnswers } from './long-answers.ts'
@@ -122,50 +123,53 @@ export class Answering {
     for (const part of parts) {
       if (part.kind === 'ctrl') subscriber.deliver(replyMessage(to, part, ts))
       else if (part.kind === 'history') await this.#writeMessages(answer, part, page)
-      else if (part.kind === 'list') {
-        const { search } = answer
-        const steps = search ? this.#inAll(answer, part, search) : this.#list(answer, part)
-        await this.#write(answer, steps)
-      } else if (part.cards === true) await this.#write(answer, this.#members(answer, part))
+      else if (part.kind === 'list') await this.#writeList(answer, part)
+      else if (part.cards === true) await this.#write(answer, this.#members(answer, part))
       else subscriber.deliver(await this.#described(answer, part))
     }
   }
 
-  #write({ reader }: Answer, steps: Steps): Promise<void> {
-    return this.#long.write(reader.subscriber, steps)
+  #write({ reader }: Answer, steps: Steps, frames?: PageFrames): Promise<void> {
+    return this.#long.write(reader.subscriber, steps, frames?.isStale)
+  }
+
+  #writeList(answer: Answer, part: ListPart): Promise<void> {
+    if (answer.search === undefined) return this.#write(answer, this.#list(answer, part))
+    const frames = new PageFrames()
+    return this.#write(answer, this.#inAll(answer, part, answer.search, frames), frames)
   }
 
   #writeMessages(answer: Answer, part: HistoryPart, first: NextPage): Promise<void> {
     const { reader, search: asked, isDeleted } = answer
-    if (asked !== undefined) return this.#write(answer, this.#found(answer, asked, part, first))
-    const seqs = new WeakMap<ServerMessage, number>()
-    const isStale = (frame: ServerMessage): boolean => {
-      const seq = seqs.get(frame)
-      return seq !== undefined && isDeleted?.(seq) === true
-    }
-    return this.#long.write(reader.subscriber, this.#history(answer, part, first, seqs), isStale)
-  }
-
-  #found(answer: Answer, asked: MessageSearch['asked'], part: HistoryPart, first: NextPage): Steps {
-    const { reader } = answer
-    const search = this.#search(answer, asked, (data) =>
+    const frames = new PageFrames(isDeleted)
+    if (asked === undefined)
+      return this.#write(answer, this.#history(answer, part, first, frames), frames)
+    const search = this.#search(answer, asked, frames, (data) =>
       this.#again(() => this.#read(reader, { what: ['data'], data })),
     )
-    if (asked.time !== undefined) return findMessageAt(search, asked.time, first)
-    return searchTopic(search, part, first)
+    if (asked.time !== undefined)
+      return this.#write(answer, findMessageAt(search, asked.time, first))
+    return this.#write(answer, searchTopic(search, part, first), frames)
   }
 
   /** Searches all topics of the user, the one with the newest message first. */
-  async *#inAll(answer: Answer, list: ListPart, asked: NonNullable<GetQuery['data']>): Steps {
+  async *#inAll(
+    answer: Answer,
+    list: ListPart,
+    asked: MessageSearch['asked'],
+    frames: PageFrames,
+  ): Steps {
     const { reader, to, ts, until } = answer
-    const { cards, ask, partitions, debts } = this.#deps
+    const { cards, ask, partitions, proxies, debts } = this.#deps
     const { subscriber } = reader
     const { uid } = subscriber
     const payer = payerOf(subscriber)
     debts.charge(payer, list.topics.length * work.question) // for its place in the list
     const items = await inOrder(list, { uid, payer, cards, ask }, until)
     if (items === undefined) return yield [unreachable(to, ts)]
-    const search = this.#search(answer, asked, async (data, topic = reader.topic) => {
+    const search = this.#search(answer, asked, frames, async (data, topic = reader.topic) => {
+      // The page before has been written by now.
+      frames.isDeleted = proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow()
       const place = { topic, partition: partitionOf(topic, partitions), asChan: false, subscriber }
       return (await this.#read(place, { what: ['data'], data })) ?? undefined
     })
@@ -176,6 +180,7 @@ export class Answering {
   #search(
     { reader, to, ts }: Answer,
     asked: MessageSearch['asked'],
+    frames: PageFrames,
     more: MessageSearch['more'],
   ): MessageSearch {
     const payer = payerOf(reader.subscriber)
@@ -184,6 +189,7 @@ export class Answering {
       to,
       ts,
       asked,
+      frames,
       more(data, topic) {
         debts.charge(payer, work.question)
         return more(data, topic)
@@ -193,13 +199,8 @@ export class Answering {
     }
   }
 
-  /** The messages, newest first and page by page; then a ctrl with their number. `seqs` learns which frame is which message. */
-  async *#history(
-    answer: Answer,
-    part: HistoryPart,
-    first: NextPage,
-    seqs: WeakMap<ServerMessage, number>,
-  ): Steps {
+  /** The messages, newest first and page by page; then a ctrl with their number. */
+  async *#history(answer: Answer, part: HistoryPart, first: NextPage, frames: PageFrames): Steps {
     const { reader, to, ts } = answer
     let { ranges } = part
     const reactions = new Map(part.reactions)
@@ -211,8 +212,7 @@ export class Answering {
       const shown = messages.map(([seq, from, at, head, content]) => {
         const data = { seq, from, ts: at, head, content }
         const frame = dataMessage(to.topic ?? '', data, part.anonymous, reactions.get(seq))
-        seqs.set(frame, seq)
-        return frame
+        return frames.add(frame, seq)
       })
       ranges = cutAt === null ? [] : below(ranges, cutAt)
       if (ranges.length === 0 || count >= part.limit) {

@@ -1,6 +1,7 @@
 import type { SeqRange } from '../chat/command.ts'
 import { isIn } from '../chat/seq-ranges.ts'
 import type { Span } from '../chat/seq-ranges.ts'
+import type { ServerMessage } from './server-message.ts'
 
 export type IsDeleted = (seq: number) => boolean
 
@@ -33,5 +34,28 @@ export class HeardDeletions {
       }
       return false
     }
+  }
+}
+
+/** The frames of one answer that are messages. They may wait for a slow client, and be deleted meanwhile. */
+export class PageFrames {
+  /** For the topic whose page is being written. Undefined: the session has no stream of it. */
+  isDeleted: IsDeleted | undefined
+  readonly #seqs = new WeakMap<ServerMessage, number>()
+
+  constructor(isDeleted?: IsDeleted) {
+    this.isDeleted = isDeleted
+  }
+
+  /** `frame` is the message `seq`. Returns it. */
+  add(frame: ServerMessage, seq: number): ServerMessage {
+    this.#seqs.set(frame, seq)
+    return frame
+  }
+
+  /** True if the frame must not be sent any more. */
+  readonly isStale = (frame: ServerMessage): boolean => {
+    const seq = this.#seqs.get(frame)
+    return seq !== undefined && this.isDeleted?.(seq) === true
   }
 }

@@ -3,6 +3,7 @@ import type { HistoryPart } from '../chat/outcome.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
+import type { PageFrames } from './heard-deletions.ts'
 import type { HistoryPage, ReadAnswer } from './reads.ts'
 import type { Steps } from './long-answers.ts'
 import type { Addressee } from './render.ts'
@@ -23,6 +24,8 @@ export interface MessageSearch {
   readonly ts: number
   /** What the client asked for. */
   readonly asked: DataQuery
+  /** Learns which frame is which message. */
+  readonly frames: PageFrames
   /** Asks the owner of a topic for the next part, in the name of the reader. Undefined: there is no answer. */
   readonly more: (data: DataQuery, topic?: TopicName) => Promise<ReadAnswer | undefined>
   /** So many messages were looked through, which had so many bytes. */
@@ -34,7 +37,7 @@ export interface MessageSearch {
  * through a part of the history at a time.
  */
 export async function* searchTopic(
-  { to, ts, asked, more, charge }: MessageSearch,
+  { to, ts, asked, frames, more, charge }: MessageSearch,
   part: HistoryPart,
   first: () => Promise<HistoryPage | undefined>,
 ): Steps {
@@ -48,7 +51,7 @@ export async function* searchTopic(
     if (!isUnderstood(history, asked)) return yield [errorMessage(to, 'not-implemented', ts)]
     looked += countOf(history)
     charge(countOf(history), page.bytes)
-    const messages = messagesOf(to.topic ?? '', history, page)
+    const messages = messagesOf(to.topic ?? '', history, page, frames)
     for (const [seq] of page.messages) found.push(seq)
     const before = restOf(history, page, asked.since)
     if (before === 0 || found.length >= part.limit || looked >= maxLooked) {
@@ -66,7 +69,7 @@ export async function* searchTopic(
  * topic whose owner does not answer, and says that there may be more.
  */
 export async function* searchTopics(
-  { to, ts, asked, more, charge }: MessageSearch,
+  { to, ts, asked, frames, more, charge }: MessageSearch,
   uid: UserId,
   topics: readonly TopicName[],
 ): Steps {
@@ -98,7 +101,7 @@ export async function* searchTopics(
       const name = clientTopicName(topic, uid, part.anonymous)
       for (const [seq] of page.messages) (found[name] ??= numbers).push(seq)
       count += page.messages.length
-      yield messagesOf(name, part, page)
+      yield messagesOf(name, part, page, frames)
       before = restOf(part, page, 1)
     } while (before > 0 && numbers.length < limit && looked < maxLooked)
     isAll &&= before === 0
@@ -123,9 +126,14 @@ function isUnderstood({ search, from }: HistoryPart, asked: DataQuery): boolean 
   return search !== undefined && from === asked.from
 }
 
-function messagesOf(topic: string, part: HistoryPart, page: HistoryPage): ServerMessage[] {
+function messagesOf(
+  topic: string,
+  part: HistoryPart,
+  page: HistoryPage,
+  frames: PageFrames,
+): ServerMessage[] {
   return page.messages.map(([seq, from, ts, head, content]) =>
-    dataMessage(topic, { seq, from, ts, head, content }, part.anonymous),
+    frames.add(dataMessage(topic, { seq, from, ts, head, content }, part.anonymous), seq),
   )
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { meTopic } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -56,6 +57,33 @@ test('nor does the rest of a page that has waited for a slow reader', async () =
   await world.settle()
   expect(seqs(reader)).toEqual([3, 1])
   expect(reader.answer(id)).toMatchObject({ code: 208 })
+})
+
+test.for([
+  ['the group', 'everybody'],
+  ['the group', 'the reader'],
+  ['all topics', 'everybody'],
+  ['all topics', 'the reader'],
+] as const)('nor does a search in %s, if it was deleted for %s', async ([where, whom]) => {
+  const { world, admin, reader, remove } = await scene()
+  const other = reader.beside('other')
+  await other.sub(group)
+  await reader.me()
+  const deliver = reader.deliver.bind(reader)
+  reader.deliver = (frame) => ((reader.isSlow ||= frame.json.startsWith('{"data"')), deliver(frame))
+  const query = { what: ['data'], data: { search: 'text' } } as const
+  const id = reader.send(where === 'the group' ? group : meTopic(reader.uid), {
+    kind: 'get',
+    query,
+  })
+  await world.settle(50)
+  expect(seqs(reader)).toEqual([3])
+  await remove(2, whom === 'everybody' ? admin : other)
+  reader.deliver = deliver
+  reader.ease()
+  await world.settle()
+  expect(seqs(reader)).toEqual([3, 1])
+  expect(reader.answer(id)).toMatchObject({ code: 208, params: { count: 3 } })
 })
 
 /** How node 3 comes to hear the owner again. */
