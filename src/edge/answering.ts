@@ -71,6 +71,8 @@ const cardsAtOnce = 16
 const maxTries = 20
 /** ms between two attempts. */
 const retryMs = 200
+/** What a search in all topics takes for one that cannot be read: that must not hide those behind it (P11). */
+const noMessages: ReadAnswer = { parts: [], page: null }
 
 /**
  * Writes an answer as messages to the client, part by part and in order. Fetches what the owners of
@@ -171,7 +173,7 @@ export class Answering {
       // The page before has been written by now.
       frames.isDeleted = proxies.get(topic)?.sessions.get(subscriber.sid)?.deletedFromNow()
       const place = { topic, partition: partitionOf(topic, partitions), asChan: false, subscriber }
-      return (await this.#read(place, { what: ['data'], data })) ?? undefined
+      return (await this.#read(place, { what: ['data'], data }, noMessages)) ?? undefined
     })
     const topics = items.map(({ topic }) => topic)
     yield* searchTopics(search, uid, topics)
@@ -340,10 +342,17 @@ export class Answering {
     return undefined
   }
 
-  /** Asks the topic's owner for more. Null if no answer comes before the deadline. */
-  #read(reader: TopicReader, query: GetQuery): Promise<ReadAnswer | null> {
-    const { historyPageBytes } = limits
-    return new Promise((took) => readAs(this.#deps.calls, reader, query, historyPageBytes, took))
+  /** Asks the topic's owner for more. Null if no answer comes before the deadline. `ifUnreadable`: if a row cannot be read. */
+  #read(
+    reader: TopicReader,
+    query: GetQuery,
+    ifUnreadable: ReadAnswer | null = null,
+  ): Promise<ReadAnswer | null> {
+    return new Promise((took) =>
+      readAs(this.#deps.calls, reader, query, limits.historyPageBytes, (answer, why) =>
+        took(why === 'internal' ? ifUnreadable : answer),
+      ),
+    )
   }
 
   #pause(): Promise<void> {

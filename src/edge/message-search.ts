@@ -88,7 +88,7 @@ export async function* searchTopics(
     do {
       const next = partOf(await more({ ...asked, before, limit: limit - numbers.length }, topic))
       if (next === null) {
-        // Nothing is there, or the user may not read it. Whoever is in debt waits here, too.
+        // Nothing is there, the user may not read it, or nobody can. Whoever is in debt waits here, too.
         yield []
         break
       }

@@ -2,6 +2,7 @@ import type { Command, GetCommand, GetQuery } from '../chat/command.ts'
 import { soughtOf } from '../chat/find-text.ts'
 import type { HistoryPart, ReplyPart } from '../chat/outcome.ts'
 import { countIds, joinSpans } from '../chat/seq-ranges.ts'
+import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
@@ -68,14 +69,14 @@ export class AwaitedPage {
 /**
  * Sends a `{get}` to the topic's owner in the name of the session, so that its rights and deletions
  * apply and the owner confirms that it still is the owner. Calls `took` once; with null if no answer
- * comes before the deadline.
+ * comes before the deadline, and then with `why`.
  */
 export function readAs(
   calls: Calls,
   { topic, partition, asChan, subscriber }: TopicReader,
   query: GetQuery,
   pageBytes: number,
-  took: (answer: ReadAnswer | null) => void,
+  took: (answer: ReadAnswer | null, why?: ErrorCode) => void,
 ): void {
   const { uid, level, sid } = subscriber
   const command: GetCommand = { kind: 'get', query }
@@ -103,7 +104,7 @@ export function readAs(
       took({ parts, page: null })
       return 'done'
     },
-    () => took(null),
+    (why) => took(null, why),
     'again',
     payerOf(subscriber),
   )

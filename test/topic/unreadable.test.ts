@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { Accounts } from '../../src/api/accounts.ts'
 import { userOperations } from '../../src/api/user-operations.ts'
+import { numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { scheduledOf } from '../../src/edge/scheduled.ts'
 import { fndTopic, grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
@@ -122,4 +123,21 @@ test('the API counts what is unread in the other topics', async () => {
   )
   const [found] = await Promise.all([answer, world.settle()])
   expect(found).toEqual({ unread: 1, topics: [{ topic: good, unread: 1, last: 1 }] })
+})
+
+test('a search of messages in all topics goes on behind one with an unreadable message', async () => {
+  const { world, a } = await spoilt()
+  const busy = grpTopic(9, 3)
+  await a.sub(busy, { create: 'grp' })
+  for (const topic of [good, busy]) {
+    a.publish(topic, 'needle')
+    await world.settle()
+  }
+  const { store, partition } = world.node(3)
+  const row = rowKey(entityKey(busy), tables.messages, numberKey(1))
+  const key = Buffer.concat([partition(world.groupOf(busy).id).rows.prefix, row])
+  await store.write([{ key, value: Uint8Array.of(1) }])
+  const query = { what: ['data'], data: { search: 'needle' } } as const
+  const { params } = await a.ask(meTopic(anna), { kind: 'get', query })
+  expect(params).toEqual({ what: 'data', count: 1, found: { [good]: [1] } })
 })
