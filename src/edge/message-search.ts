@@ -90,6 +90,7 @@ export async function* searchTopics(
       if (next === null) {
         // Nothing is there, the user may not read it, or nobody can. Whoever is in debt waits here, too.
         yield []
+        before = 0
         break
       }
       if (next?.page === undefined || !isUnderstood(next.part, asked)) {
