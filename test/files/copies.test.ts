@@ -134,3 +134,17 @@ test.for([
   expect(seen).toEqual(atStops)
   expect(await copies.of(1)).toEqual(new Set())
 })
+
+test('one copy is looked for by its name, so that each lost file does not cost a list of all', async () => {
+  const copies = await Copies.open(join(root, 'has'), 1)
+  const [file, other] = [fileIdFromBytes(randomBytes(16)), fileIdFromBytes(randomBytes(16))]
+  expect(await copies.has(file)).toBe(false)
+  await copies.place(await written(copies, Buffer.from('whole'), []), file)
+  const pathOf = (id: string): string => join(root, 'has', '1', id.slice('fil:'.length))
+  writeFileSync(pathOf(file), 'damaged')
+  // A list would take this for the copy, which no reader finds.
+  writeFileSync(`${pathOf(other)}.old`, '')
+  expect([await copies.has(file), await copies.has(other)]).toEqual([true, false])
+  await copies.remove(file)
+  expect(await copies.has(file)).toBe(false)
+})
