@@ -42,8 +42,10 @@ export class Copies {
   ): Promise<Copies> {
     await rm(join(root, coming), { recursive: true, force: true })
     await mkdir(join(root, coming), { recursive: true, mode: 0o700 })
-    const names = (await readdir(root)).filter((name) => name !== coming)
-    return new Copies(root, count, names.map(Number), disk)
+    // Others put things here, too: a disk of its own has `lost+found`.
+    const numbers = (await readdir(root)).filter((name) => /^[1-9]\d*$/.test(name)).map(Number)
+    const partitions = numbers.filter((it) => it <= count)
+    return new Copies(root, count, partitions, disk)
   }
 
   /** Begins a copy. It has no place yet. `known`: see CopyWriter.create. */

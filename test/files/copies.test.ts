@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -147,4 +147,12 @@ test('one copy is looked for by its name, so that each lost file does not cost a
   expect([await copies.has(file), await copies.has(other)]).toEqual([true, false])
   await copies.remove(file)
   expect(await copies.has(file)).toBe(false)
+})
+
+test('what else lies in the folder, as on a disk of its own, is not taken for a partition', async () => {
+  const folder = join(root, 'foreign')
+  for (const name of ['lost+found', '0', '1', '4', '5', '2.5']) {
+    mkdirSync(join(folder, name), { recursive: true })
+  }
+  expect((await Copies.open(folder, 4)).partitions).toEqual(new Set([1, 4]))
 })
