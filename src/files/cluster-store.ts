@@ -119,6 +119,7 @@ export class ClusterStore implements FileStore {
     const keepers = this.#keepersOf(file)
     const others = keepers.filter((node) => node !== self)
     const sent = others.map(async (node) => {
+      if (!this.#deps.reachable().includes(node)) return false // it would hold up the line
       if (early && (await early.finish(node, reader.foot))) return true
       return links.push(node, file, reader)
     })

@@ -123,6 +123,14 @@ test('one keeper may be down, two may not; who was down fetches its copy', async
   expect((await bytesFrom(3, url)).equals(bytes)).toBe(true)
 })
 
+test('uploads do not wait in line behind copies for a machine that is off', async () => {
+  Object.assign(world.nodes.get(3)!, { isUp: false, isSilent: true })
+  const answers = await Promise.all(Array.from({ length: 40 }, () => upload(randomBytes(9))))
+  expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]))
+  world.keepers = [3]
+  expect((await upload(randomBytes(9))).status).toBe(503)
+})
+
 test('a damaged copy is never served, and is replaced', async () => {
   const bytes = some()
   const { url } = await upload(bytes)

@@ -50,6 +50,8 @@ interface TestNode {
   readonly server: Server
   readonly folder: string
   isUp: boolean
+  /** While it is down, it does not even refuse streams, as a machine without power. */
+  isSilent?: boolean
 }
 
 /**
@@ -255,7 +257,7 @@ class Stream {
     this.#done =
       node?.isUp === true
         ? node.files.receiveBulk(header, this.#chunks())
-        : Promise.reject(new Error('it is down'))
+        : new Promise((_, reject) => node?.isSilent === true || reject(new Error('it is down')))
     this.#done.catch(() => undefined)
   }
 
