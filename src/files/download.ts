@@ -70,13 +70,14 @@ export class Downloads {
     const found = file === null ? null : await this.#deps.ask(file, { kind: 'file-find' })
     if (found === undefined) return 'no-owner'
     if (file === null || !isFound(found) || found.isDeleted === true) return 'not-found'
-    return { ...aboutFile(found.file), chunks: () => this.#read(file, found.file) }
+    return { ...aboutFile(found.file), chunks: (pays) => this.#read(file, found.file, pays) }
   }
 
-  async *#read(file: FileId, facts: FileFacts): AsyncGenerator<Uint8Array> {
+  async *#read(file: FileId, facts: FileFacts, pays: HttpCall['pays']): AsyncGenerator<Uint8Array> {
     try {
       for await (const chunk of this.#deps.store.read(file, facts, 0, facts.size)) {
         this.#bytes.add(chunk.length)
+        await pays(chunk.length * work.fileByteOut)
         yield chunk
       }
       this.#served.add()

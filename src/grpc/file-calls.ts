@@ -146,7 +146,7 @@ export class FileCalls {
     const meta = metaOf(name, found)
     if (known === found.etag) return yield { id, code: 304, text: 'not modified', meta }
     if (found.size === 0) yield { id, ...ok, meta }
-    for await (const chunk of found.chunks()) {
+    for await (const chunk of found.chunks((ms) => this.#deps.pays(caller.address, ms))) {
       for (let at = 0; at < chunk.length; at += pieceBytes) {
         yield { id, ...ok, meta, content: chunk.subarray(at, at + pieceBytes) }
       }

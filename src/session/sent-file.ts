@@ -36,8 +36,8 @@ export interface KeptFile extends FileAbout {
 }
 
 export interface FileContent extends FileAbout {
-  /** All of it, in order. Use each chunk before you ask for the next. Throws if no node has the rest. */
-  chunks(): AsyncIterable<Uint8Array>
+  /** All of it, in order. Use each chunk before you ask for the next. Throws if no node has the rest. `pays`: charges the reader. */
+  chunks(pays: HttpCall['pays']): AsyncIterable<Uint8Array>
 }
 
 /** The files of the cluster, for protocols other than HTTP. */

@@ -185,7 +185,8 @@ test('P10: downloads that stand still hold nothing at the keepers', async () => 
   const { bytes, url } = await keptByOthers(2_000_000)
   const found = await world.nodes.get(4)!.files.downloads.find(url)
   if (typeof found === 'string') throw new Error(found)
-  for (let n = 0; n < 40; n++) await found.chunks()[Symbol.asyncIterator]().next()
+  const free = (): undefined => undefined
+  for (let n = 0; n < 40; n++) await found.chunks(free)[Symbol.asyncIterator]().next()
   expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
   const range = 'bytes=100001-1900000'
   const part = await fetch(world.url(4, url), { headers: { ...headers, range } })

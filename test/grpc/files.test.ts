@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { work, WorkDebts } from '../../src/edge/work-debts.ts'
 import { grpcProtocol } from '../../src/grpc/grpc-protocol.ts'
 import { fileLimits, FileWorld } from '../files/file-world.ts'
 import { eventually } from '../session/edge-fixture.ts'
@@ -75,6 +76,15 @@ test('what is refused says why, with the codes of HTTP', async () => {
   const uri = '/v0/file/s/AAAAAAAAAAAAAAAAAAAAAA'
   expect(await client.download({ uri })).toMatchObject([{ code: 401 }])
   expect(await client.download({ id: '9', auth, uri })).toMatchObject([{ id: '9', code: 404 }])
+})
+
+test('P10: a download is charged as by HTTP', async () => {
+  const { meta } = await client.upload(partsOf(randomBytes(1_000_000), {}))
+  const charge = vi.spyOn(WorkDebts.prototype, 'charge')
+  onTestFinished(() => charge.mockRestore())
+  await client.download({ auth, uri: meta.name })
+  const charged = charge.mock.calls.filter(([payer]) => payer === 'http 127.0.0.1')
+  expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(1_000_000 * work.fileByteOut)
 })
 
 test('an upload that breaks off leaves nothing', async () => {
