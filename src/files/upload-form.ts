@@ -3,7 +3,9 @@ import { Transform } from 'node:stream'
 import type { Readable, TransformCallback } from 'node:stream'
 import { Busboy } from '@fastify/busboy'
 import type { BusboyInstance } from '@fastify/busboy'
+import { work } from '../edge/work-debts.ts'
 import type { ErrorCode } from '../errors.ts'
+import type { HttpCall } from '../session/http-route.ts'
 import type { FormFields } from '../session/http-who.ts'
 import type { Intake } from './intake.ts'
 
@@ -14,6 +16,9 @@ const maxParts = 24
 
 /** Why a form cannot be used. `aborted`: the client has gone away. */
 export type FormFault = ErrorCode | 'aborted'
+
+/** Is charged for all that is read: what is no file costs the parser as much. */
+type Payer = Partial<Pick<HttpCall, 'pays'>>
 
 export interface FilePart {
   /** As the client says; may be empty. */
@@ -35,6 +40,7 @@ export function readForm(
   intake: Intake,
   fields: Map<string, string>,
   take: (part: FilePart) => Promise<FormFault | null>,
+  payer: Payer = {},
 ): Promise<FormFault | null> {
   return new Promise((resolve, reject) => {
     if (isBrokenOff(request)) return resolve('aborted')
@@ -44,7 +50,7 @@ export function readForm(
     let file: Readable | null = null
     let taken: Promise<FormFault | null> | null = null
     let isOver = false
-    const pieces = new Pieces(intake, (piece) => {
+    const pieces = new Pieces(intake, payer, (piece) => {
       if (hasTooManyParts(piece, `\r\n--${boundary}`)) end('malformed')
       return !isOver
     })
@@ -104,9 +110,13 @@ function isBrokenOff(body: Readable): boolean {
 }
 
 /** A body that is a file as it is. Throws BrokenOff. */
-export async function* sentBody(body: Readable, intake: Intake): AsyncGenerator<Uint8Array> {
+export async function* sentBody(
+  body: Readable,
+  intake: Intake,
+  payer: Payer = {},
+): AsyncGenerator<Uint8Array> {
   if (isBrokenOff(body)) throw new BrokenOff() // before anybody listened
-  const pieces = new Pieces(intake)
+  const pieces = new Pieces(intake, payer)
   body.on('close', () => {
     if (isBrokenOff(body)) pieces.destroy(new BrokenOff())
   })
@@ -159,34 +169,39 @@ class Pieces extends Transform {
   #bytes = 0
   #leastBytes = 0
   readonly #intake: Intake
+  readonly #payer: Payer
   readonly #admits: (piece: Buffer) => boolean
 
   /** `admits`: false drops the piece. */
-  constructor(intake: Intake, admits: (piece: Buffer) => boolean = () => true) {
+  constructor(intake: Intake, payer: Payer, admits: (piece: Buffer) => boolean = () => true) {
     super()
     this.#admits = admits
     this.#intake = intake
+    this.#payer = payer
   }
 
   override _transform(chunk: Uint8Array, _encoding: string, done: TransformCallback): void {
     this.#intake.pass(() => {
       this.#chunks.push(chunk)
       this.#bytes += chunk.length
-      if (this.#bytes >= this.#leastBytes) this.#pass()
-      done()
+      if (this.#bytes >= this.#leastBytes) this.#pass(done)
+      else done()
     })
   }
 
   override _flush(done: TransformCallback): void {
-    this.#pass()
-    done()
+    this.#pass(done)
   }
 
-  #pass(): void {
+  /** Calls `done` when the piece is paid. */
+  #pass(done: () => void): void {
     const piece = Buffer.concat(this.#chunks, this.#bytes)
     if (piece.length > 0 && this.#admits(piece)) this.push(piece)
     this.#chunks = []
     this.#bytes = 0
     this.#leastBytes = this.#intake.pieceBytes
+    const paid = this.#payer.pays?.(piece.length * work.fileByteIn)
+    if (paid === undefined) done()
+    else void paid.then(done)
   }
 }

@@ -4,7 +4,6 @@ import type { FileUsage } from '../chat/file-request.ts'
 import { usageOf, usageOfAll } from '../chat/file-manifest.ts'
 import { Unanswered } from '../edge/topics.ts'
 import { timeText } from '../edge/times.ts'
-import { work } from '../edge/work-debts.ts'
 import { isNoSpace } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { fileIdBytes, fileIdFromBytes, fileUrl } from '../ids/file-id.ts'
@@ -29,6 +28,7 @@ import type { FileStore } from './file-store.ts'
 import { Intake } from './intake.ts'
 import { StrangerBudget } from './stranger-budget.ts'
 import { BrokenOff, sentBody, readForm } from './upload-form.ts'
+import type { FilePart, FormFault } from './upload-form.ts'
 
 /** Uploads that a node takes at the same time, half of them from one address. Above: 503. */
 const maxUploads = 512
@@ -120,7 +120,7 @@ export class Uploads {
     const kept = await this.#arrive(address, size, async (arrival) => {
       if (size >= earlyBytes) arrival.early = this.#deps.store.begin(arrival.file)
       const { maxFileBytes } = this.#deps.limits
-      const fault = await this.#write(sentBody(body, this.#intake), arrival, maxFileBytes, sent)
+      const fault = await this.#write(sentBody(body, this.#intake, sent), arrival, maxFileBytes)
       if (fault !== null) return fault
       return arrival.writer.size < size ? 'malformed' : this.#kept(who, arrival, sent)
     })
@@ -161,7 +161,7 @@ export class Uploads {
     const fields = new Map<string, string>()
     let type = ''
     let known: Uploader = null
-    const fault = await readForm(call.request, this.#intake, fields, async (part) => {
+    const take = async (part: FilePart): Promise<FormFault | null> => {
       type = part.type
       const said = await call.who(part.fields)
       if (said !== null && isRefusal(said)) return said.error
@@ -171,8 +171,9 @@ export class Uploads {
       const { maxFileBytes } = this.#deps.limits
       // Clients without a login may only send little; the end of the form may still name the user.
       const most = said === null ? Math.min(maxStrangerBytes, maxFileBytes) : maxFileBytes
-      return this.#write(part.chunks, arrival, most, call)
-    })
+      return this.#write(part.chunks, arrival, most)
+    }
+    const fault = await readForm(call.request, this.#intake, fields, take, call)
     const id = fields.get('id')
     if (fault === 'aborted') return this.#refused.add()
     if (fault !== null) return this.#refuse(call, fault, id)
@@ -206,19 +207,17 @@ export class Uploads {
     return { ...kept, expires: clock.now() + limits.graceMs }
   }
 
-  /** Writes a file of at most `most` bytes to disk while it arrives. `payer`: is charged for it. */
+  /** Writes a file of at most `most` bytes to disk while it arrives. */
   async #write(
     chunks: AsyncIterable<Uint8Array>,
     { writer, early }: Arrival,
     most: number,
-    payer: Partial<Pick<HttpCall, 'pays'>>,
   ): Promise<ErrorCode | null> {
     for await (const chunk of chunks) {
       if (writer.size + chunk.length > most) return 'too-large'
       for (const piece of inPieces(chunk, this.#deps.copies.disk.pieceBytes)) {
         const written = writer.write(piece)
         await Promise.all([written, early?.write(piece, writer.lastSum)])
-        await payer.pays?.(piece.length * work.fileByteIn)
       }
     }
     return null

@@ -61,6 +61,20 @@ test('a form ends only when nobody works on its file any more', async () => {
   expect(steps).toEqual(['worked', 'aborted'])
 })
 
+test('a form is not read on while its sender is in debt', async () => {
+  const request = requestOf(`${part('file')}x\r\n`, true)
+  request.push(`${part('id')}7\r\n--b--`)
+  request.push(null)
+  const fields = new Map<string, string>()
+  let pay: () => void = () => undefined
+  const paid = new Promise<void>((resolve) => (pay = resolve))
+  const read = readForm(request, intake, fields, useUp, { pays: () => paid })
+  await turn()
+  expect(fields.size).toBe(0)
+  pay()
+  expect([await read, fields.get('id')]).toEqual([null, '7'])
+})
+
 test('a piece with more parts than a form may have is not parsed at all', async () => {
   const request = requestOf(`${part('file')}x\r\n${`${part('id')}7\r\n`.repeat(30)}`, false)
   const fields = new Map<string, string>()

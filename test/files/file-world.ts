@@ -71,6 +71,8 @@ export class FileWorld {
   readonly warnings: object[] = []
   /** The latest values, by node and name: `1 files_missing`. */
   readonly gauges = new Map<string, number>()
+  /** What clients of HTTP were charged. */
+  paidMs = 0
   /** Ahead of the clock, ms. */
   later = 0
   readonly #entities = new Map<string, Entity>()
@@ -114,7 +116,7 @@ export class FileWorld {
       void route?.handle({
         ...call,
         address: String(request.headers['x-address']),
-        pays: () => undefined,
+        pays: (ms) => void (this.paidMs += ms),
       })
     })
     await new Promise<void>((go) => server.listen(0, '127.0.0.1', go))

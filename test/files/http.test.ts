@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { request } from 'node:http'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { work } from '../../src/edge/work-debts.ts'
 import { parseFileUrl } from '../../src/ids/file-id.ts'
 import { anna, FileWorld } from './file-world.ts'
 
@@ -141,6 +142,21 @@ describe('uploads', () => {
     })
     expect(answer.status).toBe(400)
     await expect.poll(() => world.unfinished()).toEqual([])
+  })
+
+  const start = (name: string): string =>
+    `\r\n--b\r\ncontent-disposition: form-data; name="${name}"; filename="a"\r\n\r\n`
+  test.for([
+    ['in the file', start('file'), ''],
+    ['before the first part', '', start('file')],
+    ['in another file', start('other'), start('file')],
+    ['behind the last part', `${start('file')}\r\n--b--`, ''],
+  ])('P10: a stranger pays for bytes %s', async ([, before, after]) => {
+    const body = `${before}${'x'.repeat(1_000_000)}${after}\r\n--b--`
+    const headers = { 'content-type': 'multipart/form-data; boundary=b' }
+    world.paidMs = 0
+    await fetch(world.url(1, '/v0/file/u/'), { method: 'POST', headers, body })
+    expect(world.paidMs).toBeCloseTo(1_000_000 * work.fileByteIn, 1)
   })
 
   test('one address cannot take all places for uploads', async () => {
