@@ -10,9 +10,11 @@ import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
 import type { Logger, Timers } from '../ports.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
-import { headFacts, plainTitle, shownName, withoutText, wording } from './notice.ts'
+import { handOver, Look } from './look.ts'
+import type { Worth } from './look.ts'
+import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
-import { fewOf, SecondLooks } from './second-looks.ts'
+import { SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
 
 /** Users of one message who are looked up at the same time. */
@@ -51,54 +53,6 @@ interface News {
 }
 
 type Words = ReturnType<typeof wording>
-
-interface Worth {
-  readonly message: StoredMessage
-  readonly head: HeadFacts
-}
-
-/** A message about which somebody may have to hear. */
-class Look {
-  readonly delivery: EventDelivery
-  readonly seq: number
-  /** Only these members may have to hear of it; the others have. Undefined: nobody has yet. */
-  readonly only: SecondLook['readers'] | undefined
-  /** This message, and then earlier ones that were not looked at because of it. */
-  standsFor: readonly Published[]
-  /** Ends when it is known who must hear of it. */
-  turn: Promise<Promise<boolean>[]> = Promise.resolve([])
-  #worth: Promise<Worth | null> | null = null
-
-  constructor(delivery: EventDelivery, seq: number, only: SecondLook['readers'] | undefined) {
-    this.delivery = delivery
-    this.seq = seq
-    this.only = only
-    this.standsFor = [{ delivery, seq }]
-  }
-
-  /** Null: nobody has to hear of it, because it was deleted, or edits an earlier one. */
-  worth(): Promise<Worth | null> {
-    return (this.#worth ??= this.#read())
-  }
-
-  async #read(): Promise<Worth | null> {
-    const message = await this.delivery.message()
-    const head = message === null ? null : headFacts(message)
-    return message === null || head === null || head.isEdit ? null : { message, head }
-  }
-}
-
-/** True if a later message of the topic is there whose notice replaces the one about this. Its look remembers this one. */
-async function handOver(look: Look, looks: readonly Look[]): Promise<boolean> {
-  if (look.only !== undefined) return false
-  for (const later of looks.toReversed()) {
-    if (later.only !== undefined || later.seq <= look.seq || (await later.worth()) === null)
-      continue
-    later.standsFor = fewOf([...later.standsFor, ...look.standsFor])
-    return true
-  }
-  return false
-}
 
 /** True if the member wants to hear of the topic, and something there is unread. */
 function hasNews({ acs, seq, read, visits }: MeRow): boolean {
