@@ -10,17 +10,14 @@ import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
 import type { Logger, Timers } from '../ports.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
+import { fewAtOnce } from './few-at-once.ts'
 import { handOver, Look } from './look.ts'
 import type { Worth } from './look.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
 import { SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
-
-/** Users of one message who are looked up at the same time. */
-const lookedUpAtOnce = 32
-/** Pause before somebody is asked again who did not answer, ms. */
-const askAgainMs = 500
+import { askAgainMs, SilentAccounts } from './silent-accounts.ts'
 
 export interface PushDeps {
   readonly timers: Timers
@@ -44,6 +41,7 @@ interface News {
   readonly delivery: EventDelivery
   readonly topic: TopicName
   readonly seq: number
+  readonly standsFor: readonly Published[]
   readonly message: StoredMessage
   readonly head: HeadFacts
   /** Its text is no longer what people see. */
@@ -70,12 +68,14 @@ export class PushReceiver implements Receiver {
   /** Messages whose readers are being found out, or get their notices, in the order in which they came. */
   readonly #looks = new Map<TopicName, Look[]>()
   readonly #secondLooks: SecondLooks
+  readonly #silent: SilentAccounts
   #isClosed = false
 
   constructor(deps: PushDeps) {
     this.#deps = deps
     this.settleMs = deps.settleMs
     this.#secondLooks = new SecondLooks(deps.timers, deps.idleMs)
+    this.#silent = new SilentAccounts({ ...deps, catchUp: (...who) => this.#catchUp(...who) })
   }
 
   wants(event: DeliveryEvent): boolean {
@@ -91,16 +91,22 @@ export class PushReceiver implements Receiver {
     errand: Errand,
     only?: SecondLook['readers'],
   ): Promise<boolean> {
-    const { event, entity: topic } = delivery
+    const { event } = delivery
     if (event.kind !== 'message') return true
+    const look = new Look(delivery, event.seq, only)
+    return this.#inTurn(look, async (looks) =>
+      errand.isWanted && !(await handOver(look, looks)) ? this.#look(look, errand) : [],
+    )
+  }
+
+  /** `work` begins when the earlier looks of the topic know who must hear. Resolves when its notices have ended. */
+  async #inTurn(look: Look, work: (looks: readonly Look[]) => Look['turn']): Promise<boolean> {
+    const { entity: topic } = look.delivery
     const looks = this.#looks.get(topic) ?? []
     this.#looks.set(topic, looks)
     // The look before this one has told of its own failure.
     const earlier = Promise.resolve(looks.at(-1)?.turn).catch(() => null)
-    const look = new Look(delivery, event.seq, only)
-    look.turn = earlier.then(async () =>
-      errand.isWanted && !(await handOver(look, looks)) ? this.#look(look, errand) : [],
-    )
+    look.turn = earlier.then(() => work(looks))
     looks.push(look)
     try {
       const sending = await look.turn
@@ -117,6 +123,7 @@ export class PushReceiver implements Receiver {
   close(): void {
     this.#isClosed = true
     this.#secondLooks.close()
+    this.#silent.close()
     this.#deps.sender.close()
   }
 
@@ -129,7 +136,7 @@ export class PushReceiver implements Receiver {
     const worth = await look.worth()
     if (worth === null) return []
     const { from: author } = worth.message
-    const found = await this.#readersOf(topic, seq, errand)
+    const found = await this.#readersOf(look, errand)
     if (found === null) return []
     const readers = found.readers.filter(
       ({ uid }) => only === undefined || (only.get(uid) ?? Infinity) <= seq,
@@ -143,20 +150,31 @@ export class PushReceiver implements Receiver {
     }
     const sending = await this.#tell(look, worth, { ...found, readers: others }, errand)
     if (author === '' || others.length === away.length) return sending
-    return [...sending, ...(await this.#tellAuthor(look, author, errand))]
+    // The author hears nothing of this message, and so of the latest by somebody else for which it stands.
+    return [...sending, ...(await this.#tellOne(author, look.standsFor.slice(1), errand))]
   }
 
-  /** The author hears nothing of this message, and so of the latest by somebody else for which it stands. */
-  async #tellAuthor(look: Look, author: UserId, errand: Errand): Promise<Promise<boolean>[]> {
-    for (const { delivery, seq } of look.standsFor.slice(1)) {
-      const sending = await this.#look(new Look(delivery, seq, new Map([[author, seq]])), errand)
+  /** The user hears of the first of `messages` that is news to them. */
+  async #tellOne(uid: UserId, messages: readonly Published[], errand: Errand): Look['turn'] {
+    for (const { delivery, seq } of messages) {
+      const sending = await this.#look(new Look(delivery, seq, new Map([[uid, seq]])), errand)
       if (sending.length > 0) return sending
     }
     return []
   }
 
+  /** The member is released only in a turn: the looks before it may add later messages. */
+  async #catchUp(topic: TopicName, uid: UserId, { delivery, seq }: Published): Promise<void> {
+    if ((await this.#deps.ask(uid, { kind: 'notice', topic, seen: [] })) === undefined) return
+    const look = new Look(delivery, seq, new Map())
+    await this.#inTurn(look, async () => {
+      await this.#silent.release(topic, uid, (it) => this.#tellOne(uid, it.messages, it.errand))
+      return []
+    })
+  }
+
   async #tell(
-    { delivery, seq }: Look,
+    { delivery, seq, standsFor }: Look,
     { message, head }: Worth,
     found: NoticeReaders,
     errand: Errand,
@@ -177,17 +195,16 @@ export class PushReceiver implements Receiver {
       delivery,
       topic,
       seq,
+      standsFor,
       message,
       head,
       isEdited: found.isEdited === true,
       words,
     }
     const sending: Promise<boolean>[] = []
-    for (let at = 0; at < readers.length && errand.isWanted; at += lookedUpAtOnce) {
-      const some = readers.slice(at, at + lookedUpAtOnce)
-      const each = await Promise.all(some.map((reader) => this.#notify(news, reader, errand)))
-      sending.push(...each.flat())
-    }
+    await fewAtOnce(readers, async (reader) => {
+      if (errand.isWanted) sending.push(...(await this.#notify(news, reader, errand)))
+    })
     return sending
   }
 
@@ -217,16 +234,24 @@ export class PushReceiver implements Receiver {
     })
   }
 
-  /** With the author, if the message was scheduled and earlier ones are unread. */
-  async #readersOf(topic: TopicName, seq: number, errand: Errand): Promise<NoticeReaders | null> {
-    const answer = await this.#answerOf(topic, { kind: 'notice-readers', seq, from: '' }, errand)
-    return answer as NoticeReaders | null
+  /** With the author, if the message was scheduled and earlier ones are unread. Null: there is no topic, or it is not wanted any more. */
+  async #readersOf({ delivery, seq, only }: Look, errand: Errand): Promise<NoticeReaders | null> {
+    const [one] = only?.size === 1 ? only.keys() : []
+    const question = { kind: 'notice-readers', seq, from: '', ...(one && { only: one }) } as const
+    while (errand.isWanted && !this.#isClosed) {
+      const answer = await this.#deps.ask(delivery.entity, question)
+      if (answer !== undefined) return answer as NoticeReaders | null
+      await new Promise<void>((resolve) => this.#deps.timers.after(askAgainMs, resolve))
+    }
+    return null
   }
 
   async #notify(news: News, reader: NoticeReader, errand: Errand): Promise<Promise<boolean>[]> {
     const { uid } = reader
     const { topic } = news
-    const found = await this.#answerOf(uid, { kind: 'notice', topic, seen: [] }, errand)
+    const question = { kind: 'notice', topic, seen: [] } as const
+    const found = this.#silent.has(topic, uid) ? undefined : await this.#deps.ask(uid, question)
+    if (found === undefined) return [this.#silent.add(topic, uid, news.standsFor, errand)]
     const targets = found as NoticeTargets | null
     if (targets === null || targets.devices.length === 0) return []
     const badge = reader.unread + (await this.#unreadElsewhere(uid, topic, targets.noticed))
@@ -308,19 +333,5 @@ export class PushReceiver implements Receiver {
       | null
       | undefined
     return shownName(card?.public)
-  }
-
-  /** Asks until there is an answer. Null: there is nobody, or it is not wanted any more. */
-  async #answerOf(
-    entity: string,
-    question: EntityRequest,
-    errand: Errand,
-  ): Promise<EntityResponse> {
-    while (errand.isWanted && !this.#isClosed) {
-      const answer = await this.#deps.ask(entity, question)
-      if (answer !== undefined) return answer
-      await new Promise<void>((resolve) => this.#deps.timers.after(askAgainMs, resolve))
-    }
-    return null
   }
 }
