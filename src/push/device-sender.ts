@@ -83,6 +83,7 @@ export interface DeviceSenderDeps {
  * Brings notices to devices, and tries again when a push service does not take them. Of each topic a device only gets the
  * latest: one that still waits is replaced. A notice keeps its delivery open, so it survives this node. But where users
  * name the server, one that holds up other deliveries is *parked*: it lets go of its own, and is tried from memory.
+ * So is one for a device of which nobody can say whose it is.
  */
 export class DeviceSender {
   readonly #deps: DeviceSenderDeps
@@ -286,12 +287,8 @@ export class DeviceSender {
     }
   }
 
-  async #attempt(
-    { way, uid, device }: OpenNotice,
-    notice: Notice,
-    pacer: Pacer,
-    kind: Try,
-  ): Promise<Sent> {
+  async #attempt(open: OpenNotice, notice: Notice, pacer: Pacer, kind: Try): Promise<Sent> {
+    const { way, uid, device } = open
     let sent: Sent
     // The login may have ended while the notice waited, or somebody else may have logged in there.
     const isOver = this.#deps.clock.now() >= (device.until ?? Infinity)
@@ -299,8 +296,10 @@ export class DeviceSender {
     if (isTheirs !== true) {
       pacer.leave(kind, 'unused')
       if (isTheirs === false) return { kind: 'gone' }
+      if (!open.isParked) this.#hold(open)
       return { kind: 'failed', why: 'nobody could say whose device it is', retryAfterMs: null }
     }
+    if (way.isAnyServer !== true) this.#holding.delete(open)
     try {
       sent = await way.send(uid, device, notice)
     } catch (error) {

@@ -108,7 +108,7 @@ test('in a large group the others wait for none of them, and few are asked at a 
   expect(all.heard.size).toBe(200)
 })
 
-test.for(['ben'])('a delivery that waits for %s makes way for others', async (name) => {
+test.for(['ben', "ben's"])('a delivery that waits for %s makes way for others', async (name) => {
   const { state, silent, heard, open, pass, write } = topicOf(['ben'], [name])
   await write(1, 10_000)
   expect(open.size).toBe(1)
