@@ -19,6 +19,7 @@ const atOnce = 64
 const spareMs = 60_000
 /** Stock apps ring when a call's notice comes, and show nothing. So it neither waits long for a phone, nor replaces one that does. */
 const forCall = { ttl: '10s' }
+const noThirdPartyKey = 'the Firebase project has no valid key for APNs or Web Push'
 
 /** Firebase Cloud Messaging, HTTP v1: the tokens of apps. */
 export class Fcm implements PushWay {
@@ -55,6 +56,9 @@ export class Fcm implements PushWay {
     // Without such a reason the project is not there, and the device is not to blame.
     if (answer.status === 404) return { kind: 'refused', why: whyRefused(answer) }
     if (answer.status !== 401) return sentOf(answer)
+    // The access token is good. Other tries would only hold up the devices that do not depend on that key.
+    if (answer.body.includes('THIRD_PARTY_AUTH_ERROR'))
+      return { kind: 'refused', why: noThirdPartyKey }
     this.#access = null
     return { kind: 'failed', why: 'the access token was refused', retryAfterMs: null }
   }

@@ -133,6 +133,8 @@ test.for([
     { kind: 'gone' },
   ],
   [403, '{"error":{"details":[{"errorCode":"SENDER_ID_MISMATCH"}]}}', { kind: 'gone' }],
+  // Apple refuses the key of the project. That concerns iPhones only, and no new access token helps.
+  [401, '{"error":{"details":[{"errorCode":"THIRD_PARTY_AUTH_ERROR"}]}}', { kind: 'refused' }],
   [429, '', { kind: 'failed', retryAfterMs: 30_000 }],
   [400, '{"error":{"status":"INVALID_ARGUMENT"}}', { kind: 'refused' }],
 ] as const)('Firebase answers %i %s', async ([status, body, expected]) => {
