@@ -304,8 +304,9 @@ export class DeviceSender {
       sent = await way.send(uid, device, notice)
     } catch (error) {
       const why = asError(error).message
+      // The resolver of this node may be to blame, so the device stays.
       const isForbidden = error instanceof PrivateAddress
-      sent = isForbidden ? { kind: 'gone' } : { kind: 'failed', why, retryAfterMs: null }
+      sent = isForbidden ? { kind: 'refused', why } : { kind: 'failed', why, retryAfterMs: null }
     }
     if (sent.kind === 'failed') this.#noteFailure(device, sent.retryAfterMs ?? 0)
     else this.#failing.delete(device.id)

@@ -7,6 +7,8 @@ import type { Device } from '../../src/chat/devices.ts'
 import { HttpSender, PrivateAddress } from '../../src/hooks/http-sender.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { realSystem } from '../../src/node/system.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { DeviceSender } from '../../src/push/device-sender.ts'
 import { Fcm } from '../../src/push/fcm.ts'
 import type { Notice } from '../../src/push/notice.ts'
 import { PushWebhook } from '../../src/push/other-ways.ts'
@@ -207,4 +209,26 @@ test('a subscription whose key is none is forgotten, and its push service is not
   const odd = { ...device, id: address(), keys: { p256dh: 'A'.repeat(87), auth: 'A'.repeat(22) } }
   expect(await way.send(user, odd, notice)).toEqual({ kind: 'gone' })
   way.close()
+})
+
+// A filter of names, or a resolver that is set up wrongly, answers so for every subscription of a service.
+test('a subscription stays while the name of its service leads to a private address', async () => {
+  const ours = vapidKeys(Buffer.alloc(32, 7))
+  const way = new WebPush({ contact: 'mailto:ops@chat.example', keys: ours, allowsPrivate: false })
+  const forgotten: Device[] = []
+  const sender = new DeviceSender({
+    ...realSystem(() => {}),
+    logger: silentLogger,
+    metrics: noMetrics,
+    ways: [way],
+    isOf: async () => true,
+    gone: async (_user, it) => void forgotten.push(it),
+  })
+  const id = address().replace('127.0.0.1', 'localhost')
+  const browser = { ...device, id, keys: { p256dh: ours.publicKey, auth: 'A'.repeat(22) } }
+  const whys: string[] = []
+  await sender.send(user, browser, notice, { isWanted: true, failed: (why) => whys.push(why) })
+  sender.close()
+  expect([forgotten, messages]).toEqual([[], []])
+  expect(whys).toEqual([expect.stringContaining('private address')])
 })
