@@ -11,7 +11,7 @@ export interface Worth {
 }
 
 /** A message about which somebody may have to hear. */
-export class Look {
+export class NoticeLook {
   readonly delivery: EventDelivery
   readonly seq: number
   /** Only these members may have to hear of it; the others have. Undefined: nobody has yet. */
@@ -42,7 +42,10 @@ export class Look {
 }
 
 /** True if a later message of the topic is there whose notice replaces the one about this. Its look remembers this one. */
-export async function handOver(look: Look, looks: readonly Look[]): Promise<boolean> {
+export async function leaveToLater(
+  look: NoticeLook,
+  looks: readonly NoticeLook[],
+): Promise<boolean> {
   if (look.only !== undefined) return false
   for (const later of looks.toReversed()) {
     if (later.only !== undefined || later.seq <= look.seq || (await later.worth()) === null)

@@ -11,7 +11,7 @@ import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
 import type { Logger, Timers } from '../ports.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
 import { fewAtOnce } from './few-at-once.ts'
-import { handOver, Look } from './look.ts'
+import { leaveToLater, NoticeLook } from './look.ts'
 import type { Worth } from './look.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
@@ -66,7 +66,7 @@ export class PushReceiver implements Receiver {
   readonly settleMs: number
   readonly #deps: PushDeps
   /** Messages whose readers are being found out, or get their notices, in the order in which they came. */
-  readonly #looks = new Map<TopicName, Look[]>()
+  readonly #looks = new Map<TopicName, NoticeLook[]>()
   readonly #secondLooks: SecondLooks
   readonly #silent: SilentAccounts
   #isClosed = false
@@ -93,14 +93,17 @@ export class PushReceiver implements Receiver {
   ): Promise<boolean> {
     const { event } = delivery
     if (event.kind !== 'message') return true
-    const look = new Look(delivery, event.seq, only)
+    const look = new NoticeLook(delivery, event.seq, only)
     return this.#inTurn(look, async (looks) =>
-      errand.isWanted && !(await handOver(look, looks)) ? this.#look(look, errand) : [],
+      errand.isWanted && !(await leaveToLater(look, looks)) ? this.#look(look, errand) : [],
     )
   }
 
   /** `work` begins when the earlier looks of the topic know who must hear. Resolves when its notices have ended. */
-  async #inTurn(look: Look, work: (looks: readonly Look[]) => Look['turn']): Promise<boolean> {
+  async #inTurn(
+    look: NoticeLook,
+    work: (looks: readonly NoticeLook[]) => NoticeLook['turn'],
+  ): Promise<boolean> {
     const { entity: topic } = look.delivery
     const looks = this.#looks.get(topic) ?? []
     this.#looks.set(topic, looks)
@@ -128,7 +131,7 @@ export class PushReceiver implements Receiver {
   }
 
   /** Finds out who must hear of the message. Resolves with the notices that are on their way. */
-  async #look(look: Look, errand: Errand): Promise<Promise<boolean>[]> {
+  async #look(look: NoticeLook, errand: Errand): Promise<Promise<boolean>[]> {
     const { delivery, seq, only } = look
     const { entity: topic } = delivery
     const isAway = (uid: UserId): boolean => !this.#deps.reads(topic, uid)
@@ -155,9 +158,9 @@ export class PushReceiver implements Receiver {
   }
 
   /** The user hears of the first of `messages` that is news to them. */
-  async #tellOne(uid: UserId, messages: readonly Published[], errand: Errand): Look['turn'] {
+  async #tellOne(uid: UserId, messages: readonly Published[], errand: Errand): NoticeLook['turn'] {
     for (const { delivery, seq } of messages) {
-      const sending = await this.#look(new Look(delivery, seq, new Map([[uid, seq]])), errand)
+      const sending = await this.#look(new NoticeLook(delivery, seq, new Map([[uid, seq]])), errand)
       if (sending.length > 0) return sending
     }
     return []
@@ -166,7 +169,7 @@ export class PushReceiver implements Receiver {
   /** The member is released only in a turn: the looks before it may add later messages. */
   async #catchUp(topic: TopicName, uid: UserId, { delivery, seq }: Published): Promise<void> {
     if ((await this.#deps.ask(uid, { kind: 'notice', topic, seen: [] })) === undefined) return
-    const look = new Look(delivery, seq, new Map())
+    const look = new NoticeLook(delivery, seq, new Map())
     await this.#inTurn(look, async () => {
       await this.#silent.release(topic, uid, (it) => this.#tellOne(uid, it.messages, it.errand))
       return []
@@ -174,7 +177,7 @@ export class PushReceiver implements Receiver {
   }
 
   async #tell(
-    { delivery, seq, standsFor }: Look,
+    { delivery, seq, standsFor }: NoticeLook,
     { message, head }: Worth,
     found: NoticeReaders,
     errand: Errand,
@@ -235,7 +238,10 @@ export class PushReceiver implements Receiver {
   }
 
   /** With the author, if the message was scheduled and earlier ones are unread. Null: there is no topic, or it is not wanted any more. */
-  async #readersOf({ delivery, seq, only }: Look, errand: Errand): Promise<NoticeReaders | null> {
+  async #readersOf(
+    { delivery, seq, only }: NoticeLook,
+    errand: Errand,
+  ): Promise<NoticeReaders | null> {
     const [one] = only?.size === 1 ? only.keys() : []
     const question = { kind: 'notice-readers', seq, from: '', ...(one && { only: one }) } as const
     while (errand.isWanted && !this.#isClosed) {

@@ -90,17 +90,16 @@ export class SilentAccounts {
       },
       failed: (why) => waiting.errand.failed(why),
     }
-    const complain = (error: unknown): boolean[] => {
+    const complain = (error: unknown): void => {
       this.#deps.logger.error(
         { topic, error: String(error) },
         'a notice that had waited for its account failed',
       )
-      return [false]
+      waiting.settle(false)
     }
-    const sending = await tell({ messages: waiting.messages, errand }).catch(complain)
-    void Promise.all(sending)
-      .catch(complain)
-      .then((each) => waiting.settle(each.every(Boolean)))
+    await tell({ messages: waiting.messages, errand }).then((sending) => {
+      Promise.all(sending).then((each) => waiting.settle(each.every(Boolean)), complain)
+    }, complain)
   }
 
   close(): void {
