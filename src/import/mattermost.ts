@@ -58,10 +58,11 @@ interface Line {
 }
 
 /** The files with everything but attachments. Empty: this is no bulk export of Mattermost. */
-export function mattermostFiles({ names }: ArchiveFiles): string[] {
+export function mattermostFiles({ names }: Pick<ArchiveFiles, 'names'>): string[] {
   const depthOf = (name: string): number => name.split('/').length
   const found = names.filter((name) => name.endsWith('.jsonl'))
-  const least = Math.min(...found.map(depthOf)) // people send such files, too
+  // People send such files, too.
+  const least = found.reduce((depth, name) => Math.min(depth, depthOf(name)), Infinity)
   return found.filter((name) => depthOf(name) === least).toSorted()
 }
 

@@ -145,7 +145,7 @@ async function listedIn(files: ArchiveFiles, roots: readonly string[]): Promise<
   for (const root of roots) {
     for (const list of lists.filter(({ file }) => known.has(root + file))) {
       const channels = (await readJson(files, root + list.file)) as readonly SlackChannel[]
-      found.push(...channels.map((channel) => ({ ...list, root, channel })))
+      for (const channel of channels) found.push({ ...list, root, channel })
     }
   }
   return found
