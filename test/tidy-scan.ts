@@ -42,7 +42,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   validators: ['types:chat', 'types:session', 'config'],
   providers: ['ids', 'types:chat', 'session', 'config'],
   files: ['ids', 'chat', 'wire', 'types:store', 'peer', 'partition', 'edge', 'session', 'config'],
-  import: ['chat', 'config'],
+  import: ['ids', 'chat', 'config'],
   backup: ['ids', 'types:raft', 'chat', 'wire', 'store', 'partition', 'files'],
   api: ['ids', 'chat', 'wire', 'edge', 'session'],
   admin: [

@@ -14,6 +14,8 @@ import { mayQuote } from './quotes.ts'
 import { RichTextWriter } from './rich-text.ts'
 import { fateOf, RolledBack } from './rolled-back.ts'
 import { someAtOnce } from './some-at-once.ts'
+import { storedBefore } from './stored-before.ts'
+import type { BroughtMessage } from './stored-before.ts'
 
 export interface ImportDeps {
   readonly archive: Archive
@@ -39,11 +41,6 @@ export interface ImportReport {
   done: number
   /** What could not be taken, by reason. */
   readonly leftOut: Map<string, number>
-}
-
-interface StoredMessage {
-  readonly topic: string
-  readonly seq: number
 }
 
 const peopleAtOnce = 16
@@ -249,7 +246,7 @@ export class Importer {
     message: OldMessage,
     author: KnownPerson,
     firstNew: number,
-  ): Promise<StoredMessage | undefined> {
+  ): Promise<BroughtMessage | undefined> {
     const { by, topic, isStranger } = this.#placeOf(chat, group, author, message)
     const text = message.text(this.#mentions)
     const root =
@@ -274,11 +271,14 @@ export class Importer {
     }
     const reply = root === undefined ? {} : { reply: `:${root.seq}` }
     const ts = new Date(message.at).toISOString()
-    const send = (written: RichTextWriter, attempt = ''): Promise<StoredMessage> => {
+    const send = (written: RichTextWriter, attempt = ''): Promise<BroughtMessage> => {
       const { content, head } = written.done()
       const json = { from: by.uid, content, head: { ...head, ...reply }, attachments, ts }
       const key = this.#key(`${chat.id} ${message.id}${attempt}`)
-      return this.#api.call('POST', `/v1/topics/${topic}/messages`, { json, key })
+      const sent = { chat: chat.id, topic, from: by.uid, at: message.at }
+      return this.#api
+        .call<BroughtMessage>('POST', `/v1/topics/${topic}/messages`, { json, key })
+        .catch((error: unknown) => storedBefore(this.#deps, sent, error))
     }
     try {
       const stored = await send(to).catch(async (error: unknown) => {

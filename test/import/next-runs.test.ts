@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest'
+import type { ApiCalls } from '../../src/import/api-calls.ts'
+import { api, bring, people, report, say } from './import-node.ts'
+import type { ExportFiles } from './old-exports.ts'
+
+type Meddle = (calls: ApiCalls) => Pick<ApiCalls, 'call'>
+
+const withFile = { files: [{ id: 'F1', name: 'a.txt', mimetype: 'text/plain' }] }
+const likedBy = (user: string) => ({ reactions: [{ name: '+1', users: [user] }] })
+
+/** One chat, `C`, of the people `${name}1` and `${name}2`. */
+function exported(name: string, list: string, ...day: object[]): ExportFiles {
+  const members = [`${name}1`, `${name}2`]
+  return {
+    'users.json': people(...members),
+    [list]: [{ id: `C${name}`, name, members }],
+    [`${name}/2021-01-01.json`]: day,
+    '__uploads/F1/a.txt': 'a file',
+  }
+}
+
+async function messagesIn(topic: string | undefined): Promise<unknown> {
+  return (await api.get(`/v1/topics/${topic}/messages`)).body.messages
+}
+
+/** The run ends when a message with a file is stored, and the next one comes so late that it uploads the file again. */
+const endingBehindFile: Meddle = (calls) => ({
+  async call(method, path, body) {
+    const answer = await calls.call<never>(method, path, body)
+    if (JSON.stringify(body?.json ?? {}).includes('a.txt')) throw new Error('killed')
+    const expires = new Date().toISOString()
+    return path.endsWith('/files') ? ({ ...(answer as object), expires } as never) : answer
+  },
+})
+
+test.each([
+  ['group', 'channels.json', '1609500001.0'],
+  ['pair', 'dms.json', '1609500001.0'],
+  ['instant', 'channels.json', '1609500000.0001'],
+])(
+  'a message under way is known again although its file is another: %s',
+  async (name, list, ts) => {
+    const files = exported(
+      name,
+      list,
+      say(0, `${name}1`),
+      say(1, `${name}1`, { ts, thread_ts: ts, ...withFile, ...likedBy(`${name}2`) }),
+      say(2, `${name}2`, { thread_ts: ts }),
+    )
+    await expect(bring(name, files, {}, endingBehindFile)).rejects.toThrow('killed')
+    const here = await bring(name, files)
+    expect(await messagesIn(here[`C${name}`])).toMatchObject([
+      { seq: 1 },
+      { seq: 2, react: [{ val: '👍' }] },
+      { seq: 3, head: { reply: ':2' } },
+    ])
+    expect(report.leftOut).toEqual(new Map())
+  },
+)
+
+test('such a message may be the only one of its chat', async () => {
+  const files = exported('only', 'dms.json', say(0, 'only1', { ...withFile, ...likedBy('only2') }))
+  await expect(bring('only', files, {}, endingBehindFile)).rejects.toThrow('killed')
+  const here = await bring('only', files)
+  expect(report.leftOut).toEqual(new Map())
+  expect(await messagesIn(here['Conly'])).toMatchObject([{ react: [{ val: '👍' }] }])
+})
