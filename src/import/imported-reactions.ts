@@ -62,6 +62,7 @@ export class ImportedReactions {
     } catch (error) {
       if (!(error instanceof ApiRefused)) throw error
       leaveOut(`reactions: ${error.message}`, reactions.length)
+      return before // the next run tries again
     }
     return checksum
   }

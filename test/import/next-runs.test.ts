@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ApiRefused } from '../../src/import/api-calls.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
 import { api, bring, people, report, say } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
@@ -64,4 +65,20 @@ test('such a message may be the only one of its chat', async () => {
   const here = await bring('only', files)
   expect(report.leftOut).toEqual(new Map())
   expect(await messagesIn(here['Conly'])).toMatchObject([{ react: [{ val: '👍' }] }])
+})
+
+const refusing =
+  (end: string, status: number, error: string): Meddle =>
+  (calls) => ({
+    async call(method, path, body) {
+      if (path.endsWith(end)) throw new ApiRefused({ status, error })
+      return calls.call(method, path, body)
+    },
+  })
+
+test('reactions that were refused come with the next run', async () => {
+  const files = exported('liked', 'channels.json', say(0, 'liked1', likedBy('liked2')))
+  await bring('liked', files, {}, refusing('/reactions', 401, 'auth-failed'))
+  const here = await bring('liked', files)
+  expect(await messagesIn(here['Cliked'])).toMatchObject([{ react: [{ val: '👍' }] }])
 })
