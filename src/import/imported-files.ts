@@ -36,7 +36,7 @@ export class ImportedFiles {
     this.#deps = deps
   }
 
-  /** If the file can never be had or is refused, its name stays. No later run can add it, so other failures end this one. */
+  /** If the file can never be had or is refused, its name stays. No later run can add it, so other failures end this one, and so does a quota. */
   async bring(
     file: OldFile,
     place: string,
@@ -61,9 +61,11 @@ export class ImportedFiles {
       this.#deps.brought()
     } catch (error) {
       const { message: why } = error as Error
-      const isFinal = error instanceof FileMissing || error instanceof ApiRefused
+      const isFull = error instanceof ApiRefused && error.error === 'quota'
+      const isFinal = error instanceof FileMissing || (error instanceof ApiRefused && !isFull)
       if (isFinal || this.#deps.options.skipFailingFiles === true) return missing(why)
-      const cure = 'Try again later, or go on without such files: --skip-failing-files'
+      const first = isFull ? 'Raise file-quota-per-user or file-quota' : 'Try again later'
+      const cure = `${first}, or go on without such files: --skip-failing-files`
       throw new Error(`the file ${JSON.stringify(name)} did not come: ${why}. ${cure}`, {
         cause: error,
       })

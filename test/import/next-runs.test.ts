@@ -82,3 +82,14 @@ test('reactions that were refused come with the next run', async () => {
   const here = await bring('liked', files)
   expect(await messagesIn(here['Cliked'])).toMatchObject([{ react: [{ val: '👍' }] }])
 })
+
+test('a quota that is used up ends the import, so that the file can come later', async () => {
+  const full = refusing('/files', 422, 'quota')
+  const files = exported('full', 'channels.json', say(0, 'full1', withFile))
+  await expect(bring('full', files, {}, full)).rejects.toThrow('file-quota-per-user')
+  await bring('full', files)
+  expect(report).toMatchObject({ messages: 1, files: 1 })
+  const others = exported('skip', 'channels.json', say(0, 'skip1', withFile))
+  await bring('skip', others, { skipFailingFiles: true }, full)
+  expect(report).toMatchObject({ messages: 1, files: 0 })
+})
