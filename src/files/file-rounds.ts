@@ -75,6 +75,8 @@ export class FileRounds {
   /** No look begins before, monotonic ms: one is under way, or the last has failed. */
   #restsUntil = -Infinity
   readonly #lastVisits = new Map<GroupId, Visit>()
+  /** The first of the latest visits at which this node led, monotonic ms. */
+  readonly #leadsSince = new Map<GroupId, number>()
 
   constructor(deps: FileRoundsDeps) {
     this.#deps = deps
@@ -152,10 +154,20 @@ export class FileRounds {
     return this.#deps.clock.monotonic() - last.at < restMs
   }
 
+  /** While a partition has no owner, the news that its files are named wait in outboxes. They must arrive before any is removed. */
+  #maySweep(partition: GroupId, isOwner: boolean): boolean {
+    const now = this.#deps.clock.monotonic()
+    const since = this.#leadsSince.get(partition) ?? now
+    if (isOwner) this.#leadsSince.set(partition, since)
+    else this.#leadsSince.delete(partition)
+    return isOwner && now - since >= Math.min(this.#pauses.roundMs, this.#deps.graceMs)
+  }
+
   /** Returns false if the partition has no files. */
   async #visit(partition: GroupId): Promise<boolean> {
     const { clock, graceMs, store } = this.#deps
     const isOwner = this.#deps.leads(partition)
+    const maySweep = this.#maySweep(partition, isOwner)
     const checked = this.#deps.checks.due(partition)
     const known = new Map<FileId, FileFacts>()
     const due: FileId[] = []
@@ -168,7 +180,7 @@ export class FileRounds {
     for await (const [file, manifest] of isStillEmpty ? [] : this.#deps.manifests(partition)) {
       visit.files++
       visit.hasUnnamed ||= manifest.named === 0
-      const isDue = isOwner && isFileDue(manifest, clock.now(), graceMs)
+      const isDue = maySweep && isFileDue(manifest, clock.now(), graceMs)
       if (isDue && clock.isInDoubt !== true) due.push(file)
       else if (manifest.file !== undefined) known.set(file, manifest.file)
     }

@@ -26,7 +26,7 @@ function roundsOf(changes: Rounds): FileRounds {
     applied: () => undefined,
     leads: () => true,
     ask: async () => true,
-    graceMs: 1,
+    graceMs: 0,
     pauses: { roundMs: 60_000, soonMs: 60_000, partitionMs: 1 },
     clock,
     timers,
@@ -161,6 +161,35 @@ test('while the clock is in doubt, a file that nothing names stays', async () =>
   await time.advance(200_000)
   rounds.close()
   expect([...swept]).toEqual([file])
+})
+
+test('after an outage the news that a file is named have time to arrive before it is removed', async () => {
+  const time = new VirtualTime()
+  const now = { leads: true, since: time.now(), swept: 0 }
+  const rounds = roundsOf({
+    store: { tend: async () => undefined } as unknown as FileStore,
+    partitions: () => [1],
+    async *manifests() {
+      yield [file, { uid: '', named: 0, shown: 0, since: now.since }]
+    },
+    leads: () => now.leads,
+    ask: async () => ++now.swept > 0,
+    graceMs: 600_000,
+    pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
+    isBehind: () => true,
+    clock: time,
+    timers: time,
+  })
+  rounds.start()
+  await time.advance(60_000)
+  now.leads = false
+  await time.advance(4_000_000)
+  now.leads = true
+  await time.advance(29_000)
+  expect(now.swept).toBe(0)
+  await time.advance(10_000)
+  rounds.close()
+  expect(now.swept).toBeGreaterThan(0)
 })
 
 test.for([
