@@ -27,7 +27,7 @@ const pushChanges = [
   ],
 ]
 
-/** Logins and logouts pass `one-user.js`: `[of the app, ours]`. */
+/** Logins and logouts pass `one-user.js` and `again.js`: `[of the app, ours]`. */
 const userChanges = [
   [
     'handleLoginSuccessful(){',
@@ -37,7 +37,11 @@ const userChanges = [
   ['this.setState(this.getBlankState()),e.then(', 'flotilla.loggedOut(e),!1&&e.then('],
   ['n&&this.handleLogout()', 'n&&flotilla.tokenRefused(this,n,e.message)'],
   // A list of chats that fails to come is no logout, which would end all tabs.
-  ['this.tinode.disconnect(),localStorage.removeItem("auth-token"),', 'this.tinode.disconnect(),'],
+  [
+    'this.tinode.disconnect(),localStorage.removeItem("auth-token"),',
+    'if(flotilla.listsAgain(this,e))return this.handleError(e.message,"err");this.tinode.disconnect(),',
+  ],
+  ['console.warn("Login failed",e),', 'console.warn("Login failed",e),n&&flotilla.logInAgain(this,e),'],
 ]
 
 /** What the app's SDK loses of contacts, which travel as vCards: `[of the SDK, ours]`. */

@@ -134,6 +134,7 @@ function collectPage(version) {
   write('umd/connect.js', replaced(text('connect.js'), 'PARTS', laterParts().join(' ')))
   for (const file of [
     'accessibility.js',
+    'again.js',
     'counted.js',
     'delays.js',
     'deletions.js',

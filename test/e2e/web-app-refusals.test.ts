@@ -1,0 +1,86 @@
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasBrowser, openBrowser, Visitor } from './browser.ts'
+import { TestCluster } from './cluster.ts'
+
+/** What becomes of a request: it is refused with a code, or the connection breaks before or after the node has it. */
+type Fate = number | 'cut' | 'unheard'
+type Request = Record<string, { id?: string; topic?: string; head?: { replace?: string } }>
+
+/** Stands between the page and its node from the next load on. The result decides about the next request that fits. */
+async function meddle(page: Page) {
+  let next: { fits: (request: Request) => unknown; fate: Fate; done: () => void } | null = null
+  await page.routeWebSocket(/channels/, (socket) => {
+    const node = socket.connectToServer()
+    socket.onMessage((text) => {
+      const request = JSON.parse(String(text))
+      if (!next?.fits(request)) return node.send(text)
+      const { fate, done } = next
+      next = null
+      const { id, topic } = Object.values<Request[string]>(request)[0]!
+      const cut = () => void socket.close().then(done)
+      if (fate === 'cut') return cut()
+      if (fate === 'unheard') {
+        node.onMessage((answer) => JSON.parse(String(answer)).ctrl?.id === id && cut())
+        return node.send(text)
+      }
+      socket.send(JSON.stringify({ ctrl: { id, topic, code: fate, text: 'not now' } }))
+      done()
+    })
+  })
+  return (fits: (request: Request) => unknown, fate: Fate) =>
+    new Promise<void>((done) => (next = { fits, fate, done }))
+}
+
+/** Waits until an expression is true on somebody's page. */
+function holds({ page }: Visitor, expression: string): Promise<void> {
+  return expect.poll(() => page.evaluate(expression), { timeout: 40_000 }).toBe(true)
+}
+
+describe.runIf(hasBrowser)(
+  'the chat page while requests fail',
+  { retry: 2, timeout: 120_000 },
+  () => {
+    let cluster: TestCluster
+    let browser: Browser
+    let pairs = 0
+    beforeAll(async () => {
+      cluster = await TestCluster.start(1, { 'debug-code': 123_456 })
+      browser = await openBrowser()
+    }, 120_000)
+    afterAll(async () => {
+      await browser.close()
+      await cluster[Symbol.asyncDispose]()
+    })
+
+    /** Both have their chat open. `befall` concerns the requests of Ann. */
+    async function twoPeople() {
+      const address = cluster.nodes[0]!.client
+      const ben = await Visitor.signUp(browser, address, `Ben${++pairs}`)
+      const ann = await Visitor.signUp(browser, address, `Ann${pairs}`)
+      await ann.find(ben.login, 'Ben')
+      await ann.say('Hello.')
+      await ben.open('Ann')
+      await ben.sees('Hello.')
+      const befall = await meddle(ann.page)
+      await ann.page.reload()
+      await holds(ann, 'flotilla.app?.tinode.getTopic(flotilla.openChat())?.isSubscribed()')
+      const close = () => Promise.all([ann, ben].map(({ page }) => page.context().close()))
+      return { ann, ben, befall, [Symbol.asyncDispose]: async () => void (await close()) }
+    }
+
+    test.for<[string, Fate, (request: Request) => unknown]>([
+      ['the login', 503, ({ login }) => login],
+      ['the list of chats', 503, ({ sub }) => sub?.topic === 'me'],
+      ['the list of chats', 'cut', ({ sub }) => sub?.topic === 'me'],
+      ['the open chat', 504, ({ sub }) => sub?.topic?.startsWith('usr')],
+    ])('it goes on by itself after %s has met %s', async ([, fate, fits]) => {
+      await using people = await twoPeople()
+      const { ann, ben, befall } = people
+      await Promise.all([befall(fits, fate), ann.page.reload()])
+      await ben.say('Are you back?')
+      await ann.sees('Are you back?')
+      await expect.poll(() => ann.page.getByText('Not now').count()).toBe(0)
+    })
+  },
+)

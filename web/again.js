@@ -1,0 +1,66 @@
+// @ts-check
+// While a partition has no owner, the server refuses for the moment. The app asks only once for a login, for the list of chats and
+// for the open chat: it then showed nothing new until somebody loaded the page again. So this script lets it ask again.
+;(() => {
+  'use strict'
+  const { flotilla, tinode: sdk } = /** @type {any} */ (window)
+  const { Tinode } = sdk
+  const { subscribe } = Tinode.prototype
+
+  /** It may succeed in a moment (docs/errors.md). The SDK also says 503 when the connection has broken. */
+  const passing = [429, 503, 504]
+  /** Pause before the next attempt, ms. */
+  const pauseMs = 3_000
+
+  /** Of each kind one attempt waits at most. */
+  const timers = { login: 0, list: 0, chat: 0 }
+  /**
+   * With a new connection the app begins again by itself.
+   * @param {any} tinode @param {keyof timers} kind @param {() => void} attempt
+   */
+  const soon = (tinode, kind, attempt) => {
+    const greeting = tinode.getServerInfo()
+    if (greeting === null) return
+    clearTimeout(timers[kind])
+    timers[kind] = setTimeout(() => tinode.getServerInfo() === greeting && attempt(), pauseMs)
+  }
+
+  /** After a login by token has failed. Only 503 says that it has not happened. @param {any} app @param {{ code?: number }} error */
+  const logInAgain = (app, { code }) => {
+    if (code !== 503) return
+    soon(app.tinode, 'login', () => {
+      // Somebody may have sent the form meanwhile, and the server refuses the second of two logins.
+      if (app.state.loginDisabled || app.tinode.isAuthenticated()) return
+      app.setState({ loginDisabled: true })
+      app.handleConnected()
+    })
+  }
+
+  /** After the list of chats has failed. False: it would fail again. @param {any} app @param {{ code: number }} error */
+  const listsAgain = (app, { code }) => {
+    if (!passing.includes(code)) return false
+    soon(app.tinode, 'list', () => app.enter())
+    return true
+  }
+
+  /** @param {any} tinode @param {string} name @param {Error} error */
+  const openAgain = (tinode, name, { message }) => {
+    if (flotilla.chat?.state.topic !== name) return
+    if (flotilla.app.state.errorText === message) flotilla.app.handleError()
+    flotilla.chat.subscribe(tinode.getTopic(name))
+  }
+
+  /** @param {string} name @param {any[]} args */
+  Tinode.prototype.subscribe = async function (name, ...args) {
+    try {
+      return await subscribe.call(this, name, ...args)
+    } catch (/** @type {any} */ error) {
+      // To ask for a new group again could make two.
+      const isOpen = flotilla.openChat() === name && !Tinode.isNewGroupTopicName(name)
+      if (isOpen && passing.includes(error.code))
+        soon(this, 'chat', () => openAgain(this, name, error))
+      throw error
+    }
+  }
+  Object.assign(flotilla, { logInAgain, listsAgain })
+})()
