@@ -160,6 +160,9 @@ const onceChanges = [
     'e.seq>=o?(e._noForwarding=e._failed=!0,this._queuedSeqId=Math.max(this._queuedSeqId,e.seq+1)):' +
       '(this._maxSeq=Math.max(this._maxSeq,e.seq),(e.seq<this._minSeq||0==this._minSeq)&&(this._minSeq=e.seq))',
   ],
+  // An edit that waited was never sent, and a later page showed it as if it had been.
+  ['this.messages(e,o,void 0,t)', 'this._messages.buffer.filter(e=>e.seq>=o&&!e._deleted).forEach(s=>e.call(t,s))'],
+  ['_maybeUpdateMessageVersionsCache(e){', '_maybeUpdateMessageVersionsCache(e){if(e.seq>=o)return;'],
   // One that had failed stayed the latest in the list of chats, whatever was written behind it.
   ['getLast(e=>!e._deleted)', 'getLast(e=>!e._deleted&&!(e._failed&&e.ts<this.touched))'],
 ]

@@ -8,8 +8,8 @@
   /**
    * @typedef {{ isBusy?: boolean, upload: (...args: any[]) => Promise<string>, cancel: () => void }} Uploader
    * @typedef {{ ent?: { data?: { _processing?: boolean } }[] }} Content
-   * @typedef {{ seq: number, head?: { webrtc?: string }, content?: Content, _uploader?: Uploader,
-   *   _failed?: boolean, _sending?: boolean, _refused?: boolean, _key?: object }} Message
+   * @typedef {{ seq: number, ts: Date, head?: { webrtc?: string, replace?: string }, content?: Content,
+   *   _uploader?: Uploader, _failed?: boolean, _sending?: boolean, _refused?: boolean, _key?: object }} Message
    */
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
@@ -20,6 +20,8 @@
   const longestPauseMs = 8_000
   /** How often is looked for messages that wait, ms. */
   const everyMs = 3_000
+  /** An edit that has waited longer is given up: it could undo a later one. Ms. */
+  const editMs = 3_600_000
   /** Until a message is stored, it has a number of this device's, from this one on. */
   const firstWaiting = 0xfffffff
   /** The newest messages that a chat loads if it is connected only to publish. */
@@ -162,14 +164,26 @@
       return sent
     }
 
-    // The app sends what waits when somebody opens the chat. Who closes it in a tunnel does not know that.
-    topic.sendWaiting = async () => {
+    /** The messages that wait, without edits that are too old: those go. */
+    const stillWaiting = () => {
       /** @type {Message[]} */
       const waiting = []
       queuedMessages.call(topic, (/** @type {Message} */ message) => {
+        const { head, ts, seq, _refused } = message
+        const isOld = head?.replace && Date.now() - ts.getTime() > editMs
+        if (!isOld) waiting.push(message)
+        else if (topic.cancelSend(seq) && !_refused)
+          flotilla.app?.handleError(flotilla.say('An edit was not sent. Make it again.'), 'err')
+      })
+      return waiting
+    }
+
+    // The app sends what waits when somebody opens the chat. Who closes it in a tunnel does not know that.
+    topic.sendWaiting = async () => {
+      const waiting = stillWaiting().filter((message) => {
         const { _failed, _sending, _refused, _uploader, head } = message
         const isLate = head?.webrtc || _uploader?.isBusy || lacksFile(message) // a call, or a file
-        if (_failed && !_sending && !_refused && !isLate) waiting.push(message)
+        return _failed && !_sending && !_refused && !isLate
       })
       if (waiting.length === 0 || (isOpen() && !topic.isSubscribed())) return
       const isAway = !topic.isSubscribed()
@@ -185,11 +199,8 @@
 
     /** What the app sends again. @param {(message: Message) => void} callback */
     topic.queuedMessages = (callback) => {
-      /** @type {Message[]} */
-      const waiting = []
-      queuedMessages.call(topic, (/** @type {Message} */ message) => waiting.push(message))
       let lost = 0
-      for (const message of waiting) {
+      for (const message of stillWaiting()) {
         if (message._uploader?.isBusy || message._refused) continue // goes by itself, or never
         if (!lacksFile(message)) callback(message)
         // The page that had the file was closed.

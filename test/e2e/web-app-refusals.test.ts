@@ -82,5 +82,17 @@ describe.runIf(hasBrowser)(
       await ann.sees('Are you back?')
       await expect.poll(() => ann.page.getByText('Not now').count()).toBe(0)
     })
+
+    test('an edit goes when the connection is back', async () => {
+      await using people = await twoPeople()
+      const { ann, ben, befall } = people
+      await ann.chooseForLast('Edit')
+      await ann.page.locator('#reply-quote-preview').waitFor()
+      await Promise.all([befall(({ pub }) => pub, 'cut'), ann.say('Good morning.')])
+      for (const one of [ben, ann]) {
+        await one.sees('Good morning.')
+        expect(await one.messages()).toEqual(['Good morning.'])
+      }
+    })
   },
 )

@@ -147,3 +147,19 @@ test('a message that has failed is the latest of its chat only until there is a 
   chat._routeData({ seq: 1, ts: new Date(Date.now() + 1), from: 'usrBen', content: 'newer' })
   expect(chat.latestMessage().content).toBe('newer')
 })
+
+test.for([
+  [0, ['new'], []],
+  [2, [], ['An edit was not sent. Make it again.']],
+] as const)('an edit that an earlier page has left %i hours ago', async ([hours, sent, said]) => {
+  const [tab] = twoTabs()
+  const ts = new Date(Date.now() - hours * 3_600_000)
+  tab.tinode._db.readMessages = async () => [
+    { seq: 1, ts, from: 'usrAnn', content: 'old' },
+    { seq: 0xfffffff, ts, from: 'usrAnn', content: 'new', head: { replace: ':1' } },
+  ]
+  await tab.chat._loadMessages(tab.tinode._db)
+  const shown: unknown[] = []
+  tab.chat.messages(({ content }: Message) => shown.push(content))
+  expect([shown, tab.again(), tab.said]).toEqual([['old'], sent, said])
+})
