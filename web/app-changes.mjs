@@ -204,6 +204,12 @@ const againChange = [
   'retrySend(e){e._fatal=!1,this.props.tinode.getTopic(this.state.topic).publishMessage(e).catch(e=>this.props.onError(e.message,"err"))}',
 ]
 
+/** "Retry" made another message of the content alone: `[of the app, ours]`. */
+const retryChange = [
+  'if(!s||!s.flushMessage(e.seq))return;const i=s.createMessage(e.content,!1);',
+  'const old=s?.flushMessage(e.seq);if(!old)return;const i=flotilla.sameAgain(s,old);',
+]
+
 /** English texts that do not tell newcomers how to begin: `[of the app, ours]`. */
 const textChanges = [
   ['List like email:alice@example.com, tel:17025550003...', 'Login name of a friend'],
@@ -324,7 +330,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, '.auth||[])[0]||"email"', '.auth||[])[0]||flotilla.asksFor')
     const asked = 'Ts.Tinode.credential(i)'
     text = replaced(text, `cred:${asked}`, `cred:flotilla.withInvitation(${asked})`)
-    for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges])
+    for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange])
       text = replaced(text, old, by)
     text = replaced(text, ...elementChange)
     text = replaced(text, aboveChats, `flotilla.searchButton(!1),"\\xa0",${aboveChats}`)

@@ -139,5 +139,18 @@
     return end
   }
 
-  Object.assign(flotilla, { serverNow, isHeld, newProducer, noteRefusal })
+  /**
+   * What goes at "Retry". The first attempt may be stored unless it was refused, so its key stays. That is a copy, which counts as
+   * not attempted: if the server has no use for it, it is replaced.
+   * @param {any} chat @param {Message & { content: unknown }} message
+   */
+  const sameAgain = (chat, { content, head, _key, _refused }) => {
+    const message = chat.createMessage(content, false)
+    if (head?.webrtc) return message // it must not ring
+    message.head = head
+    if (_key !== undefined && !_refused) message._key = { ..._key }
+    return message
+  }
+
+  Object.assign(flotilla, { serverNow, isHeld, newProducer, noteRefusal, sameAgain })
 })()

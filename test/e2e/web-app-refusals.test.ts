@@ -94,5 +94,38 @@ describe.runIf(hasBrowser)(
         expect(await one.messages()).toEqual(['Good morning.'])
       }
     })
+
+    test('"Retry" sends the same message, which others see once', async () => {
+      await using people = await twoPeople()
+      const { ann, ben, befall } = people
+      const lost = befall(({ pub }) => pub, 'unheard')
+      await ann.page.evaluate('flotilla.app.tinode._connection.autoreconnect = false')
+      await Promise.all([lost, ann.say('Only once.')])
+      await holds(ann, '!flotilla.app.state.connected')
+      await ann.chooseForLast('Retry')
+      await ann.page.evaluate('flotilla.app.tinode.reconnect()')
+      await holds(
+        ann,
+        'flotilla.app.tinode.getTopic(flotilla.openChat())._messages.buffer.every((it) => it.seq < 9)',
+      )
+      await ann.say('The end.')
+      await ben.sees('The end.')
+      expect(await ben.messages()).toEqual(['Hello.', 'Only once.', 'The end.'])
+    })
+
+    test('a poll that was refused is still a poll at "Retry"', async () => {
+      await using people = await twoPeople()
+      const { ann, ben, befall } = people
+      void befall(({ pub }) => pub, 403)
+      await ann.button('New poll').click()
+      await ann.page.getByLabel('Question').fill('Tea?')
+      await ann.page.getByLabel('Answer 1').fill('Yes')
+      await ann.page.getByLabel('Answer 2').fill('No')
+      await ann.button('Create poll').click()
+      await ann.page.getByText('Not sent').waitFor()
+      await ann.chooseForLast('Retry')
+      await ben.sees('Tea?')
+      expect(await ben.page.locator('.poll').count()).toBe(1)
+    })
   },
 )
