@@ -224,6 +224,12 @@ const loginChanges = [
   ['"login_prompt":"تسجيل الدخول"', '"login_prompt":"اسم المستخدم"'],
 ]
 
+/** The form said that a code was sent as soon as its request had ended, also with an error: `[of the app, ours]`. */
+const resetChange = [
+  'requestResetAuthSecret("basic",e,t)).catch(e=>{this.handleError(e.message,"err")})',
+  'requestResetAuthSecret("basic",e,t)).catch(e=>new Promise(()=>this.handleError(e.message,"err")))',
+]
+
 /** Each element of the app passes `accessibility.js`: `[of the app, ours]`. */
 const elementChange = ['t.jsx=c,t.jsxs=c}', 't.jsx=t.jsxs=(e,t,s)=>c(e,flotilla.usable(e,t),s)}']
 
@@ -330,7 +336,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, '.auth||[])[0]||"email"', '.auth||[])[0]||flotilla.asksFor')
     const asked = 'Ts.Tinode.credential(i)'
     text = replaced(text, `cred:${asked}`, `cred:flotilla.withInvitation(${asked})`)
-    for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange])
+    for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
     text = replaced(text, ...elementChange)
     text = replaced(text, aboveChats, `flotilla.searchButton(!1),"\\xa0",${aboveChats}`)

@@ -127,5 +127,18 @@ describe.runIf(hasBrowser)(
       await ben.sees('Tea?')
       expect(await ben.page.locator('.poll').count()).toBe(1)
     })
+
+    test('it does not say that a code was sent when the request was refused', async () => {
+      const page = await browser.newPage()
+      const befall = await meddle(page)
+      await page.goto(`http://${cluster.nodes[0]!.client}/`)
+      await page.getByText('Forgot password?').click()
+      await page.locator('#inputEmail').fill('ann@example.org')
+      void befall(({ login }) => login, 429)
+      await page.getByRole('button', { name: 'Send request' }).click()
+      await page.getByText('Not now').waitFor({ timeout: 10_000 })
+      await page.getByRole('button', { name: 'Send request' }).click()
+      await page.getByText('code has been sent').waitFor()
+    })
   },
 )
