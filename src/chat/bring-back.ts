@@ -100,6 +100,8 @@ export function bringBackTopic(
   }
   keepBlocks(kept, before, env.now)
   before.deletions.clear()
+  // Files that have not heard of the deletion yet still count their messages.
+  const untold = before.rare.attachments.forget([[1, head.seq + 1]])
   const back = [...kept.values(), ...reactions]
   const writes = [...before.takeWrites(), ...back]
   const state = new TopicState(name, back, isNew ? undefined : before)
@@ -119,6 +121,7 @@ export function bringBackTopic(
   const outbox = [...t.d.outbox, ...tagsOf(name, description.tags)]
   for (const file of [...state.rare.attachments.all(), ...state.rare.scheduled.files()])
     outbox.push(fileNamed(file, 1, false))
+  for (const file of untold) outbox.push(fileNamed(file, -1, false))
   tellShown(outbox, undefined, description.public)
   listFiles(outbox, {}, description.files)
   outbox.push(audited(env, admin, 'restore topic', name))

@@ -12,7 +12,7 @@ import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-bac
 import { isOffered } from './verbs.ts'
 import type { Actor, Command } from './command.ts'
 import { isByAdmin, withAudit } from './audit.ts'
-import { deleteMessages } from './delete-messages.ts'
+import { deleteMessages, shownTo } from './delete-messages.ts'
 import type { ChatLimits, Entity, Env, Row, EntityResult } from './entity.ts'
 import { evaluateGet } from './evaluate-get.ts'
 import { unseen } from './get-desc.ts'
@@ -37,6 +37,7 @@ import { oldestShown } from './oldest-shown.ts'
 import { dismiss, moderate, nobody, topicFacts } from './moderate.ts'
 import type { EraseTraces } from './moderate.ts'
 import { answerSchedule, forgetScheduled } from './schedule.ts'
+import { withoutSpans } from './seq-ranges.ts'
 import { bringPeerBack, hasBlockedPeer, leaveBlocks } from './sub-p2p.ts'
 import { TopicState } from './topic-state.ts'
 import { pres, tellGone } from './turn.ts'
@@ -219,7 +220,10 @@ export class Conversation implements Entity {
   }
 
   fact(fact: Fact, env: Env): EntityResult {
-    if (fact.kind === 'files-released') this.#state.rare.attachments.release(fact.spans)
+    const s = this.#state
+    // A restore may have brought the messages back meanwhile.
+    if (fact.kind === 'files-released')
+      s.rare.attachments.release(withoutSpans(fact.spans, shownTo(s, '', fact.spans)))
     return this.#tellingFiles(this.#fact(fact, env))
   }
 

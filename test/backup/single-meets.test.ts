@@ -166,6 +166,25 @@ test('files of deleted messages that had not heard of it yet are not named again
   expect(files.filter((file) => isThere(w, file))).toEqual([])
 })
 
+test('a topic that comes back before all files have heard of its deletion keeps each, and only until the next one', async () => {
+  const w = group()
+  const files = Array.from({ length: 400 }, (_, n) => upload(w, n))
+  for (const file of files) w.run(anna, team, pub('x', { files: [file] }))
+  const left = (): FileId[] => {
+    w.now += 30 * graceMs
+    for (const file of files) sweepFile(w, file)
+    return files.filter((file) => isThere(w, file))
+  }
+  const restore = backUp(w)
+  w.late.add(team)
+  close(w)
+  await restore()
+  w.catchUp()
+  expect(left()).toHaveLength(400)
+  close(w)
+  expect(left()).toEqual([])
+})
+
 test('the deleted topic is not trimmed while its messages come back', async () => {
   const w = group()
   for (let n = 0; n < 50; n++) w.run(anna, team, pub('x'))
