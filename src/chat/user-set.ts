@@ -114,7 +114,11 @@ export function tellState(
   return isLast ? news : [...news, { to: uid, fact: { ...fact, after: topics.at(-1)! } }]
 }
 
-function stateOf(uid: UserId, { state, erased }: Account): Extract<Fact, { kind: 'user-state' }> {
+/** What topics are told of an account. */
+export function stateOf(
+  uid: UserId,
+  { state, erased }: Account,
+): Extract<Fact, { kind: 'user-state' }> {
   return { kind: 'user-state', uid, state, ...(erased && { erased }) }
 }
 

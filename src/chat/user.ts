@@ -25,7 +25,7 @@ import { getMe, getMeAfterSub } from './user-get.ts'
 import { audited, isByAdmin, withAudit } from './audit.ts'
 import { maxInvited, UserRecord } from './user-record.ts'
 import type { Account } from './user-record.ts'
-import { deleteUser, nameFree, revoke, setMe, setOwnWant, tellState } from './user-set.ts'
+import { deleteUser, nameFree, revoke, setMe, setOwnWant, stateOf, tellState } from './user-set.ts'
 import type { MeTurn } from './user-set.ts'
 
 /** A user: the account, the list of topics, and the topic `me`. */
@@ -154,9 +154,8 @@ export class User implements Entity {
     if (fact.kind === 'list') {
       // A topic that came back out of a backup does not know what has become of this user since.
       const assumed = fact.suspended === true ? 'susp' : 'ok'
-      const state = fact.gone ? assumed : (account?.state ?? assumed)
-      const news: Fact = { kind: 'user-state', uid: this.name, state }
-      const outbox = state === assumed ? [] : [{ to: fact.topic, fact: news }]
+      const isWrong = !fact.gone && account !== null && account.state !== assumed
+      const outbox = isWrong ? [{ to: fact.topic, fact: stateOf(this.name, account) }] : []
       return { response: null, events: this.#listed(fact), outbox }
     }
     if (fact.kind === 'user-state' && account !== null) {

@@ -7,6 +7,7 @@ import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { maxSwept } from '../../src/chat/topic-state.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
+import { userIdFromBytes } from '../../src/ids/user-id.ts'
 import { anna, ben, carl, chat, codes, limits, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
@@ -71,6 +72,14 @@ test('a member whose account is gone does not come back with the group', () => {
   w.ask(ben, { kind: 'close', admin })
   expect(restore(team)).toBe('ok')
   expect(w.ask(team, { kind: 'topic' })).toMatchObject({ members: [anna] })
+})
+
+test('a group that comes back keeps no record of a member who was erased since', () => {
+  w.ask(team, { kind: 'close-topic', admin })
+  w.ask(ben, { kind: 'close', admin, forget: true })
+  expect(restore(team)).toBe('ok')
+  const members = [...w.rows.get(team)!.values()].filter((row) => row.table === tables.member)
+  expect(members.map(({ key }) => userIdFromBytes(key))).toEqual([anna])
 })
 
 test('a deleted user is back, in the groups that others have kept, and with the topics that went with the account', () => {
