@@ -103,9 +103,9 @@ export class LostDeletions {
         return void this.#deps.timers.after(askAgainMs, () => this.#enqueue(lost))
       const [part] = answer.parts
       // Otherwise there are none, or the user may not read any more.
-      const told = part?.kind === 'meta' ? tell(lost, part.value as unknown as Listed) : 0
+      const clear = part?.kind === 'meta' ? tell(lost, part.value as unknown as Listed) : 0
       // A list may be cut, and more may have been lost meanwhile.
-      if (lost.since === since) lost.since = told >= since ? told + 1 : last + 1
+      if (lost.since === since) lost.since = clear >= since ? clear + 1 : last + 1
       if (lost.since <= lost.last) this.#enqueue(lost)
       else this.#remove(lost)
     })
