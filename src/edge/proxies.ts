@@ -16,6 +16,7 @@ import type { AskEntity } from './cards.ts'
 import type { Attached, Post, TopicMessage } from '../wire/topic-messages.ts'
 import { topicKinds, expandData } from '../wire/topic-messages.ts'
 import { newsOf } from './fan-out.ts'
+import { LostChanges } from './lost-changes.ts'
 import { LostDeletions } from './lost-deletions.ts'
 import { ProxyTopic } from './proxy-topic.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
@@ -101,7 +102,7 @@ export class Proxies {
       isCurrent: (proxy) => this.#isCurrent(proxy),
       isWatching,
       tellOwner: (topic, message) => this.#tellOwner(topic, message),
-      known: (uid, topic) => this.#watches.known(uid, topic),
+      known: (uid, topic, isReader) => this.#watches.known(uid, topic, isReader),
       later: (task, why) => this.#later(task, why),
     })
     this.#watches = new Watches({
@@ -111,6 +112,7 @@ export class Proxies {
       isWatching,
       agent: (uid, ua) => void this.#ask(uid, { kind: 'agent', ua }),
       after: (ms, task) => void timers.after(ms, task),
+      lostChanges: new LostChanges({ ...deps, proxy: (topic) => this.get(topic) }),
     })
     this.#deps = {
       now: () => clock.now(),

@@ -24,8 +24,8 @@ export interface WatchCallsDeps {
   /** True if the user watches the topic now, through whichever proxy. */
   isWatching(uid: UserId, topic: TopicName): boolean
   tellOwner(topic: TopicName, message: TopicMessage): void
-  /** The owner knows the watcher, or cannot read the topic. */
-  known(uid: UserId, topic: TopicName): void
+  /** The owner knows the watcher, or cannot read the topic. `isReader`: they read it as a channel. */
+  known(uid: UserId, topic: TopicName, isReader?: boolean): void
   /** Runs a task after a pause that fits the reason why a call has failed. */
   later(task: () => void, why?: ErrorCode): void
 }
@@ -107,7 +107,7 @@ export class WatchCalls {
         done()
         if (deps.isCurrent(proxy)) proxy.watched(m[2], m[3], m[4])
         this.#takeBackIfGone(proxy.name, uid)
-        deps.known(uid, proxy.name)
+        deps.known(uid, proxy.name, m[4][0]?.[4])
         if (since !== undefined && (m[5] ?? 0) >= since) this.#tellLast(proxy, uid, m[3], since)
         return 'done'
       },

@@ -3,6 +3,7 @@ import type { SessionId } from '../chat/command.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
+import type { LostChanges } from './lost-changes.ts'
 import type { Subscriber } from './topics.ts'
 
 /** Pause before a user's list is read again after a failure, ms. */
@@ -19,6 +20,10 @@ interface Watching {
   readonly topics: Set<TopicName>
   /** Topics whose owners have not confirmed the watch yet. */
   readonly unknown: Set<TopicName>
+  /** Topics that the user reads as channels. Null: none. */
+  channels: Set<TopicName> | null
+  /** The whole list is in `topics`. From then on, what a reading finds otherwise is news that was lost. */
+  isListed: boolean
   /**
    * The program that others see: the one of the latest request, on whichever node. Empty: another node
    * knows it.
@@ -54,6 +59,7 @@ export interface WatchesDeps {
   /** Tells all nodes of the user that the user works with that program. */
   agent(uid: UserId, userAgent: string): void
   after(ms: number, task: () => void): void
+  readonly lostChanges: Pick<LostChanges, 'add' | 'forget'>
 }
 
 /**
@@ -93,6 +99,8 @@ export class Watches {
         sessions: new Map(),
         topics: new Set(),
         unknown: new Set(),
+        channels: null,
+        isListed: false,
         agent: it.isAlone ? userAgent : '',
         nextAgent: undefined,
         isHidden: it.isHidden,
@@ -160,16 +168,19 @@ export class Watches {
     const watching = this.#watchers.get(uid)
     if (watching === undefined) return
     watching.changed?.add(topic)
+    watching.channels?.delete(topic)
+    this.#deps.lostChanges.forget(uid, topic)
     if (gone) {
       if (watching.topics.delete(topic)) this.#deps.unwatch(topic, uid)
       this.known(uid, topic)
     } else this.#add(uid, watching, topic, at, true)
   }
 
-  /** The topic's owner has confirmed the watch. */
-  known(uid: UserId, topic: TopicName): void {
+  /** The topic's owner has confirmed the watch. `isReader`: the user reads it as a channel. */
+  known(uid: UserId, topic: TopicName, isReader = false): void {
     const watching = this.#watchers.get(uid)
     if (watching === undefined) return
+    if (isReader && watching.topics.has(topic)) (watching.channels ??= new Set()).add(topic)
     watching.unknown.delete(topic)
     this.#allKnown(watching)
   }
@@ -203,11 +214,19 @@ export class Watches {
       watching.topics.delete(topic)
       watching.unknown.delete(topic)
       this.#deps.unwatch(topic, uid)
+      const wasReader = watching.channels?.delete(topic) === true
+      if (watching.isListed) this.#deps.lostChanges.add({ uid, topic, gone: true, wasReader })
     }
     this.#inTurns(topics.values(), {
       isWanted: () => this.#watchers.get(uid) === watching && watching.changed === changed,
-      each: (topic) => changed.has(topic) || this.#add(uid, watching, topic, watching.since),
+      each: (topic) => {
+        if (changed.has(topic)) return
+        if (watching.isListed && !watching.topics.has(topic))
+          this.#deps.lostChanges.add({ uid, topic, gone: false })
+        this.#add(uid, watching, topic, watching.since)
+      },
       done: () => {
+        watching.isListed = true
         watching.changed = null
         this.#allKnown(watching)
       },

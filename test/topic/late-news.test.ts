@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { meTopic } from '../../src/ids/topic-name.ts'
+import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { Client } from './world.ts'
 import type { World } from './world.ts'
 
-// News of deletions that overtake a page of history, or are lost between nodes.
+// News of deletions that overtake a page of history, and news that are lost between nodes.
 
 const seqs = (client: Client) => client.data(group).map(([seq]) => seq)
 
@@ -163,3 +163,92 @@ test.for(['topic', 'sub'] as const)(
     expect(reader.got.filter((m) => m.ctrl?.code === 205)).toHaveLength(1)
   },
 )
+
+/** The reader has a session that is only on `me`. The admin has a channel, too. */
+async function listScene() {
+  const { world, admin, reader } = await scene()
+  const channel = grpTopic(77, 99)
+  await admin.sub(channel, { create: 'chn' }, 'nch1')
+  const elsewhere = new Client(world, 2, reader.uid, 'elsewhere')
+  const onMe = reader.beside('on me')
+  await onMe.me()
+  const told = () => [...onMe.pres('acs'), ...onMe.pres('gone')]
+  return { world, admin, reader, elsewhere, channel, onMe, told }
+}
+
+test.for(ways)('chats that came and went unheard are told once on `me` when %s', async (way) => {
+  const { world, admin, reader, told } = await listScene()
+  expect(told()).toEqual([])
+  const act = async (): Promise<void> => {
+    await admin.ask(group, { kind: 'del', what: 'topic', hard: true })
+    await admin.sub(p2pName(admin.uid, reader.uid))
+  }
+  await unheard(world, act, way)
+  await unheard(world, async () => {}, ways[1])
+  expect(told()).toEqual([
+    { topic: 'me', src: admin.uid, what: 'acs', dacs: { want: 'JRWPAD', given: 'JRWPAD' } },
+    { topic: 'me', src: group, what: 'gone' },
+  ])
+})
+
+test('a reader is told so of a channel by its `chn` name', async () => {
+  const { world, elsewhere, channel, told } = await listScene()
+  const src = `chn${channel.slice(3)}`
+  await unheard(world, () => elsewhere.sub(channel, {}, src))
+  await unheard(world, () => elsewhere.ask(channel, { kind: 'leave', unsub: true }, src))
+  expect(told()).toMatchObject([
+    { src, what: 'acs', dacs: { want: 'JRP', given: 'JRP' } },
+    { src, what: 'gone' },
+  ])
+})
+
+test('who has left unheard and is back is not told `gone`, although the list lags behind', async () => {
+  const { world, admin, reader, elsewhere, onMe } = await listScene()
+  const far = [1, 2, 3, 4]
+    .map((n) => grpTopic(77, n))
+    .find((topic) => world.groupOf(topic) !== world.groupOf(reader.uid))!
+  await admin.sub(far, { create: 'grp' }, 'new2')
+  await elsewhere.sub(far)
+  const post = world.post.bind(world)
+  await unheard(world, async () => {
+    await elsewhere.ask(far, { kind: 'leave', unsub: true })
+    world.post = (from, to, m) => m[0] === topicKinds.outbox || post(from, to, m)
+    elsewhere.send(far, { kind: 'sub' })
+    await world.settle()
+  })
+  expect(onMe.pres('gone')).toEqual([])
+})
+
+test.for(['nothing else happens', 'the user is invited again'])(
+  'a missed change waits for the owner of its topic, and one thing is told if %s',
+  async (what) => {
+    const { world, admin, reader, told } = await listScene()
+    const post = world.post.bind(world)
+    world.post = (from, to, m) =>
+      (m[0] === topicKinds.entityRequest && from === 3 && m[2] === group) || post(from, to, m)
+    await unheard(world, () =>
+      admin.ask(group, { kind: 'del', what: 'sub', user: reader.uid, hard: true }),
+    )
+    const isBack = what === 'the user is invited again'
+    if (isBack) await admin.ask(group, { kind: 'set', sub: { user: reader.uid } })
+    world.post = post
+    await world.settle(6_000)
+    expect(told()).toMatchObject([{ src: group, what: isBack ? 'acs' : 'gone' }])
+  },
+)
+
+test('a change whose news come behind the list is told once', async () => {
+  const { world, admin, reader, told } = await listScene()
+  const post = world.post.bind(world)
+  const held: (() => void)[] = []
+  const isLate = (m: TopicMessage) =>
+    (m[0] === topicKinds.events && m[1] === meTopic(reader.uid)) ||
+    (m[0] === topicKinds.entityRequest && m[2] === group)
+  world.post = (from, to, m) =>
+    isLate(m) ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+  await admin.ask(group, { kind: 'del', what: 'sub', user: reader.uid, hard: true })
+  await unheard(world, async () => {})
+  for (const send of held) send()
+  await world.settle()
+  expect(told()).toMatchObject([{ src: group, what: 'gone' }])
+})

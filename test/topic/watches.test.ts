@@ -13,6 +13,7 @@ async function arrived() {
   const told = new Map<TopicName, Watcher>()
   const sinces = new Set<number | undefined>()
   const later: (() => void)[] = []
+  const lost: unknown[] = []
   const state = { isReady: false }
   const watches: Watches = new Watches({
     list: async () => topics,
@@ -24,6 +25,7 @@ async function arrived() {
     unwatch: (topic) => void told.delete(topic),
     isWatching: (_uid, topic) => told.has(topic),
     agent() {},
+    lostChanges: { add: (change) => void lost.push(change), forget() {} },
     after: (ms, task) => void (ms === 1 && later.push(task)),
   })
   const session = { uid: anna, sid: 's', userAgent: 'a', isBackground: false } as Subscriber
@@ -37,7 +39,7 @@ async function arrived() {
   const finish = (): void => {
     while (later.length > 0) later.shift()?.()
   }
-  return { watches, sinces, told, state, finish }
+  return { watches, sinces, told, lost, state, finish }
 }
 
 test('very many topics are watched over several turns, and the session is ready after the last', async () => {
@@ -53,11 +55,11 @@ test('very many topics are watched over several turns, and the session is ready 
 })
 
 test('if the list has to be read again meanwhile, the others still tell what came since the user did', async () => {
-  const { watches, sinces, told, finish } = await arrived()
+  const { watches, sinces, told, lost, finish } = await arrived()
   watches.again(anna)
   await Promise.resolve()
   finish()
-  expect([told.size, [...sinces]]).toEqual([topics.length, [0]])
+  expect([told.size, [...sinces], lost]).toEqual([topics.length, [0], []])
 })
 
 test('whoever goes meanwhile is watched nowhere', async () => {
