@@ -18,6 +18,7 @@ import { topicKinds, expandData } from '../wire/topic-messages.ts'
 import { newsOf } from './fan-out.ts'
 import { LostChanges } from './lost-changes.ts'
 import { LostDeletions } from './lost-deletions.ts'
+import { repeatLastOffs } from './lost-offs.ts'
 import { ProxyTopic } from './proxy-topic.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import { pullPage } from './reads.ts'
@@ -89,6 +90,7 @@ export class Proxies {
       ...deps,
       answered: (proxy, [, , term, seq, modes]) => {
         if (proxy.isUnconfirmed) lostDeletions.compare(proxy, modes) // nothing else loses news
+        if (proxy.isUnconfirmed) repeatLastOffs(proxy, modes)
         proxy.attached(term, seq, modes)
         if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
       },
@@ -106,7 +108,7 @@ export class Proxies {
       later: (task, why) => this.#later(task, why),
     })
     this.#watches = new Watches({
-      list: (uid) => this.#listOf(uid),
+      list: async (uid) => (await this.#ask(uid, { kind: 'list' })) as TopicName[] | undefined,
       watch: (topic, watcher, since) => this.#watchCalls.watch(this.#proxy(topic), watcher, since),
       unwatch: (topic, uid) => this.#unwatch(topic, uid),
       isWatching,
@@ -381,11 +383,6 @@ export class Proxies {
   /** A refusal may come at once. To ask again in the same turn could go on for ever. */
   #later(task: () => void, why?: ErrorCode): void {
     this.#timers.after(why === 'internal' ? brokenRetryMs : retryMs, task)
-  }
-
-  async #listOf(uid: UserId): Promise<readonly TopicName[] | undefined> {
-    const answer = await this.#ask(uid, { kind: 'list' })
-    return answer as readonly TopicName[] | undefined
   }
 
   /**

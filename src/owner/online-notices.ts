@@ -164,7 +164,8 @@ export class OnlineNotices implements Audience {
   tellOther(uid: UserId, isSeeing: boolean): void {
     if (this.#kind !== 'p2p' && this.#kind !== 'grp') return
     const other = this.#kind === 'p2p' ? otherUser(this.#name, uid) : 'topic'
-    if (!this.#announcer.isAnnounced(other)) return
+    const mayBelieveOn = !isSeeing && this.#inheriting !== null // the owner before may have said so
+    if (!this.#announcer.isAnnounced(other) && !mayBelieveOn) return
     const notice = { onlyUser: uid, evenAttached: true }
     this.#topic.publish([pres('watchers', isSeeing ? 'on' : 'off', notice)])
   }

@@ -277,3 +277,49 @@ test.for(['somebody is back within the grace', 'a background session comes and g
     expect(news ?? (row.online === true ? 'on' : 'off')).toBe(isBack ? 'on' : 'off')
   },
 )
+
+/** a sees b online. The session of a on `me` is on node 2, and b's on node 3. */
+async function bothOnline() {
+  const all = await contacts()
+  const { world, a, b, chat } = all
+  await b.me()
+  await world.settle()
+  const elsewhere = new Client(world, 1, a.uid, 'elsewhere')
+  await elsewhere.sub(chat)
+  await elsewhere.me()
+  const stops = {
+    hides: () => elsewhere.ask(meTopic(a.uid), { kind: 'set', sub: { mode: 'JAS' } }),
+    mutes: () => elsewhere.ask(chat, { kind: 'set', sub: { mode: 'JRWA' } }),
+  }
+  return { ...all, stops }
+}
+
+test.for([
+  ['hides', 'the link is down'],
+  ['mutes', 'the link is down'],
+  ['hides', 'the owner does not hear of it, and changes'],
+  ['hides', 'the owner changes'],
+  ['mutes', 'the owner changes'],
+  ['hides', 'a new owner waits for reports'],
+  ['mutes', 'a new owner waits for reports'],
+] as const)('one %s while %s: both get `off` for the other', async ([how, when]) => {
+  const { world, a, b, told, stops } = await bothOnline()
+  const elect = () => world.groups.slice(1).forEach((line) => line.elect(1))
+  const isLate = when === 'a new owner waits for reports'
+  const isUnheard = when === 'the owner does not hear of it, and changes'
+  const post = world.post.bind(world)
+  if (isUnheard) world.post = (from, to, m) => m[0] === topicKinds.watch || post(from, to, m)
+  else world.cut.add(isLate ? '3 1' : '1 2')
+  if (isLate) elect()
+  await world.settle(50)
+  expect(await stops[how]()).toMatchObject({ code: 200 })
+  await world.settle(50)
+  world.cut.clear()
+  world.post = post
+  if (when === 'the owner changes' || isUnheard) elect()
+  else world.node(1).topics.nodeUp(isLate ? 3 : 2)
+  await world.settle(graceMs + 5_000)
+  const ofA = b.got.filter(({ pres }) => pres?.src === a.uid && /^o(n|ff)$/.test(pres.what))
+  expect(ofA.at(-1).pres.what).toBe('off')
+  expect(told().filter((what) => what !== 'acs')).toEqual(['on', 'off'])
+})
