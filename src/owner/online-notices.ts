@@ -94,6 +94,11 @@ export class OnlineNotices implements Audience {
     if (this.#muted?.has(uid) !== true) this.tellOther(uid, !isHidden)
   }
 
+  /** A member has lost P here, or has it again. Who is hidden on `me` sees nobody, and an `off` would say that somebody is there. */
+  muted(uid: UserId, isMuted: boolean): void {
+    if (!isMuted || this.#presence.agentOf(uid) !== undefined) this.tellOther(uid, !isMuted)
+  }
+
   left(uid: UserId): void {
     this.#check(uid, this.#deps.graceMs)
   }

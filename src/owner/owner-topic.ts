@@ -106,7 +106,7 @@ export class OwnerTopic {
         this.presence.reads(event.uid, event.reader === true)
         const mode = event.member ? event.want & event.given : 0
         if (this.#notices.learn(event.uid, mode) && event.member) {
-          this.#notices.tellOther(event.uid, isSeeing(mode))
+          this.#notices.muted(event.uid, !isSeeing(mode))
         }
         this.presence.rightsChanged()
       } else if (event.kind === 'evict') this.evict(event.uid)

@@ -323,3 +323,12 @@ test.for([
   expect(ofA.at(-1).pres.what).toBe('off')
   expect(told().filter((what) => what !== 'acs')).toEqual(['on', 'off'])
 })
+
+test('who is hidden does not learn by muting a chat that the other one is online', async () => {
+  const { world, a, b, chat, onMe, told } = await contacts()
+  await onMe.ask(meTopic(a.uid), { kind: 'set', sub: { mode: 'JAS' } })
+  await b.me()
+  await a.ask(chat, { kind: 'set', sub: { mode: 'JRWA' } })
+  await world.settle()
+  expect(told()).toEqual(['acs'])
+})
