@@ -28,6 +28,8 @@ let unreadable: TopicName | null
 let uploads: () => FilesPage
 /** Whether the list says that a group is open. */
 let said: (group: TopicName) => boolean | undefined
+/** Called with each request that was carried out, as `DELETE users`. 'lost': its answer is, and it is repeated. */
+let carriedOut: (request: string) => unknown
 
 const messagesIn = (topic: string) =>
   [...(w.rows.get(topic)?.values() ?? [])]
@@ -37,7 +39,8 @@ const messagesIn = (topic: string) =>
     )
 const authorsIn = (topic: string): string[] => messagesIn(topic).map(([, from]) => from)
 
-async function answer(method: string, path: string[], { query = {} }: { query?: any } = {}) {
+async function answer(method: string, path: string[], more: any = {}): Promise<unknown> {
+  const { query = {}, key } = more
   const [what, name, part, seqs = ''] = path
   if (part === 'files') return uploads()
   const node = new People({
@@ -60,13 +63,13 @@ async function answer(method: string, path: string[], { query = {} }: { query?: 
   const calls: Record<string, () => Promise<unknown>> = {
     'GET users': () => node.account(name),
     'POST users': () => node.setState(name, 'susp', { admin }),
-    'DELETE users': () => node.deleteUser(name, true, { admin }),
+    'DELETE users': () => node.deleteUser(name, true, { admin, key }),
     'GET topics': () => node.messages(name, page, admin),
     'DELETE topics': () => node.deleteMessages(name, seqs.split(',').map(Number), admin),
   }
   const answered = (await calls[`${method} ${what}`]!()) as { ok: boolean; value: unknown }
   if (!answered.ok) throw new CommandFailed('refused', JSON.stringify(answered))
-  return answered.value
+  return carriedOut(`${method} ${what}`) === 'lost' ? answer(method, path, more) : answered.value
 }
 
 vi.mock('../../src/cli/commands/people-call.ts', () => ({
@@ -89,6 +92,7 @@ beforeEach(() => {
   unreadable = null
   uploads = () => ({ files: [], next: null })
   said = (group) => group === open
+  carriedOut = () => {}
   for (const group of groups) {
     w.run(anna, group, { kind: 'sub', create: 'grp' })
     w.run(anna, group, pub('x'))
@@ -178,5 +182,28 @@ test.for(['this version', '0.3.7'])(
     expect(w.ask(open, { kind: 'give-topic', to: anna, admin })).toBe(true)
     await erase()
     expect(authorsIn(open)).toEqual([])
+  },
+)
+
+test('the command goes on to the files if the answer to the deletion is lost', async () => {
+  const fates = ['lost']
+  carriedOut = (request) => request === 'DELETE users' && fates.pop()
+  uploads = () => {
+    throw new Error('as far as the files')
+  }
+  await expect(erase()).rejects.toThrow('as far as the files')
+})
+
+test.for(['at the deletion', 'after it'])(
+  'a command that fails %s names the id, because the login name is gone',
+  async (when) => {
+    const fail = (): never => {
+      throw new CommandFailed('unreachable', 'nobody answers')
+    }
+    carriedOut = (request) => {
+      if (request === 'DELETE users') said = when === 'after it' ? fail : fail()
+    }
+    const message = expect.stringContaining(`nobody answers\nRepeat this command with ${ben}`)
+    await expect(erase()).rejects.toMatchObject({ exit: 'unreachable', message })
   },
 )

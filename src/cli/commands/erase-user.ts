@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import type { CommandModule } from 'yargs'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
@@ -42,15 +43,14 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     // So nobody writes more meanwhile. A deleted user cannot.
     if (state === 'ok') await askPeople(where, (it) => it.people('POST', ['users', uid, 'suspend']))
     const { messages, topics, unreadable } = await removeAllWritten(account, where, line)
-    const query = { forget: 'yes' }
     // Whoever repeats this command finds the account erased, and the cluster would say that there is none.
-    const { changed } = await askPeople(where, async (it) =>
-      account.erased === true
-        ? { changed: false }
-        : it.people<Changed>('DELETE', ['users', uid], { query }),
-    )
-    const files = await deleteUploads(uid, where, line)
-    unreadable.push(...(await tellUnlisted(account, where, line)))
+    const changed =
+      account.erased !== true &&
+      (await withCure(uid, 'may be deleted, but is not erased yet', forget(uid, where)))
+    const filesLeft = 'is erased, but files of theirs may be left'
+    const files = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
+    const tracesLeft = 'is erased, but groups may still know them'
+    unreadable.push(...(await withCure(uid, tracesLeft, tellUnlisted(account, where, line))))
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     line.end()
     if (unreadable.length > 0) {
@@ -76,6 +76,26 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       'Not reached: copies of backups elsewhere, what other people have saved or quoted, the id in the audit log and in the invitation that they came by, and a picture from the sign-up that others name (flotilla file delete URL)',
     )
   },
+}
+
+/** The login name goes with the account. So if a step fails from then on, the operator needs the id. `state`: how far the user is erased. */
+async function withCure<T>(uid: string, state: string, step: Promise<T>): Promise<T> {
+  try {
+    return await step
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error
+    const cure = `Repeat this command with ${uid}`
+    throw new CommandFailed(error.exit, `${uid} ${state}: ${error.message}\n${cure}`)
+  }
+}
+
+/** Deletes the account. Without a key, a repetition after a lost answer would hear that there is no such user. */
+async function forget(uid: string, where: Whereabouts): Promise<boolean> {
+  const request = { query: { forget: 'yes' }, key: randomUUID() }
+  const { changed } = await askPeople(where, (it) =>
+    it.people<Changed>('DELETE', ['users', uid], request),
+  )
+  return changed
 }
 
 /** Topics keep rows of who was a member or has written, and the account has told only those in its list. Returns those that cannot be read. */
@@ -106,20 +126,11 @@ async function tellUnlisted(
 /** Whoever names them. The account is gone by now, so no more come. Returns how many they were. */
 async function deleteUploads(uid: string, where: Whereabouts, line: ProgressLine): Promise<number> {
   let files = 0
-  try {
-    for await (const { file } of uploadedBy(uid, where)) {
-      await deleteFile(file, where)
-      if (++files % shownAtOnce === 0) line.progress(`${files} files of ${uid}`)
-    }
-    return files
-  } catch (error) {
-    if (!(error instanceof CommandFailed)) throw error
-    const cure = `Repeat this command with ${uid}`
-    throw new CommandFailed(
-      error.exit,
-      `${uid} is erased, but files of theirs may be left: ${error.message}\n${cure}`,
-    )
+  for await (const { file } of uploadedBy(uid, where)) {
+    await deleteFile(file, where)
+    if (++files % shownAtOnce === 0) line.progress(`${files} files of ${uid}`)
   }
+  return files
 }
 
 /** `topics`: those of the user's list, and others in which they have written. */
