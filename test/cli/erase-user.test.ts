@@ -207,3 +207,13 @@ test.for(['at the deletion', 'after it'])(
     await expect(erase()).rejects.toMatchObject({ exit: 'unreachable', message })
   },
 )
+
+test('what the user writes in another group just before the suspension is erased, too', async () => {
+  carriedOut = () => {
+    carriedOut = () => {}
+    w.run(ben, other, { kind: 'sub' })
+    w.run(ben, other, pub('a last word of Ben'))
+  }
+  await erase()
+  expect(authorsIn(other)).toEqual([anna])
+})

@@ -38,10 +38,8 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       throw new CommandFailed('usage', `this cannot be undone. If you mean ${who}, add --yes`)
     }
     const line = new ProgressLine()
-    const account = await askPeople(where, (it) => it.people<AccountFacts>('GET', ['users', who]))
-    const { uid, state } = account
-    // So nobody writes more meanwhile. A deleted user cannot.
-    if (state === 'ok') await askPeople(where, (it) => it.people('POST', ['users', uid, 'suspend']))
+    const account = await silenced(who, where)
+    const { uid } = account
     const { messages, topics, unreadable } = await removeAllWritten(account, where, line)
     // Whoever repeats this command finds the account erased, and the cluster would say that there is none.
     const changed =
@@ -76,6 +74,16 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       'Not reached: copies of backups elsewhere, what other people have saved or quoted, the id in the audit log and in the invitation that they came by, and a picture from the sign-up that others name (flotilla file delete URL)',
     )
   },
+}
+
+/** Suspends the user, so that they write no more. They may join topics until then, so the account is read again afterwards. */
+async function silenced(who: string, where: Whereabouts): Promise<AccountFacts> {
+  const read = (user: string): Promise<AccountFacts> =>
+    askPeople(where, (it) => it.people('GET', ['users', user]))
+  const account = await read(who)
+  if (account.state !== 'ok') return account
+  await askPeople(where, (it) => it.people('POST', ['users', account.uid, 'suspend']))
+  return read(account.uid)
 }
 
 /** The login name goes with the account. So if a step fails from then on, the operator needs the id. `state`: how far the user is erased. */
