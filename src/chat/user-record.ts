@@ -27,6 +27,9 @@ export const maxGoneTopics = 1_024
  */
 export const maxInvited = 2_048
 
+/** The serial of an account whose logins nobody has ended yet. */
+export const firstSerial = 1
+
 /** An account, as it is stored. */
 export interface Account extends DescColumns {
   state: 'ok' | 'susp' | 'del'
@@ -118,7 +121,7 @@ export class UserRecord {
       updated: at,
       defaults: defacs,
       tags,
-      serial: 1,
+      serial: firstSerial,
       want: selfTopicMode,
       privateUpdated: at,
       ...(login === undefined ? {} : { login }),

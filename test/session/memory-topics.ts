@@ -182,7 +182,7 @@ export class MemoryTopics implements Topics {
 
   #begin(account: NewAccount): void {
     this.accounts.push(account)
-    this.cards.set(account.uid, cardOf(account.uid, account.level))
+    this.cards.set(account.uid, { ...cardOf(account.uid, account.level), serial: 1 })
   }
 
   #of(topic: TopicName): Conversation {

@@ -226,3 +226,21 @@ test('sign-ups of an address in debt wait for 2 s, 512 at most, and those that h
   time.advance(1_900)
   expect(await next).toBe(true)
 })
+
+test.for([
+  [{ kind: 'card' }, [1]],
+  [{ kind: 'set-state', state: 'susp' }, []],
+  [{ kind: 'close', admin: 'operator' }, []],
+  [{ kind: 'revoke', by: '' }, []],
+] as const)(
+  'a sign-up logs in only if nobody has ended the logins of the account meanwhile: %j',
+  async ([order, serials]) => {
+    const w = await annasWorld()
+    const { session, tokens } = nodeOf(w, ({ kind }) => kind === 'card' && w.ask(dora, order))
+    const logins: number[] = []
+    const identified = ({ serial }: { serial: number }) => logins.push(serial) > 0
+    const body = { user: 'new', scheme: 'basic', secret: base64('dora:secret12'), login: true }
+    await acc.run({ ...session, state: 'hello', identified } as never, body, undefined, '')
+    expect([logins, tokens]).toEqual([serials, serials])
+  },
+)

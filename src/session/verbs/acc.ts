@@ -2,6 +2,7 @@ import type { EntityResponse } from '../../chat/ask.ts'
 import type { AuthLevel } from '../../chat/command.ts'
 import type { Proved } from '../../chat/proved-addresses.ts'
 import type { NewAccount } from '../../chat/fact.ts'
+import { firstSerial } from '../../chat/user-record.ts'
 import { parseUserId } from '../../ids/user-id.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { Unanswered } from '../../edge/topics.ts'
@@ -290,7 +291,9 @@ async function admitNew(
   const { login = '' } = account
   const card = await cardSoon(deps, account.uid, until)
   if (!card) return refusal('no-answer') // the account is there, or will be
-  const { uid, level, serial = card.serial } = account
+  const { uid, level, serial = firstSerial } = account
+  // A program that hears of new accounts may have suspended this one already.
+  if (card.serial !== serial) return refusal('auth-failed')
   const who = { uid, level, login, serial }
   const missing = stillUnproved(deps, { ...who, unproved: card.unproved ?? [] })
   if (missing.length > 0) {
