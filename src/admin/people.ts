@@ -135,8 +135,10 @@ export class People {
     // An earlier attempt has made the account, and its password was lost with the answer.
     const holder = key === undefined ? uid : await this.#holder(login)
     if (holder instanceof Unanswered) return refusalOfUnanswered(holder.why, `the name ${login}`)
-    if (holder !== uid) return this.resetPassword(login, admin)
-    return { ok: true, value: { uid, login, password } }
+    if (holder === uid) return { ok: true, value: { uid, login, password } }
+    const reset = await this.resetPassword(login, admin)
+    // The account appears a moment after its name.
+    return !reset.ok && reset.error === 'no-such-user' ? refusalOf('no-answer') : reset
   }
 
   /**

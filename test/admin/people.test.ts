@@ -117,3 +117,19 @@ test('an export gets contacts, badges and devices, but not their tokens', async 
   const contacts = await operator.privateNotes.read(anna, 'fnd', 'operator')
   expect(contacts).toMatchObject({ value: { private: 'tel:+4930123456' } })
 })
+
+test('a repeated request for an administrator waits for the account of the first', async () => {
+  const w = fourPeople()
+  const ids = [1_000n, 1_001n, 1_002n].map(userIdFromBigInt)
+  const [first] = ids
+  const order = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const making = { newUser: () => ids.shift(), hash: async (password: string) => password }
+  const deps = { topics: { order }, clock: { now: () => w.now }, deliveries: {}, ...making }
+  const operator = new People(deps as unknown as PeopleDeps)
+  const create = () => operator.createAdministrator('kim', { admin: 'operator', key: 'k' })
+  w.late.add(first!)
+  await create()
+  expect(await create()).toMatchObject({ error: 'no-answer' })
+  w.catchUp()
+  expect(await create()).toMatchObject({ value: { uid: first, login: 'kim' } })
+})
