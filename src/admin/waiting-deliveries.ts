@@ -23,6 +23,11 @@ export interface DeliveriesReport {
   readonly receivers: readonly ReceiverStatus[]
 }
 
+/** What one node sends again. Older nodes say only `events`. */
+export interface Replayed extends Partial<Pick<DeliveriesReport, 'seen' | 'partitions'>> {
+  readonly events: number
+}
+
 export interface WaitingDeliveriesDeps {
   readonly node: string
   readonly topics: Pick<Topics, 'order'>
@@ -66,8 +71,8 @@ export class WaitingDeliveries {
   }
 
   /** Sends the hook every event since then again, ms, as far as they are kept. The audit log has it first. */
-  async replay(since: number, by: string): Promise<AdminAnswer<{ readonly events: number }>> {
-    const { clock, topics, node, isConfigured } = this.#deps
+  async replay(since: number, by: string): Promise<AdminAnswer<Replayed>> {
+    const { clock, topics, node, isConfigured, partitions } = this.#deps
     if (!isConfigured)
       return refusalOf('bad-request', 'this cluster has no hook "after" to replay for')
     const at = clock.now()
@@ -76,6 +81,7 @@ export class WaitingDeliveries {
     const noted = await topics.order(auditName(at), { kind: 'audit-add', entry })
     if (noted instanceof Unanswered) return refusalOfUnanswered(noted.why, 'the audit log')
     const counts = await Promise.all(this.#deps.owned().map((it) => it.replay(since)))
-    return { ok: true, value: { events: counts.reduce((sum, count) => sum + count, 0) } }
+    const events = counts.reduce((sum, count) => sum + count, 0)
+    return { ok: true, value: { events, seen: counts.length, partitions } }
   }
 }

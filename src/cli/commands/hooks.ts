@@ -1,5 +1,5 @@
 import type { CommandModule } from 'yargs'
-import type { DeliveriesReport } from '../../admin/waiting-deliveries.ts'
+import type { DeliveriesReport, Replayed } from '../../admin/waiting-deliveries.ts'
 import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
@@ -116,7 +116,7 @@ const replayCommand: CommandModule<object, PeopleArguments & { readonly since: s
       throw new CommandFailed('usage', '--since takes 30m, 2h, 1d, or a time of ISO 8601')
     }
     const { answers, missing } = await askEach(where, (admin) =>
-      admin.people<{ events: number }>('POST', ['deliveries', 'replay'], { body: { since: from } }),
+      admin.people<Replayed>('POST', ['deliveries', 'replay'], { body: { since: from } }),
     )
     const events = answers.reduce((sum, it) => sum + it.events, 0)
     if (json) printJson({ events, missing })
@@ -125,7 +125,17 @@ const replayCommand: CommandModule<object, PeopleArguments & { readonly since: s
       const says = `These nodes replay nothing. Say it again when they answer:\n${missing.join('\n')}`
       throw new CommandFailed('unhealthy', says)
     }
+    refuseLeftOut(answers)
   },
+}
+
+/** All nodes may answer while a partition is between two owners. Then nobody replays it. */
+function refuseLeftOut(answers: readonly Replayed[]): void {
+  const seen = answers.reduce((sum, it) => sum + (it.seen ?? Infinity), 0)
+  const partitions = answers[0]?.partitions ?? 0
+  if (seen >= partitions) return
+  const says = `Only ${seen} of ${partitions} partitions replay; the others had no owner just now. Say it again, or look with flotilla doctor`
+  throw new CommandFailed('unhealthy', says)
 }
 
 export const hooksCommand: CommandModule = {
