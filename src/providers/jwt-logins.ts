@@ -1,5 +1,5 @@
 import type * as jose from 'jose'
-import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey } from 'jose'
+import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose'
 import type { Json } from '../chat/command.ts'
 import { readJsonFile } from '../config/settings-file.ts'
 import type { Clock, Logger } from '../ports.ts'
@@ -16,6 +16,8 @@ const defaultSkewS = 30
 const keySetAgeMs = 600_000
 const keySetPauseMs = 10_000
 const fetchMs = 3_000
+/** Keys that are tried for one token. Further ones that fit it do not count. */
+const maxTriedKeys = 4
 
 type Jose = typeof jose
 
@@ -54,7 +56,7 @@ export class JwtLogins {
     if (keys === null) return refusal('provider-away')
     const mayBeNew = keys.coolingDown === true
     try {
-      const { payload } = await library.jwtVerify(token, keys, {
+      const payload = await verified(library, token, keys, {
         issuer: issuer.issuer,
         audience,
         algorithms: [...algorithms],
@@ -68,6 +70,33 @@ export class JwtLogins {
       const isUnknownKey = error instanceof library.errors.JWKSNoMatchingKey
       return isUnknownKey && mayBeNew ? refusal('provider-away') : refusalOf(library, error)
     }
+  }
+}
+
+/** A token need not name its key, and then several fit it while the issuer changes keys. */
+async function verified(
+  { jwtVerify, errors }: Jose,
+  token: string,
+  keys: FindKey,
+  options: JWTVerifyOptions,
+): Promise<JWTPayload> {
+  try {
+    return (await jwtVerify(token, keys, options)).payload
+  } catch (error) {
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error
+    let tried = 0
+    for await (const key of error) {
+      try {
+        return (await jwtVerify(token, key, options)).payload
+      } catch (why) {
+        // Also a key that is unfit, as a short one of RSA, says nothing of the next.
+        const isOfKey =
+          why instanceof errors.JWSSignatureVerificationFailed || why instanceof TypeError
+        if (!isOfKey) throw why
+      }
+      if (++tried === maxTriedKeys) break
+    }
+    throw error
   }
 }
 

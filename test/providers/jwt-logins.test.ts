@@ -180,3 +180,19 @@ test('settings say what is wrong with them', () => {
     'no JSON Web Key Set',
   )
 })
+
+test('a token that names no key is tried with the first four that fit', async () => {
+  const keys = await Promise.all(['1', '2', '3', '4', '5'].map(newKey))
+  const several = join(folder, 'several.json')
+  writeFileSync(several, JSON.stringify({ keys: keys.map(({ jwk }) => jwk) }))
+  const rotating = new JwtLogins([{ ...shop, keys: several }], clock, silentLogger)
+  const check = async ({ privateKey }: typeof own, exp = seconds + 60) => {
+    const token = new SignJWT({ iss: shop.issuer, aud: 'chat', sub: '42', exp })
+    const signed = await token.setProtectedHeader({ alg: 'ES256' }).sign(privateKey)
+    return rotating.check(Buffer.from(signed))
+  }
+  for (const key of keys.slice(0, 4)) expect(await check(key)).toHaveProperty('externalId')
+  expect(await check(keys[1]!, seconds - 60)).toMatchObject({ params: { what: 'expired' } })
+  for (const key of [keys[4]!, own])
+    expect(await check(key)).toMatchObject({ params: { what: 'signature' } })
+})
