@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import type { BulkPort } from '../peer/bulk-port.ts'
+import type { BulkPort, BulkSink } from '../peer/bulk-port.ts'
 import type { BootId } from '../peer/identity.ts'
 import { PeerRequests } from '../peer/requests.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
@@ -13,6 +13,7 @@ import type { CopyReader } from './copy-reader.ts'
 import type { CopyWriter, Known } from './copy-writer.ts'
 import { EarlyCopies } from './early-copies.ts'
 import { Places } from './places.ts'
+import { withProgressDeadline } from './progress-deadline.ts'
 
 /** How long a node may take to say whether it has a copy, ms. */
 const answerMs = 2_000
@@ -24,6 +25,8 @@ const partWaitMs = beginMs - 1_000
 const maxStreams = 16
 /** Of these, parts: uploads must not wait for downloads. */
 const maxParts = 12
+/** Of these, copies to one node: its disk may hang. */
+const maxCopiesToNode = 8
 /** Parts that wait for their turn. Above: the node that asks is told to ask another one. */
 const maxWaitingParts = 4_096
 /** Copies that are open at the same time to tell other nodes that they are here. Other questions wait for their turn. */
@@ -59,6 +62,13 @@ interface Awaited {
   readonly ended: Promise<void>
 }
 
+/** The copies that go to one node. */
+interface Line {
+  readonly places: Places
+  /** How many streams it has stopped taking. */
+  stalls: number
+}
+
 /** Sends copies to other nodes, and gets copies from them. */
 export class CopyLinks {
   readonly #deps: CopyLinkDeps
@@ -66,6 +76,7 @@ export class CopyLinks {
   readonly #streams = new Places(maxStreams)
   readonly #parts = new Places(maxParts)
   readonly #looks = new Places(maxLooks)
+  readonly #lines = new Map<NodeIndex, Line>()
   readonly #awaited = new Map<number, Awaited>()
   #early = 0
   #lastNumber = 0
@@ -85,11 +96,14 @@ export class CopyLinks {
     })
   }
 
-  /** Sends a complete copy. Returns true if it is on disk there. */
+  /** Sends a complete copy. Returns true if it is on disk there. One that waits behind a stream that stalls is given up, too. */
   async push(to: NodeIndex, file: FileId, reader: CopyReader): Promise<boolean> {
     const { size, hash } = reader.foot
     const header: CopyHeader = ['copy', file, hash, checkOf(reader.foot)]
-    return this.#send(to, file, header, reader.read(0, size, { isRaw: true }))
+    const line = this.#lineTo(to)
+    const { stalls } = line
+    const send = () => this.#send(to, file, header, reader.read(0, size, { isRaw: true }))
+    return line.places.run(async () => line.stalls === stalls && send())
   }
 
   /** Begins to send a copy whose content is still arriving. Null: too many are under way. */
@@ -97,7 +111,7 @@ export class CopyLinks {
     if (this.#early >= maxEarly) return null
     this.#early++
     const header: EarlyHeader = ['early', file]
-    const sinks = nodes.map((to) => [to, this.#deps.bulk.openBulk(to, header)] as const)
+    const sinks = nodes.map((to) => [to, this.#open(to, header)] as const)
     return new EarlyCopies(new Map(sinks), this.#deps, () => this.#early--)
   }
 
@@ -189,6 +203,20 @@ export class CopyLinks {
     else this.#deps.logger.warn({ file, error: String(error) }, 'a copy could not be read')
   }
 
+  #lineTo(node: NodeIndex): Line {
+    const line = this.#lines.get(node) ?? { places: new Places(maxCopiesToNode), stalls: 0 }
+    this.#lines.set(node, line)
+    return line
+  }
+
+  #open(to: NodeIndex, header: CopyHeader | EarlyHeader | PartHeader): BulkSink {
+    const { bulk, timers, logger } = this.#deps
+    return withProgressDeadline(bulk.openBulk(to, header), timers, () => {
+      this.#lineTo(to).stalls++
+      logger.warn({ to }, 'a node has stopped taking a file: its disk may hang')
+    })
+  }
+
   async #send(
     to: NodeIndex,
     file: FileId,
@@ -196,7 +224,7 @@ export class CopyLinks {
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<boolean> {
     const leave = await this.#streams.enter()
-    const sink = this.#deps.bulk.openBulk(to, header)
+    const sink = this.#open(to, header)
     try {
       for await (const chunk of chunks) await sink.write(chunk)
       await sink.end()

@@ -66,3 +66,31 @@ test('a stream that comes without its answer is given up, so that its sender has
   await setImmediate()
   expect(isGivenUp).toBe(true)
 })
+
+test.for(['write', 'end'])('P10: a keeper that hangs in %s holds up no other', async (hangsIn) => {
+  const time = new VirtualTime()
+  const foot = { size: 1, hash: '00'.repeat(32), sums: new Uint32Array(1) }
+  const reader = { foot, read: () => [Buffer.of(1)] } as never
+  let hangs = true
+  const openBulk = (to: number) => {
+    let reject: (error: Error) => void
+    const promise = new Promise<void>((_, failed) => (reject = failed))
+    const step = (name: string) => async () => to === 2 && hangs && name === hangsIn && promise
+    return { write: step('write'), end: step('end'), abort: () => reject(new Error('aborted')) }
+  }
+  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+  const links = new CopyLinks({ ...system, bulk: { openBulk } } as unknown as CopyLinkDeps)
+  const file = 'a' as FileId
+  const ends: boolean[] = []
+  const note = (isKept: boolean) => ends.push(isKept)
+  for (let n = 0; n < 40; n++) void links.push(2, file, reader).then(note)
+  void links.begin(file, [2])?.finish(2, foot).then(note)
+  void links.push(3, file, reader).then(note)
+  await setImmediate()
+  expect(ends.splice(0)).toEqual([true])
+  await time.advance(60_000)
+  await setImmediate()
+  expect(ends).toEqual(Array(41).fill(false))
+  hangs = false
+  expect(await links.push(2, file, reader)).toBe(true)
+})
