@@ -126,12 +126,26 @@ export class Accounts {
   }
 
   /** As `actingIn`, only to read. A key that is no bot's also sees what a suspended user would. */
-  async readingIn(topic: TopicName, app: AppKey, uid: UserId): Promise<ActingUser> {
+  readingIn(topic: TopicName, app: AppKey, uid: UserId): Promise<ActingUser> {
+    return this.#evenIfSuspended(app, uid, this.actingIn(topic, app, uid))
+  }
+
+  /** As `acting`, to see and remove what a user has left waiting. A key that is no bot's may also while they are suspended. */
+  lookingAfter(app: AppKey, who: string): Promise<ActingUser> {
+    return this.#evenIfSuspended(app, who, this.acting(app, who))
+  }
+
+  async #evenIfSuspended(
+    app: AppKey,
+    who: string,
+    acting: Promise<ActingUser>,
+  ): Promise<ActingUser> {
     try {
-      return await this.actingIn(topic, app, uid)
+      return await acting
     } catch (error) {
       const isDenied = error instanceof Problem && error.error === 'denied'
       if (!isDenied || app.as !== undefined) throw error
+      const uid = await this.find(who)
       return { uid, serial: (await this.#card(uid)).serial }
     }
   }

@@ -28,7 +28,7 @@ const list = operation({
     },
   },
   async run(api, { app, params }) {
-    const { uid } = await api.accounts.acting(app, params['user'])
+    const { uid } = await api.accounts.lookingAfter(app, params['user'] ?? '')
     const found = await scheduledOf(api.hub, uid)
     if (found instanceof Unanswered) throw new Problem(found.why)
     const texts = found.messages.map((it) => scheduledText(it, it.topic))
@@ -45,7 +45,7 @@ const remove = operation({
   answer: { deleted: { type: 'boolean', description: 'false: it was sent or deleted already' } },
   ifGone: { deleted: false },
   async run(api, { app, params }) {
-    const { uid } = await api.accounts.acting(app, params['user'])
+    const { uid } = await api.accounts.lookingAfter(app, params['user'] ?? '')
     const topic = await topicFor(api, uid, params['topic'] ?? '')
     const id = params['id'] ?? ''
     return { deleted: (await api.accounts.order(topic, { kind: 'unschedule', uid, id })) === true }

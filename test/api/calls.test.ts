@@ -120,6 +120,23 @@ test('a page without messages leads behind all that is gone', async () => {
   expect(own.body).toEqual({ messages: [], next: 6, last: 6 })
 })
 
+test('what a suspended user has scheduled can be listed and deleted', async () => {
+  const from = 'shop:stolen'
+  await api.post('/v1/users', { externalId: from })
+  const own = (await api.post('/v1/groups', { owner: from })).body.topic
+  const sendAt = new Date(Date.now() + 3_600_000).toISOString()
+  for (const to of [own, 'shop:7'])
+    await api.post(`/v1/topics/${to}/messages`, { from, content: 'spam', sendAt })
+  await api.post(`/v1/users/${from}/suspend`, {})
+  const path = `/v1/users/${from}/scheduled`
+  const listed = await api.get(path)
+  expect(listed).toMatchObject({ status: 200, body: { messages: { length: 2 } } })
+  for (const { topic, id } of listed.body.messages)
+    expect((await api.call('DELETE', `${path}/${topic}/${id}`)).body).toEqual({ deleted: true })
+  await api.post(`/v1/users/${from}/resume`, {})
+  expect((await api.get(path)).body).toEqual({ messages: [] })
+})
+
 test('a message with sendAt waits, can be deleted, and is sent once', async () => {
   const path = '/v1/topics/shop:7/messages'
   const waiting = async () => (await api.get('/v1/users/shop:9/scheduled')).body.messages
