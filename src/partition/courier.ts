@@ -16,6 +16,8 @@ export interface ReceiverProgress {
   /** How many were dropped, and of how many the receiver knows. */
   readonly lost: number
   readonly reported: number
+  /** Names the last one that was dropped. Missing: none was, or an owner of an earlier version wrote the row. */
+  readonly lastLost?: string | undefined
 }
 
 /** Rows of the delivery log. */
@@ -83,6 +85,7 @@ export class Courier {
   #next: number
   #lost: number
   #reported: number
+  #lastLost: string | undefined
   /** True from the start: nothing is handed over before `resume`. */
   #isReading = true
   #isTelling = false
@@ -110,11 +113,13 @@ export class Courier {
     this.#left = (deps.saved?.open ?? []).filter((number) => number < this.#next)
     this.#lost = deps.saved?.lost ?? 0
     this.#reported = deps.saved?.reported ?? 0
+    this.#lastLost = deps.saved?.lastLost
   }
 
   get progress(): ReceiverProgress {
     const open = [...this.#open.keys(), ...this.#left].toSorted((a, b) => a - b)
-    return { next: this.#next, open, lost: this.#lost, reported: this.#reported }
+    const losses = { lost: this.#lost, reported: this.#reported, lastLost: this.#lastLost }
+    return { next: this.#next, open, ...losses }
   }
 
   /** Deliveries wait on the disk, because too many are open. Some of these may just have ended. */
@@ -147,7 +152,7 @@ export class Courier {
       if (this.isClosed) return
       if (this.#left[0] !== number) break // a replay has taken over the rest
       this.#left.shift()
-      if (record?.number !== number) this.#lose(1)
+      if (record?.number !== number) this.#lose(1, number)
       else if (this.receiver.wants(record.event)) this.#begin(record)
       else this.#changed()
     }
@@ -205,11 +210,13 @@ export class Courier {
   #skipDropped(): void {
     const { first } = this.log
     if (this.#next >= first) return
-    this.#lose(first - this.#next)
+    this.#lose(first - this.#next, first - 1)
     this.#next = first
   }
 
-  #lose(count: number): void {
+  /** `number`, `at`: of the last of them. The time is not known if its row has gone. */
+  #lose(count: number, number: number, at = 0): void {
+    this.#lastLost = `${number}-${at.toString(36)}`
     this.#lost += count
     this.#lostCounter.add(count)
     const { name } = this.receiver
@@ -242,10 +249,10 @@ export class Courier {
 
   #done(delivery: OpenDelivery, isTaken: boolean): void {
     if (this.isClosed) return
-    const { number, entity } = delivery.record
+    const { number, at, entity } = delivery.record
     if (!delivery.isWithdrawn) {
       this.#open.delete(number)
-      if (!isTaken) this.#lose(1)
+      if (!isTaken) this.#lose(1, number, at)
     }
     const behind = this.#behind.get(entity)
     const next = behind?.shift()
@@ -260,7 +267,9 @@ export class Courier {
     if (count === 0 || this.#isTelling) return
     this.#isTelling = true
     const total = this.#lost
-    const id = `${this.log.idOf(0, total)}-lost`
+    // The total alone may come again for another loss: it is saved late, and a restore begins it anew.
+    const last = this.#lastLost === undefined ? '' : `-${this.#lastLost}`
+    const id = `${this.log.idOf(0, total)}${last}-lost`
     const errand: Errand = new LossErrand(this)
     this.receiver.lost({ id, count }, errand).then(
       () => {
