@@ -45,10 +45,13 @@ export class Cursor<M> {
     return this.#last
   }
 
-  /** The server now sends everything above `place`. `seq`: the topic's latest message. */
-  resumed(seq: number): void {
-    // The topic is behind our place, so it is a new topic with new numbers.
-    this.#last = Math.min(this.place ?? seq, seq)
+  /**
+   * The server now sends everything above `asked`, the place that it was told. `seq`: the topic's latest message then.
+   * If the session was attached already, later ones may have come before the answer.
+   */
+  resumed(seq: number, asked = this.last): void {
+    // A topic that is behind the place is a new topic with new numbers.
+    this.#last = asked > seq ? seq : (this.place ?? seq)
     this.#target = this.#last
     this.#held.clear()
     this.#gone.clear()

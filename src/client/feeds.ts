@@ -107,7 +107,7 @@ export class Feeds {
       subscription.isAttached = true
       const { seq } = outcome.params
       if (place !== null && typeof seq === 'number') {
-        subscription.resumed(seq)
+        subscription.resumed(seq, place)
         subscription.wasAttached = true
         handlers.attached?.(outcome)
         return done(outcome)

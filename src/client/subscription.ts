@@ -61,9 +61,9 @@ export class Subscription {
     return this.#cursor.place
   }
 
-  /** The server now sends everything above `place`. The topic's latest message is `seq`. */
-  resumed(seq: number): void {
-    this.#cursor.resumed(seq)
+  /** The server now sends everything above `asked`, the place that it was told. The topic's latest message was `seq`. */
+  resumed(seq: number, asked: number): void {
+    this.#cursor.resumed(seq, asked)
   }
 
   /** The messages low to hi - 1 will not come. */

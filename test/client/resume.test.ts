@@ -331,3 +331,26 @@ test.each([undefined, 500])(
     expect(messages.map(({ seq }) => seq)).toEqual(upTo(300, 201))
   },
 )
+
+test('a message that overtakes the answer to the attach of a second reader comes once', async () => {
+  const anna = await ready('anna')
+  cluster.publish('slf', 'x', 1)
+  await anna.subscribe('slf')
+  for (const node of nodes) {
+    node.fault = (verb, { id, topic }) => {
+      if (verb !== 'sub') return undefined
+      // An owner answers a change when other partitions know of it. Messages do not wait for that.
+      const session = [...node.sessions].at(-1)
+      cluster.publish('slf', 'x', 2)
+      void until(() => seen.length > 0, 'the message').then(() =>
+        session?.ctrl(id, 200, 'ok', { topic, params: { seq: 1 } }),
+      )
+      return 'silent'
+    }
+  }
+  const seen: number[] = []
+  await anna.subscribe('slf', { since: 2, data: ({ seq }) => seen.push(seq) })
+  cluster.publish('slf', 'x', 3)
+  await until(() => seen.includes(3), 'the next')
+  expect(seen).toEqual([2, 3])
+})
