@@ -17,6 +17,8 @@ export interface KnownPerson {
   readonly isUnsettled?: boolean
   /** The account without a login that they had before they became active. */
   readonly former?: string
+  /** The external id of their account without a login, if a namesake had the usual one. */
+  readonly lockedId?: string
 }
 
 export interface KnownChat {

@@ -162,8 +162,8 @@ export class ImportedPeople {
   }
 
   /** True if they have become active since they got an account to which nobody can log in. */
-  async #lacksLogin(person: OldPerson, { uid, password }: KnownPerson): Promise<boolean> {
-    const locked = this.#lockedIdOf(person.id)
+  async #lacksLogin(person: OldPerson, { uid, password, lockedId }: KnownPerson): Promise<boolean> {
+    const locked = lockedId ?? this.#lockedIdOf(person.id)
     if (!person.isActive || password !== undefined) return false
     if (this.#externalIdOf(person) === locked) return false
     try {
@@ -180,9 +180,9 @@ export class ImportedPeople {
     const { id, name, isActive } = person
     const externalId = this.#externalIdOf(person)
     const account =
-      isActive && externalId === undefined
-        ? await this.#withLogin(person)
-        : { uid: await this.#user(person, externalId ?? this.#lockedIdOf(id)) }
+      externalId === undefined
+        ? await (isActive ? this.#withLogin(person) : this.#withoutLogin(person))
+        : { uid: (await this.#user(person, externalId)).uid }
     this.#deps.made()
     return this.#know(id, { ...account, name, ...(former && { former }) })
   }
@@ -215,19 +215,36 @@ export class ImportedPeople {
   }
 
   /** For those who cannot log in. Programs are known by any name, but an external id has no spaces, and 200 characters at most. */
-  #lockedIdOf(id: string): string {
-    return `${this.#deps.archive.system}:${id.slice(0, 200).replaceAll(/[\s\p{Cc}]/gu, '_')}`
+  #lockedIdOf(id: string, number = 1): string {
+    const source = `${this.#deps.archive.system}${number === 1 ? '' : number}`
+    return `${source}:${id.slice(0, 200).replaceAll(/[\s\p{Cc}]/gu, '_')}`
   }
 
-  /** Whoever has this external id already is the same person. */
-  async #user({ id, name }: OldPerson, externalId: string): Promise<string> {
+  /** Mattermost has only names, so who has the id already may be of another server. Then the source gets a number. */
+  async #withoutLogin(person: OldPerson): Promise<Omit<KnownPerson, 'name'>> {
+    const { archive, options } = this.#deps
+    const logsInByIt = options.externalId?.startsWith(`${archive.system}:`) === true
+    const isTheirs = archive.system !== 'mattermost' || options.sameLogins || logsInByIt
+    for (let number = 1; ; number++) {
+      const lockedId = this.#lockedIdOf(person.id, number)
+      const { uid, wasThere } = await this.#user(person, lockedId)
+      if (!wasThere || isTheirs) return { uid, ...(number > 1 && { lockedId }) }
+    }
+  }
+
+  /** The account with this external id. It is made, unless it was there. */
+  async #user(
+    { id, name }: OldPerson,
+    externalId: string,
+  ): Promise<{ uid: string; wasThere: boolean }> {
     const json = { externalId, public: { fn: name } }
     const key = `${this.#deps.archive.system} user ${id} ${externalId}`
     try {
       const made = await this.#deps.calls.call<{ user: string }>('POST', '/v1/users', { json, key })
-      return made.user
+      return { uid: made.user, wasThere: false }
     } catch (error) {
-      if (error instanceof ApiRefused && error.user !== undefined) return error.user
+      if (error instanceof ApiRefused && error.user !== undefined)
+        return { uid: error.user, wasThere: true }
       throw error
     }
   }

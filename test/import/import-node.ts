@@ -62,6 +62,11 @@ export async function bring(
   }
 }
 
+/** The command has a key of its own for each import. */
+export async function changeKey(): Promise<void> {
+  key = await node.newAppKey()
+}
+
 /** What tells a command where the node is. */
 export const adminWords = (): string[] => [
   '--admin',

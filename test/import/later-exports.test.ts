@@ -7,6 +7,7 @@ import {
   adminWords,
   api,
   bring,
+  changeKey,
   enters,
   folder,
   people,
@@ -185,6 +186,21 @@ test('the progress of one system takes no export of another', async () => {
   const other = bring('systems', mattermost({ nora: 'another', paul: 'paul' }))
   await expect(other).rejects.toThrow('of an export of slack')
   expect((await api.get(`/v1/users/${here['N1']}`)).body.state).toBe('ok')
+})
+
+test('namesakes who have left two servers of Mattermost do not share an account', async () => {
+  const server = (name: string, left = 1) =>
+    mattermost({ [name]: name, uwe: `uwe.${name}` }, { user: { username: 'uwe', delete_at: left } })
+  const north = await bring('north', server('vera'))
+  await changeKey()
+  const south = await bring('south', server('wim'))
+  expect(south['uwe']).not.toBe(north['uwe'])
+  expect((await api.get('/v1/users/mattermost2:uwe')).body.user).toBe(south['uwe'])
+  await changeKey()
+  expect((await bring('west', server('xena'), { sameLogins: true }))['uwe']).toBe(north['uwe'])
+  await changeKey()
+  const back = await bring('south', mattermost({ wim: 'wim', uwe: 'uwe.wim' }))
+  expect((await api.get(`/v1/users/${back['uwe']}`)).body.login).toBe('uwe')
 })
 
 test('an export of Mattermost that lacks most people is refused, and a few are told', async () => {
