@@ -17,6 +17,7 @@ import { startNode } from '../../src/node/start-node.ts'
 import type { CertificateSource, TlsCredentials } from '../../src/ports.ts'
 import { tlsServer } from '../../src/session/tls-server.ts'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { definition, noFiles, StockGrpcClient } from '../grpc/stock-client.ts'
 import { group, TestClient, TestEdge } from './edge-fixture.ts'
 import { RawClient, upgradeRequest } from './raw-client.ts'
@@ -78,7 +79,12 @@ test('a client without TLS gets no answer, and is counted', async () => {
 
 test('a PROXY header stands before TLS', async () => {
   const limits = { trustedProxies: ['127.0.0.1'], proxyProtocol: true, upgradesPerAddress: 1 }
-  await using edge = await TestEdge.open(limits, [], new Replaceable())
+  // Time stands still: a slow handshake must not earn the address another upgrade.
+  await using edge = new TestEdge(limits, {
+    certificate: new Replaceable(),
+    time: new VirtualTime(),
+  })
+  edge.port = (await edge.edge.listen('127.0.0.1', 0)).port
   const status = async (address: string): Promise<string> => {
     const socket = connectPlain(edge.port, '127.0.0.1')
     socket.write(`PROXY TCP4 ${address} 10.0.0.1 1 2\r\n`)
