@@ -37,6 +37,15 @@ export interface ScheduleFacts {
   readonly failure: string
 }
 
+/** A try to take a backup. Times are ms since 1970. */
+interface FailedBackup {
+  /** Of the newest backup before it. 0: there was none. */
+  readonly newestAt: number
+  readonly beganAt: number
+  readonly endedAt: number
+  readonly why: string
+}
+
 /**
  * Takes a backup whenever the newest one is too old. What counts is the place with the backups: if the node that takes
  * them dies, the next one sees there what is due. Only one backup is written at a time, because each marks the place
@@ -51,8 +60,8 @@ export class BackupSchedule {
   /** The next backup is due an interval after this, ms since 1970. Null: at once. */
   #countedFrom: number | null = null
   #failure = ''
-  /** A backup may be saved and fail all the same. That is told until there is a later one. `at`: ms since 1970. */
-  #failedBackup: { readonly at: number; readonly why: string } | null = null
+  /** A backup may be saved and fail all the same. That is told until there is another new one. */
+  #failedBackup: FailedBackup | null = null
   /** What is wrong with the backups in the place. Empty: nothing. */
   #doubt = ''
   #hasSeenBackups = false
@@ -112,11 +121,13 @@ export class BackupSchedule {
   }
 
   async #create(): Promise<void> {
+    const { clock } = this.#deps
+    const before = { newestAt: this.#newestAt ?? 0, beganAt: clock.now() }
     try {
       await this.#deps.create()
       this.#failedBackup = null
     } catch (error) {
-      this.#failedBackup = { at: this.#deps.clock.now(), why: asError(error).message }
+      this.#failedBackup = { ...before, endedAt: clock.now(), why: asError(error).message }
       throw error
     }
   }
@@ -132,10 +143,16 @@ export class BackupSchedule {
     // Another cluster delays only the first backup, which leaves time for a restore. Or it could be ahead of this one for ever.
     this.#countedFrom = isOfAnother ? Math.min(at, this.#countedFrom ?? at) : at
     this.#newest.set((this.#newestAt ?? 0) / 1_000)
-    // Whoever has taken a later one tells how that went.
-    if ((this.#newestAt ?? 0) > (this.#failedBackup?.at ?? Infinity)) this.#failedBackup = null
+    // Whoever has taken another one tells how that went.
+    const failed = this.#failedBackup
+    if (failed !== null && isMadeUpFor(failed, this.#newestAt ?? 0)) this.#failedBackup = null
     // A share that is not mounted looks like a new place, on the disk of this node.
     if (ids.length === 0 && this.#hasSeenBackups) throw new Error(vanished)
     this.#hasSeenBackups = ids.length > 0
   }
+}
+
+/** True if the backup of this moment is new, and not the failed one itself: it is later, or was under way and kept that one out. */
+function isMadeUpFor({ newestAt, beganAt, endedAt }: FailedBackup, at: number): boolean {
+  return at > endedAt || (at > newestAt && at < beganAt)
 }

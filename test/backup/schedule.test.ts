@@ -80,6 +80,19 @@ test('a backup that failed is tried again, and its reason is known until one suc
   expect(cluster.made).toHaveLength(1)
 })
 
+test('a backup that had to wait for that of the last leader is no failure once that one is there', async () => {
+  const cluster = new Cluster()
+  await cluster.pass(24)
+  const underWay = backupId(cluster.time.now())
+  cluster.leader = 2
+  cluster.fault = new Error('another backup is being written')
+  await cluster.pass(1)
+  expect(cluster.nodes[1]!.facts().failure).toBe('another backup is being written')
+  cluster.made.push(underWay)
+  await cluster.pass(1)
+  expect(cluster.nodes[1]!.facts()).toMatchObject({ newestAt: backupTime(underWay), failure: '' })
+})
+
 test('the log has the reason of a failed backup, also if the place cannot be listed afterwards', async () => {
   const cluster = new Cluster()
   cluster.fault = new Error('there is no room left')
