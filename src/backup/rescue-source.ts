@@ -86,7 +86,9 @@ function chooseAmong(
     const rows = fits ? own : others.find((it) => goesOn(log, id, it?.applied ?? 0, false))
     if (rows !== undefined) joined.push({ rows, log })
   }
-  const [best] = joined.sort((a, b) => byLastEntry(id, a.log, b.log))
+  const [best] = joined
+    .filter(({ log }) => joined.every((other) => hasCommitted(log, other.log, id)))
+    .sort((a, b) => byLastEntry(id, a.log, b.log))
   // The winner has whatever is committed in one of the others.
   const committed = joined.flatMap((it) => [it.log.group(id).proven.index, it.rows?.applied ?? 0])
   const proven = Math.min(Math.max(0, ...committed), best?.log.group(id).lastIndex() ?? 0)
@@ -113,6 +115,13 @@ function goesOn(log: Log, id: GroupId, applied: Index, isOwn: boolean): boolean 
   if (applied < here.marker.index && !here.isFromStart) return false
   const isWhole = isOwn && here.proven.term > log.fence
   return applied <= (isWhole ? here.lastIndex() : here.proven.index)
+}
+
+/** True if `log` has all that `other` proves to be committed. That of a deposed leader may lack it, and end with a later term. */
+function hasCommitted(log: Log, other: Log, id: GroupId): boolean {
+  const here = log.group(id)
+  const { index, term } = other.group(id).proven
+  return index <= here.proven.index || (index <= here.lastIndex() && here.term(index) === term)
 }
 
 /** The log that has everything which was ever committed among them comes first. */

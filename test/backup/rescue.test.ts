@@ -15,6 +15,8 @@ import { MemoryStore } from '../../src/store/memory-store.ts'
 interface Left {
   /** The log begins behind the first and ends with the last. Between them: its commit index. */
   readonly log?: readonly [number, number, number]
+  /** The entries behind its commit index are of a later leader, and were never committed. */
+  readonly isDeposed?: true
   /** The applied index of the store. */
   readonly rows?: number
   /** Starts have set it back to these, and then trusted the store. */
@@ -35,15 +37,16 @@ const between = (after: number, last: number): number[] =>
 const effectsOf = (index: number): Effect[] =>
   [0, index].map((n) => ({ key: keyOf(n), value: Buffer.of(index) }))
 
-async function logOf({ log: range, hasLostTail }: Left): Promise<MemoryLog | null> {
+async function logOf({ log: range, hasLostTail, isDeposed }: Left): Promise<MemoryLog | null> {
   if (range === undefined) return null
   const [marker, commit, last] = range
   const log = new MemoryLog({ timers })
   const entries = between(marker, last).map((index) => {
-    return { index, term: 1, kind: 'normal' as const, data: encodeEffects(effectsOf(index)) }
+    const [term, effects] = isDeposed && index > commit ? [2, []] : [1, effectsOf(index)]
+    return { index, term, kind: 'normal' as const, data: encodeEffects(effects) }
   })
   const snapshot = { index: marker, term: 1, conf }
-  const hardState = { term: 1, vote: 0, commit }
+  const hardState = { term: isDeposed ? 2 : 1, vote: 0, commit }
   log.append(1, { snapshot, hardState, entries, conf: null }, false, () => {})
   if (hasLostTail) await log.noteLoss(1)
   return log
@@ -105,6 +108,22 @@ test.each<[string, Left[], number | null]>([
     [
       { log: [4, 5, 9], rows: 5 },
       { log: [4, 8, 8], rows: 8 },
+    ],
+    9,
+  ],
+  [
+    'committed entries where a longer log has those of a deposed leader',
+    [
+      { log: [4, 5, 9], rows: 5, isDeposed: true },
+      { log: [4, 8, 8], rows: 8 },
+    ],
+    8,
+  ],
+  [
+    'committed entries behind the end of the log of a deposed leader',
+    [
+      { log: [4, 5, 6], rows: 5, isDeposed: true },
+      { log: [4, 8, 9], rows: 6 },
     ],
     9,
   ],
