@@ -45,10 +45,12 @@ export class CutCheck {
         faults.push(`${lane}: message ${taken} was taken, and only ${sent} were sent`)
     }
     for (const [lane, sent] of this.#sent) {
-      const waiting = this.#waiting.get(lane)
-      for (let n = (this.#taken.get(lane) ?? 0) + 1; n <= sent; n++) {
-        if (waiting?.has(n) !== true) faults.push(`${lane}: message ${n} is lost`)
-      }
+      const taken = this.#taken.get(lane) ?? 0
+      const waiting = this.#waiting.get(lane) ?? new Set()
+      const lost = sent - taken - [...waiting].filter((n) => n > taken && n <= sent).length
+      let first = taken + 1
+      while (waiting.has(first)) first++
+      if (lost > 0) faults.push(`${lane}: messages are lost: ${lost}, the first is ${first}`)
     }
     for (const name of this.#listed) {
       if (!this.#topics.has(name)) faults.push(`a user has the topic ${name}, which is missing`)

@@ -46,6 +46,7 @@ export class Repository {
     return paths
       .map((path) => path.slice(manifestFolder.length + 1))
       .filter((id) => /^\d[\dTZ.-]*$/.test(id)) // neither unfinished ones, nor what a file manager has left
+      .filter((id) => !Number.isNaN(backupTime(id))) // nor a copy with a number behind its name
       .sort()
   }
 

@@ -58,9 +58,14 @@ describe('rows of one moment', () => {
     ['one has arrived and is still there', [sent(2, 7), waits(2, 7)], [taken(1, 7)], 0],
     ['the second was read too late', [sent(2, 7)], [taken(1, 8)], 1],
     ['the first was read too late', [sent(2, 7), waits(2, 7)], [taken(1, 5)], 1],
-    ['nothing was taken, and nothing is there', [sent(2, 2)], [], 2],
+    ['nothing was taken, and nothing is there', [sent(2, 2)], [], 1],
   ])('%s', (_, first, second, faults) => {
     expect(faultsOf([first, second])).toHaveLength(faults)
+  })
+
+  test('what a missing partition had taken in all its life is one fault', () => {
+    const rows = [sent(2, 90_000_000), waits(2, 1), waits(2, 90_000_000)]
+    expect(faultsOf([rows])).toEqual(['from 1 to 2: messages are lost: 89999998, the first is 2'])
   })
 
   test('a topic that a user has must be there, and so must the end of each topic', () => {

@@ -127,6 +127,14 @@ test('a backup that is dated in the future pushes none out, and is not taken for
   await expect(at.named('latest', clock)).rejects.toThrow(`by this clock it is ${made}`)
 })
 
+test('a copy of a manifest under another name is no backup', async () => {
+  const at = new Repository(openStorage(place), new Seal(null))
+  const id = backupId(1_000_000_000_000)
+  await at.save(manifestOf(id, []))
+  writeFileSync(join(place, 'backups', `${id}.1`), readFileSync(join(place, 'backups', id)))
+  expect(await at.ids()).toEqual([id])
+})
+
 test('two backups at the same time in one place: the second has to wait, also for a dead one', async () => {
   let now = 1_000
   const clock = { now: () => now }
