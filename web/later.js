@@ -57,7 +57,7 @@
       })
     asked.delete(id)
     if (ctrl === undefined) throw new Error(say('There is no connection. Try again in a moment.'))
-    if (ctrl.code >= 300) throw new Error(flotilla.explain(ctrl))
+    if (ctrl.code >= 300) throw Object.assign(new Error(flotilla.explain(ctrl)), { code: ctrl.code })
     return ctrl.params
   }
 
@@ -233,8 +233,15 @@
     const topic = flotilla.app.tinode.getTopic(name)
     return topic?.isSelfType?.() ? say('Saved messages') : (topic?.public?.fn ?? say('Unnamed'))
   }
-  /** @param {Waiting} it */
-  const remove = ({ id, topic }) => ask('del', { topic, what: 'scheduled' }, { scheduled: id })
+  /** What is gone and cannot have been sent is deleted, perhaps by an attempt whose answer was lost. @param {Waiting} it */
+  const remove = async ({ id, topic, time: at, unsent }) => {
+    try {
+      await ask('del', { topic, what: 'scheduled' }, { scheduled: id })
+    } catch (/** @type {any} */ error) {
+      const mayBeSent = !unsent && Date.parse(at) <= serverNow()
+      if (error.code !== 404 || mayBeSent) throw error
+    }
+  }
 
   /** @param {Waiting} it */
   const rowOf = (it) => {
@@ -257,12 +264,15 @@
     if (it.topic !== chat || it.head?.reply || it.content?.ent) return row
     const change = make('button', { type: 'button' }, say('Edit'))
     change.setAttribute('aria-label', `${say('Edit')}: ${text}`)
+    let isBack = false
     change.addEventListener('click', () =>
       trying(async () => {
-        await remove(it)
+        // The text comes first: an attempt that seems to fail may have deleted the message.
         const before = field.state.message.trim()
         const back = typeof it.content === 'string' ? it.content : Drafty.toMarkdown(it.content)
-        field.setState({ message: before === '' ? back : `${before}\n${back}` })
+        if (!isBack) field.setState({ message: before === '' ? back : `${before}\n${back}` })
+        isBack = true
+        await remove(it)
         panel.hidePopover()
         field.messageEditArea?.focus()
       }),
