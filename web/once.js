@@ -69,13 +69,18 @@
   /** Messages between two attempts. People can take them back. @type {WeakSet<Message>} */
   const held = new WeakSet()
 
+  /** So would a key that is of no use. Who has just left the chat gets 409, too, and that passes. @param {number} code @param {string} reason */
+  const isKeyRefused = (code, reason) =>
+    code === 409 && !reason.startsWith(flotilla.explain({ text: 'must attach first' }))
+
   /**
    * Says why a message was refused. It stays in its chat, and goes again only if its author says so, also on a later page.
    * @param {any} tinode @param {Message} message @param {Error & { code?: number }} error
    */
   const noteRefusal = (tinode, message, { code = 0, message: reason }) => {
+    const isRefused = refusing.includes(code) || isKeyRefused(code, reason)
     // A call says itself what has failed.
-    if (!refusing.includes(code) || message._cancelled || message.head?.webrtc) return
+    if (!isRefused || message._cancelled || message.head?.webrtc) return
     message._refused = true
     if (message.seq !== undefined) tinode._db.addMessage(message)
     flotilla.app?.handleError(flotilla.say('Not sent: {reason}', { reason }), 'err')

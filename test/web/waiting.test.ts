@@ -140,6 +140,18 @@ test('a refused message says why, and does not go again, also from a later page'
   expect([later.chat.messageCount(), later.again()]).toEqual([1, []])
 })
 
+test.for([
+  ['key retired', ['Not sent: key retired (409)'], []],
+  ['out of order', ['Not sent: out of order (409)'], []],
+  ['must attach first', [], ['hello']],
+] as const)('a message that goes again and gets 409 %s', async ([text, said, again]) => {
+  const [tab] = twoTabs()
+  await tab.write('hello', 500)
+  Object.assign(tab.answer, { code: 409, text })
+  await tab.chat.sendWaiting()
+  expect([tab.said, tab.again()]).toEqual([said, again])
+})
+
 test('a message that has failed is the latest of its chat only until there is a newer one', async () => {
   const [{ chat, write }] = twoTabs()
   await write('failed', 413)
