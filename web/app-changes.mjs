@@ -230,6 +230,13 @@ const resetChange = [
   'requestResetAuthSecret("basic",e,t)).catch(e=>new Promise(()=>this.handleError(e.message,"err")))',
 ]
 
+/** Browsers let no `jörg@` into a field for e-mail, and `btoa` does not write UTF-8: `[of the app, ours]`. */
+const codeAndAddress = '`${this.state.code}:${this.props.reqCredMethod}:${e}`'
+const addressChanges = [
+  ['type:"email",id:"inputEmail"', 'type:"text",inputMode:"email",id:"inputEmail"'],
+  [`btoa(${codeAndAddress})`, `btoa(String.fromCharCode(...new TextEncoder().encode(${codeAndAddress})))`],
+]
+
 /** Each element of the app passes `accessibility.js`: `[of the app, ours]`. */
 const elementChange = ['t.jsx=c,t.jsxs=c}', 't.jsx=t.jsxs=(e,t,s)=>c(e,flotilla.usable(e,t),s)}']
 
@@ -374,6 +381,8 @@ export function changedScript(file, original, version) {
       rangeChange,
     ])
       text = replaced(text, old, by)
+  if (text.includes('"password-reset-form"'))
+    for (const [old, by] of addressChanges) text = replaced(text, old, by)
   if (text.includes('"message_delete_hard")')) text = replaced(text, ...ownMessageChange)
   for (const [old, by] of loginChanges) if (text.includes(old)) text = replaced(text, old, by)
   if (text.includes(textChanges[0][0]))

@@ -5,7 +5,10 @@ import { TestCluster } from './cluster.ts'
 
 /** What becomes of a request: it is refused with a code, or the connection breaks before or after the node has it. */
 type Fate = number | 'cut' | 'unheard'
-type Request = Record<string, { id?: string; topic?: string; head?: { replace?: string } }>
+type Request = Record<
+  string,
+  { id?: string; topic?: string; tmpsecret?: string; head?: { replace?: string } }
+>
 
 /** Stands between the page and its node from the next load on. The result decides about the next request that fits. */
 async function meddle(page: Page) {
@@ -139,6 +142,21 @@ describe.runIf(hasBrowser)(
       await page.getByText('Not now').waitFor({ timeout: 10_000 })
       await page.getByRole('button', { name: 'Send request' }).click()
       await page.getByText('code has been sent').waitFor()
+    })
+
+    test('the form for a new password takes an address with any letters', async () => {
+      const page = await browser.newPage()
+      const befall = await meddle(page)
+      await page.goto(`http://${cluster.nodes[0]!.client}/`)
+      await page.getByText('Forgot password?').click()
+      await page.locator('#inputEmail').fill('jörg@example.org')
+      await page.getByRole('button', { name: 'Send request' }).click()
+      await page.locator('#enter-confirmation-code').fill('123456')
+      await page.locator('#password-reset-form [type=password]').fill('a new password')
+      let sent = ''
+      const asked = befall(({ acc }) => (sent = acc?.tmpsecret ?? ''), 429)
+      await Promise.all([asked, page.keyboard.press('Enter')])
+      expect(Buffer.from(sent, 'base64').toString()).toBe('123456:email:jörg@example.org')
     })
   },
 )
