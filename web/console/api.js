@@ -19,10 +19,13 @@ export async function api(
   }).catch(() => {
     throw new Error('This node does not answer. Open the console of another one.')
   })
-  const answer = await response.json().catch(() => ({}))
+  const answer = await response.json().catch(() => null)
+  // It was cut, or comes from a proxy.
+  if (response.ok && answer === null)
+    throw new Error('The answer cannot be read. If you have changed something, look whether it holds.')
   if (response.ok) return answer
   if (response.status !== 401)
-    throw new Error(answer.says ?? answer.error ?? `the node answered ${response.status}`)
+    throw new Error(answer?.says ?? answer?.error ?? `the node answered ${response.status}`)
   // Otherwise somebody is trying a token, or has signed in since the request was sent.
   if (token === sessionStorage.getItem(key)) signOut()
   throw new Error(token === null ? 'Sign in to see this cluster.' : refused)
