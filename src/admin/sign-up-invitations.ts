@@ -88,7 +88,7 @@ export class SignUpInvitations {
   async revoke(said: string, admin: string): Promise<AdminAnswer<RevokedInvitation>> {
     const list = await this.#all()
     if (!list.ok) return list
-    const ofCode = invitationHash(said.replace(/@invite$/i, ''))
+    const ofCode = hashOfCode(said)
     const found = list.value.find(({ hash }) => hash === ofCode || invitationId(hash) === said)
     if (found === undefined) return refusalOf('no-such-invitation', said)
     const { hash } = found
@@ -107,6 +107,19 @@ export class SignUpInvitations {
   #order(request: EntityRequest): Promise<AdminAnswer<EntityResponse>> {
     return orderFrom(this.#deps.topics, invitationsName, request)
   }
+}
+
+/** The one in `list` that `said` names, by its id or its code. */
+export function invitationNamed(
+  list: readonly KnownInvitation[],
+  said: string,
+): KnownInvitation | undefined {
+  const ofCode = invitationId(hashOfCode(said))
+  return list.find(({ id }) => id === said || id === ofCode)
+}
+
+function hashOfCode(said: string): string {
+  return invitationHash(said.replace(/@invite$/i, ''))
 }
 
 function newCode(): string {

@@ -2,8 +2,9 @@ import type { CommandModule } from 'yargs'
 import { appScopes } from '../../admin/apps.ts'
 import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
+import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { print, printJson, printList, say } from '../output.ts'
-import { revokeCommand } from './revoke.ts'
+import { revokeCommand, unlessEnded } from './revoke.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { wholeNumber } from '../whole-number.ts'
@@ -80,6 +81,14 @@ const listCommand: CommandModule<object, PeopleArguments> = {
   },
 }
 
+async function revokeApp(where: Whereabouts, id: string): Promise<object> {
+  const apps = await askPeople(where, (admin) => admin.people<readonly KnownApp[]>('GET', ['apps']))
+  const seen = apps.some((it) => it.id === id) ? {} : undefined
+  return askPeople(where, (admin) =>
+    unlessEnded(admin.people<object>('DELETE', ['apps', id]), 'no-such-app', seen),
+  )
+}
+
 export const appCommand: CommandModule = {
   command: 'app <command>',
   describe: 'make, list and revoke the keys with which your programs call the API',
@@ -91,7 +100,7 @@ export const appCommand: CommandModule = {
         revokeCommand({
           describe: 'end a key, on every node within seconds',
           list: 'app list',
-          revoke: (admin, id) => admin.people<void>('DELETE', ['apps', id]),
+          revoke: revokeApp,
           ended: (id) => `no program calls with ${id} any more`,
         }),
       )

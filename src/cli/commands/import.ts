@@ -17,6 +17,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { askPeople, jsonOption } from './people-call.ts'
+import { unlessEnded } from './revoke.ts'
 
 type ImportArguments = Whereabouts & {
   readonly archive: string
@@ -305,7 +306,9 @@ async function endKey(
   progress: ImportProgress,
   { id }: ImportKey,
 ): Promise<void> {
-  await askPeople(where, (admin) => admin.people('DELETE', ['apps', id]))
+  await askPeople(where, (admin) =>
+    unlessEnded(admin.people('DELETE', ['apps', id]), 'no-such-app', {}),
+  )
   await progress.forgetApp()
 }
 

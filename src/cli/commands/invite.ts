@@ -1,4 +1,5 @@
 import type { CommandModule } from 'yargs'
+import { invitationNamed } from '../../admin/sign-up-invitations.ts'
 import type { RevokedInvitation } from '../../admin/sign-up-invitations.ts'
 import { ClusterChange } from '../cluster/change-cluster.ts'
 import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -6,7 +7,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { durationText, parseDuration } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { print, printJson, printList, say } from '../output.ts'
-import { revokeCommand } from './revoke.ts'
+import { revokeCommand, unlessEnded } from './revoke.ts'
 import { wholeNumber } from '../whole-number.ts'
 
 type Asked = Whereabouts & { readonly json: boolean }
@@ -86,6 +87,19 @@ const listCommand: CommandModule<object, Asked> = {
   },
 }
 
+/** Nodes up to 0.3.9 answer with nothing. */
+async function revokeInvitation(
+  where: Whereabouts,
+  said: string,
+): Promise<Partial<RevokedInvitation>> {
+  const change = new ClusterChange(findCluster(where), silent)
+  const open = invitationNamed(await change.ask((admin) => admin.invitations()), said)
+  const seen = open === undefined ? undefined : { id: open.id, usedBy: open.usedBy }
+  return change.ask((admin) =>
+    unlessEnded(admin.people('DELETE', ['invitations', said]), 'no-such-invitation', seen),
+  )
+}
+
 export const inviteCommand: CommandModule = {
   command: 'invite <command>',
   describe: 'make, list and revoke invitations to sign up',
@@ -97,9 +111,7 @@ export const inviteCommand: CommandModule = {
         revokeCommand({
           describe: 'end an invitation, named by id or code; accounts that were made with it stay',
           list: 'invite list',
-          // Nodes up to 0.3.9 answer with nothing.
-          revoke: (admin, id) =>
-            admin.people<Partial<RevokedInvitation>>('DELETE', ['invitations', id]),
+          revoke: revokeInvitation,
           ended: (id, { usedBy = [] }) =>
             `nobody signs up with ${id} any more${usedBy.length === 0 ? '' : `. These came by it, and stay: ${usedBy.join(' ')}`}`,
         }),

@@ -1,14 +1,14 @@
 import type { CommandModule } from 'yargs'
 import type { NewToken } from '../../admin/administration.ts'
 import { ClusterChange } from '../cluster/change-cluster.ts'
-import { askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
+import { askAll, askAny, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { allMembers, askForNodes } from '../cluster/members.ts'
 import { zoneFlag } from '../cluster/zones.ts'
 import { durationText, parseDuration } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { print, printJson, printList, say } from '../output.ts'
-import { revokeCommand } from './revoke.ts'
+import { revokeCommand, unlessEnded } from './revoke.ts'
 
 type Asked = Whereabouts & { readonly json: boolean }
 
@@ -76,7 +76,7 @@ export const tokenCommand: CommandModule = {
         revokeCommand({
           describe: 'end a token before it expires; nodes that have joined with it stay',
           list: 'token list',
-          revoke: (admin, id) => admin.revokeToken(id),
+          revoke: (where, id) => revokeToken(findCluster(where), id),
           ended: (id) => `${id} lets nobody join any more`,
         }),
       )
@@ -91,6 +91,21 @@ export async function newToken(nodes: readonly KnownNode[], valid: string): Prom
     throw new CommandFailed('usage', '--valid takes a number and s, m, h or d: 30s, 15m, 1h, 7d')
   }
   return new ClusterChange(nodes, silent).ask((admin) => admin.newToken(validForMs))
+}
+
+/** A node that is behind does not know a token that is valid. So only one that has listed it can tell that it has ended. */
+export async function revokeToken(nodes: readonly KnownNode[], id: string): Promise<void> {
+  const lists = await askAll(nodes, async (admin) => ({ admin, tokens: await admin.tokens() }))
+  const knowing = lists.flatMap((it) =>
+    'value' in it && it.value.tokens.some((token) => token.id === id) ? [it.value.admin] : [],
+  )
+  await new ClusterChange(nodes, silent).ask((admin) =>
+    unlessEnded<unknown>(
+      admin.revokeToken(id),
+      'token-unknown',
+      knowing.includes(admin) ? {} : undefined,
+    ),
+  )
 }
 
 /**

@@ -1,0 +1,124 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { openAdminHttp } from '../../src/admin/admin-http.ts'
+import type { AdminHttp } from '../../src/admin/admin-http.ts'
+import type { Administration } from '../../src/admin/administration.ts'
+import { MetricRegistry } from '../../src/admin/metrics.ts'
+import { People } from '../../src/admin/people.ts'
+import type { PeopleDeps } from '../../src/admin/people.ts'
+import type { EntityRequest } from '../../src/chat/ask.ts'
+import type { Invitation } from '../../src/chat/invitations.ts'
+import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
+import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
+import { newToken, revokeToken } from '../../src/cli/commands/token.ts'
+import { program } from '../../src/cli/program.ts'
+import { Unanswered } from '../../src/edge/topics.ts'
+import type { MetaCommand } from '../../src/meta/command.ts'
+import { fakeFacts } from '../admin/fake-facts.ts'
+import { administrationOf, FakeMeta } from '../admin/fake-meta.ts'
+import { anna } from '../chat/world.ts'
+import type { World } from '../chat/world.ts'
+import { annasWorld } from '../session/login-scene.ts'
+
+// From the command through the admin address to the rules.
+
+const secret = new Uint8Array(32).fill(7)
+let w: World
+let meta: FakeMeta
+let people: People
+let administration: Administration
+let node: AdminHttp
+let out: string
+/** The next request of this kind is carried out, and its answer is lost. */
+let loses: string
+
+function isLost(kind: string): boolean {
+  if (kind !== loses) return false
+  loses = ''
+  return true
+}
+
+async function order(name: string, request: EntityRequest): Promise<unknown> {
+  const answer = w.ask(name, request)
+  return isLost(request.kind) ? new Unanswered('no-owner') : answer
+}
+
+async function submit(command: MetaCommand) {
+  const outcome = await meta.submit(command)
+  return isLost(command.kind) ? ({ ok: false, failed: 'no-answer' } as const) : outcome
+}
+
+const where = () => ({ admin: node.address, 'admin-token': 't' })
+
+async function run(...words: string[]): Promise<any> {
+  out = ''
+  await program([...words, '--admin', node.address, '--admin-token', 't', '--json']).parseAsync()
+  return JSON.parse(out)
+}
+
+beforeEach(async () => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  vi.spyOn(process.stdout, 'write').mockImplementation((text) => Boolean((out += String(text))))
+  w = await annasWorld()
+  meta = new FakeMeta()
+  loses = ''
+  people = new People({
+    topics: { order },
+    clock: { now: () => w.now },
+    deliveries: {},
+  } as unknown as PeopleDeps)
+  administration = administrationOf(meta, secret, { meta: { state: () => meta.state(), submit } })
+  node = await openAdminHttp({
+    listen: '127.0.0.1:0',
+    token: () => 't',
+    clusterName: 'c',
+    facts: () => fakeFacts({ readiness: { ready: true, reasons: [] }, drains: 0 }),
+    administration: () => administration,
+    people: () => people,
+    backups: () => undefined,
+    metrics: new MetricRegistry({}),
+  })
+})
+
+afterEach(async () => {
+  await node.close()
+  vi.restoreAllMocks()
+})
+
+const make = (what: string): Promise<{ id: string }> =>
+  what === 'token' ? newToken(findCluster(where()), '1h') : run(what, 'new')
+
+async function listed(what: string): Promise<string[]> {
+  const [all] = Object.values<{ id: string }[]>(await run(what, 'list'))
+  return all!.map(({ id }) => id)
+}
+
+test.for([
+  ['app', 'app-key-revoke'],
+  ['invite', 'invitation-revoke'],
+  ['token', 'revoke-token'],
+] as const)('%s revoke succeeds, although an answer is lost', async ([what, kind]) => {
+  const { id } = await make(what)
+  loses = kind
+  expect(await run(what, 'revoke', id)).toMatchObject({ revoked: id })
+  expect(await listed(what)).toEqual([])
+  await expect(run(what, 'revoke', id)).rejects.toMatchObject({ exit: 'refused' })
+})
+
+test('an invitation that is revoked by its code tells who came by it, although an answer is lost', async () => {
+  const { id, code } = await run('invite', 'new')
+  const [{ hash }] = w.ask('inv:all', { kind: 'invitation-list' }) as unknown as [Invitation]
+  w.ask('inv:all', { kind: 'invitation-use', hash, uid: anna })
+  loses = 'invitation-revoke'
+  expect(await run('invite', 'revoke', `${code}@invite`)).toMatchObject({ id, usedBy: [anna] })
+})
+
+test('a node that has not heard of a token is no proof that it is revoked', async () => {
+  const { id } = await make('token')
+  const [knows] = findCluster(where())
+  const behind = Object.assign(knows!.admin.at(node.address), {
+    tokens: async () => [],
+    revokeToken: () => Promise.reject(new AdminRefused('token-unknown', 'unknown')),
+  })
+  const revoked = revokeToken([{ name: null, admin: behind }, knows!], id)
+  await expect(revoked).rejects.toMatchObject({ exit: 'refused' })
+})
