@@ -28,6 +28,7 @@ const versions = [
   '0.3.10',
   '0.3.11',
   '0.3.12',
+  '0.3.13',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
