@@ -17,7 +17,8 @@ export interface FileRoundsDeps {
   manifests(partition: GroupId): AsyncIterable<readonly [FileId, Manifest]>
   /** Index of the last log entry of the partition that this node has applied. Undefined: it is not a replica. */
   applied(partition: GroupId): number | undefined
-  leads(partition: GroupId): boolean
+  /** The term in which this node owns the partition. Undefined: it does not. */
+  ownedInTerm(partition: GroupId): number | undefined
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
   /** How long a file is kept that nothing names, ms. */
   readonly graceMs: number
@@ -75,8 +76,8 @@ export class FileRounds {
   /** No look begins before, monotonic ms: one is under way, or the last has failed. */
   #restsUntil = -Infinity
   readonly #lastVisits = new Map<GroupId, Visit>()
-  /** The first of the latest visits at which this node led, monotonic ms. */
-  readonly #leadsSince = new Map<GroupId, number>()
+  /** The latest term in which this node has visited as the owner, and its first visit in it, monotonic ms. */
+  readonly #owned = new Map<GroupId, { readonly term: number; readonly since: number }>()
 
   constructor(deps: FileRoundsDeps) {
     this.#deps = deps
@@ -155,19 +156,20 @@ export class FileRounds {
   }
 
   /** While a partition has no owner, the news that its files are named wait in outboxes. They must arrive before any is removed. */
-  #maySweep(partition: GroupId, isOwner: boolean): boolean {
+  #maySweep(partition: GroupId, term: number): boolean {
     const now = this.#deps.clock.monotonic()
-    const since = this.#leadsSince.get(partition) ?? now
-    if (isOwner) this.#leadsSince.set(partition, since)
-    else this.#leadsSince.delete(partition)
-    return isOwner && now - since >= Math.min(this.#pauses.roundMs, this.#deps.graceMs)
+    const known = this.#owned.get(partition)
+    const since = known?.term === term ? known.since : now
+    this.#owned.set(partition, { term, since })
+    return now - since >= Math.min(this.#pauses.roundMs, this.#deps.graceMs)
   }
 
   /** Returns false if the partition has no files. */
   async #visit(partition: GroupId): Promise<boolean> {
     const { clock, graceMs, store } = this.#deps
-    const isOwner = this.#deps.leads(partition)
-    const maySweep = this.#maySweep(partition, isOwner)
+    const term = this.#deps.ownedInTerm(partition)
+    const isOwner = term !== undefined
+    const maySweep = isOwner && this.#maySweep(partition, term)
     const checked = this.#deps.checks.due(partition)
     const known = new Map<FileId, FileFacts>()
     const due: FileId[] = []

@@ -43,7 +43,8 @@ export interface FilesDeps
   readonly space: { readonly isFull: boolean }
   /** Partitions whose rows this node has. */
   held(): readonly GroupId[]
-  leads(partition: GroupId): boolean
+  /** The term in which this node owns the partition. Undefined: it does not. */
+  ownedInTerm(partition: GroupId): number | undefined
   /** Pauses of the rounds over all partitions. Tests may have shorter ones. */
   readonly pauses?: RoundPauses
   readonly bulk: BulkPort

@@ -131,7 +131,7 @@ export function filesOf(deps: FileSideDeps): Files {
     applied: (partition) => replicas.get(partition)?.appliedIndex,
     opened: (partition) => replicas.get(partition)?.opened,
     committed: (partition) => committedOf(replicas.get(partition)),
-    leads: (partition) => topics.owner.owns(partition),
+    ownedInTerm: (partition) => topics.owner.led.find(({ id }) => id === partition)?.term,
     ask: (entity, ask) => topics.hub.ask(entity, ask),
     order: (entity, ask) => topics.hub.order(entity, ask),
     bulk: peers,

@@ -24,7 +24,7 @@ function roundsOf(changes: Rounds): FileRounds {
     checks: { open: [], due: () => null },
     isBehind: () => false,
     applied: () => undefined,
-    leads: () => true,
+    ownedInTerm: () => 1,
     ask: async () => true,
     graceMs: 0,
     pauses: { roundMs: 60_000, soonMs: 60_000, partitionMs: 1 },
@@ -81,7 +81,7 @@ test('a partition without files is read again when it has changed', async () => 
       if (partition === 2) yield [file, { uid: '', named: 1, shown: 0, since: 0 }]
     },
     applied: (partition) => applied.get(partition),
-    leads: () => false,
+    ownedInTerm: () => undefined,
     pauses: { roundMs: 1, soonMs: 1, partitionMs: 1 },
   })
   rounds.start()
@@ -163,16 +163,19 @@ test('while the clock is in doubt, a file that nothing names stays', async () =>
   expect([...swept]).toEqual([file])
 })
 
-test('after an outage the news that a file is named have time to arrive before it is removed', async () => {
+test.for([
+  { outage: 'that the rounds have seen', lastsMs: 2_500 },
+  { outage: 'between two visits', lastsMs: 0 },
+])('after an outage $outage, a file stays until news of it may have arrived', async (it) => {
   const time = new VirtualTime()
-  const now = { leads: true, since: time.now(), swept: 0 }
+  const now = { term: 1 as number | undefined, since: time.now(), swept: 0 }
   const rounds = roundsOf({
     store: { tend: async () => undefined } as unknown as FileStore,
     partitions: () => [1],
     async *manifests() {
       yield [file, { uid: '', named: 0, shown: 0, since: now.since }]
     },
-    leads: () => now.leads,
+    ownedInTerm: () => now.term,
     ask: async () => ++now.swept > 0,
     graceMs: 600_000,
     pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
@@ -181,10 +184,10 @@ test('after an outage the news that a file is named have time to arrive before i
     timers: time,
   })
   rounds.start()
-  await time.advance(60_000)
-  now.leads = false
-  await time.advance(4_000_000)
-  now.leads = true
+  await time.advance(3_595_000) // an upload may take an hour
+  now.term = undefined
+  await time.advance(it.lastsMs)
+  now.term = 3
   await time.advance(29_000)
   expect(now.swept).toBe(0)
   await time.advance(10_000)
@@ -211,7 +214,7 @@ test.for([
     },
     applied: () => (state === 'changing' ? time.monotonic() : 1),
     isBehind: () => state === 'behind',
-    leads: () => false,
+    ownedInTerm: () => undefined,
     pauses: { roundMs: 30_000, soonMs: 2_000, partitionMs: 0 },
     clock: time,
     timers: time,

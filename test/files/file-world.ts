@@ -186,7 +186,7 @@ export class FileWorld {
       opened: () => 1,
       committed: () => 0,
       isAnyAway: () => [...this.nodes.values()].some(({ isUp }) => !isUp),
-      leads: () => this.keepers[0] === self,
+      ownedInTerm: () => (this.keepers[0] === self ? 1 : undefined),
       keepersOf: () => this.keepers,
       reachable: others,
       ask: (entity, ask) => (this.isCutOff ? Promise.resolve(undefined) : this.ask(entity, ask)),
