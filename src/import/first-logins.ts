@@ -1,7 +1,7 @@
 import type { ApiCalls } from './api-calls.ts'
 import type { ImportProgress } from './import-progress.ts'
 import { isDeleted } from './imported-people.ts'
-import { someAtOnce } from './some-at-once.ts'
+import { someAtOnce } from '../limits.ts'
 
 const accountsAtOnce = 16
 

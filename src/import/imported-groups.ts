@@ -5,7 +5,7 @@ import type { Archive, Chat, OldPerson } from './archive.ts'
 import { GroupMembers, Guests } from './group-members.ts'
 import type { ImportProgress } from './import-progress.ts'
 import type { ImportedPeople } from './imported-people.ts'
-import { someAtOnce } from './some-at-once.ts'
+import { someAtOnce } from '../limits.ts'
 
 export interface GroupsDeps {
   readonly archive: Archive

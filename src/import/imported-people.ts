@@ -6,7 +6,7 @@ import type { ImportProgress, KnownPerson } from './import-progress.ts'
 import { ImportRefused } from './import-refused.ts'
 import type { EarlierPeople } from './recognize.ts'
 import { RolledBack } from './rolled-back.ts'
-import { someAtOnce } from './some-at-once.ts'
+import { someAtOnce } from '../limits.ts'
 
 export interface PeopleOptions {
   /** Whoever has the same login name here is the same person. */

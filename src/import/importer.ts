@@ -13,7 +13,7 @@ import type { PeopleOptions } from './imported-people.ts'
 import { mayQuote } from './quotes.ts'
 import { RichTextWriter } from './rich-text.ts'
 import { fateOf, RolledBack } from './rolled-back.ts'
-import { someAtOnce } from './some-at-once.ts'
+import { someAtOnce } from '../limits.ts'
 import { storedBefore } from './stored-before.ts'
 import type { BroughtMessage } from './stored-before.ts'
 

@@ -10,14 +10,14 @@ import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
 import type { Logger, Timers } from '../ports.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
-import { fewAtOnce } from './few-at-once.ts'
+import { someAtOnce } from '../limits.ts'
 import { leaveToLater, NoticeLook } from './look.ts'
 import type { Worth } from './look.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
 import { SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
-import { askAgainMs, SilentAccounts } from './silent-accounts.ts'
+import { askAgainMs, askedAtOnce, SilentAccounts } from './silent-accounts.ts'
 
 export interface PushDeps {
   readonly timers: Timers
@@ -205,7 +205,7 @@ export class PushReceiver implements Receiver {
       words,
     }
     const sending: Promise<boolean>[] = []
-    await fewAtOnce(readers, async (reader) => {
+    await someAtOnce(askedAtOnce, readers, async (reader) => {
       if (errand.isWanted) sending.push(...(await this.#notify(news, reader, errand)))
     })
     return sending

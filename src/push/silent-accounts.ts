@@ -2,7 +2,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
 import type { Cancel, Logger, Timers } from '../ports.ts'
-import { fewAtOnce } from './few-at-once.ts'
+import { someAtOnce } from '../limits.ts'
 import { fewOf } from './second-looks.ts'
 import type { Published } from './second-looks.ts'
 
@@ -10,6 +10,8 @@ import type { Published } from './second-looks.ts'
 const maxWaiting = 20_000
 /** Pause before somebody is asked again who did not answer, ms. */
 export const askAgainMs = 500
+/** Accounts that are asked at the same time: for one message, and for all who wait for theirs. */
+export const askedAtOnce = 32
 
 /** What a member has not heard of. */
 export interface Missed {
@@ -129,7 +131,8 @@ export class SilentAccounts {
 
   async #askAll(): Promise<void> {
     this.#isAsking = true
-    await fewAtOnce([...this.#waiting.values()], async ({ topic, uid, messages: [latest] }) => {
+    const all = [...this.#waiting.values()]
+    await someAtOnce(askedAtOnce, all, async ({ topic, uid, messages: [latest] }) => {
       if (latest !== undefined && this.has(topic, uid)) await this.#deps.catchUp(topic, uid, latest)
     })
     this.#isAsking = false
