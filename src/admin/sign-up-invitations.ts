@@ -88,15 +88,15 @@ export class SignUpInvitations {
   async revoke(said: string, admin: string): Promise<AdminAnswer<RevokedInvitation>> {
     const list = await this.#all()
     if (!list.ok) return list
-    const ofCode = hashOfCode(said)
-    const found = list.value.find(({ hash }) => hash === ofCode || invitationId(hash) === said)
+    const withIds = list.value.map((it) => ({ ...it, id: invitationId(it.hash) }))
+    const found = invitationNamed(withIds, said)
     if (found === undefined) return refusalOf('no-such-invitation', said)
-    const { hash } = found
+    const { id, hash } = found
     const revoked = await this.#order({ kind: 'invitation-revoke', hash, admin })
     if (!revoked.ok) return revoked
     // Somebody may have signed up since the list was made.
     const [last = found] = Array.isArray(revoked.value) ? (revoked.value as Invitation[]) : []
-    return { ok: true, value: { id: invitationId(hash), usedBy: last.usedBy } }
+    return { ok: true, value: { id, usedBy: last.usedBy } }
   }
 
   async #all(): Promise<AdminAnswer<readonly Invitation[]>> {
@@ -110,16 +110,12 @@ export class SignUpInvitations {
 }
 
 /** The one in `list` that `said` names, by its id or its code. */
-export function invitationNamed(
-  list: readonly KnownInvitation[],
+export function invitationNamed<T extends Pick<KnownInvitation, 'id'>>(
+  list: readonly T[],
   said: string,
-): KnownInvitation | undefined {
-  const ofCode = invitationId(hashOfCode(said))
+): T | undefined {
+  const ofCode = invitationId(invitationHash(said.replace(/@invite$/i, '')))
   return list.find(({ id }) => id === said || id === ofCode)
-}
-
-function hashOfCode(said: string): string {
-  return invitationHash(said.replace(/@invite$/i, ''))
 }
 
 function newCode(): string {

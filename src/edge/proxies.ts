@@ -89,8 +89,10 @@ export class Proxies {
     this.#reports = new Reports({
       ...deps,
       answered: (proxy, [, , term, seq, modes]) => {
-        if (proxy.isUnconfirmed) lostDeletions.compare(proxy, modes) // nothing else loses news
-        if (proxy.isUnconfirmed) repeatLastOffs(proxy, modes)
+        if (proxy.isUnconfirmed) {
+          lostDeletions.compare(proxy, modes) // nothing else loses news
+          repeatLastOffs(proxy, modes)
+        }
         proxy.attached(term, seq, modes)
         if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
       },
