@@ -17,7 +17,7 @@ export interface FrameSocketEvents {
 }
 
 /**
- * A TCP connection that carries frames. At first it takes only the small frames of a handshake;
+ * A TCP connection that carries frames. At first it takes only the small, plain frames of a handshake;
  * `trust` lifts that. Any error in the stream closes it. Nothing is skipped or repaired.
  */
 export class FrameSocket {
@@ -36,6 +36,7 @@ export class FrameSocket {
       checksum: crc32,
       maxFrameBytes: frameLimits.maxHandshakeFrameBytes,
     })
+    this.#reader.isOfStranger = true
     socket.setNoDelay(true)
     readChunks(socket, (chunk) => this.#hear(chunk))
     socket.on('error', (error: NodeJS.ErrnoException) => this.close(error.code ?? error.message))
@@ -68,6 +69,7 @@ export class FrameSocket {
    * them.
    */
   trust(): void {
+    this.#reader.isOfStranger = false
     this.#reader.maxFrameBytes = frameLimits.maxFrameBytes
     this.#reader.joinPieces(frameLimits.maxMessageBytes)
   }

@@ -1,6 +1,7 @@
 import { Unpackr } from 'msgpackr'
 import { compactVersion, uncompact } from './compact-messages.ts'
 import { FlatReader } from './flat-messages.ts'
+import { MsgpackReader } from './msgpack-reader.ts'
 import {
   array32,
   frameHeaderBytes,
@@ -34,6 +35,8 @@ export type TakeMessage = (message: PeerMessage) => boolean | void
 export class FrameReader {
   /** You may raise it while reading, once the sender has proved who it is. */
   maxFrameBytes: number
+  /** Set it until the sender has proved who it is. A frame with more than plain values is then malformed. */
+  isOfStranger = false
   /**
    * Null until `joinPieces`. Until then a piece is a message like any other, and its receiver
    * refuses it.
@@ -144,7 +147,7 @@ export class FrameReader {
       this.#fault = 'frame-version'
       return
     }
-    const messages = unpack(body, isLent)
+    const messages = this.isOfStranger && !isPlain(body) ? null : unpack(body, isLent)
     if (messages === null) {
       this.#fault = 'frame-malformed'
       return
@@ -170,6 +173,16 @@ export class FrameReader {
     this.#fault = packed === 'too-large' ? 'frame-too-large' : 'frame-malformed'
     return null
   }
+}
+
+/** How deep the lists of a stranger may be nested. A handshake needs 3. */
+const maxStrangerDepth = 8
+
+/** True if the body holds only what a client may send, too. Only members are trusted with all that msgpackr reads. */
+function isPlain(body: Buffer): boolean {
+  const reader = new MsgpackReader(body.subarray(1), maxStrangerDepth)
+  reader.readWhole()
+  return reader.fault === null && reader.unfit === null
 }
 
 const unpackr = new Unpackr({ useRecords: false, int64AsType: 'number' })

@@ -1,4 +1,7 @@
+import { once } from 'node:events'
 import { connect } from 'node:net'
+import { crc32 } from 'node:zlib'
+import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import {
   AcceptorHandshake,
@@ -8,7 +11,8 @@ import {
   type HandshakeRefusal,
 } from '../../src/peer/handshake.ts'
 import type { PeerMembers, PeerSelf } from '../../src/peer/identity.ts'
-import type { PeerMessage } from '../../src/wire/peer-frames.ts'
+import { frameHeaderBytes, maskedLength, type PeerMessage } from '../../src/wire/peer-frames.ts'
+import { minPeerVersion } from '../../src/wire/versions.ts'
 import { introduce, quickSettings, startNode, until, type TestNode } from './surroundings.ts'
 
 const members: PeerMembers = new Map([
@@ -294,6 +298,24 @@ describe('over sockets', () => {
     await until(() => isClosed, 'the stranger to be closed')
     if (metric !== undefined) expect(node.seen.values.get(metric)).toBe(1)
     node.close()
+  })
+
+  test.for([
+    ['a set', new Set([1])],
+    ['lists nine deep', [[[[[[[1]]]]]]]],
+  ] as const)('P10: a stranger may send only plain values, and not %s', async ([, value]) => {
+    const packed = new Packr({ moreTypes: true }).pack([[1, value]])
+    const body = Buffer.concat([Buffer.of(minPeerVersion), packed])
+    const header = Buffer.alloc(frameHeaderBytes)
+    header.writeUInt32BE(body.length, 0)
+    header.writeUInt32BE(maskedLength(body.length), 4)
+    header.writeUInt32BE(crc32(body), 8)
+    const node = await startNode({ index: 1 })
+    const stranger = connect({ host: '127.0.0.1', port: node.peers.port }).resume()
+    stranger.write(Buffer.concat([header, body]))
+    await once(stranger, 'close')
+    node.close()
+    expect(node.seen.lines.join()).toContain('"why":"frame-malformed"')
   })
 
   test('strangers beyond the bound are closed at once', async () => {
