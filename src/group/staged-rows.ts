@@ -19,6 +19,17 @@ export async function clearStaging(store: Store, group: GroupId): Promise<void> 
   store.emptied?.(stagingRange(group))
 }
 
+/**
+ * Removes the gathered rows of all groups. Call it when no mark is left and no snapshot arrives. Perhaps no other snapshot
+ * ever comes to remove them: the group may have moved elsewhere, or these rows keep the disk full.
+ */
+export async function clearAllStaging(store: Store): Promise<void> {
+  const all = prefixRange(Uint8Array.of(rowsPrefix >>> 8, rowsPrefix & 0xff))
+  if ((await store.range({ ...all, limit: 1 })).length === 0) return
+  await store.deleteRange(all)
+  store.emptied?.(all)
+}
+
 /** Removes the mark: there is nothing to exchange any more. */
 export function forgetMark(store: Store, group: GroupId): Promise<void> {
   return store.write([{ key: stagingMark(group), value: null }])

@@ -6,6 +6,7 @@ import type { Log, Step } from '../store/log.ts'
 import type { Op, Pair, Store } from '../store/store.ts'
 import { finishRemovals, leavingGroups } from './removal.ts'
 import {
+  clearAllStaging,
   clearStaging,
   forgetStaged,
   prefixBytes,
@@ -72,8 +73,8 @@ async function writeMark(store: Store, group: GroupId, mark: Mark): Promise<void
 }
 
 /**
- * Completes removals and exchanges that a crash has interrupted. Call it before any machine reads
- * its rows, and before groups are opened.
+ * Completes removals and exchanges that a crash has interrupted, and removes snapshots that had not
+ * arrived. Call it before any machine reads its rows, and before groups are opened.
  */
 export async function finishInstalls(log: Log, store: Store): Promise<void> {
   await finishRemovals(log, store)
@@ -84,6 +85,7 @@ export async function finishInstalls(log: Log, store: Store): Promise<void> {
     await adopt(log, group, meta)
     await forgetStaged(store, group)
   }
+  await clearAllStaging(store)
 }
 
 /** Groups that may have only a part of their rows until `finishInstalls` has run. */

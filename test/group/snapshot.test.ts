@@ -175,6 +175,18 @@ describe('snapshots', () => {
     expect(await left.store.range(stagingRange(1))).toHaveLength(0)
   })
 
+  test('one that the end of the node interrupts leaves no rows behind, also if no other comes', async () => {
+    await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
+    const { id, left } = await leftBehind()
+    for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000))
+    await cluster.boot(id, left)
+    await cluster.time.advance(3_000)
+    const rest = cluster.kill(id)
+    expect(await rest.store.range(stagingRange(1))).not.toHaveLength(0)
+    await cluster.boot(id, rest, [])
+    expect(await rest.store.range(stagingRange(1))).toHaveLength(0)
+  })
+
   test('nobody looks at rows while they are exchanged', async () => {
     await start()
     const { id, left } = await leftBehind()

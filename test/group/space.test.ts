@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { forgetGroup } from '../../src/group/removal.ts'
-import { stage, swapIn } from '../../src/group/staging.ts'
+import { finishInstalls, stage, swapIn } from '../../src/group/staging.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { groupRange, KeyWriter } from '../../src/store/keys.ts'
@@ -35,7 +35,7 @@ async function withSnapshots() {
       Array.from({ length: 64 }, (_, n) => row(n)),
     )
     await store.sync()
-    await swapIn(store, group, {} as never)
+    await swapIn(store, group, { index: 0 } as never)
   }
   const sizeOf = (name: string) => statSync(join(dir, name), { throwIfNoEntry: false })?.size ?? 0
   return { store, diskMib: () => readdirSync(dir).reduce((sum, it) => sum + sizeOf(it), 0) / mib }
@@ -44,6 +44,16 @@ async function withSnapshots() {
 test('the rows of a snapshot take space once', async () => {
   const { diskMib } = await withSnapshots()
   await expect.poll(diskMib, soon).toBeLessThan(13)
+})
+
+test('a start gives back the space of a snapshot that had not arrived', async () => {
+  const { store, diskMib } = await withSnapshots()
+  const row = (n: number): Pair => [new KeyWriter(4).u16(4).u16(n).key(), randomBytes(mib)]
+  await stage(store, 4, [0, 1, 2, 3].map(row))
+  await store.sync()
+  await finishInstalls(new MemoryLog(realSystem(onFatal)), store)
+  await expect.poll(diskMib, soon).toBeLessThan(13)
+  expect(await store.range(groupRange(3))).toHaveLength(64)
 })
 
 test('groups that have left give their space back', async () => {
