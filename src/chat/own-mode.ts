@@ -8,6 +8,7 @@ import { replies } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { asPeer, askedOfGroup, newcomerMode } from './rights.ts'
 import type { Rights } from './rights.ts'
+import { wasOfferedNothing } from './sub-p2p.ts'
 import { setRights, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
 
@@ -44,7 +45,8 @@ function decide(t: Turn, member: Member, asked: AccessMode | undefined): Change 
   const { s, actor, env } = t
   const { given } = member
   const keep = { want: member.want, given, takesOver: false }
-  if (member.banned) {
+  const mayUnblock = s.kind === 'p2p' && asked !== undefined && wasOfferedNothing(member)
+  if (member.banned && !mayUnblock) {
     // They can still block. Otherwise whoever harasses them would lift the ban only for each message.
     return asked !== undefined && (asked & J) === 0 ? { ...keep, want: member.want & ~J } : null
   }

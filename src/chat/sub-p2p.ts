@@ -31,7 +31,8 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   const me = s.live ? s.members.subscribed(actor.uid) : undefined
   const other = s.live ? s.members.subscribed(peer) : undefined
   const hasBlocked = other === undefined && blocks(s.members.get(peer))
-  if (me !== undefined && (other !== undefined || hasBlocked)) return undefined
+  const isWhole = (other !== undefined || hasBlocked) && !wasOfferedNothing(me)
+  if (me !== undefined && isWhole) return undefined
   const isShutOut = mayNotWrite(s.members.get(actor.uid))
   if (me !== undefined && isShutOut) return undefined
   if (me !== undefined && parseMode(command.mode ?? '') === 0) return undefined
@@ -49,13 +50,18 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   const isBlocking = me === undefined && (sides.mine.want & J) === 0
   if (!isBlocking && (sides.mine.given & J) === 0) return replies.denied
   openP2p(t, [mine, theirs])
-  if (me !== undefined && me.given !== sides.mine.given) {
-    const before = { want: me.want, given: me.given }
-    setRights(t, me, { want: me.want, given: sides.mine.given })
-    tellModes(t, me, before)
-  }
+  setGiven(t, me, sides.mine.given)
+  if (!isBlocking) setGiven(t, s.members.get(peer), sides.theirs.given)
   if (other === undefined && !hasBlocked && !isBlocking && !isShutOut) enter(t, peer, sides.theirs)
   return me ?? enter(t, actor.uid, sides.mine)
+}
+
+function setGiven(t: Turn, member: Member | undefined, given: AccessMode): void {
+  if (member === undefined || member.given === given) return
+  if (!member.subscribed) return t.s.members.giveFormer(member, given)
+  const before = { want: member.want, given: member.given }
+  setRights(t, member, { want: member.want, given })
+  tellModes(t, member, before)
 }
 
 function begin(
@@ -76,13 +82,16 @@ function begin(
   // Where the other one has not been, only a restriction does: to mute or block is no way past an offer that has changed since.
   const kept =
     hasBeenIn(s, theirsBefore) || before?.isRestricted === true ? before?.given : undefined
-  const given = kept ?? (offer === 0 ? 0 : asPeer(offer, env.limits))
+  const given = kept || (offer === 0 ? 0 : asPeer(offer, env.limits))
   const myOffer = asPeer(granted ?? usual(mine.defacs.auth), env.limits)
   // Whoever comes back by themselves lifts their own block.
   const want = asked ?? (blocks(before) ? undefined : before?.want) ?? myOffer
   return {
     mine: { want: asPeer(want, env.limits) | (asked === 0 ? 0 : J), given },
-    theirs: theirsBefore ?? { want: asPeer(usual(offer), env.limits), given: myOffer },
+    theirs: {
+      want: theirsBefore?.want ?? asPeer(usual(offer), env.limits),
+      given: theirsBefore?.given || myOffer,
+    },
   }
 }
 
@@ -123,7 +132,13 @@ export function hasBlockedPeer({ name, members }: TopicState, uid: UserId): bool
 
 /** The other one has banned the user, or taken W. */
 function mayNotWrite(member: Member | undefined): boolean {
-  return member !== undefined && (member.banned || (member.taken & W) !== 0)
+  if (member === undefined || wasOfferedNothing(member)) return false
+  return member.banned || (member.taken & W) !== 0
+}
+
+/** The user came only to block somebody who let no stranger in. That is no ban: in a p2p a ban leaves A. */
+export function wasOfferedNothing(member: Member | undefined): boolean {
+  return member?.given === 0
 }
 
 /** An account of a deleted chat is gone. Blocks stay for the case that it is restored, which an erased one never is. */

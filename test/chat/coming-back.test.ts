@@ -266,3 +266,48 @@ test('who has muted a chat that both have deleted is a stranger like any other',
   expect(codes(w.run(anna, anna, { kind: 'set', desc: { defacs: { auth: 'N' } } }))).toEqual([200])
   expect(enter(w, ben, chat)).toBe(403)
 })
+
+const offer = (auth: string): Command => ({ kind: 'set', desc: { defacs: { auth } } })
+
+/** Anna lets no stranger write to her, and Ben blocks her without having a chat. */
+function blockedWhileClosed(then: readonly Command[] = []): World {
+  const w = people()
+  w.run(anna, anna, offer('N'))
+  expect(codes(w.run(ben, chat, sub({ mode: 'N' })))).toEqual([200])
+  for (const command of then) w.run(ben, chat, command)
+  expect(enter(w, ben, chat)).toBe(403)
+  return w
+}
+
+test.each<[string, (w: World) => unknown]>([
+  ['lets them in now', (w) => w.run(anna, anna, offer('JRWPA'))],
+  ['has begun the chat', (w) => enter(w, anna, chat)],
+])('who has blocked somebody who let no stranger in can write when she %s', (_, change) => {
+  for (const then of [[], [leave]]) {
+    const w = blockedWhileClosed(then)
+    change(w)
+    expect(enter(w, ben, chat)).toBe(200)
+    expect(codes(w.run(ben, chat, pub('sorry')))).toEqual([202])
+    expect(w.ask(anna, { kind: 'list' })).toEqual([chat])
+  }
+})
+
+test('who has blocked somebody who lets no stranger in can take that back, and is a stranger', () => {
+  const w = blockedWhileClosed()
+  expect(codes(w.run(ben, chat, { kind: 'set', sub: { mode: 'JRWPA' } }))).toEqual([200])
+  expect(w.ask(chat, { kind: 'blocks', uid: ben })).toBe(false)
+  expect(enter(w, ben, chat)).toBe(403)
+  expect(codes(w.run(ben, chat, sub({ attachOnly: true, again: true })))).toEqual([403])
+  expect(w.ask(anna, { kind: 'list' })).toEqual([])
+})
+
+test.each([true, false])('with p2p-delete %s, to block first is no way past a ban', (p2pDelete) => {
+  const w = blockedWhileClosed()
+  w.limits = { ...w.limits, p2pDelete }
+  enter(w, anna, chat)
+  w.run(anna, chat, give('N'))
+  w.run(anna, anna, offer('JRWPA'))
+  for (const uid of [anna, ben]) w.run(uid, chat, leave)
+  for (const command of [sub({ mode: 'N' }), sub()]) w.run(ben, chat, command)
+  expect(codes(w.run(ben, chat, pub('again')))).not.toEqual([202])
+})
