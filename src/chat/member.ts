@@ -87,9 +87,13 @@ export class Member {
     return this.reader && !this.banned ? fullMode & ~this.taken : this.given
   }
 
-  /** An admin sets `given`. A ban is on record there, and takes nothing else away. */
-  give(given: AccessMode): void {
-    const had = this.reader || (given & J) === 0 ? 0 : this.given & ~O
+  /**
+   * An admin sets `given`. A ban is on record there, and takes nothing else away. It may have wiped out what was there, so
+   * who lifts it takes what they leave out of `usual`.
+   */
+  give(given: AccessMode, usual: AccessMode): void {
+    const before = this.banned ? this.given | usual : this.given
+    const had = this.reader || (given & J) === 0 ? 0 : before & ~O
     this.taken = (this.taken | had) & ~given
     this.given = given
   }

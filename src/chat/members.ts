@@ -200,11 +200,11 @@ export class Members {
     this.touchOwn(member)
   }
 
-  /** Changes what is on record for somebody who has left. */
-  giveFormer(member: Member, given: AccessMode): void {
+  /** Changes what is on record for somebody who has left. `usual`: as in {@link Member.give}. */
+  giveFormer(member: Member, given: AccessMode, usual: AccessMode = 0): void {
     if (!member.subscribed) member.takeRecordBack()
     this.#count(member, -1)
-    member.record.give(given)
+    member.record.give(given, usual)
     // An owner of 0.3.10 knows only the reader.
     member.taken = (member.taken & ~given) | member.record.taken
     this.#count(member, 1)

@@ -102,20 +102,25 @@ function setPeer(t: Turn, user: UserId, asked: AccessMode | undefined): CtrlPart
   if (given === target.given) return replies.notModified
   if (silenced !== 0) breakCall(t)
   if (target.subscribed) return give(t, target, given)
-  s.members.giveFormer(target, given)
+  s.members.giveFormer(target, given, usualUse(t))
   return ok({ acs: acs(0, given), user })
 }
 
 function give(t: Turn, target: Member, given: AccessMode, want = target.want): CtrlPart {
   const before = { want: target.want, given: target.given }
   breakCallIfCutOff(t, target, want & given)
-  target.give(given)
+  target.give(given, usualUse(t))
   setRights(t, target, { want, given })
   tellModes(t, target, before)
   if ((given & J) === 0 && (before.given & J) !== 0) {
     t.d.events.push({ kind: 'evict', uid: target.uid, unsub: false })
   }
   return ok({ acs: acs(target.want, target.given), user: target.uid })
+}
+
+/** Whether members read and write here, if nobody says otherwise. */
+function usualUse({ s }: Turn): AccessMode {
+  return s.kind === 'p2p' ? R | W : s.description.defaults.auth & (R | W)
 }
 
 /** Anybody may visit an open group or read a channel, so anybody can be banned there; by a program also elsewhere. */
@@ -168,7 +173,7 @@ function setAbsent(
   const lost = former.given & ~asked & (byProgram === true ? W : ~0)
   const takes = rejects && !former.reader && lost !== 0
   if (bans === former.banned && !givesBack && !takes) return null
-  t.s.members.giveFormer(absent, asked & ~O)
+  t.s.members.giveFormer(absent, asked & ~O, usualUse(t))
   if (absent.subscribed && (bans || (former.taken & R) !== 0)) dismissReader(t, absent)
   return ok({ acs: acs(0, asked & ~O), user })
 }
@@ -210,7 +215,7 @@ function invite(
   if (reader !== undefined) dismissReader(t, reader)
   const member = s.enter(user, env.now, false)
   member.isOnlyInvited = command.byProgram !== true
-  if (asked !== undefined && wasMember) member.give(given)
+  if (asked !== undefined && wasMember) member.give(given, usualUse(t))
   // In a channel an owner of 0.3.10 loses `given` by a time as a reader, so what the admin holds back counts as taken.
   if (asked !== undefined && s.description.channel)
     member.taken |= s.description.defaults.auth & ~(asked | J)

@@ -311,3 +311,35 @@ test.each([true, false])('with p2p-delete %s, to block first is no way past a ba
   for (const command of [sub({ mode: 'N' }), sub()]) w.run(ben, chat, command)
   expect(codes(w.run(ben, chat, pub('again')))).not.toEqual([202])
 })
+
+test('who is banned from a chat and let in again only to read has lost W like anybody else', () => {
+  const w = people()
+  for (const uid of [anna, ben]) enter(w, uid, chat)
+  for (const mode of ['N', 'JRP']) w.run(anna, chat, give(mode))
+  expect(w.ask(chat, { kind: 'blocks', uid: anna })).toBe(true)
+  for (const uid of [anna, ben]) w.run(uid, chat, leave)
+  expect(enter(w, ben, chat)).toBe(200)
+  expect(codes(w.run(ben, chat, pub('again')))).toEqual([403])
+})
+
+test.each(['is a member', 'has left'])(
+  'who %s, is banned, and is let in again without R or W, neither reads the channel nor reacts',
+  (state) => {
+    const again = (mode: string): World => {
+      const w = group({ create: 'chn', desc: { defacs: { auth: 'JRWPS' } } })
+      w.run(anna, team, pub('one'))
+      enter(w, ben, team)
+      w.run(ben, ben, offer('N'))
+      w.run(anna, team, give('N'))
+      if (state === 'has left') w.run(ben, team, leave)
+      expect(codes(w.run(anna, team, give(mode)))).toEqual([200])
+      expect(enter(w, ben, team)).toBe(200)
+      return w
+    }
+    const react: Command = { kind: 'set', react: { seq: 1, val: '👍' } }
+    expect(codes(again('JRP').run(ben, team, react))).toEqual([403])
+    const w = again('JWP')
+    w.run(ben, team, leave)
+    expect(codes(w.run(ben, team, sub(), asChan))).toEqual([403])
+  },
+)
