@@ -175,6 +175,8 @@ function setAbsent(
   if (bans === former.banned && !givesBack && !takes) return null
   t.s.members.giveFormer(absent, asked & ~O, usualUse(t))
   if (absent.subscribed && (bans || (former.taken & R) !== 0)) dismissReader(t, absent)
+  const endsVisit = t.s.description.open === true && (asked & R) === 0
+  if (endsVisit) t.d.events.push({ kind: 'evict', uid: user, unsub: false })
   return ok({ acs: acs(0, asked & ~O), user })
 }
 

@@ -133,3 +133,17 @@ test('a visitor is told how to get what only members may do', () => {
     world.ask(topic, { kind: 'schedule', ...later, idempotencyKey: { key: 'k', request: 1 } }),
   ]).toMatchObject([refusal, refusal, refusal])
 })
+
+test('a former member who visits, takes no invitations and loses R is evicted', () => {
+  const world = people()
+  world.run(anna, topic, visit)
+  for (const uid of [anna, ben]) world.run(uid, topic, { kind: 'sub' })
+  world.ask(topic, { kind: 'give-topic', to: anna, admin: 'operator' })
+  world.run(ben, topic, { kind: 'leave', unsub: true })
+  world.run(ben, ben, { kind: 'set', desc: { defacs: { auth: 'N' } } })
+  world.run(ben, topic, visit)
+  const give = (mode: string) => world.run(anna, topic, { kind: 'set', sub: { user: ben, mode } })
+  expect(give('JRP').events).toEqual([])
+  expect(give('JP').events).toEqual([{ kind: 'evict', uid: ben, unsub: false }])
+  expect(codes(world.run(ben, topic, visit))).toEqual([403])
+})
