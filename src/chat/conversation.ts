@@ -333,9 +333,9 @@ export class Conversation implements Entity {
     }
   }
 
-  #isOnlineFor({ uid, mode }: Member, env: Env): boolean {
+  #isOnlineFor({ uid, mode, reader }: Member, env: Env): boolean {
     const { kind } = this.#state
-    if ((mode & P) === 0) return false
+    if ((mode & P) === 0 || reader) return false
     return kind === 'p2p' ? env.online(otherUser(this.name, uid)) : kind === 'grp' && env.active()
   }
 

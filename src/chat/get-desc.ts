@@ -26,7 +26,7 @@ export function getDesc(t: Turn, member: Member, ims: number | undefined): void 
   const reads = (member.mode & R) !== 0
   put(value, 'touched', reads ? head.touched : updated)
   if (kind === 'grp') {
-    if ((member.mode & P) !== 0) put(value, 'online', env.active())
+    if ((member.mode & P) !== 0 && !member.reader) put(value, 'online', env.active())
     put(value, 'chan', description.channel)
     put(value, 'subcnt', shownCount(s))
   }

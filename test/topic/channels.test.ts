@@ -88,6 +88,16 @@ test('a channel with readers only is not online; a member makes it so, for membe
   expect(onMe.pres('on')).toEqual([])
 })
 
+test('a reader who asks does not learn that a member is there either', async () => {
+  const { member, reader, onMe } = await scene()
+  const desc: Command = { kind: 'get', query: { what: ['desc'] } }
+  expect((await member.ask(channel, desc)).desc).toMatchObject({ online: true })
+  expect((await reader.ask(channel, desc, chn)).desc).not.toHaveProperty('online')
+  const list = await onMe.ask(meTopic(reader.uid), { kind: 'get', query: { what: ['sub'] } }, 'me')
+  expect(list.sub).toMatchObject([{ topic: chn }])
+  expect(list.sub[0]).not.toHaveProperty('online')
+})
+
 test('a reader may not write; his list and his answers use the chn name', async () => {
   const { world, reader, onMe } = await scene()
   const id = reader.send(
