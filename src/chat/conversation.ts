@@ -7,7 +7,7 @@ import { aliasOrEnd } from './aliases.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, MeRow, RowTimes } from './ask.ts'
 import { namedAt } from './attachments.ts'
-import { ownColumns, pickColumns, shownColumns } from './columns.ts'
+import { ownColumns, pickColumns } from './columns.ts'
 import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
 import { isOffered } from './verbs.ts'
 import type { Actor, Command } from './command.ts'
@@ -16,6 +16,7 @@ import { deleteMessages, shownTo } from './delete-messages.ts'
 import type { ChatLimits, Entity, Env, Row, EntityResult } from './entity.ts'
 import { evaluateGet } from './evaluate-get.ts'
 import { unseen } from './get-desc.ts'
+import { listedColumns } from './invitation-card.ts'
 import { evaluateNote } from './evaluate-note.ts'
 import { earlierAnswer, evaluatePub } from './evaluate-pub.ts'
 import { evaluateSet, followLimit } from './evaluate-set.ts'
@@ -324,7 +325,7 @@ export class Conversation implements Entity {
       ...(kind === 'grp' ? { subcnt: shownCount(s) } : {}),
       ...(kind === 'p2p' ? unseen(s, member) : {}),
       ...(s.lastReaction === 0 ? {} : { mrrid: s.lastReaction }),
-      ...pickColumns(description, shownColumns),
+      ...listedColumns(description, member),
       ...pickColumns(member.own, ownColumns),
       ...(member.reader ? { chan: true } : {}),
       ...(description.channel ? { isChannel: true } : {}),

@@ -1,0 +1,38 @@
+import { pickColumns, shownColumns } from './columns.ts'
+import type { ShownColumns } from './columns.ts'
+import type { Json } from './command.ts'
+import { isObject, jsonBytes } from './json-merge.ts'
+import type { Member } from './member.ts'
+
+/**
+ * `public` of a group in the list of somebody who is only invited, bytes of JSON. Stock apps put 4 KiB of a picture there.
+ * Above: the list has only the name, so strangers cannot make it too large to load.
+ */
+export const maxInvitationCardBytes = 8 * 1024
+/** Characters of that name. */
+const maxNameLength = 128
+
+/** A description is replaced when it changes, so each is measured once, however many lists show it. */
+const measured = new WeakMap<object, boolean>()
+
+/** What the list of the member shows of a topic. */
+export function listedColumns(topic: ShownColumns, member: Member): ShownColumns {
+  const shown = pickColumns(topic, shownColumns)
+  if (!isCardCut(topic, member)) return shown
+  const name = isObject(topic.public) ? topic.public['fn'] : undefined
+  if (typeof name !== 'string') return { ...shown, public: {} }
+  const fn = [...name.slice(0, 2 * maxNameLength)].slice(0, maxNameLength).join('')
+  return { ...shown, public: { fn } }
+}
+
+export function isCardCut(topic: ShownColumns, { isOnlyInvited }: Member): boolean {
+  return isOnlyInvited && isLarge(topic.public)
+}
+
+function isLarge(card: Json | undefined): boolean {
+  if (typeof card === 'string' && card.length > maxInvitationCardBytes) return true
+  if (typeof card !== 'object' || card === null) return jsonBytes(card) > maxInvitationCardBytes
+  const answer = measured.get(card) ?? jsonBytes(card) > maxInvitationCardBytes
+  measured.set(card, answer)
+  return answer
+}
