@@ -24,6 +24,10 @@ const lookEveryMs = 500
 const topicsPerLook = 4
 /** Topics that are known to have many rows left. Above: the others are planned. */
 const maxKnown = 1_024
+/** After so many sweeps a look examines others: one topic may take hours, and theirs must go in their time. */
+const sweepsInRow = 4
+/** But only while fewer topics than this are being swept. They take turns, so each further one slows all of them. */
+const maxSharing = 32
 
 /** A walk through all topics, and where it continues; null: at the first one. */
 interface Round {
@@ -46,7 +50,7 @@ export class Sweeper {
   readonly #broken: (error: unknown) => void
   readonly #logger: Logger
   readonly #known = new Set<string>()
-  /** Marks for the next sweep of topics that a look has just found due, so for `topicsPerLook` at most. */
+  /** Marks for the next sweep of topics that a look has found due, so for about `maxSharing` at most. */
   readonly #marks = new Map<string, readonly TimeMark[]>()
   /** Of those, the ones that have got their marks, and are looked at again: more may be missing. */
   readonly #lacking = new Set<string>()
@@ -58,6 +62,8 @@ export class Sweeper {
   #lastIndex: Index = 0
   #ticking: Cancel | null = null
   #isBusy = false
+  /** Since topics were last examined. */
+  #sweeps = 0
 
   constructor(deps: DueTopicsDeps & Pick<PartitionDeps, 'timers' | 'limits' | 'logger'>) {
     this.#due = new DueTopics(deps)
@@ -120,21 +126,29 @@ export class Sweeper {
 
   #look(): void {
     const [name] = this.#known
+    const isTurnOfOthers = this.#sweeps >= sweepsInRow && this.#known.size < maxSharing
+    if ((name === undefined || isTurnOfOthers) && this.#beginsToExamine()) return
     if (name !== undefined) {
       this.#known.delete(name) // `noticed` brings it back while rows are left
-      return this.#sweep(name)
-    }
+      this.#sweeps++
+      this.#sweep(name)
+    } else if (!this.#hasWork) this.stop()
+  }
+
+  /** False: it is the time of no topic, and there is no round. */
+  #beginsToExamine(): boolean {
     for (const lacking of this.#lacking) this.#plan.set(lacking, 0)
     this.#lacking.clear()
-    if (!this.#hasWork) return this.stop()
-    if (this.#clock.isInDoubt === true) return // what seems due would not go
+    if (this.#clock.isInDoubt === true) return false // what seems due would not go
     const now = this.#clock.now()
     if (this.#round === null && this.#plan.takeRound(now)) this.#round = { after: null }
     // Busy topics may be due all the time, and must not keep a round from the idle ones.
     const planned = this.#plan.takeDue(now, topicsPerLook / (this.#round === null ? 1 : 2))
-    if (planned.length === 0 && this.#round === null) return
+    if (planned.length === 0 && this.#round === null) return false
+    this.#sweeps = 0
     this.#isBusy = true
     this.#examine(planned).catch(this.#broken)
+    return true
   }
 
   #sweep(name: string): void {

@@ -309,6 +309,27 @@ test('topics that are due all the time do not keep the round from idle ones', as
   expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([0, 0, 0, 0, 0])
 })
 
+test('a topic with very many rows to remove does not keep those of others on the disk', async () => {
+  const first = await filled(1)
+  const [large, planned, behind] = [topics[0]!, topics[1]!, topics[4]!] // a look examines four
+  for (let from = 2; from < 16_000; from += 500) {
+    first.publish(large, from, from + 499)
+    await first.pass(0)
+  }
+  for (const topic of [planned, behind]) {
+    void first.ask(topic, { kind: 'set', aux: { keep: 60 } })
+    first.publish(topic, 2, 5)
+  }
+  await first.pass(0)
+  const it = first.restart({ keepMessages: 50 }, 57_000)
+  await it.lead()
+  await it.pass(10_000)
+  expect(await it.count(large)).toBeGreaterThan(5_000)
+  expect([await it.count(planned), await it.count(behind)]).toEqual([1, 1])
+  await it.pass(15_000)
+  expect(await it.count(large)).toBe(50)
+})
+
 test('the oldest page of history asks for no more rows than it can have', async () => {
   const { partition, store } = await filled(20)
   const range = vi.spyOn(store, 'range')
