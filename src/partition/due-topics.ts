@@ -122,8 +122,8 @@ export class DueTopics {
 
   #ask(found: readonly DueMessage[], round: object): void {
     const now = this.#deps.clock.now()
-    const nothing = this.#failed.size === 0 ? Infinity : now + leftAloneMs
-    this.#next = Math.min(this.#next, found[0]?.at ?? nothing)
+    const againAt = this.#failed.size === 0 ? Infinity : now + leftAloneMs
+    this.#next = Math.min(this.#next, found[0]?.at ?? Infinity, againAt)
     const topics = new Set(found.filter(({ at }) => at <= now).map(({ name }) => name))
     let open = topics.size
     let isStuck = true

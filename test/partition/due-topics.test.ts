@@ -7,38 +7,47 @@ import { grpTopic } from '../../src/ids/topic-name.ts'
 import { dueRow, entityKey, rowKey } from '../../src/partition/rows.ts'
 import { topic, uid, withGroup } from './world.ts'
 
-test('a topic whose messages cannot be read holds up those of others for a minute, and not for ever', async () => {
-  const it = await withGroup()
-  const broken = entityKey(grpTopic(7, 8))
-  const prefix = groupPrefix(it.partition.id)
-  for (let n = 1; n <= 200; n++) {
-    const key = Buffer.concat([numberKey(1), numberKey(n), numberKey(n)])
-    const rows = [
-      { key: rowKey(broken, tables.scheduled, key), value: Uint8Array.of(rowVersion) },
-      dueRow(broken, key, true),
-    ]
-    await it.store.write(
-      rows.map(({ key: own, value }) => ({ key: Buffer.concat([prefix, own]), value })),
-    )
-  }
-  const message = { at: it.time.now() + 1_000, head: null, content: '"later"' }
-  const idempotencyKey = { key: '1'.padStart(16, '0'), request: 1 }
-  const ask: EntityRequest = { kind: 'schedule', uid, ...message, idempotencyKey }
-  it.partition.ask(topic, ask, { released: () => {}, refused: () => {} })
-  await it.run()
-  await it.commit()
-  const failures = (): number => it.told.filter((one) => one === 'lost').length
-  const pass = async (seconds: number, stepS = 1): Promise<void> => {
-    for (let second = 0; second < seconds; second += stepS) {
-      it.time.advance(stepS * 1_000)
-      await it.run()
-      await it.commit()
+test.for([false, true])(
+  'a topic whose messages cannot be read holds up those of others for a minute, and is tried again (one waits for tomorrow: %s)',
+  async (waits) => {
+    const it = await withGroup()
+    const broken = entityKey(grpTopic(7, 8))
+    const prefix = groupPrefix(it.partition.id)
+    for (let n = 1; n <= 200; n++) {
+      const key = Buffer.concat([numberKey(1), numberKey(n), numberKey(n)])
+      const rows = [
+        { key: rowKey(broken, tables.scheduled, key), value: Uint8Array.of(rowVersion) },
+        dueRow(broken, key, true),
+      ]
+      await it.store.write(
+        rows.map(({ key: own, value }) => ({ key: Buffer.concat([prefix, own]), value })),
+      )
     }
-  }
-  await pass(70)
-  expect([failures(), it.told.includes(`${topic} 2`)]).toEqual([1, true])
-  await pass(3_400, 50)
-  expect(failures()).toBe(1)
-  await pass(300, 50) // an hour is over
-  expect(failures()).toBe(2)
-})
+    const message = { at: it.time.now() + 1_000, head: null, content: '"later"' }
+    const idempotencyKey = { key: '1'.padStart(16, '0'), request: 1 }
+    const ask: EntityRequest = { kind: 'schedule', uid, ...message, idempotencyKey }
+    const sink = { released: () => {}, refused: () => {} }
+    it.partition.ask(topic, ask, sink)
+    const tomorrow = {
+      at: message.at + 86_400_000,
+      idempotencyKey: { key: '2'.padStart(16, '0'), request: 2 },
+    }
+    if (waits) it.partition.ask(topic, { ...ask, ...tomorrow }, sink)
+    await it.run()
+    await it.commit()
+    const failures = (): number => it.told.filter((one) => one === 'lost').length
+    const pass = async (seconds: number, stepS = 1): Promise<void> => {
+      for (let second = 0; second < seconds; second += stepS) {
+        it.time.advance(stepS * 1_000)
+        await it.run()
+        await it.commit()
+      }
+    }
+    await pass(70)
+    expect([failures(), it.told.includes(`${topic} 2`)]).toEqual([1, true])
+    await pass(3_400, 50)
+    expect(failures()).toBe(1)
+    await pass(300, 50) // an hour is over
+    expect(failures()).toBe(2)
+  },
+)
