@@ -18,18 +18,21 @@ export class LoginLane {
   readonly #context: WorkloadContext
   readonly #name: string
   readonly #prng: Prng
+  /** Of all login names of this run. */
+  readonly #prefix: string
   #life = 0
   #attempts = 0
 
-  constructor(context: WorkloadContext, name: string, prng: Prng) {
+  constructor(context: WorkloadContext, name: string, prng: Prng, salt: string) {
     this.#context = context
     this.#name = name
     this.#prng = prng
+    this.#prefix = `jlogin${salt}n`
   }
 
   async run(until: Deadline): Promise<void> {
     while (performance.now() < until.at) {
-      await this.#oneLife(`jlogin${this.#prng.below(loginNames)}`)
+      await this.#oneLife(this.#prefix + this.#prng.below(loginNames))
       await sleep(this.#prng.between(...restMs), until.at)
     }
   }
@@ -37,7 +40,7 @@ export class LoginLane {
   /** Tries each name until the cluster decides about it; whoever was left behind may hold it for ever. */
   async everyName(until: number): Promise<void> {
     for (let i = 0; i < loginNames; i++)
-      while (!(await this.#oneLife(`jlogin${i}`)) && performance.now() < until)
+      while (!(await this.#oneLife(this.#prefix + i)) && performance.now() < until)
         await sleep(this.#prng.between(...restMs), until)
   }
 

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import type { Prng } from '../prng.ts'
 import { Lane } from './lane.ts'
 import { LoginLane } from './login-lane.ts'
@@ -32,7 +33,9 @@ type Kind = 'take' | 'lookup'
 async function prepare(context: WorkloadContext): Promise<Prepared> {
   const { prng, lanes, load } = context
   const seats = await makeSeats(context, accounts)
-  const pool = new NamePool(prng.split('names'), load)
+  // Not of the seed: names stay taken in an attached cluster, and the same seed may be run there again.
+  const salt = randomBytes(4).toString('hex')
+  const pool = new NamePool(prng.split('names'), load, salt)
   const groupLanes = await Promise.all(
     Array.from({ length: load.lanes }, async (_, i) => {
       const own = prng.split(`names ${i}`)
@@ -48,7 +51,7 @@ async function prepare(context: WorkloadContext): Promise<Prepared> {
   )
   const logins = Array.from(
     { length: loginLanes },
-    (_, i) => new LoginLane(context, `l${i}`, prng.split(`logins ${i}`)),
+    (_, i) => new LoginLane(context, `l${i}`, prng.split(`logins ${i}`), salt),
   )
   return {
     async run(until) {
@@ -81,14 +84,14 @@ class NamePool {
   readonly #load: Load
   #generation = 0
   #calls = 0
-  readonly #salt: number
+  readonly #salt: string
   now: readonly string[] = []
   readonly all: string[] = []
 
-  constructor(prng: Prng, load: Load) {
+  constructor(prng: Prng, load: Load, salt: string) {
     this.#prng = prng
     this.#load = load
-    this.#salt = prng.below(1_000_000)
+    this.#salt = salt
     this.#renew()
   }
 

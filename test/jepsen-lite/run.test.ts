@@ -14,6 +14,8 @@ import type { RunOptions } from '../../jepsen-lite/run.ts'
 import { sleep } from '../../jepsen-lite/sleep.ts'
 import { createRunFolder } from '../../jepsen-lite/store.ts'
 import { Listener } from '../../jepsen-lite/workload/listener.ts'
+import { Load } from '../../jepsen-lite/workload/load.ts'
+import { names } from '../../jepsen-lite/workload/names.ts'
 import { workloads } from '../../jepsen-lite/workload/registry.ts'
 import { makeSeats } from '../../jepsen-lite/workload/seats.ts'
 import type { Seat } from '../../jepsen-lite/workload/seats.ts'
@@ -185,3 +187,21 @@ test('the seed tells neither the login nor the password of an account', async ()
   expect(first?.account.login).not.toBe(second?.account.login)
   expect(first?.account.password).not.toBe(second?.account.password)
 })
+
+test('the same seed once more wants no name that the run before may still hold', async () => {
+  const world = worldWith((toy) => toy.refuse.set('get', 404))
+  await world.start()
+  const wanted = async (): Promise<(string | undefined)[]> => {
+    const history = new HistoryWriter()
+    const pace = { rate: 100, lanes: 2 }
+    const load = new Load({ ...pace, mayBurst: false })
+    const context = { ...pace, world, history, load, topics: 1, callDeadlineMs: 5_000 }
+    const clients = await names.prepare({ ...context, prng: new Prng(7) })
+    await clients.finish(0)
+    return history.ops.map(({ key }) => key)
+  }
+  const [first, second] = [await wanted(), await wanted()]
+  await world.stop()
+  expect(first.join()).toMatch(/^(?=.*alias:)(?=.*login:)/)
+  expect(second.filter((name) => first.includes(name))).toEqual([])
+}, 20_000)
