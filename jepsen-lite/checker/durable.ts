@@ -12,7 +12,7 @@ import { Findings } from './verdict.ts'
  */
 export const durable: Checker = {
   name: 'durable',
-  says: 'I3: every acknowledged message is in the final history of its topic, on every node.',
+  says: 'I3: every acknowledged or delivered message is in the final history of its topic, on every node.',
   check(history) {
     const findings = new Findings('durable')
     for (const log of history.derived(topicLogs).values()) checkTopic(log, findings)
@@ -29,6 +29,7 @@ function checkTopic(log: TopicLog, findings: Findings): void {
   const held = log.finals.map((final) => new Set(final.messages.map((message) => message.id)))
   const anywhere = new Set(held.flatMap((ids) => [...ids]))
   checkAgreement(log, held, findings)
+  checkDelivered(log, held, findings)
   const lost: Publish[] = []
   const kept: Publish[] = []
   for (const [id, attempts] of log.byId) {
@@ -65,11 +66,7 @@ function checkAgreement(
     for (const earlier of log.finals) {
       if (returnTime(earlier.operation) > later.operation.invoke.time) continue
       for (const { id, seq } of earlier.messages) {
-        if (
-          held[i]?.has(id) ||
-          log.byId.get(id)?.some(({ operation }) => operation.outcome === 'ok')
-        )
-          continue
+        if (held[i]?.has(id) || isAcked(log, id)) continue
         findings.anomaly({
           kind: 'diverged',
           invariant: 'I3',
@@ -80,6 +77,33 @@ function checkAgreement(
       }
     }
   })
+}
+
+/** What a subscriber got was committed, though its sender never heard so: every later final read has it. */
+function checkDelivered(
+  log: TopicLog,
+  held: readonly ReadonlySet<string>[],
+  findings: Findings,
+): void {
+  const reported = new Set<string>()
+  for (const { id, seq, op, subscriber } of log.deliveries) {
+    const without = log.finals.find(
+      ({ operation }, i) => op.index < operation.invoke.index && !held[i]?.has(id),
+    )
+    if (!without || isAcked(log, id) || reported.has(id)) continue
+    reported.add(id)
+    findings.anomaly({
+      kind: 'delivered-and-gone',
+      invariant: 'I3',
+      key: log.topic,
+      says: `message ${id} (seq ${seq}, never acknowledged) was delivered to ${subscriber} and afterwards not read on ${without.node}`,
+      ops: [op.index, ...indexesOf(without.operation)],
+    })
+  }
+}
+
+function isAcked(log: TopicLog, id: string): boolean {
+  return log.byId.get(id)?.some(({ operation }) => operation.outcome === 'ok') === true
 }
 
 function reportDivergence(

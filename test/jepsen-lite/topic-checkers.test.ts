@@ -84,6 +84,16 @@ table(durable, [
     ['diverged'],
   ],
   [
+    'a subscriber got an unknown one that is gone',
+    [...publish('a.1', 'info'), ...deliver(1, 'a.1'), ...deliver(1, 'a.1', 'r'), ...final([])],
+    ['delivered-and-gone'],
+  ],
+  [
+    'he got it after the final read',
+    [...publish('a.1', 'info'), ...final([]), ...deliver(1, 'a.1')],
+    [],
+  ],
+  [
     'an unknown one comes late',
     [...publish('a.1', 'info'), ...final([], 'n1'), ...final(['a.1'], 'n2')],
     [],
