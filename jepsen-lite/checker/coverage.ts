@@ -2,13 +2,14 @@ import { returnTime } from '../operations.ts'
 import type { History } from '../operations.ts'
 import type { Checker, CheckOptions } from './checker.ts'
 import { faultBands } from './fault-bands.ts'
-import { fields } from './topic-log.ts'
+import { fields, topicLogs } from './topic-log.ts'
+import type { TopicLog } from './topic-log.ts'
 import { Findings } from './verdict.ts'
 
 /** A run in which too little happened proves nothing: these rules turn a pass into unknown. */
 export const coverage: Checker = {
   name: 'coverage',
-  says: 'every kind of operation succeeded at least once, faults had effects, final reads finished.',
+  says: 'every kind of operation succeeded at least once, faults had effects, final reads finished, subscribers caught up.',
   check(history, options) {
     const findings = new Findings('coverage')
     if (history.operations.length === 0) findings.doubt('the history has no operations')
@@ -16,6 +17,7 @@ export const coverage: Checker = {
     if (options.effectsRequired) checkFaults(history, findings)
     checkThroughput(history, options, findings)
     checkFinalReads(history, findings)
+    for (const log of history.derived(topicLogs).values()) checkCaughtUp(log, findings)
     return findings.verdict()
   },
 }
@@ -93,4 +95,20 @@ function checkFinalReads(history: History, findings: Findings): void {
   }
   for (const [place, ok] of finished)
     if (!ok) findings.doubt(`the final read of ${place} did not finish`)
+}
+
+/** A run waits for each subscriber who has a cursor. One who is never let in again leaves no gap, and no stream that is silent. */
+function checkCaughtUp(
+  { topic, attaches, deliveries, finals }: TopicLog,
+  findings: Findings,
+): void {
+  const end = Math.max(0, ...finals.map(({ messages }) => messages.at(-1)?.seq ?? 0))
+  const reached = new Map<string, number>()
+  for (const { subscriber, cursor } of attaches)
+    if (cursor !== undefined) reached.set(subscriber, cursor)
+  for (const { subscriber, seq } of deliveries)
+    if (seq > (reached.get(subscriber) ?? Infinity)) reached.set(subscriber, seq)
+  for (const [subscriber, seq] of reached)
+    if (seq < end)
+      findings.doubt(`${subscriber} got only ${seq} of the ${end} messages of ${topic}`)
 }

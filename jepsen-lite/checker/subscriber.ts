@@ -1,5 +1,5 @@
 import { indexesOf, returnTime } from '../operations.ts'
-import type { History } from '../operations.ts'
+import type { History, Operation } from '../operations.ts'
 import type { Checker, CheckOptions } from './checker.ts'
 import { streams } from './streams.ts'
 import type { Stream } from './streams.ts'
@@ -58,12 +58,14 @@ interface Context {
 function checkEnd(log: TopicLog, stream: Stream, { history, options, findings }: Context): void {
   const { attach, deliveries } = stream
   if (!stream.open || attach?.operation.outcome !== 'ok') return
-  // Before its first delivery a stream without a cursor has no known start, so nothing is due.
   const last = deliveries.at(-1)?.seq ?? attach.cursor ?? attach.from
-  if (last === undefined) return
+  // Before its first delivery a stream without a cursor has no known start: what is sent after the answer is due.
+  const isDue = (seq: number, { invoke }: Operation): boolean =>
+    last === undefined ? invoke.time > returnTime(attach.operation) : seq > last
   const deadline = history.end - options.deliveryGrace
   const missed = log.publishes.filter(
-    ({ seq, operation }) => seq !== undefined && seq > last && returnTime(operation) <= deadline,
+    ({ seq, operation }) =>
+      seq !== undefined && isDue(seq, operation) && returnTime(operation) <= deadline,
   )
   const [first] = missed
   if (first === undefined) return
@@ -71,7 +73,7 @@ function checkEnd(log: TopicLog, stream: Stream, { history, options, findings }:
     kind: 'went-silent',
     invariant: 'I7',
     key: log.topic,
-    says: `${stream.subscriber} stayed attached, but after seq ${last} got none of ${missed.length} acknowledged messages`,
+    says: `${stream.subscriber} stayed attached, but ${last === undefined ? '' : `after seq ${last} `}got none of ${missed.length} acknowledged messages`,
     ops: [
       ...indexesOf(attach.operation),
       deliveries.at(-1)?.op.index ?? attach.operation.invoke.index,

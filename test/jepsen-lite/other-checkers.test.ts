@@ -11,7 +11,7 @@ import { ring } from '../../jepsen-lite/checker/ring.ts'
 import { worst } from '../../jepsen-lite/checker/verdict.ts'
 import { call, seen, table } from './checker-table.ts'
 import type { Line } from './checker-table.ts'
-import { final, publish } from './story.ts'
+import { attach, deliver, detach, final, publish } from './story.ts'
 
 function nemesis(f: string, key: string, value?: unknown): Line {
   return { process: 'nemesis', type: 'info', f, key, ...(value !== undefined && { value }) }
@@ -305,6 +305,27 @@ table(coverage, [
     'a fault was skipped',
     [...publish('a.1', 1), nemesis('skip', 'disk', { why: 'no cc' })],
     'unknown',
+  ],
+  [
+    'a subscriber has got to the end',
+    [...attach(0), ...publish('a.1', 1), ...deliver(1, 'a.1'), ...detach(), ...final(['a.1'])],
+    [],
+  ],
+  [
+    'a subscriber is never let in again',
+    [
+      ...attach(0),
+      ...detach(),
+      ...publish('a.1', 1),
+      ...call('attach', 'fail', 't', { subscriber: 's', cursor: 0 }),
+      ...final(['a.1']),
+    ],
+    'unknown',
+  ],
+  [
+    'a member without a cursor may go for good',
+    [...attach(undefined), ...detach(), ...publish('a.1', 1), ...final(['a.1'])],
+    [],
   ],
   ['too slow', publish('a.1', 1), 'unknown', { minThroughput: 5_000 }],
   [

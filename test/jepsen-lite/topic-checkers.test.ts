@@ -311,6 +311,8 @@ table(subscriber, [
   ],
   ['silent to the end', [...attach(0), ...abc, ...deliver(1, 'a.1')], ['went-silent']],
   ['never got anything', [...attach(0), ...abc], ['went-silent']],
+  ['never got anything, without a cursor', [...attach(undefined), ...abc], ['went-silent']],
+  ['without a cursor, what was sent before is not due', [...abc, ...attach(undefined)], []],
   ['silent because detached', [...attach(0), ...abc, ...deliver(1, 'a.1'), ...detach()], []],
   ['an unknown message is not due', [...attach(0), ...publish('a.1', 'info')], []],
 ])
