@@ -62,15 +62,34 @@ export function warmFrom(history: History): number {
   return first === undefined ? 0 : first.from - throughputWindowNs
 }
 
-/** Operations that were ok, per second, in the last seconds before the first fault began. */
+/** Operations that were ok, per second, in the last seconds before the first fault began; without a fault, in the best seconds. */
 export function throughputBeforeFaults(history: History): number {
-  const to = history.derived(faultBands)[0]?.from ?? history.end
+  const to = history.derived(faultBands)[0]?.from ?? endOfBestWindow(history)
   const from = Math.max(history.operations[0]?.invoke.time ?? 0, to - throughputWindowNs)
   const done = history.operations.filter((operation) => {
     const time = returnTime(operation)
     return time > from && time <= to
   }).length
   return to > from ? Math.round(done / ((to - from) / 1e9)) : 0
+}
+
+/** Not simply the end of the history: its last seconds hold only the final reads, which are few and long. ns */
+function endOfBestWindow(history: History): number {
+  const earliest = Math.min(
+    history.end,
+    (history.operations[0]?.invoke.time ?? 0) + throughputWindowNs,
+  )
+  const ends = history.operations
+    .map(returnTime)
+    .filter((time) => time < Infinity)
+    .sort((a, b) => a - b)
+  let best = { to: earliest, count: 0 }
+  let first = 0
+  for (const [i, time] of ends.entries()) {
+    while ((ends[first] as number) <= time - throughputWindowNs) first++
+    if (i + 1 - first > best.count) best = { to: Math.max(time, earliest), count: i + 1 - first }
+  }
+  return best.to
 }
 
 function checkThroughput(history: History, options: CheckOptions, findings: Findings): void {

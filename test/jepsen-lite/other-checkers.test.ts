@@ -288,6 +288,9 @@ table(liveness, [
 
 const quietTurn = [nemesis('start', 'delay', { optional: true }), nemesis('stop', 'delay')]
 
+/** 500 operations a second, for a second. */
+const busy = Array.from({ length: 500 }, () => call('read', 'ok', 'x')).flat()
+
 table(coverage, [
   ['enough', [...publish('a.1', 1), ...fault, ...final(['a.1'])], []],
   ['nothing happened', [], 'unknown'],
@@ -326,6 +329,12 @@ table(coverage, [
     'a member without a cursor may go for good',
     [...attach(undefined), ...detach(), ...publish('a.1', 1), ...final(['a.1'])],
     [],
+  ],
+  [
+    'without faults, slow final reads are not the throughput',
+    [...busy, ...final([]).map((line) => ({ ...line, time: 10e9 }))],
+    [],
+    { minThroughput: 100 },
   ],
   ['too slow', publish('a.1', 1), 'unknown', { minThroughput: 5_000 }],
   [
