@@ -86,7 +86,7 @@ export const matrixCommand: CommandModule<object, MatrixArguments> = {
       .option('again', {
         type: 'boolean',
         default: false,
-        describe: 'with --resume: cells that are unknown or invalid are run anew',
+        describe: 'with --resume: cells that are unknown are run anew',
       })
       .option('server', serverOption)
       .option('plan', {

@@ -5,7 +5,7 @@ import { markOf, nameOf } from './tables.ts'
 export interface CampaignOptions {
   /** Cells at once. Those that are tried once more have the machine to themselves. */
   readonly jobs: number
-  /** Cells that are not valid are run anew. */
+  /** Cells that are unknown are run anew. */
   readonly again: boolean
   /** Undefined: it was told to end. */
   readonly run: (cell: Cell, seed: string) => Promise<Attempt | undefined>

@@ -71,11 +71,11 @@ export function isRunnable({ nemeses }: PlannedCell): boolean {
   return nemeses.length > 0
 }
 
-/** Whether the cell waits for its first run, or, with `again`, for one that is better. */
+/** Whether the cell waits for its first run, or, with `again`, for a verdict. A broken promise stays: another seed may just miss it. */
 export function isDue(cell: Cell, again: boolean): boolean {
   if (!isRunnable(cell)) return false
   const result = resultOf(cell)
-  return result === undefined || (again && result !== 'valid')
+  return result === undefined || (again && result === 'unknown')
 }
 
 /** Whether the cell is unknown and was not yet run once more. `before`: its attempts when this campaign went on. */

@@ -50,7 +50,7 @@ describe('whether a cell is run', () => {
     ['never run', cell(), true, true],
     ['valid', cell('valid'), false, false],
     ['valid in the end', cell('invalid', 'valid'), false, false],
-    ['invalid', cell('invalid'), false, true],
+    ['invalid', cell('invalid'), false, false],
     ['unknown', cell('unknown', 'unknown'), false, true],
     ['not to be judged', dash, false, false],
   ] as const)('%s', ([, one, due, dueAgain]) => {
@@ -134,8 +134,15 @@ describe('a campaign', () => {
     expect(first.done.cells.map(({ attempts }) => attempts.length)).toEqual([1, 0, 0])
     expect((await go(first.done.cells, {})).runs).toEqual(['7-b-processes', '7-c-processes'])
     const again = await go(first.done.cells, { a: ['invalid', 'valid'] }, { again: true })
-    expect(again.runs).toEqual(['7-a-processes-2', '7-b-processes', '7-c-processes'])
-    expect(tally(again.done)).toMatch(/^3 cells: 3 valid/)
+    expect(again.runs).toEqual(['7-b-processes', '7-c-processes'])
+    expect(tally(again.done)).toMatch(/^3 cells: 2 valid, 1 invalid/)
+  })
+
+  test('once more, a cell that is unknown may become valid, and one that is invalid never', async () => {
+    const cells = [named('a', 'invalid'), named('b', 'unknown', 'unknown')]
+    const { done, runs } = await go(cells, {}, { again: true })
+    expect(runs).toEqual(['7-b-processes-3'])
+    expect(tally(done)).toMatch(/^2 cells: 1 valid, 1 invalid/)
   })
 
   test('has as many cells at once as it may', async () => {
