@@ -17,7 +17,8 @@ export class BadHistory extends Error {
 
 /**
  * Streams the operations of JSON lines, checked one by one: shape, `index` rising, `time` not
- * falling. Empty lines are skipped. `lines` may come from anywhere. Throws BadHistory.
+ * falling. Empty lines are skipped. `lines` may come from anywhere. Checkers tell by times what came
+ * first, so each line is at least 1 ns behind the one before. Throws BadHistory.
  */
 export async function* parseHistory(
   lines: AsyncIterable<string> | Iterable<string>,
@@ -25,6 +26,7 @@ export async function* parseHistory(
 ): AsyncGenerator<Op> {
   let number = 0
   let last: Op | undefined
+  let time = -1
   for await (const line of lines) {
     number++
     if (line.trim() === '') continue
@@ -39,7 +41,8 @@ export async function* parseHistory(
     if (last !== undefined && parsed.time < last.time)
       throw new BadHistory(source, number, `time ${parsed.time} lies before ${last.time}`)
     last = parsed
-    yield parsed
+    time = Math.max(parsed.time, time + 1)
+    yield { ...parsed, time }
   }
 }
 

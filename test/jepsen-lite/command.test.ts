@@ -61,6 +61,31 @@ test.for([
   expect(judgementText(judgement)).toMatch(new RegExp(`verdict: ${result}$`))
 })
 
+const stalePage: OpDraft[] = [
+  { process: 0, type: 'invoke', f: 'history', key: 't' },
+  { process: 0, type: 'ok', f: 'history', key: 't', value: { last: 0, messages: [] } },
+]
+
+test.for([
+  ['a stale page', [...publish('a.1', 1), ...stalePage, ...final(['a.1'])], 'invalid'],
+  ['overtaken', [...publish('a.1', 2), ...publish('b.1', 1), ...final(['b.1', 'a.1'])], 'invalid'],
+  [
+    'an unknown one that comes late',
+    [...publish('a.1', 'info'), ...final([], 'n1'), ...final(['a.1'], 'n2')],
+    'valid',
+  ],
+] as const)(
+  'without times, or with equal ones, the order of lines counts: %s',
+  async ([, lines, result]) => {
+    for (const more of [{}, { time: 7 }]) {
+      const history = await loadHistory(
+        file(lines.map((line) => JSON.stringify({ ...line, ...more }))),
+      )
+      expect(checkHistory(history, 'topic', defaultCheckOptions).result).toBe(result)
+    }
+  },
+)
+
 test.for([
   ['no file', () => join(folder, 'none'), /no history at/],
   ['no JSON', () => file(['{"time":0', '']), /h\d+\.jsonl:1: not JSON/],

@@ -38,7 +38,7 @@ test.for([
 
 test('lines without index or time follow the line before; empty lines and foreign fields are skipped', async () => {
   const ops = await parsed(good, '', '{"process":"a","type":"ok","f":"read","key":7,"x":1}')
-  expect(ops[1]).toEqual({ index: 1, time: 5, process: 'a', type: 'ok', f: 'read', key: '7' })
+  expect(ops[1]).toEqual({ index: 1, time: 6, process: 'a', type: 'ok', f: 'read', key: '7' })
 })
 
 test('what the writer wrote is what the reader reads', async () => {
