@@ -25,6 +25,16 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   })
 })
 
+/** yargs makes NaN of `60s`, and no figure is ever below a floor of NaN. Throws CouldNotRun. */
+function checkNumbers(argv: Readonly<Record<string, unknown>>): true {
+  for (const [name, value] of Object.entries(argv))
+    if (typeof value === 'number' && !(value >= 0))
+      throw new CouldNotRun(`--${name} takes a number, 0 or more, without a unit`)
+  if (Number(argv['min-availability']) > 1)
+    throw new CouldNotRun('--min-availability takes a share from 0 to 1')
+  return true
+}
+
 try {
   await yargs(hideBin(process.argv))
     .scriptName('jepsen-lite')
@@ -39,6 +49,7 @@ try {
     .command(listCommand)
     .demandCommand(1, 'say what to do')
     .strict()
+    .check(checkNumbers)
     .parserConfiguration({ 'duplicate-arguments-array': false })
     .fail((message, error) => {
       throw error ?? new CouldNotRun(message)

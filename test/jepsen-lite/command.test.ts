@@ -184,3 +184,22 @@ test('a list that nobody reads is no failure', async () => {
   harness.stdout.destroy()
   expect(await once(harness, 'exit')).toEqual([0, null])
 }, 60_000)
+
+const command = (...args: string[]): { status: number | null; stdout: string; stderr: string } =>
+  spawnSync(process.execPath, [program, ...args], { encoding: 'utf8' })
+
+test.for([
+  ['run', '--time', '60s'],
+  ['run', '--min-availability', '90%'],
+  ['run', '--min-availability', '90'],
+  ['matrix', '--min-throughput', '1k'],
+] as const)(
+  '%s %s %s is refused before anything begins',
+  { timeout: 60_000 },
+  ([name, flag, value]) => {
+    const nothingToDo = name === 'run' ? ['--nemesis', 'nonsense'] : ['--plan']
+    const { status, stderr } = command(name, flag, value, ...nothingToDo)
+    expect(stderr).toContain(`${flag} takes`)
+    expect(status).toBe(3)
+  },
+)
