@@ -126,7 +126,7 @@ function carriedOut(
   over: AbortSignal,
 ): Promise<Matrix> {
   const { options } = matrix
-  const program = server === undefined ? undefined : resolve(server)
+  const program = server === undefined ? options.server : resolve(server)
   return campaign(matrix, {
     jobs: Math.max(1, jobs),
     again,
@@ -150,7 +150,7 @@ function opened(argv: MatrixArguments): { folder: MatrixFolder; matrix: Matrix }
 }
 
 function begun(argv: MatrixArguments): Matrix {
-  const { seed, time, nodes, rate, 'min-throughput': minThroughput } = argv
+  const { seed, time, nodes, rate, server, 'min-throughput': minThroughput } = argv
   const chosenWorkloads = chosen('workload', argv.workloads, workloads)
   const plan = planOf({
     workloads: chosenWorkloads.map(({ name }) => name),
@@ -162,7 +162,14 @@ function begun(argv: MatrixArguments): Matrix {
   })
   return {
     startedAt: new Date().toISOString(),
-    options: { seed, time, nodes, rate, minThroughput },
+    options: {
+      seed,
+      time,
+      nodes,
+      rate,
+      minThroughput,
+      ...(server !== undefined && { server: resolve(server) }),
+    },
     cells: plan.map((cell) => ({ ...cell, attempts: [] })),
   }
 }

@@ -48,6 +48,8 @@ export interface MatrixOptions {
   /** Operations per second asked for, and due before the first fault. */
   readonly rate: number
   readonly minThroughput: number
+  /** Whole path of the server's program; missing: the one built beside this. */
+  readonly server?: string
 }
 
 /** A campaign; `matrix.json` in its folder. */

@@ -4,6 +4,7 @@ import {
   copyFileSync,
   existsSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   readlinkSync,
   rmSync,
@@ -203,3 +204,15 @@ test.for([
     expect(status).toBe(3)
   },
 )
+
+test('a resumed campaign goes on with the server that it was begun with', () => {
+  const store = join(folder, 'campaigns')
+  const server = file(['process.exit(1)'])
+  const one = ['--workloads', 'publish', '--families', 'clients', '--nodes', '1', '--time', '10']
+  expect(command('matrix', ...one, '--server', server, '--store', store).stdout).toContain(
+    '1 unknown',
+  )
+  const [campaign = ''] = readdirSync(store)
+  // With the server that is built beside the harness, a cluster would start.
+  expect(command('matrix', '--resume', join(store, campaign), '--again').status).toBe(3)
+}, 180_000)
