@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import type { Checker, CheckOptions } from './checker/checker.ts'
 import { kv } from './checker/kv.ts'
 import { nameModel } from './checker/name-model.ts'
@@ -8,7 +8,7 @@ import type { ModelName } from './checker/registry.ts'
 import { runCheckers } from './checker/run-checkers.ts'
 import type { Judgement } from './checker/run-checkers.ts'
 import { BadValue } from './checker/topic-log.ts'
-import { Findings } from './checker/verdict.ts'
+import { Findings, worst } from './checker/verdict.ts'
 import { CouldNotRun } from './could-not-run.ts'
 import { BadHistory, readHistory } from './history.ts'
 import { BrokenPairing, History } from './operations.ts'
@@ -56,6 +56,26 @@ export function checkHistory(
   } catch (error) {
     throw asCouldNotRun(error)
   }
+}
+
+/**
+ * Judges the data of the history at `path`. A run that has left its folder without a summary was broken off: it proves
+ * nothing, and has no end by which messages were due. A disaster has no summary, and its checker knows how far it came.
+ */
+export function checkData(
+  path: string,
+  history: History,
+  model: ModelName | undefined,
+  options: CheckOptions,
+): Judgement {
+  const { logs, summary } = runFolder(path)
+  const isDisaster = history.facts.some(({ f }) => signs.recovery.includes(f))
+  if (isDisaster || !existsSync(logs) || existsSync(summary))
+    return checkHistory(history, model, options)
+  const { result, verdicts } = checkHistory(history, model, { ...options, deliveryGrace: Infinity })
+  const findings = new Findings('finished')
+  findings.doubt('the run was broken off before its verdict')
+  return { result: worst([result, 'unknown']), verdicts: [...verdicts, findings.verdict()] }
 }
 
 function nothingToCheck(chosen: readonly ModelName[]): Checker {

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { defaultCheckOptions } from './checker/checker.ts'
-import { checkHistory, loadHistory } from './check-history.ts'
+import { checkData, loadHistory } from './check-history.ts'
 import type { History } from './operations.ts'
 import { readNodeLogs } from './report/node-logs.ts'
 import { reportPage } from './report/page.ts'
@@ -17,7 +17,7 @@ export async function writeReport(folder: string): Promise<{ path: string; run: 
   return { path: report, run }
 }
 
-/** For a folder that holds a history from elsewhere and nothing more. */
+/** For a folder that holds a history from elsewhere and nothing more, or a run that was broken off. */
 function summaryOf(folder: string, history: History): RunSummary {
   return {
     name: folder,
@@ -25,6 +25,6 @@ function summaryOf(folder: string, history: History): RunSummary {
     startedAt: 'at an unknown time',
     versions: {},
     config: {},
-    judgement: checkHistory(history, undefined, defaultCheckOptions),
+    judgement: checkData(folder, history, undefined, defaultCheckOptions),
   }
 }

@@ -2,7 +2,7 @@ import type { CommandModule } from 'yargs'
 import { defaultCheckOptions } from '../checker/checker.ts'
 import { models } from '../checker/registry.ts'
 import type { ModelName } from '../checker/registry.ts'
-import { checkHistory, loadHistory } from '../check-history.ts'
+import { checkData, loadHistory } from '../check-history.ts'
 import { CouldNotRun } from '../could-not-run.ts'
 import { exitCodeOf } from '../exit-code.ts'
 import { judgementText } from '../judgement-text.ts'
@@ -49,7 +49,7 @@ export const checkCommand: CommandModule<object, CheckArguments> = {
       )
     }
     if (!again) console.error('only the data are judged: not the cluster, nor whether it served')
-    const judgement = again ?? checkHistory(history, model, { ...defaultCheckOptions, searchMs })
+    const judgement = again ?? checkData(path, history, model, { ...defaultCheckOptions, searchMs })
     console.log(json ? JSON.stringify(judgement, null, 2) : judgementText(judgement))
     process.exitCode = exitCodeOf(judgement.result)
   },

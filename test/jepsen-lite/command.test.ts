@@ -25,7 +25,7 @@ import type { OpDraft } from '../../jepsen-lite/op.ts'
 import { createRunFolder, writeJson } from '../../jepsen-lite/store.ts'
 import { writeReport } from '../../jepsen-lite/write-report.ts'
 import { seen } from './checker-table.ts'
-import { final, judge, publish, story } from './story.ts'
+import { attach, final, judge, publish, story } from './story.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'jepsen-lite-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -216,3 +216,20 @@ test('a resumed campaign goes on with the server that it was begun with', () => 
   // With the server that is built beside the harness, a cluster would start.
   expect(command('matrix', '--resume', join(store, campaign), '--again').status).toBe(3)
 }, 180_000)
+
+test('a run that was broken off is no pass', async () => {
+  const run = createRunFolder(join(folder, 'broken'), 'register', new Date())
+  copyFileSync(file(stale.slice(0, 2)), run.history)
+  expect((await writeReport(run.path)).run.judgement.result).toBe('unknown')
+  const { status, stdout } = command('check', run.path)
+  expect(stdout).toContain('broken off')
+  expect(status).toBe(2)
+  expect(command('check', run.history).status).toBe(0)
+}, 60_000)
+
+test('nor is a subscriber silent who still waited when the run was broken off', async () => {
+  const run = createRunFolder(join(folder, 'broken'), 'publish', new Date())
+  const later = publish('a.2', 2).map((line) => ({ ...line, time: 7e9 }))
+  copyFileSync(file([...attach(0), ...publish('a.1', 1), ...later]), run.history)
+  expect((await writeReport(run.path)).run.judgement.result).toBe('unknown')
+})
