@@ -39,8 +39,10 @@ export function removalFault(view: RemovalView, command: Removal): RemovalFault 
   }
   if (command.kind === 'remove-member') {
     if (!command.force) {
-      const isDrained = member.state === 'active' || heldBy(view, member.index).length === 0
-      return isDrained ? null : 'still-holds'
+      if (member.state === 'active') return null
+      if (heldBy(view, member.index).length > 0) return 'still-holds'
+      // A node that had nothing to give away is drained before it has lost its vote in meta.
+      return endangeredBy(view, member.index).length > 0 ? 'endangers' : null
     }
     if (endangeredBy(view, member.index).length > 0) return 'endangers'
   }

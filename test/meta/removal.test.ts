@@ -74,3 +74,20 @@ describe('fewer living nodes than replicas', () => {
     expect(removalFault(viewOf(state, change), command)).toBe(fault)
   })
 })
+
+describe('a drained node that still votes in meta', () => {
+  const state = wishing([1, 2, 3])
+  const members = state.members.map((it) =>
+    it.index === 5 ? ({ ...it, state: 'draining' } as const) : it,
+  )
+  const remove: Removal = { kind: 'remove-member', index: 5, expect: 'draining', force: false }
+  test.each<[string, Change, string | null]>([
+    ['one of two', { confs: { 0: conf([1, 5]) } }, 'endangers'],
+    ['one of three, with another dead', { dead: [6], confs: { 0: conf([1, 5, 6]) } }, 'endangers'],
+    ['half of the outgoing ones', { confs: { 0: conf([1], [], [1, 5]) } }, 'endangers'],
+    ['one of three', { confs: { 0: conf([1, 2, 5]) } }, null],
+    ['no longer', { confs: { 0: conf([1], [5]) } }, null],
+  ])('%s', (_what, change, fault) => {
+    expect(removalFault(viewOf({ ...state, members }, change), remove)).toBe(fault)
+  })
+})
