@@ -75,11 +75,13 @@ export const exitConfig = 3
 const lastingFaults = {
   config: { code: exitConfig, says: 'its configuration cannot be used' },
   format: { code: exitFormat, says: 'it is older than its data' },
+  expelled: { code: exitExpelled, says: 'the cluster refuses it' },
 } as const
 
 /** What every later start would meet as well, whether it shows during the start or after it. */
 export function lastingFault(error: unknown): keyof typeof lastingFaults | null {
   if (error instanceof ConfigRefused || error instanceof SeedMismatch) return 'config'
+  if (error instanceof Expelled) return 'expelled'
   return error instanceof NewerFormat ? 'format' : null
 }
 

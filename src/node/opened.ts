@@ -11,6 +11,7 @@ import type { PeerMembers } from '../peer/identity.ts'
 import { firstMembers } from '../placement/known-members.ts'
 import {
   clockMembers,
+  isRemovedMember,
   mayHaveJoined,
   membersToLink,
   type HeardAddresses,
@@ -24,6 +25,7 @@ import type { Log } from '../store/log.ts'
 import { NodeDisk } from '../store/node-disk.ts'
 import { SegmentedLog } from '../store/segmented-log.ts'
 import type { Store } from '../store/store.ts'
+import { Expelled } from './expelled.ts'
 import { knownTime, type KnownTime } from './known-time.ts'
 import { Mint } from './mint.ts'
 import { logOptions, seedOf, storeOptions } from './room-options.ts'
@@ -83,6 +85,9 @@ export async function openNode(
       forward: (lead, command) => metaLink.forward(lead, command),
       onFatal: (error) => deps.fatal(error),
     })
+    if (isRemovedMember(meta.state(), identity.index)) {
+      throw new Expelled('removed', config.self.name, data, 'its own copy of the member list')
+    }
     const partitions = meta.state()?.partitions ?? config.cluster.partitions
     const disk = new CopyDisk({ ...deps, self: identity.index, log })
     const copies = await Copies.open(join(data, 'files'), partitions, disk)
