@@ -116,11 +116,20 @@ export class NodeAdministration implements Administration {
   async setState(node: string, state: 'active' | 'draining'): Promise<AdminAnswer<MemberState>> {
     const found = this.#member(node)
     if ('ok' in found) return found
-    if (found.state === state) return { ok: true, value: state }
     const { index, state: expect } = found
-    if (state === 'draining' && this.#isLastHolder(index)) return refusalOf('last-member', node)
-    const command = { kind: 'set-state', index, expect, state } as const
-    return this.#submit(command, node, () => state)
+    const isSo = expect === state
+    if (!isSo && state === 'draining' && this.#isLastHolder(index)) {
+      return refusalOf('last-member', node)
+    }
+    // This node may be behind or cut off, so the group is asked in any case. It compares `expect`
+    // first, and only then refuses a step that leads nowhere.
+    const answer = await this.#submit(
+      { kind: 'set-state', index, expect, state },
+      node,
+      () => state,
+    )
+    const isConfirmed = isSo && !answer.ok && answer.error === 'bad-transition'
+    return isConfirmed ? { ok: true, value: state } : answer
   }
 
   async remove(node: string, force: boolean, loseFiles = false): Promise<AdminAnswer<null>> {

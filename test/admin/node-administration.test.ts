@@ -148,6 +148,14 @@ describe('members', () => {
     }
   })
 
+  test('a node that has missed a drain does not say that the member is active', async () => {
+    meta.isBehind = true
+    await admin.setState('n2', 'draining')
+    expect(await admin.setState('n2', 'active')).toMatchObject({ error: 'conflict' })
+    meta.failing = 'no-owner'
+    expect(await admin.setState('n2', 'active')).toMatchObject({ error: 'no-owner' })
+  })
+
   test('of two that contradict each other one is carried out and the other is told', async () => {
     meta.isBehind = true // both see n2 as active
     expect(await admin.setState('n2', 'draining')).toMatchObject({ ok: true })
