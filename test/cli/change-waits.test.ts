@@ -17,7 +17,7 @@ function through(answers: object) {
 }
 
 function member(index: number, replicas: number, more: object = {}): MemberProgress {
-  const counts = { actual: { replicas }, preferred: { replicas } }
+  const counts = { actual: { replicas, leads: 0 }, preferred: { replicas, leads: 0 } }
   const node = { index, name: `n${index}`, state: 'active', up: true, ...counts, ...more }
   return node as MemberProgress
 }
@@ -43,6 +43,23 @@ test('who waits for a drain is told what for', async () => {
     'n2 holds no partitions; waiting for 3 partitions to settle',
     'n2 holds no partitions',
   ])
+})
+
+test('a drain is not done while partitions without a leader may depend on the node', async () => {
+  const report = (leads: number) => ({
+    moving: 4 - leads,
+    nodes: [
+      member(1, 4, { preferred: { replicas: 4, leads: 4 }, actual: { replicas: leads, leads } }),
+      member(2, 0, { state: 'draining' }),
+    ],
+  })
+  const reports = [report(1), report(1), report(4)]
+  let nowMs = 0
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  const { change, lines } = through({ nodes: async () => ((nowMs += 60_000), reports.shift()) })
+  await change.drained('n2').finally(() => now.mockRestore())
+  const waiting = 'n2 may still hold 3 partitions without a known leader (flotilla doctor)'
+  expect(lines).toEqual([waiting, waiting, 'n2 holds no partitions'])
 })
 
 test('a node that is down replaces nobody', async () => {

@@ -7,7 +7,7 @@ import { AdminRefused, refusesToken } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
 import { askAll, reasonOf } from './find-cluster.ts'
 import type { KnownNode } from './find-cluster.ts'
-import { askForNodes, fullTargets, stayingFirst } from './members.ts'
+import { askForNodes, fullTargets, stayingFirst, unledPartitions } from './members.ts'
 
 /** Shows people how a wait goes on. */
 export interface ProgressListener {
@@ -178,13 +178,16 @@ export class ClusterChange {
       }
       const left = Math.max(node.actual.replicas, node.preferred.replicas)
       most = Math.max(most, left)
-      const isEmpty = left === 0 && (node.files?.holds ?? 0) === 0
+      const seemsEmpty = left === 0 && (node.files?.holds ?? 0) === 0
+      // Only its leader tells who holds a partition.
+      const unknown = seemsEmpty && node.role !== 'edge' ? unledPartitions(report) : 0
+      const isEmpty = seemsEmpty && unknown <= 0
       emptySince = isEmpty ? (emptySince ?? performance.now()) : null
       const isSettled =
         emptySince !== null && (report.moving === 0 || performance.now() - emptySince > settleMs)
       const waits =
         isEmpty && !isSettled ? `; waiting for ${partitions(report.moving)} to settle` : ''
-      const line = `${name} ${holdings(node, left)}${waits}${isEmpty ? '' : deadTargets(report)}`
+      const line = `${name} ${holdings(node, left, unknown)}${waits}${isEmpty ? '' : deadTargets(report)}`
       const full = isSettled ? [] : fullTargets(report)
       this.#listener.progress([line, ...full].join('; '), most - left, most)
       return isSettled ? 'drained' : undefined
@@ -236,9 +239,12 @@ export class ClusterChange {
   }
 }
 
-/** `left`: the partitions that the node still holds. */
-function holdings({ name, up, files }: MemberProgress, left: number): string {
+/** `left`: the partitions that the node still holds. `unknown`: those that it may hold. */
+function holdings({ name, up, files }: MemberProgress, left: number, unknown: number): string {
   if (left > 0) return `still holds ${partitions(left)}`
+  if (unknown > 0) {
+    return `may still hold ${partitions(unknown)} without a known leader (flotilla doctor)`
+  }
   if (files === undefined || files.holds === 0) return 'holds no partitions'
   const of = `files of ${partitions(files.holds)}`
   if (up) return `still holds ${of}`

@@ -159,6 +159,11 @@ async function answerOf<T>(
   return { error }
 }
 
+/** How many partitions have no leader that the answering node knows of. */
+export function unledPartitions({ nodes }: NodesReport): number {
+  return nodes.reduce((sum, { preferred, actual }) => sum + preferred.leads - actual.leads, 0)
+}
+
 /** A sentence about the nodes that should hold partitions, and have no space for more; or none. */
 export function fullTargets({ nodes }: NodesReport): string[] {
   const full = nodes.filter((it) => it.full === true && it.preferred.replicas > 0)

@@ -5,7 +5,7 @@ import { fewCopies, lackedFiles, moreNodes } from '../cluster/too-few-copies.ts'
 import { removeEdgesOf } from '../cluster/edges-beside.ts'
 import { askAll, findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
-import { askForNodes, fullTargets } from '../cluster/members.ts'
+import { askForNodes, fullTargets, unledPartitions } from '../cluster/members.ts'
 import { Replacement } from '../cluster/replacement.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { bar, print, printJson, ProgressLine, say, table } from '../output.ts'
@@ -228,10 +228,10 @@ function shown(report: NodesReport): string {
 }
 
 /** `moving` counts partitions without a leader, too. But those go nowhere until they have one. */
-export function progressText({ moving, nodes }: NodesReport): string {
+export function progressText(report: NodesReport): string {
+  const { moving } = report
   if (moving === 0) return 'everything is where the table wants it'
-  const lacks = nodes.map(({ preferred, actual }) => preferred.leads - actual.leads)
-  const unled = lacks.reduce((a, b) => a + b, 0)
+  const unled = unledPartitions(report)
   return [
     ...(unled > 0 ? [`${unled} partitions have no known leader (flotilla doctor)`] : []),
     ...(moving > unled ? [`${moving - Math.max(unled, 0)} partitions are on their way`] : []),
