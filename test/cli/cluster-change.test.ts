@@ -119,6 +119,13 @@ async function runAt(words: readonly string[], where: readonly string[]): Promis
 
 const stateOf = (name: string) => meta.state().members.find((it) => it.name === name)?.state
 
+/** With the first token. */
+function joins(name: string, address: string) {
+  const node = { name, address, clientAddress: '', zone: '', bootId: 1, incarnation: '' }
+  const token = { tokenHash: meta.state().tokens[0]!.hash, nowMs: Date.now() }
+  return meta.submit({ kind: 'add-member', ...node, ...token })
+}
+
 describe('nodes', () => {
   test('shows the members as a table and as JSON', async () => {
     await meta.submit({ kind: 'set-state', index: 2, expect: 'active', state: 'draining' })
@@ -185,6 +192,13 @@ describe('nodes', () => {
     expect(err).toContain('somebody else has removed n3')
   })
 
+  test('a node that got no further than joining goes without a drain', async () => {
+    await run('token', 'new')
+    await joins('n5', '127.0.0.1:7005')
+    expect(await run('nodes', 'remove', 'n5')).toBe('ok')
+    expect(stateOf('n5')).toBe('removed')
+  })
+
   test('a dead node goes at once, one that lives does not', async () => {
     expect(await run('nodes', 'remove', 'n3', '--dead')).toBe('refused')
     expect(err).toContain('not dead')
@@ -235,17 +249,7 @@ describe('nodes', () => {
       looks++
       const token = meta.state().tokens[0]
       if (looks === 5 && token !== undefined) {
-        void meta.submit({
-          kind: 'add-member',
-          name: 'n5',
-          address: '127.0.0.1:7005',
-          clientAddress: '',
-          zone: '',
-          bootId: 1,
-          incarnation: '',
-          tokenHash: token.hash,
-          nowMs: Date.now(),
-        })
+        void joins('n5', '127.0.0.1:7005')
       }
       if (looks === 7) {
         void meta.submit({ kind: 'set-state', index: 5, expect: 'joining', state: 'active' })
@@ -260,17 +264,7 @@ describe('nodes', () => {
 
   test('replace waits for a node that holds data, though an edge joins first', async () => {
     const join = (index: number, role: { role?: 'edge' }): void => {
-      void meta.submit({
-        kind: 'add-member',
-        name: `n${index}`,
-        address: `127.0.0.1:700${index}`,
-        clientAddress: '',
-        zone: '',
-        bootId: 1,
-        incarnation: '',
-        tokenHash: meta.state().tokens[0]!.hash,
-        nowMs: Date.now(),
-      })
+      void joins(`n${index}`, `127.0.0.1:700${index}`)
       const at = { address: `127.0.0.1:700${index}`, clientAddress: '', bootId: 1, incarnation: '' }
       void meta.submit({ kind: 'set-address', index, ...at, ...role })
       void meta.submit({ kind: 'set-state', index, expect: 'joining', state: 'active' })

@@ -195,7 +195,8 @@ async function removed(
     )
   }
   await change.findOthersThan(name)
-  if (!isDead && member.role !== 'edge') {
+  // Neither an edge nor a node that still joins holds anything.
+  if (!isDead && member.role !== 'edge' && member.state !== 'joining') {
     if (!member.up) {
       say(`${name} does not answer; if it will not come back, --dead removes it at once`)
     }
