@@ -262,6 +262,17 @@ describe('nodes', () => {
     expect(err.includes('still holds')).toBe(isUp)
   })
 
+  test.for(['n5', 'n2'])('replace ends well when n2 is removed to let %s join', async (name) => {
+    const ended = run('nodes', 'replace', 'n2')
+    await vi.waitFor(() => expect(err).toContain('waiting for the new node'), 10_000)
+    await meta.submit({ kind: 'remove-member', index: 2, expect: 'active', force: true })
+    await joins(name, '127.0.0.1:7002')
+    await meta.submit({ kind: 'set-state', index: 5, expect: 'joining', state: 'active' })
+    expect(await ended).toBe('ok')
+    expect(err).toContain('somebody else has removed n2')
+    expect(meta.state().members[4]).toMatchObject({ name, state: 'active' })
+  })
+
   test('replace waits for a node that holds data, though an edge joins first', async () => {
     const join = (index: number, role: { role?: 'edge' }): void => {
       void joins(`n${index}`, `127.0.0.1:700${index}`)

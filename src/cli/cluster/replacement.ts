@@ -38,8 +38,13 @@ export class Replacement {
   async joined(before: readonly MemberProgress[]): Promise<MemberProgress> {
     const { name, index, role, state } = this.#old
     for (;;) {
-      const fresh = await this.#change.watch(({ nodes }) => this.#spare(before, nodes))
-      if (role === 'edge' || state !== 'active') return fresh
+      let isGone = false
+      const fresh = await this.#change.watch(({ nodes }) => {
+        // Its name or its address may have been needed for the new node.
+        isGone = nodes.every((it) => it.index !== index)
+        return this.#spare(before, nodes)
+      })
+      if (isGone || role === 'edge' || state !== 'active') return fresh
       await this.#change.ask((admin) => admin.setState(name, 'draining'))
       const nodes = await this.#change.whenDraining(name)
       if (nodes.every((it) => it.index !== index) || this.#spare(before, nodes)) return fresh
@@ -76,8 +81,8 @@ export class Replacement {
   }
 
   /** Edges hold nothing, and join by themselves whenever a node starts with more of them. */
-  #canReplace({ name, role }: MemberProgress): boolean {
-    return name !== this.#old.name && (role !== 'edge' || this.#old.role === 'edge')
+  #canReplace({ index, role }: MemberProgress): boolean {
+    return index !== this.#old.index && (role !== 'edge' || this.#old.role === 'edge')
   }
 }
 

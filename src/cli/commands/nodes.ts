@@ -114,8 +114,10 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
         : replacement.named(argv.with))
       line.end()
       say(`${fresh.name} is active`)
-      const isBack = (await change.report()).nodes.some((it) => it.index === old.index && it.up)
-      return removed(change, line, argv.name, !old.up && !isBack)
+      // By now another member may have its name.
+      const now = (await change.report()).nodes.find((it) => it.index === old.index)
+      if (now === undefined) return `somebody else has removed ${argv.name}`
+      return removed(change, line, argv.name, !old.up && !now.up)
     }),
 }
 
