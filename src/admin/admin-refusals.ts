@@ -249,7 +249,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: false,
     says: (what) =>
-      `${what} is not in a state from which that is possible. Drain it first: flotilla nodes drain ${what}`,
+      `${what} is not in a state from which that is possible. One that still joins can only be removed. Any other is drained first: flotilla nodes drain ${what}`,
   },
   'last-member': {
     status: 409,

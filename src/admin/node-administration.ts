@@ -117,6 +117,8 @@ export class NodeAdministration implements Administration {
     const found = this.#member(node)
     if ('ok' in found) return found
     const { index, state: expect } = found
+    // Only the node itself says that it has joined. It may be dead, and the table would give it partitions.
+    if (expect === 'joining') return refusalOf('bad-transition', node)
     const isSo = expect === state
     if (!isSo && state === 'draining' && this.#isLastHolder(index)) {
       return refusalOf('last-member', node)

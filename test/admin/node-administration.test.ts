@@ -148,6 +148,12 @@ describe('members', () => {
     }
   })
 
+  test('a node that still joins is not made active by anybody else', async () => {
+    await admin.admit(joiner(joinTokenHash((await token()).token)))
+    expect(await admin.setState('n4', 'active')).toMatchObject({ error: 'bad-transition' })
+    expect(meta.state().members[3]?.state).toBe('joining')
+  })
+
   test('a node that has missed a drain does not say that the member is active', async () => {
     meta.isBehind = true
     await admin.setState('n2', 'draining')
