@@ -268,7 +268,8 @@ export class ApiServer {
       { parseAs: 'string' },
       (request, text, done) => {
         texts.set(request, text as string)
-        if (text === '') return done(null, undefined)
+        // For a path that is none, nobody has asked for a key.
+        if (text === '' || request.is404) return done(null, undefined)
         let value: unknown
         try {
           value = JSON.parse(text as string)

@@ -369,3 +369,8 @@ test('half a character stays in a message, and becomes U+FFFD in what nodes pass
   const { messages } = (await api.call('GET', `${path}?as=shop:7`)).body
   expect(messages).toMatchObject([{ content: 'hi\ud800' }])
 })
+
+test('P10: a body for a path that is none is not parsed, because no key was asked for', async () => {
+  const answer = await new ApiClient(node.api, 'no key').post('/v1/nothing', 'no JSON')
+  expect(answer).toMatchObject({ status: 404, body: { error: 'not-found' } })
+})
