@@ -1,4 +1,6 @@
+import { clientObjectLimits } from '../wire/client-codec.ts'
 import { parseKeepingNumbers, withoutMark, writeKeptNumbers } from '../wire/exact-numbers.ts'
+import { measure } from '../wire/json-text.ts'
 
 /** A message, or a part of one: of the JSON protocol, or of protobuf as @grpc/proto-loader reads it. */
 export interface Fields {
@@ -42,9 +44,16 @@ export const json: Kind = {
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
+/** JSON in a field has more levels than a whole request may have. */
+export class TooDeep extends RangeError {}
+
+/** The session checks a request, too, but only when it has been parsed and written again here. */
+const jsonLimits = { ...clientObjectLimits, maxKeys: Infinity }
+
 function jsonIn(bytes: Uint8Array): unknown {
   if (bytes.length === 0) return undefined
   const text = utf8.decode(bytes)
+  if (measure(text, jsonLimits) !== null) throw new TooDeep()
   const value: unknown = JSON.parse(text)
   return parseKeepingNumbers(text) ?? value
 }

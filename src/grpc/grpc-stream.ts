@@ -7,6 +7,7 @@ import { malformed } from '../session/refusal.ts'
 import { SendQueue } from '../session/send-queue.ts'
 import type { Outlet, TurnFlusher } from '../session/send-queue.ts'
 import { TooManyFields } from './field-count.ts'
+import { TooDeep } from './fields.ts'
 import type { Fields } from './fields.ts'
 import { identityOf, requestText } from './messages.ts'
 
@@ -86,8 +87,12 @@ export class GrpcStream implements SessionConnection {
     let text: Buffer
     try {
       text = Buffer.from(requestText(message))
-    } catch {
-      return listener.heardMalformed(identityOf(message), cures.notJson)
+    } catch (error) {
+      const why =
+        error instanceof TooDeep
+          ? malformed('the message has too many levels; nest less')
+          : cures.notJson
+      return listener.heardMalformed(identityOf(message), why)
     }
     if (text.length > this.#messages.maxBytes) listener.heardTooLarge(identityOf(message))
     else listener.heardMessage(text, 'json')

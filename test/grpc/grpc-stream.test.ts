@@ -1,7 +1,9 @@
+import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import { GrpcStream } from '../../src/grpc/grpc-stream.ts'
 import { closeReasons } from '../../src/session/close-reasons.ts'
 import { TurnFlusher } from '../../src/session/send-queue.ts'
+import { clientObjectLimits } from '../../src/wire/client-codec.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 test.each([
@@ -21,4 +23,24 @@ test.each([
   const stream = new GrpcStream(call as never, {} as never, flusher, () => {})
   stream.end(closeReasons[why].code, closeReasons[why].reason, true)
   expect(status).toBe(expected)
+})
+
+test.for([
+  [clientObjectLimits.maxDepth, ['passed on']],
+  [clientObjectLimits.maxDepth + 1, [{ id: '7' }, expect.stringContaining('too many levels')]],
+] as const)('P10: JSON of %i levels in a field', ([levels, expected]) => {
+  const content = Buffer.from('['.repeat(levels) + ']'.repeat(levels))
+  const messages = { maxBytes: 1_000, read: () => ({ pub: { id: '7', content } }) }
+  const call = new EventEmitter()
+  const flusher = new TurnFlusher(new VirtualTime(), { frames: 10, bytes: 1_000 })
+  const stream = new GrpcStream(call as never, messages as never, flusher, () => {})
+  const heard: unknown[] = []
+  stream.listener = {
+    heardBytes() {},
+    heardMessage: () => heard.push('passed on'),
+    heardMalformed: (request: object, why: object) => heard.push(request, JSON.stringify(why)),
+  } as never
+  stream.open()
+  call.emit('data', Buffer.alloc(1))
+  expect(heard).toEqual(expected)
 })
