@@ -21,7 +21,9 @@ export function listedColumns(topic: ShownColumns, member: Member): ShownColumns
   if (!isCardCut(topic, member)) return shown
   const name = isObject(topic.public) ? topic.public['fn'] : undefined
   if (typeof name !== 'string') return { ...shown, public: {} }
-  const fn = [...name.slice(0, 2 * maxNameLength)].slice(0, maxNameLength).join('')
+  const fn = Array.from(name.slice(0, 2 * maxNameLength))
+    .slice(0, maxNameLength)
+    .join('')
   return { ...shown, public: { fn } }
 }
 
