@@ -1,6 +1,7 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import {
   copyFileSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -53,6 +54,18 @@ test('a package without a program is not made', () => {
   rmSync(empty, { recursive: true })
   expect(status).not.toBe(0)
   expect(stderr).toContain('First: npm run build')
+})
+
+test('the secret that somebody has made for Compose is not packed', () => {
+  const used = mkdtempSync(join(folder, 'used-'))
+  copyFileSync(join(root, 'package.json'), join(used, 'package.json'))
+  mkdirSync(join(used, 'deploy/docker'), { recursive: true })
+  for (const name of ['secret', 'cluster.json'])
+    writeFileSync(join(used, 'deploy/docker', name), '')
+  const words = ['pack', '--dry-run', '--json', '--ignore-scripts']
+  const listed = execFileSync('npm', words, { cwd: used, encoding: 'utf8' })
+  expect(listed).toContain('deploy/docker/cluster.json')
+  expect(listed).not.toContain('secret')
 })
 
 test('what ships holds no planted bug and no fault point', () => {
