@@ -351,3 +351,8 @@ function wordsOf(name: string): string[] {
     .split(/(?=[A-Z])|[_$\d]+/)
     .map((word) => word.toLowerCase().replace(/(?:(?<=sh)e)?s$/, ''))
 }
+
+test('no command with sudo has a wildcard, which the shell of a user without rights would expand', () => {
+  const lines = pages.flatMap(({ text }) => text.match(/^ {4,}sudo .*\*.*/gm) ?? [])
+  expect(lines).toEqual([])
+})
