@@ -91,6 +91,7 @@ export class DiskSpace implements FreeSpace {
   static async open(deps: DiskSpaceDeps): Promise<DiskSpace> {
     const space = new DiskSpace(deps)
     space.#reserved = await deps.volume.reserved()
+    space.#meters.reserve.set(space.#reserved)
     await space.#look()
     space.#leastReserve = keptForStart * deps.reserveBytes
     return space

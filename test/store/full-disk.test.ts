@@ -12,6 +12,7 @@ import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { NodeVolume } from '../../src/store/volume.ts'
 import type { Free, Volume } from '../../src/store/volume.ts'
 import { run, state, store } from '../conformance/log.ts'
+import { Seen } from '../peer/surroundings.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { FaultyDisk } from './faulty-disk.ts'
 
@@ -39,10 +40,10 @@ class FakeVolume implements Volume {
 }
 
 /** A node's view of that disk, whose time is moved by the test. */
-async function watch(volume: FakeVolume, logger = silentLogger) {
+async function watch(volume: FakeVolume, logger = silentLogger, metrics = noMetrics) {
   const time = new VirtualTime()
   const deps = { volume, reserveBytes, clock: time, timers: time }
-  const space = await DiskSpace.open({ ...deps, logger, metrics: noMetrics })
+  const space = await DiskSpace.open({ ...deps, logger, metrics })
   const pass = async (ms: number): Promise<void> => {
     for (let at = 0; at < ms; at += 250) {
       time.advance(250)
@@ -72,6 +73,13 @@ describe('the space of a disk', () => {
     volume.used = 1_600 * mib
     await pass(500)
     expect([space.isFull, space.reason]).toEqual([false, null])
+  })
+
+  test('the metric tells of a reserve that an earlier start has taken', async () => {
+    const [volume, seen] = [new FakeVolume(), new Seen()]
+    volume.size = reserveBytes
+    await watch(volume, silentLogger, seen)
+    expect(seen.values.get('disk_reserve_bytes')).toBe(reserveBytes)
   })
 
   test('half of the reserve is given up while the node runs, the rest when it has to start', async () => {
