@@ -88,12 +88,18 @@ class FolderStorage implements BackupStorage {
   readonly #refuse = (error: unknown): never => {
     if (isNoSpace(error)) throw error
     const why = asError(error).message
-    const isReadOnly = (error as NodeJS.ErrnoException).code === 'EROFS'
-    const cure = isReadOnly
-      ? 'A service of systemd writes where ReadWritePaths says: docs/operating/backup.md'
-      : 'Name a folder in which this user may write'
+    const cure = cureFor((error as NodeJS.ErrnoException).code, this.name)
     throw new BackupUnusable(`${this.name} cannot be used for backups: ${why}. ${cure}`)
   }
+}
+
+function cureFor(code: string | undefined, folder: string): string {
+  const another = 'Name a folder in which this user may write'
+  if (code === 'EROFS') {
+    return 'A service of systemd writes where ReadWritePaths says: docs/operating/backup.md'
+  }
+  if (code !== 'EACCES') return another
+  return `${another}. If somebody has made a backup there as root, give it to the user who makes the others: chown -R USER ${folder}`
 }
 
 async function syncFolder(path: string): Promise<void> {

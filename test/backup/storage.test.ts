@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { S3mini } from 's3mini'
@@ -60,4 +60,18 @@ test('a list of a folder passes over a name whose file has gone, as a draft does
   await storage.write('backups/1', Buffer.from('1'))
   symlinkSync('gone', join(folder, 'busy/backups/2.part'))
   expect(await storage.list('backups')).toEqual(['backups/1'])
+})
+
+test('a backup that another user has made is named with what gives it back', async () => {
+  const storage = openStorage(join(folder, 'shared'))
+  await storage.write('backups/x', Buffer.from('1'))
+  chmodSync(join(storage.name, 'backups/x'), 0)
+  // Root may read everything.
+  const isRoot = process.geteuid?.() === 0
+  if (isRoot) process.seteuid?.(65_534)
+  try {
+    await expect(storage.read('backups/x')).rejects.toThrow(`chown -R USER ${storage.name}`)
+  } finally {
+    if (isRoot) process.seteuid?.(0)
+  }
 })
