@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
-import { askAny } from '../../src/cli/cluster/find-cluster.ts'
+import { askAny, findCluster } from '../../src/cli/cluster/find-cluster.ts'
 
 test('requests that begin together all get the token that the node asks for', async () => {
   const node = createServer(({ headers }, response) => {
@@ -56,4 +56,8 @@ test('a node that could not ask for the token says why, and the secret is not bl
   const admin = new AdminClient(address, 2_000, () => ['right'])
   await expect(admin.token()).rejects.toThrow('it is still starting')
   node.close()
+})
+
+test('the URL of the console is not looked up as the name of a machine', () => {
+  expect(() => findCluster({ admin: 'http://127.0.0.1:6063' })).toThrow('without http://')
 })

@@ -60,3 +60,9 @@ test('a drill that has no room says so before it starts a node', async () => {
   const ended = drillUntil(() => Promise.reject(new Error('started')), 2 ** 60)
   await expect(ended).rejects.toThrow('Name a larger folder with TMPDIR')
 })
+
+test('a drill whose folder is missing says which it means', async () => {
+  vi.stubEnv('TMPDIR', '/nowhere/at/all')
+  const ended = drillUntil(() => Promise.reject(new Error('started')))
+  await expect(ended).rejects.toThrow('name another with TMPDIR')
+})

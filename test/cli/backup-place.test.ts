@@ -57,3 +57,14 @@ test('a list fails if there are backups and none can be read', async () => {
 test('a key that cannot be read is named with its option', () => {
   expect(() => openRepository('nowhere', tmpdir())).toThrow('--key-file takes the file')
 })
+
+test('the address of a bucket is not taken for the file with its settings', () => {
+  expect(() => openRepository('s3://bucket/chat', undefined)).toThrow('s3:FILE names a JSON file')
+})
+
+test('a key that is too short is not to be made anew in its file, which would be kept', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-place-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'key'), 'short')
+  expect(() => openRepository('nowhere', join(folder, 'key'))).toThrow(/--secret-file NEW$/)
+})

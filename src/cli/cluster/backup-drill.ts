@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { mkdtempSync, rmSync, statfsSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { BackupProgress } from '../../backup/create.ts'
@@ -67,6 +67,10 @@ export async function drill(
 
 /** Nodes on a full disk would wait for space. Rows are compressed there, so only files are certain to need their size. */
 function refuseSmallDisk({ files }: BackupManifest, nodes: number): void {
+  if (!existsSync(tmpdir())) {
+    const says = `the drill needs the folder ${tmpdir()}. Make it, or name another with TMPDIR`
+    throw new CommandFailed('failed', says)
+  }
   const reserve = defaultOptions()['disk-reserve-bytes']
   const forNodes = spaceToBegin(reserve) + (nodes - 1) * reserve
   const needed = files.reduce((sum, { size }) => sum + size, forNodes)

@@ -69,7 +69,9 @@ export interface KnownNode {
 /** The nodes to ask. Throws CommandFailed `unreachable` if nothing says where they are. */
 export function findCluster(where: Whereabouts): KnownNode[] {
   if (where.admin !== undefined) {
-    if (!/:\d+$/.test(where.admin)) throw new CommandFailed('usage', '--admin takes host:port')
+    if (!/^[^/]*:\d+$/.test(where.admin)) {
+      throw new CommandFailed('usage', '--admin takes host:port, without http://')
+    }
     const credentials = credentialsOf(where, undefined)
     return [{ name: null, admin: new AdminClient(where.admin, undefined, credentials) }]
   }

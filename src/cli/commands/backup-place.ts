@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import type { Argv } from 'yargs'
 import type { BackupManifest } from '../../backup/manifest.ts'
 import { Repository } from '../../backup/repository.ts'
@@ -44,7 +44,17 @@ export function oneOf(y: Argv) {
 }
 
 export function openRepository(place: string, keyFile: string | undefined): Repository {
+  if (place.startsWith('s3:')) refuseMissingSettings(place.slice('s3:'.length))
   return new Repository(openStorage(place), new Seal(keyFile === undefined ? null : keyIn(keyFile)))
+}
+
+/** Other programs write a bucket as `s3://bucket`. */
+function refuseMissingSettings(file: string): void {
+  if (statSync(file, { throwIfNoEntry: false }) !== undefined) return
+  throw new CommandFailed(
+    'usage',
+    `there is no file ${file}. s3:FILE names a JSON file with the endpoint and keys of the bucket: docs/operating/files.md`,
+  )
 }
 
 function keyIn(file: string): Buffer {
@@ -61,7 +71,7 @@ function keyIn(file: string): Buffer {
   if (secret.length >= minKeyBytes) return secret
   throw new CommandFailed(
     'usage',
-    `${file} is too short for a key. Make one: flotilla key new --secret-file ${file}`,
+    `${file} is too short for a key. Name the file with the key of these backups. For a new place, make one in a new file: flotilla key new --secret-file NEW`,
   )
 }
 
