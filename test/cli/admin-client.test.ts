@@ -41,7 +41,9 @@ test('where nobody listens, the complaint says how to start', async () => {
   const address = `127.0.0.1:${(node.address() as AddressInfo).port}`
   await once(node.close(), 'close')
   const asked = askAny([{ name: 'n1', admin: new AdminClient(address) }], (it) => it.status())
-  await expect(asked).rejects.toThrow(/nobody listens there\nStart the cluster with: flotilla up/)
+  await expect(asked).rejects.toThrow(
+    /nobody listens there\nStart the nodes: systemctl start flotilla/,
+  )
   // A new cluster on this machine is no cure for a node that somebody has named by its address.
   const named = askAny([{ name: null, admin: new AdminClient(address) }], (it) => it.status())
   await expect(named).rejects.toThrow(/nobody listens there\nStart that node, or name another/)

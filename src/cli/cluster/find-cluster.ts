@@ -186,7 +186,7 @@ export async function askAny<T>(
 function howToStart(nodes: readonly KnownNode[]): string {
   return nodes.every(({ name }) => name === null)
     ? 'Start that node, or name another with --admin HOST:PORT'
-    : 'Start the cluster with: flotilla up; or a node with: flotilla serve'
+    : 'Start the nodes: systemctl start flotilla, or flotilla serve. Only for a cluster that up has made: flotilla up'
 }
 
 export type NodeAnswer<T> = { readonly value: T } | { readonly error: string }
