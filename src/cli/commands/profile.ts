@@ -8,6 +8,7 @@ import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { allMembers } from '../cluster/members.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { print, printJson, say } from '../output.ts'
+import { refuseUnwritable } from '../result-file.ts'
 import { jsonOption } from './people-call.ts'
 import { wholeNumber } from '../whole-number.ts'
 
@@ -44,9 +45,10 @@ export const profileCommand: CommandModule<object, Arguments> = {
   handler: async ({ node, seconds, heap, file, json, ...where }) => {
     const { name, admin } = await nodeCalled(node, findCluster(where))
     const kind: ProfileKind = heap ? 'heap' : 'cpu'
+    const path = file ?? `${name}.${kind}profile`
+    refuseUnwritable(path, '--file')
     say(`looking at ${name} for ${seconds} s …`)
     const profile = await askAny([{ name, admin }], (it) => it.profile(kind, seconds))
-    const path = file ?? `${name}.${kind}profile`
     writeDurably(path, JSON.stringify(profile))
     if (json) return printJson({ node: name, kind, seconds, file: path })
     print(path)

@@ -17,6 +17,7 @@ import { askPeople, jsonOption, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
 import { print, printJson, printList, ProgressLine, say } from '../output.ts'
+import { refuseUnwritable } from '../result-file.ts'
 
 const whoOption = {
   type: 'string',
@@ -194,6 +195,7 @@ async function writeZipped(
   if (existsSync(file)) {
     throw new CommandFailed('failed', `${file} is there already. Remove it, or name another: --out`)
   }
+  refuseUnwritable(file, '--out')
   const draft = `${file}.part`
   const zip = createGzip()
   const written = finished(zip.pipe(createWriteStream(draft, { mode: 0o600 })))
