@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { diagnose } from '../../src/cli/cluster/diagnosis.ts'
-import type { Finding } from '../../src/cli/cluster/diagnosis.ts'
+import type { Finding } from '../../src/cli/cluster/finding.ts'
 import type { Examined } from '../../src/cli/cluster/examined.ts'
 
 const now = Date.UTC(2026, 11, 17)

@@ -9,20 +9,11 @@ import { harmless } from '../harmless.ts'
 import { answerOf, bestInformed, factsOf } from './examined.ts'
 import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
 import { fewIndexes } from './few-indexes.ts'
+import { finding } from './finding.ts'
+import type { Finding } from './finding.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
 import { fewCopies, lackedFiles, lowFactor, moreNodes } from './too-few-copies.ts'
 import { ignoredZones, zoneRisks, zonesOf } from './zones.ts'
-
-/** `bad`: something does not work, or will not when the next node dies. `care`: it works, look at it. */
-export type Grade = 'good' | 'care' | 'bad'
-
-export interface Finding {
-  readonly what: string
-  readonly grade: Grade
-  readonly says: string
-  /** What to do about it. Empty if all is well. */
-  readonly cure: string
-}
 
 /** etcd's advice for the same kind of log is 10 ms. */
 const slowSyncS = 0.01
@@ -264,22 +255,6 @@ function peerCertificates(found: readonly Found[], now: number): Finding {
     cure: 'mend the files before that node restarts; flotilla config check there says how',
   })
   return dates.grade === 'bad' || files.grade === 'good' ? dates : files
-}
-
-/** `wrong` says what is wrong with one node; empty or false: nothing. */
-function finding<T extends { readonly name: string }>(
-  what: string,
-  grade: Grade,
-  nodes: readonly T[],
-  wrong: (node: T) => string | false,
-  { good, cure }: { readonly good: string; readonly cure: string },
-): Finding {
-  const complaints = nodes.flatMap((node) => {
-    const says = wrong(node)
-    return says === false || says === '' ? [] : [`${node.name}: ${harmless(says)}`]
-  })
-  if (complaints.length === 0) return { what, grade: 'good', says: good, cure: '' }
-  return { what, grade, says: complaints.join('\n'), cure }
 }
 
 function edgesAmong(nodes: readonly Examined[]): string {
