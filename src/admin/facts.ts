@@ -112,6 +112,8 @@ export interface NodeStatus {
   readonly peerCertificateEnds?: number | null
   /** Why the files of that certificate cannot be used as they are now. Missing: nothing is known against them. */
   readonly peerCertificateFault?: string | undefined
+  /** The same for the files of the certificate for clients. */
+  readonly clientCertificateFault?: string | undefined
   /** Options that must be the same on every node, but for defaults. Missing: an older version. */
   readonly settings?: Readonly<Record<string, string>>
   /** It decides which API keys count, and who may sign up. Missing: an older version. */

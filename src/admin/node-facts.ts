@@ -88,6 +88,7 @@ export interface NodeFactsDeps {
   stalled(): readonly StalledReceiver[]
   peerCertificateEnds(): number | null
   peerCertificateFault(): string | undefined
+  clientCertificateFault(): string | undefined
   drain(): Promise<void>
 }
 
@@ -237,6 +238,7 @@ export class NodeFactsReader implements NodeFacts {
       stalled: this.#of.stalled(),
       peerCertificateEnds: this.#of.peerCertificateEnds(),
       peerCertificateFault: this.#of.peerCertificateFault(),
+      clientCertificateFault: this.#of.clientCertificateFault(),
       settings: sharedSettings(config.options),
       profile: config.cluster.profile,
     }

@@ -23,6 +23,7 @@ export function nodeFactsOf(
     | 'trace'
     | 'peerCertificateEnds'
     | 'peerCertificateFault'
+    | 'clientCertificateFault'
   > & {
     readonly node: NodeDeps
     readonly config: NodeConfig
@@ -59,6 +60,7 @@ export function nodeFactsOf(
     ...deps,
     peerCertificateEnds: () => node.certificates.peerEnds(),
     peerCertificateFault: () => node.certificates.peerFault(),
+    clientCertificateFault: () => node.certificates.clientFault(),
     clock,
     timers,
     version,

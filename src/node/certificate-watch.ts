@@ -36,6 +36,8 @@ export interface NodeCertificates {
   peerEnds(): number | null
   /** Why other nodes would not accept what is in the files now. Undefined: nothing is known against it. */
   peerFault(): string | undefined
+  /** Why the files for clients cannot be used as they are now. Undefined: nothing is known against them. */
+  clientFault(): string | undefined
   close(): void
 }
 
@@ -66,6 +68,7 @@ export function certificatesOf(
     peer: peer && { credentials: peer, isRequired: options['peer-tls'] === 'required' },
     peerEnds: () => peer?.ends ?? null,
     peerFault: () => peer?.fault,
+    clientFault: () => client?.fault,
     close: () => {
       client?.close()
       peer?.close()

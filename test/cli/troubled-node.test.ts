@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -71,4 +71,16 @@ test('a certificate between nodes that has expired is named', async () => {
     options: { ...ownTlsOptions(data), ...noClientTls, 'log-level': 'error' },
   })
   await expect(run('doctor')).rejects.toThrow('not well: peer certificates')
+})
+
+test('a renewal for clients with which the node would not start again is named', async () => {
+  await makeOwnCertificates(data, Date.now())
+  const { 'client-tls-cert': cert, 'client-tls-key': key } = ownTlsOptions(data)
+  const options = { 'client-tls-cert': cert!, 'client-tls-key': key!, 'log-level': 'error' }
+  node = await startNode({ data, options })
+  await run('doctor')
+  writeFileSync(key!, 'no key')
+  const verdict = () => run('doctor').then(() => 'well', String)
+  await expect.poll(verdict, { timeout: 30_000, interval: 500 }).toContain('not well: certificates')
+  expect(out).toContain('options.client-tls-key: it holds no private key')
 })

@@ -235,10 +235,13 @@ function certificates(
 
 function clientCertificates(nodes: readonly Examined[], now: number): Finding {
   const all = nodes.map(({ name, clientPort }) => ({ name, ends: clientPort.certificateEnds }))
-  return certificates('certificates', all, now, {
+  const dates = certificates('certificates', all, now, {
     none: 'clients connect without TLS',
     cure: 'replace the files',
   })
+  const files = refusedFiles(dates.what, nodes.flatMap(answerOf), 'clientCertificateFault')
+  // Also after the end of the old one: that they are refused is why replacing them has not helped.
+  return files.grade === 'good' ? dates : files
 }
 
 function peerCertificates(found: readonly Found[], now: number): Finding {
@@ -250,11 +253,20 @@ function peerCertificates(found: readonly Found[], now: number): Finding {
       : 'nodes of this version do not tell: flotilla config check',
     cure: `replace the files of peer-tls-cert and peer-tls-key (if it is the authority that ends, in three rounds: ${tlsPage})`,
   })
-  const files = finding(dates.what, 'bad', found, (it) => it.status.peerCertificateFault ?? '', {
+  const files = refusedFiles(dates.what, found, 'peerCertificateFault')
+  return dates.grade === 'bad' || files.grade === 'good' ? dates : files
+}
+
+/** The node goes on with the certificate that it has, so nothing else shows this before its next start. */
+function refusedFiles(
+  what: string,
+  found: readonly Found[],
+  fault: 'clientCertificateFault' | 'peerCertificateFault',
+): Finding {
+  return finding(what, 'bad', found, ({ status }) => status[fault] ?? '', {
     good: '',
     cure: 'mend the files before that node restarts; flotilla config check there says how',
   })
-  return dates.grade === 'bad' || files.grade === 'good' ? dates : files
 }
 
 function edgesAmong(nodes: readonly Examined[]): string {
