@@ -44,13 +44,15 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
   const restore = unfinishedRestore(found)
   const refills = hopelessRefills(nodes, found)
   const isSilent = (node: Examined): boolean =>
-    factsOf(node).length === 0 && node.refusesToken !== true
+    factsOf(node).length === 0 && node.refusesToken !== true && node.starting === undefined
+  const unready = (node: Examined): string =>
+    (node.starting ?? factsOf(node)[0]?.readiness.reasons ?? []).join('; ')
   return [
     finding('nodes', 'bad', nodes, (node) => isSilent(node) && 'does not answer', {
       good: `all ${nodes.length} answer${edgesAmong(nodes)}`,
       cure: 'start them, or look at the network; if one will not come back: flotilla nodes remove NAME --dead',
     }),
-    finding('readiness', 'bad', heard, ({ readiness }) => readiness.reasons.join('; '), {
+    finding('readiness', 'bad', nodes, unready, {
       good: 'all are ready for clients',
       cure: cureAfter(
         [refills],

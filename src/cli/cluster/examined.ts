@@ -25,6 +25,8 @@ export interface Examined {
   } | null
   /** True: it has said nothing, because it does not take the admin token that others take. */
   readonly refusesToken?: boolean
+  /** What its start waits for. Until that is over it says nothing else. Missing: it has started, or is silent. */
+  readonly starting?: readonly string[] | undefined
   /** What it tells the other nodes. It counts if it cannot be asked from here. Missing: nothing. */
   readonly heard?: Vitals
   readonly clientPort: ClientPort

@@ -1,5 +1,6 @@
 import type { CommandModule } from 'yargs'
 import { otherToken } from '../cluster/admin-client.ts'
+import type { AdminClient } from '../cluster/admin-client.ts'
 import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { examinePort } from '../cluster/client-port.ts'
@@ -29,26 +30,43 @@ export const doctorCommand: CommandModule<object, Whereabouts & { json: boolean 
 /** Only the list of members has the client addresses. */
 const unknownPort: ClientPort = { address: '', isOpen: true, certificateEnds: null }
 
-async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
-  const answers = await askMembers(known, async (admin) => ({
-    readiness: await admin.ready(),
+/** A node that starts tells only what it waits for, which may take long: a full disk, for example. */
+async function ask(admin: AdminClient) {
+  const readiness = await admin.ready()
+  if (readiness.reasons.includes('starting')) return { said: null, starting: readiness.reasons }
+  const said = {
+    readiness,
     status: await admin.status(),
     clock: await admin.clock(),
     ring: await admin.ring(),
     nodes: await admin.nodes(),
     secretVersion: (await admin.secret()).version,
-  }))
+  }
+  return { said, starting: undefined }
+}
+
+async function examine(known: readonly KnownNode[]): Promise<Examined[]> {
+  const answers = await askMembers(known, ask)
   // Nodes that have lost their data know of no members. Then every node counts.
   const areMembersKnown = answers.some(({ report }) => report !== null)
   return Promise.all(
     answers.flatMap(({ name, answer, vitals, report }) => {
-      if (report === null && areMembersKnown && 'error' in answer) return []
+      const reply = 'value' in answer ? answer.value : undefined
+      const said = reply?.said ? { ...reply.said, vitals } : null
+      if (report === null && areMembersKnown && said === null) return []
       const role = report?.role ?? 'data'
-      const said = 'value' in answer ? { ...answer.value, vitals } : null
       const heard = vitals === null ? {} : { heard: vitals }
       const refusesToken = 'error' in answer && answer.error === otherToken
       const zoneInFile = known.find((it) => it.name === name)?.zone
-      const node = { name, role, said, refusesToken, zoneInFile, ...heard }
+      const node = {
+        name,
+        role,
+        said,
+        starting: reply?.starting,
+        refusesToken,
+        zoneInFile,
+        ...heard,
+      }
       const port = report === null ? Promise.resolve(unknownPort) : examinePort(report.client)
       return [port.then((clientPort) => ({ ...node, clientPort }))]
     }),
