@@ -190,8 +190,8 @@ test('a node whose admin address is not known here is judged by what others have
 })
 
 test('an option that differs is named with what each node has', () => {
-  const nodes = [{ 'sign-up': 'invitation', hooks: 'a file' }, { hooks: 'a file' }].map(
-    (settings, i) => node(`n${i + 1}`, { status: status({ settings }) }),
+  const nodes = [{ 'sign-up': 'invitation', hooks: 'set' }, { hooks: 'set' }].map((settings, i) =>
+    node(`n${i + 1}`, { status: status({ settings }) }),
   )
   expect(worse(diagnose(nodes, now))).toEqual([
     { what: 'options', grade: 'care', says: 'n1: sign-up is invitation\nn2: sign-up is not set' },

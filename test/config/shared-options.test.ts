@@ -12,7 +12,7 @@ test('only what must be the same on every node is told, and of a path only that 
   } as const
   expect(sharedSettings({ ...defaultOptions(), ...own, ...shared })).toEqual({
     'sign-up': 'open',
-    hooks: 'a file',
+    hooks: 'set',
     'allowed-reactions': '+,-',
   })
 })
