@@ -5,7 +5,7 @@ import { absences } from './absences.ts'
 import type { Absence } from './absences.ts'
 import { streams } from './streams.ts'
 import type { Stream } from './streams.ts'
-import { fields, topicLogs } from './topic-log.ts'
+import { fields, isFirstAttempt, topicLogs } from './topic-log.ts'
 import type { TopicLog } from './topic-log.ts'
 import { Findings } from './verdict.ts'
 
@@ -94,7 +94,11 @@ function checkArrival(log: TopicLog, { attach, deliveries }: Stream, findings: F
   if (came === undefined || attach?.cursor !== undefined || !first) return
   findings.count('arrivals')
   const missed = log.publishes.find(
-    ({ operation, seq }) => seq !== undefined && seq < first.seq && operation.invoke.index > came,
+    (it) =>
+      it.seq !== undefined &&
+      it.seq < first.seq &&
+      it.operation.invoke.index > came &&
+      isFirstAttempt(log, it),
   )
   if (!missed || attach?.operation.outcome !== 'ok') return
   findings.anomaly({

@@ -80,13 +80,15 @@ function checkDigest({ operation, seq, digest, list, reader }: Claim, findings: 
 }
 
 function checkSeen(log: TopicLog, list: DigestAt, findings: Findings): void {
-  const seqs = new Map(placedPublishes(log).map(({ publish, seq }) => [publish.id, seq]))
-  for (const { id, operation } of log.publishes) {
+  const seqs = new Map(placedPublishes(log).map(({ publish, seq }) => [publish, seq]))
+  for (const publish of log.publishes) {
+    const { id, operation } = publish
     const seen = fields(operation.invoke)['seen'] as { seq?: unknown; digest?: unknown } | undefined
     if (typeof seen?.seq !== 'number' || typeof seen.digest !== 'string') continue
     const { seq, digest } = { seq: seen.seq, digest: seen.digest }
     checkDigest({ operation, seq, digest, list, reader: `the writer of ${id}` }, findings)
-    const own = seqs.get(id)
+    // Only of a first attempt: before a later one the writer may have seen the message itself.
+    const own = seqs.get(publish)
     if (own === undefined || own > seq) continue
     findings.anomaly({
       kind: 'before-what-it-saw',

@@ -1,10 +1,10 @@
 import { indexesOf, returnTime } from '../operations.ts'
-import type { History, Operation } from '../operations.ts'
+import type { History } from '../operations.ts'
 import type { Checker, CheckOptions } from './checker.ts'
 import { streams } from './streams.ts'
 import type { Stream } from './streams.ts'
-import { topicLogs } from './topic-log.ts'
-import type { TopicLog } from './topic-log.ts'
+import { isFirstAttempt, topicLogs } from './topic-log.ts'
+import type { Publish, TopicLog } from './topic-log.ts'
 import { Findings } from './verdict.ts'
 
 /**
@@ -60,12 +60,13 @@ function checkEnd(log: TopicLog, stream: Stream, { history, options, findings }:
   if (!stream.open || attach?.operation.outcome !== 'ok') return
   const last = deliveries.at(-1)?.seq ?? attach.cursor ?? attach.from
   // Before its first delivery a stream without a cursor has no known start: what is sent after the answer is due.
-  const isDue = (seq: number, { invoke }: Operation): boolean =>
-    last === undefined ? invoke.time > returnTime(attach.operation) : seq > last
+  const isDue = (seq: number, publish: Publish): boolean =>
+    last === undefined
+      ? isFirstAttempt(log, publish) && publish.operation.invoke.time > returnTime(attach.operation)
+      : seq > last
   const deadline = history.end - options.deliveryGrace
   const missed = log.publishes.filter(
-    ({ seq, operation }) =>
-      seq !== undefined && isDue(seq, operation) && returnTime(operation) <= deadline,
+    (it) => it.seq !== undefined && isDue(it.seq, it) && returnTime(it.operation) <= deadline,
   )
   const [first] = missed
   if (first === undefined) return

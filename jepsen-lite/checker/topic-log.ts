@@ -1,4 +1,4 @@
-import { indexesOf } from '../operations.ts'
+import { indexesOf, returnTime } from '../operations.ts'
 import type { History, Operation } from '../operations.ts'
 import type { Op } from '../op.ts'
 
@@ -22,6 +22,8 @@ export interface Publish {
   /** One connection of one client. Messages of one sender are numbered by `n` in sending order. */
   readonly sender: string
   readonly n: number
+  /** Whose idempotency key it bears, if the history tells. Then `n` rises over all his connections. */
+  readonly producer?: string | undefined
   /** As acknowledged. */
   readonly seq: number | undefined
 }
@@ -96,6 +98,16 @@ export function isRefused(attempts: readonly Publish[]): boolean {
   return attempts.every((attempt) => attempt.operation.outcome === 'fail')
 }
 
+/** An ack of a later attempt may tell of a message that was stored long before that attempt was sent. */
+export function isFirstAttempt(log: TopicLog, publish: Publish): boolean {
+  return log.byId.get(publish.id)?.[0] === publish
+}
+
+/** When the first ack of a message came, ns; Infinity if none did. */
+export function firstAckTime(attempts: readonly Publish[]): number {
+  return attempts.reduce((time, { operation }) => Math.min(time, returnTime(operation)), Infinity)
+}
+
 export function attemptIndexes(attempts: readonly Publish[] | undefined): number[] {
   return (attempts ?? []).flatMap((attempt) => indexesOf(attempt.operation))
 }
@@ -135,6 +147,7 @@ function addPublish(log: GrowingLog, operation: Operation): void {
     id,
     sender: textOf(asked['sender']) ?? String(invoke.process),
     n: typeof asked['n'] === 'number' ? asked['n'] : log.publishes.length,
+    producer: textOf(asked['producer']),
     seq: seqOf(answered['seq']),
   }
   log.publishes.push(publish)

@@ -13,6 +13,8 @@ export interface LaneOptions {
   readonly name: string
   readonly seat: Seat
   readonly prng: Prng
+  /** Where it may connect. Missing: everywhere. */
+  readonly doors?: () => readonly string[]
   /** Whenever the connection in use is over, whoever ended it. */
   readonly onClose?: (why: string) => void
 }
@@ -46,16 +48,18 @@ export class Lane {
   readonly prng: Prng
   readonly #context: WorkloadContext
   readonly #seat: Seat
+  readonly #doors: () => readonly string[]
   readonly #onClose: LaneOptions['onClose']
   readonly #attached = new Set<string>()
   #client: ChatClient | undefined
   #life = 0
 
-  constructor({ context, name, seat, prng, onClose }: LaneOptions) {
+  constructor({ context, name, seat, prng, doors, onClose }: LaneOptions) {
     this.name = name
     this.prng = prng
     this.#context = context
     this.#seat = seat
+    this.#doors = doors ?? (() => doorsOf(context.world))
     this.#onClose = onClose
   }
 
@@ -128,7 +132,7 @@ export class Lane {
   async #connected(): Promise<ChatClient | undefined> {
     if (this.#client?.isOpen) return this.#client
     if (this.#client) this.leave()
-    const node = this.prng.pick(doorsOf(this.#context.world))
+    const node = this.prng.pick(this.#doors())
     const onClose = this.#onClose
     this.#client = await sitDown(this.#context, this.#seat, {
       node,

@@ -15,10 +15,10 @@ export const publish: Workload = {
   prepare: (context) => preparePublish(context, false),
 }
 
-/** W2: the same, but every message is sent again under its key until it is stored. Finds duplicates. */
+/** W2: the same, but every message is sent again under its key until it is stored, and some after that. Finds duplicates. */
 export const retry: Workload = {
   name: 'retry',
-  says: 'W2: publish under an idempotency key, again through any node until acknowledged.',
+  says: 'W2: publish under an idempotency key, again through any node until acknowledged, and some after that.',
   mustSucceed: ['publish', 'attach', 'read-all'],
   prepare: (context) => preparePublish(context, true),
 }

@@ -5,6 +5,7 @@ import type { CallResult } from '../client/connection.ts'
 import type { Generator } from '../generator.ts'
 import type { Prng } from '../prng.ts'
 import { sleep } from '../sleep.ts'
+import { Repeater } from './repeater.ts'
 import { doorsOf, sitDown } from './seats.ts'
 import type { Seat } from './seats.ts'
 import type { Deadline, WorkloadContext } from './workload.ts'
@@ -16,7 +17,7 @@ export interface PublisherOptions {
   readonly topics: readonly string[]
   readonly generator: Generator<'publish'>
   readonly prng: Prng
-  /** Under an idempotency key, again and again until it is acknowledged. */
+  /** Under an idempotency key, again and again until it is acknowledged, and now and then after that. */
   readonly retries: boolean
 }
 
@@ -46,6 +47,7 @@ export class Publisher {
   readonly #options: PublisherOptions
   /** Outlives connections; one per lane, so that its numbers have one order. */
   readonly #producer: string
+  readonly #repeater: Repeater
   #client: ChatClient | undefined
   #life = 0
   #count = 0
@@ -54,7 +56,9 @@ export class Publisher {
 
   constructor(options: PublisherOptions) {
     this.#options = options
-    this.#producer = producerId(Date.now(), options.prng.below(2 ** 22))
+    const { context, name, seat, prng } = options
+    this.#producer = producerId(Date.now(), prng.below(2 ** 22))
+    this.#repeater = new Repeater({ context, name: `${name}r`, seat, prng: prng.split('repeater') })
   }
 
   async run(until: Deadline): Promise<void> {
@@ -69,6 +73,7 @@ export class Publisher {
       while (retries && left.length > 0 && performance.now() < until.at + lastTriesMs)
     }
     this.#client?.close()
+    await this.#repeater.finish()
   }
 
   /** Waits for one step of the generator, or for several. Returns how many messages are due. */
@@ -118,14 +123,14 @@ export class Publisher {
   /** Records that a publish begins; the result records its end. A process has one operation at a time, so each `place` has its own. */
   #invoke(
     topic: string,
-    { n, body }: Message,
+    { n, body, key }: Message,
     place: number,
     client: ChatClient | undefined,
   ): (result: Result) => void {
     const { context, name, seat } = this.#options
     const sender = `${name}/${this.#life}`
     const process = place === 0 ? sender : `${sender}+${place}`
-    const value = { id: body.id, sender, n }
+    const value = { id: body.id, sender, n, ...(key && { producer: name }) }
     const at = { process, f: 'publish', key: topic, ...(client && { node: client.node }) } as const
     context.history.record({ ...at, type: 'invoke', user: seat.user, value })
     return ({ outcome, params, error }) => {
@@ -135,7 +140,9 @@ export class Publisher {
         value: outcome === 'ok' ? { ...value, seq: params['seq'] } : value,
         ...(error !== undefined && { error }),
       })
-      if (outcome === 'ok') context.load.stored(body)
+      if (outcome !== 'ok') return
+      context.load.stored(body)
+      if (key && client) this.#repeater.acknowledged({ topic, body, key, value, node: client.node })
     }
   }
 

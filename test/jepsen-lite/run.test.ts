@@ -2,11 +2,14 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
+import { topicLogs } from '../../jepsen-lite/checker/topic-log.ts'
 import { ChatClient } from '../../jepsen-lite/client/chat-client.ts'
 import { closedByUs } from '../../jepsen-lite/client/connection.ts'
 import { CouldNotRun } from '../../jepsen-lite/could-not-run.ts'
 import { HistoryWriter } from '../../jepsen-lite/history.ts'
 import { nemeses } from '../../jepsen-lite/nemesis/registry.ts'
+import type { Op } from '../../jepsen-lite/op.ts'
+import { History } from '../../jepsen-lite/operations.ts'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import type { RunSummary } from '../../jepsen-lite/report/run-summary.ts'
 import { runOne } from '../../jepsen-lite/run.ts'
@@ -61,11 +64,7 @@ test.for(['publish', 'retry', 'history', 'append', 'register', 'readers', 'marks
   async (workload) => {
     const run = options(workload, new ToyWorld(3))
     const summary = await runOne(run)
-    // The toy has no idempotency, so a retry after a lost connection is stored twice; nothing else may be wrong.
-    const expected = workload === 'retry' ? expect.arrayContaining([]) : []
-    expect(
-      failed(summary).filter((name) => name !== 'no-repeat' && name !== 'order' && name !== 'ack'),
-    ).toEqual(expected)
+    expect(failed(summary)).toEqual([])
     expect(JSON.parse(readFileSync(run.folder.summary, 'utf8'))).toMatchObject({
       name: workload,
       seed: '7',
@@ -111,6 +110,26 @@ test.concurrent.for<[string, (toy: ToyServer) => void]>([
   const { judgement } = await runOne({ ...options('publish', worldWith(change)), nemeses: [] })
   const verdict = judgement.verdicts.find(({ checker }) => checker === 'frames')
   expect(verdict?.anomalies[0]?.says).toContain(says)
+})
+
+test.concurrent.for<[ToyServer['repetitions'], string[]]>([
+  ['answered', []],
+  ['stored', ['no-repeat', 'ack']],
+  ['stored-quietly', ['no-repeat']],
+  ['refused', ['ack']],
+])('with no fault, acknowledged keys are repeated at other nodes: %s', async ([how, catchers]) => {
+  const world = worldWith((toy) => (toy.repetitions = how))
+  const run = { ...options('retry', world), nemeses: [], seconds: 2 }
+  const summary = await runOne(run)
+  expect(failed(summary)).toEqual(catchers.length > 0 ? expect.arrayContaining(catchers) : [])
+  const lines = readFileSync(run.folder.history, 'utf8').trim().split('\n')
+  const logs = topicLogs(new History(lines.map((line) => JSON.parse(line) as Op)))
+  const repeated = [...logs.values()]
+    .flatMap(({ byId }) => [...byId.values()])
+    .map((attempts) => attempts.map(({ operation }) => operation.invoke.node))
+    .filter((nodes) => nodes.length > 1)
+  expect(repeated.length).toBeGreaterThan(0)
+  for (const [first, ...later] of repeated) expect(later).not.toContain(first)
 })
 
 test('a subscriber who gets nothing does not leave by himself, so that it shows in the end', async () => {

@@ -28,6 +28,10 @@ export class ToyServer {
   forgets = 0
   /** Text of a message that is longer loses its end. */
   longest = Infinity
+  /** What becomes of a message whose idempotency key is known. */
+  repetitions: 'answered' | 'stored' | 'stored-quietly' | 'refused' = 'answered'
+  /** By producer and topic: the seqs of its numbers. */
+  readonly #keys = new Map<string, number[]>()
   #published = 0
   #made = 0
   /** Called before a page of history is sent. */
@@ -116,7 +120,7 @@ export class ToyServer {
       }
       const refusal = this.refuse.get(verb)
       if (refusal !== undefined) reply(refusal)
-      else this.#do(socket, verb, { ...body, cursor: extra?.['cursor'] }, reply)
+      else this.#do(socket, verb, { ...body, ...extra }, reply)
     })
   }
 
@@ -151,6 +155,7 @@ export class ToyServer {
         return this.#stream(socket, name, body['cursor'], reply)
       }
       case 'pub':
+        if (body['producer'] !== undefined) return this.#publishOnce(socket, topic, body, reply)
         if (this.forgets > 0 && ++this.#published % this.forgets === 0)
           return reply(202, { params: { seq: (this.#topics.get(topic)?.length ?? 0) + 1 } })
         return reply(202, { params: { seq: this.#publish(socket, topic, body) } })
@@ -182,6 +187,24 @@ export class ToyServer {
     const seq = this.store(topic, content, noecho === true ? socket : undefined)
     this.#mark(socket, topic, { read: seq })
     return seq
+  }
+
+  #publishOnce(
+    socket: WebSocket,
+    topic: string,
+    body: Body,
+    reply: (code: number, more?: object) => void,
+  ): void {
+    const key = `${body['producer']} ${topic}`
+    const seqs = this.#keys.get(key) ?? []
+    this.#keys.set(key, seqs)
+    const known = seqs[body['n'] - 1]
+    if (body['n'] > seqs.length + 1 || (known && this.repetitions === 'refused'))
+      return reply(409, { text: 'out of order' })
+    if (known && this.repetitions === 'answered') return reply(202, { params: { seq: known } })
+    const seq = this.#publish(socket, topic, body)
+    if (!known) seqs.push(seq)
+    reply(202, { params: { seq: known && this.repetitions === 'stored-quietly' ? known : seq } })
   }
 
   #mark(socket: WebSocket, topic: string, asked: { read?: number; recv?: number }): void {
