@@ -29,6 +29,7 @@ const versions = [
   '0.3.11',
   '0.3.12',
   '0.3.13',
+  '0.3.14',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
