@@ -73,8 +73,8 @@ async function open(name: string, i: number, listen = '127.0.0.1:0'): Promise<Ad
       const empty = {
         state: 'draining',
         up: true,
-        actual: { replicas: 0 },
-        preferred: { replicas: 0 },
+        actual: { replicas: 0, leads: 0 },
+        preferred: { replicas: 0, leads: 0 },
       }
       const left = members().filter((it) => it.name !== 'n1' || fate === 'member')
       return { moving: 0, nodes: left.map((it) => ({ ...it, ...empty })) } as unknown as NodesReport
