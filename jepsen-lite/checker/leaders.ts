@@ -3,6 +3,11 @@ import { clusterStates } from './cluster-states.ts'
 import type { GroupState } from './cluster-states.ts'
 import { Findings } from './verdict.ts'
 
+interface Look extends GroupState {
+  /** The replica has had this term on its disk by then. */
+  readonly storedTerm: number
+}
+
 /** Sampled, so it sees only what lasted; the simulator looks after every event. */
 export const leaders: Checker = {
   name: 'leaders',
@@ -10,7 +15,7 @@ export const leaders: Checker = {
   check(history) {
     const findings = new Findings('leaders')
     const leaderOf = new Map<string, GroupState>()
-    const lastOf = new Map<string, GroupState>()
+    const lastOf = new Map<string, Look>()
     for (const state of history.derived(clusterStates)) {
       findings.count('samples')
       const { node, group, term, op } = state
@@ -27,10 +32,11 @@ export const leaders: Checker = {
         leaderOf.set(`${group}@${term}`, state)
       }
       const place = `${group}/${node}`
-      const before = lastOf.get(place)
-      if (before && !beginsAnew(before, state)) checkForward(before, state, findings)
+      const last = lastOf.get(place)
+      const before = last && !beginsAnew(last, state) ? last : undefined
+      if (before) checkForward(before, state, findings)
       checkApplied(state, findings)
-      lastOf.set(place, state)
+      lastOf.set(place, { ...state, storedTerm: storedTermOf(before, state) })
     }
     return findings.verdict()
   },
@@ -44,7 +50,21 @@ function beginsAnew(before: GroupState, now: GroupState): boolean {
   return now.anew || now.role === 'learner' || now.data !== before.data
 }
 
-function checkForward(before: GroupState, now: GroupState, findings: Findings): void {
+/**
+ * A node shows a new term at once, but acts on it only when it is on disk. It may die in between. So a term counts as stored
+ * when the node leads in it, or has lived until the next look.
+ */
+function storedTermOf(before: Look | undefined, now: GroupState): number {
+  if (now.role === 'leader') return now.term
+  return before === undefined ? 0 : Math.min(dueTerm(before, now), now.term)
+}
+
+/** The lowest term that the replica may have now. */
+function dueTerm(before: Look, now: GroupState): number {
+  return now.boot === before.boot ? before.term : before.storedTerm
+}
+
+function checkForward(before: Look, now: GroupState, findings: Findings): void {
   const report = (what: string, from: number, to: number): void =>
     findings.anomaly({
       kind: `${what}-went-back`,
@@ -53,8 +73,7 @@ function checkForward(before: GroupState, now: GroupState, findings: Findings): 
       says: `on ${now.node}, the ${what} of group ${now.group} went from ${from} to ${to}`,
       ops: [before.op.index, now.op.index],
     })
-  // The term is on disk before it is used, so it may not go back even over a restart.
-  if (now.term < before.term) report('term', before.term, now.term)
+  if (now.term < dueTerm(before, now)) report('term', before.term, now.term)
   // A replica that left and came back between two looks counts from nothing, as one of a new process does.
   if (now.boot !== before.boot || now.opened !== before.opened) return
   if ((now.commit ?? Infinity) < (before.commit ?? 0))

@@ -27,7 +27,40 @@ function reborn(node: string, data: number, row: Row): Line {
   return { ...told, value: { ...(told.value as object), boot: `b${data}`, data } }
 }
 
+function restarted(node: string, row: Row): Line {
+  const told = state(node, [row])
+  return { ...told, value: { ...(told.value as object), boot: 'later' } }
+}
+
 table(leaders, [
+  [
+    'it dies before a new term is on its disk',
+    [
+      state('n1', [{ term: 2 }]),
+      state('n1', [{ term: 3, role: 'candidate' }]),
+      restarted('n1', { term: 2 }),
+    ],
+    [],
+  ],
+  [
+    'but the term before was there',
+    [
+      state('n1', [{ term: 2 }]),
+      state('n1', [{ term: 3, role: 'candidate' }]),
+      restarted('n1', { term: 1 }),
+    ],
+    ['term-went-back'],
+  ],
+  [
+    'a restart forgets a term in which it has led',
+    [state('n1', [{ term: 3, role: 'leader' }]), restarted('n1', { term: 2 })],
+    ['term-went-back'],
+  ],
+  [
+    'a restart forgets a term that has lasted',
+    [state('n1', [{ term: 3 }]), state('n1', [{ term: 3 }]), restarted('n1', { term: 2 })],
+    ['term-went-back'],
+  ],
   [
     'applied rises',
     [state('n1', [{ applied: 4, commit: 5 }]), state('n1', [{ applied: 5, commit: 5 }])],
