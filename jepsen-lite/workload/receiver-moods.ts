@@ -9,6 +9,8 @@ const moods: readonly ReceiverMood[] = ['away', 'failing', 'hanging', 'forgetful
 const moodMs = [500, 3_000] as const
 /** The last messages are published while the receiver has its last mood. ms */
 const lastMs = 2_000
+/** So long a receiver stays reluctant after the chat, ms. A node that has failed for long pauses twice as long after each further refusal. */
+const reluctantMs = 3_000
 const pollMs = 250
 
 /** The receiver of the world, which a workload has asked for. `hears`: of what, for the history. */
@@ -53,8 +55,13 @@ export function besideMoods(
     async finish(deadlineMs) {
       const until = performance.now() + deadlineMs
       await chat.finish(deadlineMs / 2)
+      let wellAt = lastMood === 'well' ? Infinity : performance.now() + reluctantMs
       while ((await receiver.waiting()) !== 0) {
         if (performance.now() > until) return
+        if (performance.now() > wellAt) {
+          receiver.mood = 'well'
+          wellAt = Infinity
+        }
         await sleep(pollMs)
       }
       allTold(context)
