@@ -5,11 +5,11 @@ import { isObject, jsonBytes } from './json-merge.ts'
 import type { Member } from './member.ts'
 
 /**
- * `public` of a group in the list of somebody who is only invited, bytes of JSON. Stock apps put 4 KiB of a picture there.
+ * `public` of a group in the list of somebody who is only invited, bytes of JSON. Tinode's web app puts up to 4 KiB of a picture there.
  * Above: the list has only the name, so strangers cannot make it too large to load.
  */
 export const maxInvitationCardBytes = 8 * 1024
-/** Characters of that name. */
+/** Code points of that name. To count what people see as characters would cost too much in a list of thousands. */
 const maxNameLength = 128
 
 /** A description is replaced when it changes, so each is measured once, however many lists show it. */
