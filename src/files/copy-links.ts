@@ -21,12 +21,12 @@ const answerMs = 2_000
 const beginMs = 4_000
 /** How long a part waits for its turn, ms. Then it is dropped: it would come too late, and hold up those behind it. */
 const partWaitMs = beginMs - 1_000
-/** Copies and parts of copies that this node sends at the same time. Others wait for their turn. */
-const maxStreams = 16
-/** Of these, parts: uploads must not wait for downloads. */
+/** Parts that this node sends at the same time. They have places of their own, so downloads and uploads never wait for each other. */
 const maxParts = 12
-/** Of these, copies to one node: its disk may hang. */
+/** Copies that it sends to one node at the same time: its disk may hang. Others wait for their turn. */
 const maxCopiesToNode = 8
+/** The same for all nodes together. Two that hang leave a third one all its places. */
+const maxCopies = 3 * maxCopiesToNode
 /** Parts that wait for their turn. Above: the node that asks is told to ask another one. */
 const maxWaitingParts = 4_096
 /** Copies that are open at the same time to tell other nodes that they are here. Other questions wait for their turn. */
@@ -73,7 +73,7 @@ interface Line {
 export class CopyLinks {
   readonly #deps: CopyLinkDeps
   readonly #requests: PeerRequests
-  readonly #streams = new Places(maxStreams)
+  readonly #pushes = new Places(maxCopies)
   readonly #parts = new Places(maxParts)
   readonly #looks = new Places(maxLooks)
   readonly #lines = new Map<NodeIndex, Line>()
@@ -103,7 +103,7 @@ export class CopyLinks {
     const line = this.#lineTo(to)
     const { stalls } = line
     const send = () => this.#send(to, file, header, reader.read(0, size, { isRaw: true }))
-    return line.places.run(async () => line.stalls === stalls && send())
+    return line.places.run(async () => line.stalls === stalls && this.#pushes.run(send))
   }
 
   /** Begins to send a copy whose content is still arriving. Null: too many are under way. */
@@ -223,7 +223,6 @@ export class CopyLinks {
     header: CopyHeader | PartHeader,
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<boolean> {
-    const leave = await this.#streams.enter()
     const sink = this.#open(to, header)
     try {
       for await (const chunk of chunks) await sink.write(chunk)
@@ -234,8 +233,6 @@ export class CopyLinks {
       if (error instanceof CopyDamaged) this.#deps.onDamaged(file, error)
       this.#deps.logger.info({ to, error: String(error) }, 'a file did not reach a node')
       return false
-    } finally {
-      leave()
     }
   }
 

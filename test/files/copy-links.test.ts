@@ -94,3 +94,28 @@ test.for(['write', 'end'])('P10: a keeper that hangs in %s holds up no other', a
   hangs = false
   expect(await links.push(2, file, reader)).toBe(true)
 })
+
+test.for([
+  { hung: [2, 3], goOn: ['part', 'copy'] },
+  { hung: [2, 3, 4, 5], goOn: ['part'] },
+])('P10: keepers that hang hold up no download: %o', async ({ hung, goOn }) => {
+  const time = new VirtualTime()
+  const foot = { size: 1, hash: '00'.repeat(32), sums: new Uint32Array(1) }
+  const reader = { foot, read: () => [Buffer.of(1)], close: async () => {} }
+  const ended: string[] = []
+  const openBulk = (to: number, [kind]: [string]) => ({
+    write: async () => hung.includes(to) && new Promise(() => {}),
+    end: async () => ended.push(kind),
+  })
+  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+  const rest = { copies: { reader: async () => reader }, bulk: { openBulk }, post: () => true }
+  const links = new CopyLinks({ ...system, ...rest } as unknown as CopyLinkDeps)
+  const file = 'a' as FileId
+  for (let n = 0; n < 40; n++) for (const to of hung) void links.push(to, file, reader as never)
+  await setImmediate()
+  links.receive(9, [peerKinds.fileQuestion, 1, 1, [file, 1, 0, 1]])
+  await setImmediate()
+  void links.push(9, file, reader as never)
+  await setImmediate()
+  expect(ended).toEqual(goOn)
+})
