@@ -339,6 +339,11 @@ export class KimClient implements Translator {
     }
   }
 
+  /** The timer would keep the index and the messages that wait in memory. */
+  closed(): void {
+    this.#awaitingPage?.()
+  }
+
   /** The client hears of a new group before it hears what is said there. */
   #welcome(topic: string): void {
     if (!topic.startsWith('grp') || this.#history?.attached.has(topic) === true) return

@@ -96,6 +96,8 @@ export interface Translator {
   heard(bytes: Buffer): void
   /** A message of the session that answers no request. */
   said(message: ParsedMessage): void
+  /** The connection has ended, whoever ended it. May be called twice. */
+  closed?(): void
 }
 
 /** A message of the session, read once for all clients that get it. */

@@ -276,6 +276,7 @@ export class TranslatedClient implements ClientConnection {
     this.#owed = []
     this.#owedBytes = 0
     this.#queue.close(flushing)
+    this.#translator.closed?.()
   }
 }
 

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { work } from '../../src/edge/work-debts.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { bodies, encodeBody } from '../../src/kim/bodies.ts'
+import { KimHistory } from '../../src/kim/history.ts'
 import { kimProtocol } from '../../src/kim/kim-protocol.ts'
 import { readPacket, statuses, writePacket } from '../../src/kim/packets.ts'
 import type { ProtocolServices } from '../../src/session/client-protocol.ts'
@@ -9,6 +10,7 @@ import type { ConnectionListener } from '../../src/session/connection.ts'
 import type { TurnFlusher } from '../../src/session/send-queue.ts'
 import { TranslatedClient } from '../../src/session/translated-client.ts'
 import type { Carrier } from '../../src/session/translated-client.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { kimSecret, kimToken } from './stock-client.ts'
 
@@ -34,7 +36,9 @@ async function connected(token = kimToken('ann')) {
     charge: (payer: string, ms: number) => void (seen.ms += payer === 'ann' ? ms : 0),
     paid: () => world.debt,
   }
+  const timers = new VirtualTime()
   const services = {
+    timers,
     clock: { now: () => Date.now() },
     vouching: { forLogin: async () => ({ token: 'T' }), userOf: () => ask({ uid: members[0] }) },
     topics: { ask: askTopic, order: askTopic, isSure: () => true },
@@ -49,7 +53,7 @@ async function connected(token = kimToken('ann')) {
   client.send = (bytes) => void seen.sent.push(bytes)
   client.heard(writePacket({ command: 'login.signin' }, encodeBody(bodies.login, { token })))
   await eventually(() => seen.sent.length === 1)
-  return { client, seen: Object.assign(seen, { questions: 0, ms: 0 }), world }
+  return { client, seen: Object.assign(seen, { questions: 0, ms: 0 }), world, timers }
 }
 
 const requests = [
@@ -86,6 +90,22 @@ test.for(requests)(
     await turn()
     expect(client.isOpen).toBe(false)
     expect(seen.questions).toBeLessThanOrEqual(50) // those about the first 16
+  },
+)
+
+test.for(['client', 'session'])(
+  'nothing waits for the next page of an index when the %s has closed the connection',
+  async (who) => {
+    const { client, seen, timers } = await connected()
+    const found = { id: 7n, seq: 1, topic: groupId, from: members[1], ts: '2026-01-01T00:00:00Z' }
+    const later = vi.spyOn(KimHistory.prototype, 'later').mockResolvedValue([found])
+    onTestFinished(() => later.mockRestore())
+    client.heard(writePacket({ command: 'chat.offline.index' }, Buffer.alloc(0)))
+    await eventually(() => seen.sent.length === 2)
+    expect(timers.waiting).toBe(1)
+    if (who === 'client') client.gone(1006)
+    else client.end(1012, '', false)
+    expect(timers.waiting).toBe(0)
   },
 )
 
