@@ -29,12 +29,12 @@ export interface ConnectionEvents {
 }
 
 /**
- * The WebSocket of the browser, or of Node 22 and newer. Older versions of Node have none, and use the
- * package ws, which bundlers for browsers replace by a few lines.
+ * In Node the package ws: the WebSocket that Node has from version 22 on cannot be cut, so it may keep a program alive, and
+ * it does not say why an upgrade was refused. Bundlers for browsers replace ws by a few lines; then it is that of the browser.
  */
-const PlatformSocket = (globalThis.WebSocket ?? NodeSocket) as unknown as new (
-  url: string,
-) => AnySocket
+const PlatformSocket = ('terminate' in NodeSocket.prototype
+  ? NodeSocket
+  : globalThis.WebSocket) as unknown as new (url: string) => AnySocket
 
 /** What all of them have. */
 interface AnySocket {

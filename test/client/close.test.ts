@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { FlotillaClient, MessageList, Publisher } from '../../src/client/client.ts'
 import type { ClientDeps } from '../../src/client/client-deps.ts'
 import { realClientDeps } from '../../src/client/client-deps.ts'
+import { FakeCluster } from './fake-server.ts'
 
 const nowhere = ['127.0.0.1:1']
 
@@ -43,4 +44,24 @@ test('nothing tries again with a client that is closed', { timeout: 3_000 }, asy
   for (const outcome of [...begun, client.connect()]) expect(await outcome).toMatchObject(closed)
   expect(list.current().ended).toMatchObject(closed)
   expect(running.size).toBe(0)
+})
+
+test('in Node the client takes a socket that it can cut, also if the platform has another', async () => {
+  const cluster = new FakeCluster()
+  const { address } = await cluster.start()
+  vi.stubGlobal(
+    'WebSocket',
+    class {
+      close(): void {}
+    },
+  ) // connects to nothing
+  vi.resetModules()
+  const loaded = await import('../../src/client/client.ts')
+  vi.unstubAllGlobals()
+  const client = new loaded.FlotillaClient({ addresses: [address], apiKey: cluster.apiKey })
+  onTestFinished(() => {
+    client.close()
+    cluster.stop()
+  })
+  expect(await client.connect(3_000)).toMatchObject({ kind: 'ok' })
 })
