@@ -8,7 +8,8 @@ import { droppedRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
 import { LevelRows } from './level-rows.ts'
-import { RowCursor, isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
+import { LevelSnapshot, readRange } from './level-snapshot.ts'
+import { isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
 import { PlainLevel, viewsOnly } from './plain-level.ts'
 import { RemovedRanges } from './removed-ranges.ts'
 import type {
@@ -60,8 +61,6 @@ const blockBytes = 16 * 1024
 const cacheBytes = 64 * 1024 * 1024
 /** What the splitting of blocks may take of a full disk, bytes. */
 const maxDoubledBytes = 8 * 1024 * 1024
-/** Bytes that an iterator fetches at once. */
-const readAheadBytes = 256 * 1024
 
 /** Rows of a range that are removed at once. All other writes wait meanwhile. */
 const maxClearedRows = 1_024
@@ -319,79 +318,3 @@ async function clearPiece(db: Db, { gte, lt }: KeyRange): Promise<KeyRange | und
   const last = keys[maxClearedRows - 1]
   return last === undefined ? undefined : { gte: keyAfter(last), lt }
 }
-
-type View = ReturnType<Db['snapshot']>
-
-/** Reads a range in `snapshot`, about `chunkBytes` at a time. Close the iterator. */
-function cursorOn(db: Db, snapshot: View, query: RangeQuery, chunkBytes: number) {
-  const { gte, lt, reverse = false } = query
-  const iterator = new LevelRows(db, { gte, lt, reverse, snapshot, highWaterMarkBytes: chunkBytes })
-  const next = (count: number) => iterator.next(count)
-  const getMany = (keys: Uint8Array[]) => db.getMany(keys, { snapshot })
-  return { iterator, cursor: new RowCursor({ next, getMany }, query) }
-}
-
-async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
-  const { limit = Infinity, maxBytes = Infinity } = query
-  const snapshot = db.snapshot()
-  const { iterator, cursor } = cursorOn(db, snapshot, query, Math.min(readAheadBytes, maxBytes))
-  const found: Pair[] = []
-  let bytes = 0
-  const isDone = (): boolean => found.length >= limit || bytes >= maxBytes
-  try {
-    while (!isDone()) {
-      const pairs = await cursor.next(Math.min(limit - found.length, maxPairsPerChunk))
-      if (pairs === null) break
-      for (const pair of pairs) {
-        if (isDone()) break
-        found.push(pair)
-        bytes += pair[1].length
-      }
-    }
-    if (isDone()) await iterator.confirm()
-  } finally {
-    await iterator.close()
-    await snapshot.close()
-  }
-  return found
-}
-
-class LevelSnapshot implements StoreSnapshot {
-  readonly #db: Db
-  readonly #view: View
-  readonly #unreadable: (cause: unknown) => never
-  #closing: Promise<void> | null = null
-
-  constructor(db: Db, unreadable: (cause: unknown) => never) {
-    this.#db = db
-    this.#unreadable = unreadable
-    this.#view = db.snapshot()
-  }
-
-  async iterate(
-    { gte, lt }: KeyRange,
-    chunkBytes: number,
-    chunk: (pairs: readonly Pair[]) => Promise<boolean>,
-  ): Promise<void> {
-    const { iterator, cursor } = cursorOn(this.#db, this.#view, { gte, lt }, chunkBytes)
-    try {
-      for (;;) {
-        // Ends by number of pairs, or in LevelDB's binding when enough bytes have gathered.
-        const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
-        if (pairs === null) return
-        if (pairs.length > 0 && !(await chunk(pairs))) break
-      }
-      await iterator.confirm().catch(this.#unreadable)
-    } finally {
-      await iterator.close()
-    }
-  }
-
-  close(): Promise<void> {
-    this.#closing ??= this.#view.close()
-    return this.#closing
-  }
-}
-
-/** Pairs in one chunk of a snapshot. The bytes are bounded, too. */
-const maxPairsPerChunk = 4_096

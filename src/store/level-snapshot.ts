@@ -1,0 +1,83 @@
+import { LevelRows } from './level-rows.ts'
+import { RowCursor } from './message-blocks.ts'
+import type { PlainLevel } from './plain-level.ts'
+import type { KeyRange, Pair, RangeQuery, StoreSnapshot } from './store.ts'
+
+/** Bytes that an iterator fetches at once. */
+const readAheadBytes = 256 * 1024
+/** Pairs in one chunk of a snapshot. The bytes are bounded, too. */
+const maxPairsPerChunk = 4_096
+
+type Db = PlainLevel
+type View = ReturnType<Db['snapshot']>
+
+/** Reads a range in `snapshot`, about `chunkBytes` at a time. Close the iterator. */
+function cursorOn(db: Db, snapshot: View, query: RangeQuery, chunkBytes: number) {
+  const { gte, lt, reverse = false } = query
+  const iterator = new LevelRows(db, { gte, lt, reverse, snapshot, highWaterMarkBytes: chunkBytes })
+  const next = (count: number) => iterator.next(count)
+  const getMany = (keys: Uint8Array[]) => db.getMany(keys, { snapshot })
+  return { iterator, cursor: new RowCursor({ next, getMany }, query) }
+}
+
+export async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
+  const { limit = Infinity, maxBytes = Infinity } = query
+  const snapshot = db.snapshot()
+  const { iterator, cursor } = cursorOn(db, snapshot, query, Math.min(readAheadBytes, maxBytes))
+  const found: Pair[] = []
+  let bytes = 0
+  const isDone = (): boolean => found.length >= limit || bytes >= maxBytes
+  try {
+    while (!isDone()) {
+      const pairs = await cursor.next(Math.min(limit - found.length, maxPairsPerChunk))
+      if (pairs === null) break
+      for (const pair of pairs) {
+        if (isDone()) break
+        found.push(pair)
+        bytes += pair[1].length
+      }
+    }
+    if (isDone()) await iterator.confirm()
+  } finally {
+    await iterator.close()
+    await snapshot.close()
+  }
+  return found
+}
+
+export class LevelSnapshot implements StoreSnapshot {
+  readonly #db: Db
+  readonly #view: View
+  readonly #unreadable: (cause: unknown) => never
+  #closing: Promise<void> | null = null
+
+  constructor(db: Db, unreadable: (cause: unknown) => never) {
+    this.#db = db
+    this.#unreadable = unreadable
+    this.#view = db.snapshot()
+  }
+
+  async iterate(
+    { gte, lt }: KeyRange,
+    chunkBytes: number,
+    chunk: (pairs: readonly Pair[]) => Promise<boolean>,
+  ): Promise<void> {
+    const { iterator, cursor } = cursorOn(this.#db, this.#view, { gte, lt }, chunkBytes)
+    try {
+      for (;;) {
+        // Ends by number of pairs, or in LevelDB's binding when enough bytes have gathered.
+        const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
+        if (pairs === null) return
+        if (pairs.length > 0 && !(await chunk(pairs))) break
+      }
+      await iterator.confirm().catch(this.#unreadable)
+    } finally {
+      await iterator.close()
+    }
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#view.close()
+    return this.#closing
+  }
+}
