@@ -53,7 +53,11 @@ export class LevelSnapshot implements StoreSnapshot {
 
   constructor(db: Db, unreadable: (cause: unknown) => never) {
     this.#db = db
-    this.#unreadable = unreadable
+    this.#unreadable = (cause) => {
+      // Whoever closes a view does not wait for its readers. Their reads fail, and the files are whole.
+      if (this.#closing !== null) throw cause
+      return unreadable(cause)
+    }
     this.#view = db.snapshot()
   }
 

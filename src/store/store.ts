@@ -130,7 +130,7 @@ export interface StoreSnapshot {
     chunkBytes: number,
     chunk: (pairs: readonly Pair[]) => Promise<boolean>,
   ): Promise<void>
-  /** You must call this, or the store keeps old data for ever. You may call it twice. */
+  /** You must call this, or the store keeps old data for ever. You may call it twice. Reads under way may fail. */
   close(): Promise<void>
 }
 
