@@ -1,6 +1,7 @@
 import { LevelRows } from './level-rows.ts'
 import { RowCursor } from './message-blocks.ts'
 import type { PlainLevel } from './plain-level.ts'
+import { ViewLost } from './store.ts'
 import type { KeyRange, Pair, RangeQuery, StoreSnapshot } from './store.ts'
 
 /** Bytes that an iterator fetches at once. */
@@ -48,12 +49,16 @@ export async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
 export class LevelSnapshot implements StoreSnapshot {
   readonly #db: Db
   readonly #view: View
+  readonly #isLost: () => boolean
   readonly #unreadable: (cause: unknown) => never
   #closing: Promise<void> | null = null
 
-  constructor(db: Db, unreadable: (cause: unknown) => never) {
+  /** `isLost`: LevelDB has been closed since, to be opened anew. */
+  constructor(db: Db, isLost: () => boolean, unreadable: (cause: unknown) => never) {
     this.#db = db
+    this.#isLost = isLost
     this.#unreadable = (cause) => {
+      if (isLost()) throw new ViewLost({ cause })
       // Whoever closes a view does not wait for its readers. Their reads fail, and the files are whole.
       if (this.#closing !== null) throw cause
       return unreadable(cause)
@@ -66,6 +71,8 @@ export class LevelSnapshot implements StoreSnapshot {
     chunkBytes: number,
     chunk: (pairs: readonly Pair[]) => Promise<boolean>,
   ): Promise<void> {
+    if (this.#isLost()) throw new ViewLost()
+    if (this.#closing !== null) throw new Error('the view is closed')
     const { iterator, cursor } = cursorOn(this.#db, this.#view, { gte, lt }, chunkBytes)
     try {
       for (;;) {

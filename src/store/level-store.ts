@@ -259,10 +259,7 @@ export class LevelStore implements Store {
     if (this.#closing !== null) throw new StoreBroken('the store is closed')
     if (this.#lasting.isOpening) throw new ViewLost()
     const { openings } = this.#lasting
-    return new LevelSnapshot(this.#db, (cause) => {
-      if (this.#lasting.openings !== openings) throw new ViewLost({ cause })
-      return this.#unreadable(cause)
-    })
+    return new LevelSnapshot(this.#db, () => this.#lasting.openings !== openings, this.#unreadable)
   }
 
   close(): Promise<void> {

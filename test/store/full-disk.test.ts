@@ -9,6 +9,7 @@ import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { PlainLevel } from '../../src/store/plain-level.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
+import { ViewLost } from '../../src/store/store.ts'
 import { NodeVolume } from '../../src/store/volume.ts'
 import type { Free, Volume } from '../../src/store/volume.ts'
 import { run, state, store } from '../conformance/log.ts'
@@ -348,9 +349,28 @@ describe('the store on a full disk', () => {
       await behind
       expect(await store.range(group)).toHaveLength(3)
       // A view ends with LevelDB. Whoever reads it takes another one, and the node goes on.
-      await expect(view.iterate(group, 1_000, () => Promise.resolve(true))).rejects.toThrow()
+      const late = view.iterate(group, 1_000, () => Promise.resolve(true))
+      await expect(late).rejects.toThrow(ViewLost)
       await view.close()
       expect(store.doubtful).toBe(false)
+    })
+  })
+
+  test('a view says that it is lost also before LevelDB is open again', async () => {
+    await onFullDisk(async (store, space) => {
+      const view = store.snapshot()
+      const waiting = store.write([{ key: key(99), value }])
+      await waitFor(() => space.waits > 0)
+      const open = Reflect.get(PlainLevel.prototype, 'open') as () => Promise<void>
+      let failure: unknown
+      PlainLevel.prototype.open = async function () {
+        await view.iterate(group, 1_000, () => Promise.resolve(true)).catch((it) => (failure = it))
+        await open.call(this)
+      }
+      space.give(true)
+      await waiting
+      await view.close()
+      expect(failure).toBeInstanceOf(ViewLost)
     })
   })
 })
