@@ -121,9 +121,12 @@ export class NodeDisk implements Disk {
     const { O_RDWR, O_CREAT, O_TRUNC } = constants
     const handle = await open(join(this.#dir, name), O_RDWR | O_CREAT | O_TRUNC | flags)
     try {
-      for (let at = 0; at < bytes; at += fillBytes) {
+      for (let at = 0; at < bytes;) {
         const began = performance.now()
-        await handle.write(zeroes, 0, Math.min(fillBytes, bytes - at), at)
+        // A disk that is nearly full takes a part, and reports the error only for the rest.
+        const { bytesWritten } = await handle.write(zeroes, 0, Math.min(fillBytes, bytes - at), at)
+        if (bytesWritten === 0) throw new Error('the disk took nothing')
+        at += bytesWritten
         await handle.datasync()
         if (hurry !== undefined) await restAfter(performance.now() - began, hurry)
       }
