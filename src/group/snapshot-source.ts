@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Clock, Counter, Gauge, Logger, Metrics, Timers } from '../ports.ts'
-import type { Index, SnapshotMeta } from '../raft/entry.ts'
+import type { Index, RaftId, SnapshotMeta } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import { groupRange } from '../store/keys.ts'
 import type { Store, StoreSnapshot } from '../store/store.ts'
@@ -14,7 +14,10 @@ import { encodeChunk } from './snapshot-chunk.ts'
 
 /** Rows in one chunk, bytes. A single row may be larger. */
 const chunkBytes = 256 * 1024
-/** Snapshots that this node sends at a time. Above: later, because Raft asks again. */
+/**
+ * Snapshots that this node sends at a time. Above: later, because Raft asks again. But a node to which none is on its way always
+ * gets one: streams to a node whose disk hangs never end.
+ */
 const maxStreams = 4
 /** A snapshot that nobody fetches is dropped after this many ticks. */
 const idleTicks = 100
@@ -47,7 +50,8 @@ export class SnapshotSource {
     readonly bytes: Counter
     readonly held: Gauge
   }
-  #streams = 0
+  /** The messages at the heads of the streams under way. */
+  readonly #streams = new Set<Message>()
 
   constructor(deps: {
     store: Store
@@ -108,13 +112,13 @@ export class SnapshotSource {
   send(group: Group, m: Message): void {
     const offer = this.#offers.get(group)
     const isHeld = offer !== undefined && offer.index === m.snapshot?.meta.index
-    if (!isHeld || this.#streams >= maxStreams) {
+    if (!isHeld || !this.#hasRoomFor(m.to)) {
       sometimes(isHeld, 'group: a snapshot waited for others to be sent')
       group.snapshotSent(m.to, false)
       return
     }
     offer.users++
-    this.#streams++
+    this.#streams.add(m)
     this.#stream(group, offer, m).then(
       (ok) => this.#sent(group, offer, m, ok),
       (error: unknown) => {
@@ -160,6 +164,10 @@ export class SnapshotSource {
     }
   }
 
+  #hasRoomFor(node: RaftId): boolean {
+    return this.#streams.size < maxStreams || ![...this.#streams].some(({ to }) => to === node)
+  }
+
   async #capture(group: Group): Promise<void> {
     const isMade = await this.exactly(group, (index) => {
       const { log } = group
@@ -202,7 +210,7 @@ export class SnapshotSource {
   }
 
   #sent(group: Group, offer: Offer, m: Message, ok: boolean): void {
-    this.#streams--
+    this.#streams.delete(m)
     offer.users--
     ;(ok ? this.#meters.sent : this.#meters.failed).add()
     if (ok) this.#logger.info({ group: group.id, to: m.to, index: offer.index }, 'snapshot sent')

@@ -65,6 +65,25 @@ test('a voter whose disk was filled by a snapshot does not wait for the next try
   expect(host.isCatchingUpBySnapshots).toBe(false)
 })
 
+test('a follower whose store hangs does not keep snapshots from the others', async () => {
+  const groups = [1, 2, 3, 4]
+  await start({ nodes: 5, groups })
+  const [hung, other] = [cluster.kill(4), cluster.kill(5)]
+  for (const group of groups) {
+    const { id } = await cluster.elected(group)
+    if (id !== 1) cluster.group(id, group).transferLeader(1)
+    await cluster.time.until(() => cluster.leader(group)?.id === 1, 'node 1 leads')
+    for (let n = 0; n < 70; n++) await cluster.write(`message ${n}`, group)
+  }
+  await cluster.time.advance(2_000)
+  cluster.stuckTo = 4
+  await cluster.boot(4, hung)
+  await cluster.time.until(() => cluster.bulksOpened === 4, 'all streams hang')
+  await cluster.boot(5, other)
+  const hasAll = (group: number): boolean => cluster.group(5, group).appliedIndex > 70
+  await cluster.time.until(() => groups.every(hasAll), 'node 5 has caught up')
+})
+
 describe('cutting', () => {
   test('GROUP-5: a log is cut behind what is applied, and not before the store is synced', async () => {
     await start()
