@@ -19,7 +19,7 @@ export interface BackupStorage {
   write(path: string, bytes: Uint8Array): Promise<void>
   /** The paths of everything below a folder. */
   list(folder: string): Promise<string[]>
-  /** May be called twice. */
+  /** When this resolves, no loss of power brings it back. May be called twice. */
   remove(path: string): Promise<void>
 }
 
@@ -82,7 +82,12 @@ class FolderStorage implements BackupStorage {
   }
 
   remove(path: string): Promise<void> {
-    return rm(join(this.name, path), { force: true }).catch(this.#refuse)
+    return this.#remove(join(this.name, path)).catch(this.#refuse)
+  }
+
+  async #remove(whole: string): Promise<void> {
+    await rm(whole, { force: true })
+    await syncFolder(dirname(whole)).catch(nullIfMissing)
   }
 
   readonly #refuse = (error: unknown): never => {

@@ -1,10 +1,11 @@
 import { spawn, spawnSync } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
-import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, promises, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { S3mini } from 's3mini'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { until } from '../e2e/cluster.ts'
@@ -60,6 +61,27 @@ test('a list of a folder passes over a name whose file has gone, as a draft does
   await storage.write('backups/1', Buffer.from('1'))
   symlinkSync('gone', join(folder, 'busy/backups/2.part'))
   expect(await storage.list('backups')).toEqual(['backups/1'])
+})
+
+test('what was removed from a folder does not come back with a loss of power', async () => {
+  const { open, readdir } = promises
+  const storage = openStorage(join(folder, 'lasting'))
+  const backups = join(storage.name, 'backups')
+  let onDisk: string[] = []
+  promises.open = async (path, flags, mode) => {
+    const file = await open(path, flags, mode)
+    const sync = async (): Promise<void> => void (onDisk = await readdir(path))
+    return path === backups ? Object.assign(file, { sync }) : file
+  }
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    promises.open = open
+    syncBuiltinESMExports()
+  })
+  await storage.remove('backups/1') // there is no folder yet
+  for (const id of ['1', '2']) await storage.write(`backups/${id}`, Buffer.from(id))
+  await storage.remove('backups/1')
+  expect(onDisk).toEqual(['2'])
 })
 
 test('a backup that another user has made is named with what gives it back', async () => {
