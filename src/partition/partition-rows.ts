@@ -297,12 +297,12 @@ export class PartitionRows {
   }
 
   /**
-   * Finds the first topic with messages behind `after`; null: from the beginning. Returns null if
+   * Finds the first topic with messages behind `after`. Returns null if
    * there is none. This is one short read.
    */
-  async nextConversation(after: Uint8Array | null): Promise<FoundConversation | null> {
+  async nextConversation(after: Uint8Array): Promise<FoundConversation | null> {
     const [row] = await this.#store.range({
-      gte: join(this.prefix, after ?? conversationRange.gte),
+      gte: join(this.prefix, after),
       lt: join(this.prefix, conversationRange.lt),
       limit: 1,
     })

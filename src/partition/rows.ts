@@ -213,6 +213,16 @@ export const conversationRange = {
   lt: Uint8Array.of(section.entity, conversationKinds.last + 1),
 } as const
 
+/** A place between the topics that have messages, for each unsigned 32-bit number. */
+export function amongConversations(number: number): Uint8Array {
+  const { first, last } = conversationKinds
+  const key = Buffer.alloc(6)
+  key[0] = section.entity
+  key[1] = first + (number % (last - first)) // the last kind is `sys` alone
+  key.writeUInt32BE(number, 2)
+  return key
+}
+
 /** The range of all users. */
 export const accountRange = {
   gte: Uint8Array.of(section.entity, userKind),

@@ -4,6 +4,7 @@ import { sweepOf } from '../chat/retention.ts'
 import type { TimeMark, Vague } from '../chat/retention.ts'
 import { tables } from '../chat/tables.ts'
 import { emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
+import { murmur3 } from '../ids/routing-key.ts'
 import type { Cancel, Clock, Logger, Timers } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import { DueTopics, leftAloneMs } from './due-topics.ts'
@@ -12,7 +13,7 @@ import type { Sink } from './evaluation.ts'
 import { lookUpMarks } from './look-up.ts'
 import type { PartitionDeps } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
-import { entityKey } from './rows.ts'
+import { amongConversations, conversationRange, entityKey } from './rows.ts'
 import { SweepPlan } from './sweep-plan.ts'
 
 /**
@@ -29,9 +30,16 @@ const sweepsInRow = 4
 /** But only while fewer topics than this are being swept. They take turns, so each further one slows all of them. */
 const maxSharing = 32
 
-/** A walk through all topics, and where it continues; null: at the first one. */
+/** A walk through all topics: from `begin` to the last one, and then from the first one to `begin`. */
 interface Round {
-  after: Uint8Array | null
+  readonly begin: Uint8Array
+  /** Where it continues. */
+  after: Uint8Array
+  isPastLast: boolean
+}
+
+function roundFrom(begin: Uint8Array): Round {
+  return { begin, after: begin, isPastLast: false }
 }
 
 /**
@@ -78,7 +86,8 @@ export class Sweeper {
 
   /** This node owns the partition now. Nothing happens before this call or after `stop`. */
   start(): void {
-    this.#round = { after: null }
+    // Each owner begins somewhere else, because none may stay for a whole round.
+    this.#round = roundFrom(amongConversations(murmur3(String(this.#clock.now()), 0)))
     this.#due.start()
     this.#tick()
   }
@@ -141,7 +150,8 @@ export class Sweeper {
     this.#lacking.clear()
     if (this.#clock.isInDoubt === true) return false // what seems due would not go
     const now = this.#clock.now()
-    if (this.#round === null && this.#plan.takeRound(now)) this.#round = { after: null }
+    if (this.#round === null && this.#plan.takeRound(now))
+      this.#round = roundFrom(conversationRange.gte)
     // Busy topics may be due all the time, and must not keep a round from the idle ones.
     const planned = this.#plan.takeDue(now, topicsPerLook / (this.#round === null ? 1 : 2))
     if (planned.length === 0 && this.#round === null) return false
@@ -197,7 +207,13 @@ export class Sweeper {
   async #goOn(round: Round, times: Map<string, number>): Promise<boolean> {
     while (times.size < topicsPerLook) {
       const found = await this.#rows.nextConversation(round.after)
+      if (found === null && !round.isPastLast) {
+        round.isPastLast = true
+        round.after = conversationRange.gte
+        continue
+      }
       if (found === null) return true
+      if (round.isPastLast && Buffer.compare(found.after, round.begin) > 0) return true
       round.after = found.after
       times.set(found.name, await this.#timeOf(found.name))
     }

@@ -245,6 +245,23 @@ test('a sweep that the end of a term cuts short goes on in the next one', async 
   expect(await Promise.all(topics.map((topic) => it.count(topic)))).toEqual([50, 50, 50, 50, 50])
 })
 
+test('owners of which none stays for a whole round sweep all topics between them', async () => {
+  let it = life({})
+  await it.lead()
+  const many = Array.from({ length: 40 }, (_, n) => grpTopic(n * 100_000_000, 1))
+  for (const topic of many) {
+    void it.ask(topic, { kind: 'sub', create: 'grp' })
+    it.publish(topic, 1, topic === many[30] ? 20 : 1)
+    await it.pass(0)
+  }
+  for (let owners = 0; owners < 100; owners++) {
+    it = it.restart({ keepMessages: 10 })
+    await it.lead()
+    await it.pass(3_000)
+  }
+  expect(await it.count(many[30]!)).toBe(10)
+})
+
 test('a topic whose sweep breaks its rule is left alone, and the others are swept', async () => {
   const it = (await filled(100)).restart({ keepMessages: 50 })
   // oxlint-disable-next-line unbound-method -- it is called with its topic below
