@@ -1,5 +1,5 @@
 import { assert } from '../assert.ts'
-import { isDiskFailure } from '../errors.ts'
+import { isDiskFailure, isOutOfDescriptors } from '../errors.ts'
 import type { Disk, DiskFile, Done } from './disk.ts'
 import { writeSynced } from './disk.ts'
 import { fillerBytes } from './record.ts'
@@ -28,7 +28,7 @@ export class SegmentChain {
   readonly #incarnation: Incarnation
   readonly #segmentBytes: number
   readonly #segments: Segment[]
-  #next: Promise<DiskFile> | null = null
+  #next: Promise<DiskFile | null> | null = null
   /** The disk has failed to allocate `#next`. */
   #failure: Error | null = null
   /** Somebody waits for `#next`. */
@@ -99,7 +99,7 @@ export class SegmentChain {
     const number = this.#segments.length === 0 ? 1 : this.current.number + 1
     const size = this.#nextSize
     this.#hurry.abort()
-    const file = await (this.#next ?? this.#allocate(number))
+    const file = (await this.#next) ?? (await this.#allocate(number))
     this.#next = null
     const head = writeSegmentHead({
       number,
@@ -140,12 +140,15 @@ export class SegmentChain {
 
   /**
    * Allocates the next segment before it is needed. If that fails, `roll` reports the error. That may be days
-   * later, so a failure of the disk itself is reported by the next `append` (P11).
+   * later, so a failure of the disk itself is reported by the next `append` (P11), and after a lack of descriptors `roll` tries anew.
    */
   #prepare(): void {
     if (this.#next !== null) return
     this.#hurry = new AbortController()
-    this.#next = this.#allocate(this.current.number + 1)
+    this.#next = this.#allocate(this.current.number + 1).catch((error: unknown) => {
+      if (isOutOfDescriptors(error)) return null
+      throw error
+    })
     this.#next.catch((error: Error) => {
       if (isDiskFailure(error)) this.#failure = error
     })

@@ -1,5 +1,5 @@
 import { promisify } from 'node:util'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { SegmentChain } from '../../src/store/segment-chain.ts'
 import { incarnationBytes, segmentHeadBytes } from '../../src/store/segment.ts'
 import { FaultyDisk } from './faulty-disk.ts'
@@ -14,9 +14,9 @@ async function withoutNextSegment(error: Error) {
   const append = (sectors: number) =>
     promisify(chain.append.bind(chain))(Buffer.alloc(sectors * sectorBytes))
   await roll()
-  disk.create = () => Promise.reject(error)
+  vi.spyOn(disk, 'create').mockRejectedValueOnce(error)
   await append(4)
-  return { roll, append }
+  return { chain, roll, append }
 }
 
 test('P11: a disk that fails to allocate the next segment fails the next append', async () => {
@@ -26,8 +26,16 @@ test('P11: a disk that fails to allocate the next segment fails the next append'
 })
 
 test('after any other error the segment is used up first', async () => {
-  const error = Object.assign(new Error('open'), { code: 'EMFILE' })
+  const error = Object.assign(new Error('open'), { code: 'EACCES' })
   const { append, roll } = await withoutNextSegment(error)
   await append(1)
   await expect(roll()).rejects.toBe(error)
+})
+
+test('a lack of descriptors that has passed does not end the log', async () => {
+  const error = Object.assign(new Error('open'), { code: 'EMFILE' })
+  const { chain, append, roll } = await withoutNextSegment(error)
+  await roll()
+  await append(1)
+  expect(chain.current.number).toBe(2)
 })
