@@ -23,19 +23,22 @@ interface Sides {
 /**
  * Creates a p2p topic, or the missing members of one that was left (protocol.md 4.3). Needs the
  * cards of both users. Undefined if nothing is missing. Somebody who blocked the chat before leaving it is not brought
- * back by the other one, nor is somebody who has forbidden them to write. And whoever begins with `N` only wants to block the other, who does not hear of it.
+ * back by the other one, nor is somebody who has forbidden them to write, or whom they have banned.
+ * And whoever begins with `N` only wants to block the other, who does not hear of it.
  */
 export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'asks' | undefined {
   const { s, actor, d } = t
   const peer = otherUser(s.name, actor.uid)
   const me = s.live ? s.members.subscribed(actor.uid) : undefined
   const other = s.live ? s.members.subscribed(peer) : undefined
-  const hasBlocked = other === undefined && blocks(s.members.get(peer))
-  const isWhole = (other !== undefined || hasBlocked) && !wasOfferedNothing(me)
+  const absent = other === undefined ? s.members.get(peer) : undefined
+  const hasBlocked = blocks(absent)
+  const staysAway = hasBlocked || (isBanned(absent) && hasBeenIn(s, absent))
+  const isWhole = (other !== undefined || staysAway) && !wasOfferedNothing(me)
   if (me !== undefined && isWhole) return undefined
   const isShutOut = mayNotWrite(s.members.get(actor.uid))
   if (me !== undefined && isShutOut) return undefined
-  if (me !== undefined && parseMode(command.mode ?? '') === 0) return undefined
+  if (me !== undefined && ((parseMode(command.mode ?? '') ?? J) & J) === 0) return undefined
   const { facts } = command
   if (facts === undefined) {
     d.needs = [actor.uid, peer]
@@ -52,8 +55,15 @@ export function beginP2p(t: Turn, command: SubCommand): Member | CtrlPart | 'ask
   openP2p(t, [mine, theirs])
   setGiven(t, me, sides.mine.given)
   if (!isBlocking) setGiven(t, s.members.get(peer), sides.theirs.given)
-  if (other === undefined && !hasBlocked && !isBlocking && !isShutOut) enter(t, peer, sides.theirs)
+  if (other === undefined && !hasBlocked && !isBlocking && !isShutOut) enterPeer(t, peer, sides)
   return me ?? enter(t, actor.uid, sides.mine)
+}
+
+/** Who is banned only counts as having left this chat, so that the first message after the ban brings them back. */
+function enterPeer(t: Turn, peer: UserId, { theirs }: Sides): void {
+  const before = t.s.members.get(peer)
+  if (before !== undefined && isBanned(before)) t.s.members.leave(before, t.env.now)
+  else enter(t, peer, theirs)
 }
 
 function setGiven(t: Turn, member: Member | undefined, given: AccessMode): void {
@@ -128,6 +138,10 @@ function blocks(member: Member | undefined): boolean {
 /** The user has blocked the other one, banned them from the chat or forbidden them to write, and perhaps left it since. */
 export function hasBlockedPeer({ name, members }: TopicState, uid: UserId): boolean {
   return blocks(members.get(uid)) || mayNotWrite(members.get(otherUser(name, uid)))
+}
+
+function isBanned(member: Member | undefined): boolean {
+  return member?.banned === true && !wasOfferedNothing(member)
 }
 
 /** The other one has banned the user, or taken W. */

@@ -258,6 +258,33 @@ test.each<[string, UserId, Command[]]>([
   expect(ownMode(w, anna)).toBe('JRWA')
 })
 
+test.each([[[ben]], [[ben, anna]], [[anna, ben]]])(
+  'who is banned from a chat and deletes it has it again only when the ban is over: %#',
+  (leaving) => {
+    const w = people()
+    for (const uid of [anna, ben]) enter(w, uid, chat)
+    w.run(anna, chat, give('N'))
+    for (const uid of leaving) w.run(uid, chat, leave)
+    w.now += 1_000
+    for (let n = 0; n < 2; n++) expect(enter(w, anna, chat)).toBe(200)
+    expect(codes(w.run(anna, chat, pub('banned')))).toEqual([202])
+    expect(w.ask(ben, { kind: 'list' })).toEqual([])
+    expect(enter(w, ben, chat)).toBe(403)
+    expect(codes(w.run(anna, chat, give('JRWPA')))).toEqual([200])
+    w.run(anna, chat, pub('sorry'))
+    expect(w.ask(ben, { kind: 'list' })).toEqual([chat])
+    expect(ownMode(w, ben)).toBe('JRWPA')
+  },
+)
+
+test.each(['N', 'RWPA'])('who blocks a chat by a {sub} with %s brings nobody back', (mode) => {
+  const w = people()
+  for (const uid of [anna, ben]) enter(w, uid, chat)
+  w.run(ben, chat, leave)
+  expect(codes(w.run(anna, chat, sub({ mode })))).toEqual([200])
+  expect(w.ask(ben, { kind: 'list' })).toEqual([])
+})
+
 test('who has muted a chat that both have deleted is a stranger like any other', () => {
   const w = people()
   for (const it of [anna, ben]) enter(w, it, chat)
