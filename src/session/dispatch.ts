@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { verbs } from '../chat/verbs.ts'
 import type { Verb, VerbRow } from '../chat/verbs.ts'
 import { requestValues } from '../wire/exact-numbers.ts'
-import { clientObjectLimits, decodeClient, firstText } from '../wire/client-codec.ts'
+import { clientObjectLimits, codecs, decodeClient, firstText } from '../wire/client-codec.ts'
 import type {
   ClientCodec,
   ClientFault,
@@ -100,8 +100,15 @@ type Message = Extract<DecodedObject, { ok: true }>
 function decoded(session: Session, payload: Buffer, codec: ClientCodec): Message | null {
   const result = decodeClient(codec, payload, bounds(session.deps.options.maxMessageBytes))
   if (result.ok) return result
-  countFault(session, result.fault)
   const { id, fault } = result
+  if (fault === 'too-large') {
+    // A request of another protocol may have grown on its way here, and its translator waits for an answer with its id.
+    const request = codecs[codec].requestId()
+    request.take(payload)
+    session.heardTooLarge(request.found)
+    return null
+  }
+  countFault(session, fault)
   const isArray = fault === 'not-an-object' && id !== undefined
   session.refuse(id, undefined, isArray ? cures.asArray : malformed(faultCures[fault](codec)))
   session.fault()
@@ -224,8 +231,9 @@ function unreadable(session: Session, cure: string): void {
   session.fault()
 }
 
-const faultCures: Readonly<Record<ClientFault, (codec: ClientCodec) => string>> = {
-  'too-large': () => 'the message is too large',
+const faultCures: Readonly<
+  Record<Exclude<ClientFault, 'too-large'>, (codec: ClientCodec) => string>
+> = {
   'too-deep': () => 'the message has too many levels; nest less',
   'too-many-keys': () => 'the message has too many values; split it',
   malformed: (codec) => (codec === 'json' ? 'this is no JSON' : 'this is no MessagePack'),

@@ -1,0 +1,38 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { bodies } from '../../src/kim/bodies.ts'
+import { kimProtocol } from '../../src/kim/kim-protocol.ts'
+import { statuses } from '../../src/kim/packets.ts'
+import { LiveWorld } from '../session/live-world.ts'
+import { kimSecret, StockKimClient } from './stock-client.ts'
+
+const maxMessageBytes = 128 * 1024
+let live: LiveWorld
+let ann: StockKimClient
+let bob: StockKimClient
+
+beforeAll(async () => {
+  const tokens = { secret: kimSecret, makesAccounts: true }
+  live = await LiveWorld.open(3, { upgradesPerAddress: 0 }, () => [
+    kimProtocol({ listen: ['ws://127.0.0.1:0'], tokens, maxMessageBytes }),
+  ])
+  const port = live.edges[0]!.otherPorts[0]!
+  ann = await StockKimClient.login(port, 'ann')
+  bob = await StockKimClient.login(port, 'bob')
+})
+
+afterAll(async () => {
+  for (const client of [ann, bob]) client.close()
+  await live.close()
+})
+
+/** It fits into a packet, and not into a message of the session. */
+const long = 'a line\n'.repeat(18_000)
+
+test('what is too long only as a request of the session is refused, and its sender talks on', async () => {
+  const talked = await ann.ask('chat.user.talk', 'bob', bodies.talk, { type: 1, body: long })
+  const made = await ann.ask('chat.group.create', '', bodies.newGroup, { introduction: long })
+  for (const { header } of [talked, made]) expect(header.status).toBe(statuses.malformed)
+  await ann.talk('user', 'bob', 'shorter')
+  await bob.holds('it', () => bob.pushes.length > 0)
+  expect(bob.pushes.map(({ body }) => body)).toEqual(['shorter'])
+})
