@@ -94,7 +94,7 @@ export function encodeBody<S extends Schema>(schema: S, body: Partial<BodyOf<S>>
   return Buffer.from(writer.finish())
 }
 
-/** Null if the bytes are no such message. */
+/** Null if the bytes are no such message, or have too many fields. */
 export function decodeBody<S extends Schema>(schema: S, bytes: Uint8Array): BodyOf<S> | null {
   try {
     return read(schema, bytes) as BodyOf<S>
@@ -134,6 +134,9 @@ function write(
   }
 }
 
+/** Fields of a body, with unknown ones and each element of a list. As many as a message of Tinode's protocol may have; requests have no nested ones. Above: it is not read. */
+const maxFields = 8_192
+
 const missing = { text: '', int: 0, long: 0n } as const
 
 function read(schema: Schema, bytes: Uint8Array): object {
@@ -143,8 +146,14 @@ function read(schema: Schema, bytes: Uint8Array): object {
   for (const { name, type } of fields.values()) {
     body[name] = typeof type === 'string' && type in missing ? missing[type as 'text'] : []
   }
+  let counted = 0
+  const count = (): void => {
+    if (++counted > maxFields) throw new Error('too many fields')
+  }
   while (reader.pos < reader.len) {
+    count()
     const [number, wire] = reader.tag()
+    if (wire === WireType.StartGroup) throw new Error('no wire type of proto3')
     const field = fields.get(number)
     if (field === undefined) {
       reader.skip(wire)
@@ -164,9 +173,11 @@ function read(schema: Schema, bytes: Uint8Array): object {
     else if (type === 'longs') {
       const longs = isPacked ? new BinaryReader(reader.bytes()) : reader
       const list = body[name] as bigint[]
-      do {
-        if (!isPacked || longs.pos < longs.len) list.push(BigInt(longs.int64()))
-      } while (isPacked && longs.pos < longs.len)
+      if (!isPacked || longs.pos < longs.len) list.push(BigInt(longs.int64()))
+      while (longs !== reader && longs.pos < longs.len) {
+        count()
+        list.push(BigInt(longs.int64()))
+      }
     } else if (Array.isArray(type)) {
       ;(body[name] as object[]).push(read(type[0] as Schema, reader.bytes()))
     } else body[name] = read(type as Schema, reader.bytes())

@@ -135,6 +135,20 @@ test('numbers may come packed or one by one, and unknown fields are skipped', ()
   expect(decodeBody(bodies.ack, hex('08ffffffffffffffffff01'))).toEqual({ messageId: -1n })
 })
 
+test('a body has at most 8,192 fields, each element of a list counted', () => {
+  const isRead = (count: number): boolean[] => {
+    const members = encodeBody(bodies.newGroup, { members: Array(count).fill('ann') })
+    const packed = encodeBody(bodies.contentsOf, { messageIds: Array(count).fill(1n) })
+    return [
+      decodeBody(bodies.newGroup, members),
+      decodeBody(bodies.contentsOf, packed),
+      decodeBody(bodies.ack, members),
+    ].map((body) => body !== null)
+  }
+  expect(isRead(8_192)).toEqual([true, true, true])
+  expect(isRead(8_193)).toEqual([false, false, false])
+})
+
 test('lengths that lie, other magic and bytes behind the packet are no packet', () => {
   const good = writePacket({ command: 'x' }, Buffer.from([1]))
   expect(readPacket(good)).not.toBeNull()
