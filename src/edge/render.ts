@@ -7,6 +7,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { clientTopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { writeKeptNumbers } from '../wire/exact-numbers.ts'
+import { membersOf } from '../wire/json-text.ts'
 import { ServerMessage } from './server-message.ts'
 import { timeText, withTimes } from './times.ts'
 
@@ -132,12 +133,22 @@ export function dataMessage(
 ): ServerMessage {
   const react = reactions === undefined ? '' : `,"react":${JSON.stringify(reactions)}`
   const from = data.from === '' || anonymous ? '' : `"from":"${data.from}",`
-  const head = data.head === null ? '' : `"head":${data.head},`
+  const shown = anonymous ? withoutSender(data.head) : data.head
+  const head = shown === null ? '' : `"head":${shown},`
   return new ServerMessage(
     `{"data":{"topic":"${topic}",${from}"ts":"${timeText(data.ts)}","seq":${data.seq},${head}"content":${data.content}${react}}}`,
   )
 }
 export type DataLike = Pick<DataEvent, 'seq' | 'from' | 'ts' | 'head' | 'content'>
+
+/** `sender` names who has written for another user. Only the server writes it, and always so (session/verbs/pub.ts). */
+function withoutSender(head: string | null): string | null {
+  if (head === null || !head.includes('"sender"')) return head
+  const members = membersOf(head)
+  if (!members.delete('sender')) return head
+  const texts = [...members].map(([key, value]) => `${JSON.stringify(key)}:${value}`)
+  return texts.length === 0 ? null : `{${texts.join(',')}}`
+}
 
 /**
  * An extension: says whether the topic's messages are pushed or pulled from now on. The client has
