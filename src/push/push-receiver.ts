@@ -280,9 +280,11 @@ export class PushReceiver implements Receiver {
       const question = { kind: 'notice-readers', seq, from: '', only: uid } as const
       const found = (await this.#deps.ask(topic, question)) as NoticeReaders | null | undefined
       if (found === null) return null
-      const isUnread = found?.readers.some((reader) => reader.uid === uid) ?? true
+      // Only the topic knows whether the time of the message is over.
+      if (found === undefined) return withoutText(notice, lang)
+      const isUnread = found.readers.some((reader) => reader.uid === uid)
       if (!isUnread && row !== undefined && row.read >= seq) return null
-      const isSame = isUnread && found?.isEdited !== true && (await delivery.message()) !== null
+      const isSame = isUnread && found.isEdited !== true && (await delivery.message()) !== null
       // If it is gone, it may have replaced the notice about an earlier message, which is still unread.
       return isSame ? notice : withoutText(notice, lang)
     }

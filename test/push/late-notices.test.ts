@@ -14,9 +14,10 @@ const ann = 'usrFYHpffQQIhE' as UserId
 const all = J | R | P
 const unread = { acs: { want: all, given: all }, seq: 7, read: 5 }
 
-test.for<[string, object | null | undefined, boolean, string[], object?]>([
+test.for<[string, object | null | undefined, boolean, string[], (object | 'silent')?]>([
   ['nothing has changed', unread, false, ['secret']],
-  ['the topic does not answer', undefined, false, ['secret']],
+  ['the topic does not answer at first', undefined, false, ['secret']],
+  ['nobody can say whether its time is over', undefined, false, [''], 'silent'],
   ['the message is deleted, and another is unread', unread, true, ['']],
   ['the message is deleted', { ...unread, read: 7 }, true, []],
   ['the user has read it', { ...unread, read: 7 }, false, []],
@@ -54,10 +55,11 @@ test.for<[string, object | null | undefined, boolean, string[], object?]>([
     notice: { devices: [{ id: 'phone', lang: 'en' }], noticed: [] },
     row,
   }
-  const ask = async (_entity: string, { kind }: EntityRequest) =>
-    (wasTried && kind === 'notice-readers'
-      ? { ...(answers[kind] as object), ...later }
-      : answers[kind]) as EntityResponse
+  const ask = async (_entity: string, { kind }: EntityRequest) => {
+    if (!wasTried || kind !== 'notice-readers') return answers[kind] as EntityResponse
+    if (later === 'silent') return undefined
+    return { ...(answers[kind] as object), ...later } as EntityResponse
+  }
   const system = { clock: time, timers: time, random: seeded(1), logger: silentLogger }
   const owners = { isOf: async () => true, gone: async () => {} }
   const sender = new DeviceSender({ ...system, ...owners, metrics: noMetrics, ways: [way] })
