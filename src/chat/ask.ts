@@ -33,7 +33,7 @@ interface Read {
 /** Requests of the cluster itself to an entity: edges and account handling send them, not clients. */
 export type EntityRequest =
   | RestoreRequest
-  | ShownRequest
+  | (ShownRequest & Read)
   /** User: the user's public card. → UserCard | null (no such user) */
   | ({ readonly kind: 'card' } & Read)
   /**

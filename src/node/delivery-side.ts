@@ -4,6 +4,7 @@ import type { Topics } from '../edge/topics.ts'
 import { AskedTopics } from '../hooks/asked-topics.ts'
 import { BeforeHook } from '../hooks/before-hook.ts'
 import { HookReceiver } from '../hooks/hook-receiver.ts'
+import type { HookDeps } from '../hooks/hook-receiver.ts'
 import { readHookSettings } from '../hooks/settings.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { TopicOwner } from '../owner/topic-owner.ts'
@@ -54,7 +55,8 @@ export function deliverySideOf(deps: DeliverySideDeps): DeliverySide {
   const { after, before } = hooks === '' ? {} : readHookSettings(hooks)
   const logger = node.logger.child({ room: 'hooks' })
   const receivers: (Receiver & { close(): void })[] = []
-  if (after !== undefined) receivers.push(new HookReceiver(after, { ...node, logger }))
+  const ask: HookDeps['ask'] = (entity, question) => hub.askIfReadable(entity, question)
+  if (after !== undefined) receivers.push(new HookReceiver(after, { ...node, logger, ask }))
   const asked = before === undefined ? null : new BeforeHook(before, { ...node, logger })
   const push = pushOf(deps)
   if (push !== null) receivers.push(push.receiver)

@@ -130,6 +130,8 @@ test('what happens while the hook is away arrives later, in order and once by it
   expect(again).toMatchObject({ missing: [] })
   expect(again.events).toBeGreaterThanOrEqual(20)
   await until('the last one again', () => times() > accepted)
+  const last = hook.events.findLast(({ id }) => id === ours()[19]!.id)
+  expect(last?.data['content']).toBe('m20')
   const { out } = await cluster.flotilla('admin', 'audit', '--json')
   const entry = expect.objectContaining({ what: 'replay hooks', whom: 'n1' })
   expect(JSON.parse(out).entries).toContainEqual(entry)

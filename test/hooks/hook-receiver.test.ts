@@ -8,6 +8,7 @@ import { until } from '../e2e/cluster.ts'
 import { seeded, VirtualTime } from '../group/virtual-time.ts'
 import { HookServer } from './hook-server.ts'
 
+const ask = async () => undefined
 const delivery = (id: string) => ({
   id,
   entity: 'grpOne' as TopicName,
@@ -44,6 +45,7 @@ async function tries(status: number, isWell: boolean, most: number) {
       timers: { ...system.timers, after },
       logger: silentLogger,
       metrics: noMetrics,
+      ask,
     },
   )
   const errand = {
@@ -75,7 +77,7 @@ test('a node that stops does not complain about the hook whose answer it does no
   server.answer = () => 'hang'
   const warnings: object[] = []
   const logger = { ...silentLogger, warn: (facts: object) => void warnings.push(facts) }
-  const deps = { ...realSystem(() => {}), logger, metrics: noMetrics }
+  const deps = { ...realSystem(() => {}), logger, metrics: noMetrics, ask }
   const receiver = new HookReceiver({ url: server.url, secret: server.secret }, deps)
   const errand = { isWanted: true, failed: () => undefined }
   const taken = receiver.take(delivery('d1'), errand)
@@ -89,7 +91,7 @@ test('events whose messages cannot be read keep no place from the others', async
   await using server = await HookServer.start()
   const receiver = new HookReceiver(
     { url: server.url, secret: server.secret },
-    { ...realSystem(() => {}), logger: silentLogger, metrics: noMetrics },
+    { ...realSystem(() => {}), logger: silentLogger, metrics: noMetrics, ask },
   )
   const errand = { isWanted: true, failed: () => undefined }
   const unreadable = {
@@ -114,7 +116,7 @@ test('events that always get 500 hold up no others', async () => {
   const time = new VirtualTime()
   const receiver = new HookReceiver(
     { url: '', secret: 'whsec_AAAA' },
-    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics: noMetrics },
+    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics: noMetrics, ask },
   )
   const errand = { isWanted: true, failed: () => undefined }
   for (let n = 0; n < 20; n++) void receiver.take(delivery(`bad${n}`), errand)
@@ -131,7 +133,7 @@ test('Retry-After beside a 2xx pauses nothing', async () => {
   const time = new VirtualTime()
   const receiver = new HookReceiver(
     { url: '', secret: 'whsec_AAAA' },
-    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics: noMetrics },
+    { clock: time, timers: time, random: seeded(1), logger: silentLogger, metrics: noMetrics, ask },
   )
   const errand = { isWanted: true, failed: () => undefined }
   await receiver.take(delivery('first'), errand)
