@@ -92,6 +92,7 @@ export class LocalNode {
         ...(preloads !== '' && { LD_PRELOAD: preloads }),
       },
       logFile,
+      beforeStart: () => this.disk?.beforeStart(),
       isAllowed: () => this.#words()?.test(this.lastWords()) === true,
       isSupervised: () => this.#isSupervised(),
     })

@@ -6,6 +6,8 @@ export interface ProcessOptions {
   readonly command: readonly string[]
   readonly environment: Readonly<Record<string, string>>
   readonly logFile: string
+  /** Called before each life, when the one before is over. */
+  readonly beforeStart?: () => void
   /** Whether an end that nobody here asked for is all right. */
   readonly isAllowed?: () => boolean
   /** Whether it is started again after such an end. */
@@ -53,6 +55,7 @@ export class NodeProcess {
   start(more: Readonly<Record<string, string>> = {}): void {
     if (this.#child || this.#isClosed) return
     this.#lastEnd = undefined
+    this.#options.beforeStart?.()
     const { command, environment, logFile } = this.#options
     const [program = 'node', ...args] = command
     const log = openSync(logFile, 'a')

@@ -5,6 +5,7 @@ import {
   ftruncateSync,
   openSync,
   readFileSync,
+  readSync,
   readdirSync,
   statSync,
   truncateSync,
@@ -119,6 +120,25 @@ export function readJournal(
     at = end
   }
   return notes
+}
+
+/**
+ * A kill may break off the last record. The records of the next life would be read as its rest, so
+ * it is cut away. `from`: where some record begins. Returns the new length.
+ */
+export function mendJournal(journal: string, from: number): number {
+  const file = openSync(journal, 'r+')
+  const { size } = fstatSync(file)
+  const head = Buffer.alloc(headBytes)
+  let whole = from
+  while (readSync(file, head, 0, headBytes, whole) === headBytes) {
+    const end = whole + headBytes + Number(head.readBigUInt64LE(48))
+    if (end > size) break
+    whole = end
+  }
+  ftruncateSync(file, whole)
+  closeSync(file)
+  return whole
 }
 
 function freshNotes(durableSize: number): FileNotes {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Random } from '../../src/ports.ts'
 import { damage, setAside } from './data-damage.ts'
 import { DiskControl } from './disk-control.ts'
-import { knownFiles, losePower } from './power-loss.ts'
+import { knownFiles, losePower, mendJournal } from './power-loss.ts'
 import type { DamageKind, DiskCounts, DiskOrders, LostWrites, NodeDisk } from './world.ts'
 
 export interface ShimmedDiskOptions {
@@ -23,6 +23,8 @@ export class ShimmedDisk implements NodeDisk {
   readonly #copy: string
   readonly #control: DiskControl
   #known: ReadonlyMap<number, number>
+  /** So many bytes of the journal are known to be whole records. */
+  #mended = 0
   #lives = 0
   #dataLife = 1
 
@@ -60,6 +62,11 @@ export class ShimmedDisk implements NodeDisk {
 
   order(orders: DiskOrders): void {
     this.#control.order(orders)
+  }
+
+  /** Call it before each start of the node, when its last process is gone. */
+  beforeStart(): void {
+    this.#mended = mendJournal(this.#journal, this.#mended)
   }
 
   async losePower(random: Random, torn: boolean): Promise<LostWrites> {
@@ -106,6 +113,7 @@ export class ShimmedDisk implements NodeDisk {
   #beginJournal(): void {
     this.#known = knownFiles(this.#data)
     writeFileSync(this.#journal, '', { mode: 0o600 })
+    this.#mended = 0
   }
 
   /** The machine has been started anew, as far as the node can tell. */

@@ -1,6 +1,15 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -68,6 +77,20 @@ describe.runIf(shim.path !== undefined)('the disk shim', () => {
     run(disk, data, `const f=fs.openSync('a','r+');fs.writeSync(f,'NOT',0);crash()`)
     expect(readFileSync(join(data, 'a'), 'utf8')).toBe('NOTtwo')
     expect(await disk.losePower(new Prng(1), false)).toEqual({ files: 1, bytes: 6 })
+    expect(readFileSync(join(data, 'a'), 'utf8')).toBe('one')
+    disk.close()
+  })
+
+  test('a kill in the middle of a note does not spoil the notes of the next life', async () => {
+    const { disk, data } = newDisk()
+    const journal = disk.environment['JEPSEN_LITE_DISK_JOURNAL'] ?? ''
+    for (const name of ['b', 'c']) {
+      run(disk, data, script.inPlace.replace(`'a'`, `'${name}'`))
+      truncateSync(journal, statSync(journal).size - 2)
+      disk.beforeStart()
+    }
+    run(disk, data, script.twoWrites)
+    await disk.losePower(new Prng(1), false)
     expect(readFileSync(join(data, 'a'), 'utf8')).toBe('one')
     disk.close()
   })
