@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { FoundFile } from './found-file.ts'
 
@@ -20,7 +20,20 @@ export function buildDiskShim(folder: string): FoundFile {
   })
   if (error) return none(`there is no C compiler for the disk shim (cc: ${error.message})`)
   if (status !== 0) return none(`the disk shim does not compile here: ${stderr.slice(0, 300)}`)
-  return { path }
+  if (isLoaded(path)) return { path }
+  return none(
+    `the disk shim cannot be loaded from ${folder}: choose a --store without spaces and colons, where programs may run`,
+  )
+}
+
+/** A program starts without a library that it cannot load, and no sync of it would be noted. */
+function isLoaded(library: string): boolean {
+  const script = `fs.readFileSync('/proc/self/maps', 'utf8')`
+  const { stdout } = spawnSync(process.execPath, ['-p', script], {
+    encoding: 'utf8',
+    env: { ...process.env, LD_PRELOAD: library },
+  })
+  return stdout.includes(basename(library))
 }
 
 /** libfaketime, where Linux distributions put it. */

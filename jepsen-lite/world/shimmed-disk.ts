@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Random } from '../../src/ports.ts'
 import { damage, setAside } from './data-damage.ts'
@@ -42,7 +42,8 @@ export class ShimmedDisk implements NodeDisk {
     this.#newBoot()
     this.environment = {
       LD_PRELOAD: shim,
-      JEPSEN_LITE_DISK_ROOT: data,
+      // The shim knows a file by the path that the kernel tells, which has no symbolic links.
+      JEPSEN_LITE_DISK_ROOT: realpathSync(data),
       JEPSEN_LITE_DISK_JOURNAL: this.#journal,
       JEPSEN_LITE_DISK_CONTROL: control,
       JEPSEN_LITE_DISK_BOOT: this.#boot,

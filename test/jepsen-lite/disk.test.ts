@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
@@ -23,8 +24,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 const shim = buildDiskShim(folder)
 
 let count = 0
-function newDisk(): { disk: ShimmedDisk; data: string } {
-  const place = join(folder, String(++count))
+function newDisk(place = join(folder, String(++count))): { disk: ShimmedDisk; data: string } {
   const data = join(place, 'data')
   mkdirSync(data, { recursive: true })
   return {
@@ -69,6 +69,27 @@ describe.runIf(shim.path !== undefined)('the disk shim', () => {
     await disk.losePower(new Prng(1), false)
     expect(readFileSync(join(data, 'a'), 'utf8')).toBe(left)
     disk.close()
+  })
+
+  test('a folder behind a symbolic link keeps what was synced, and fails when it is told to', async () => {
+    mkdirSync(join(folder, 'real'))
+    symlinkSync('real', join(folder, 'linked'))
+    const { disk, data } = newDisk(join(folder, 'linked'))
+    run(disk, data, script.twoWrites)
+    await disk.losePower(new Prng(1), false)
+    expect(readFileSync(join(data, 'a'), 'utf8')).toBe('one')
+    disk.order({ failSyncIn: 1 })
+    expect(run(disk, data, script.twoWrites).stderr).toMatch(/EIO/)
+    disk.close()
+  })
+
+  test('one that servers would not load is not offered', () => {
+    const place = join(folder, 'my runs')
+    mkdirSync(place)
+    expect(buildDiskShim(place)).toEqual({
+      path: undefined,
+      why: expect.stringContaining('cannot be loaded'),
+    })
   })
 
   test('a mere kill between two lives does not make a write durable', async () => {
