@@ -3,7 +3,7 @@
  * C library are passed on, and below one folder it
  *
  *   - notes in a journal what each write replaced and which writes a sync made durable, so that the
- *     harness can undo, after SIGKILL, whatever a loss of power would have taken (crash-disk.ts);
+ *     harness can undo, after SIGKILL, whatever a loss of power would have taken (power-loss.ts);
  *   - fails, slows and hangs calls as a page of shared memory says (disk-control.ts).
  *
  * Environment: JEPSEN_LITE_DISK_ROOT the folder, _JOURNAL and _CONTROL the two files, _BOOT a file
@@ -45,7 +45,7 @@ enum {
   WORDS = 1024
 };
 
-/* Kinds of journal records; crash-disk.ts reads them. */
+/* Kinds of journal records; power-loss.ts reads them. */
 enum { WROTE = 1, SYNCED = 2, GONE = 3 };
 
 struct record {
@@ -331,25 +331,36 @@ int fdatasync(int fd) {
 }
 
 /* Names are durable at once: only what is in the files is lost. An inode may come back as another file. */
-static void gone(const char *path) {
-  struct stat about;
-  if (!is_below(path) || lstat(path, &about) != 0 || !S_ISREG(about.st_mode)) return;
-  struct record record = {GONE, 0, sequence, about.st_ino, 0, 0, 0, 0};
+static void gone(const struct stat *about) {
+  struct record record = {GONE, 0, sequence, about->st_ino, 0, 0, 0, 0};
   pthread_mutex_lock(&lock);
   note(&record, NULL);
   pthread_mutex_unlock(&lock);
 }
 
+/* A file is held while it loses a name, so that no new file gets its inode before that is noted. */
+static int hold(const char *path) { return real_open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0); }
+
+/* Only afterwards: a file that stays, because the call fails or a kill comes first, keeps what it has. */
+static int let_go(int held, int result) {
+  struct stat about;
+  int error = errno;
+  if (is_ours(held, &about) && about.st_nlink == 0) gone(&about);
+  if (held >= 0) close(held);
+  errno = error;
+  return result;
+}
+
 int unlink(const char *path) {
   REAL(unlink);
-  gone(path);
-  return real(path);
+  int held = hold(path);
+  return let_go(held, real(path));
 }
 
 int rename(const char *from, const char *to) {
   REAL(rename);
-  gone(to);
-  return real(from, to);
+  int held = hold(to);
+  return let_go(held, real(from, to));
 }
 
 /* Another length is noted as a write of what is cut away; undoing it restores bytes and length. */
@@ -372,8 +383,9 @@ static const char *led_astray(const char *path) {
 }
 
 /* A file that is emptied as it is opened is another file from then on. */
-static void emptied(const char *path, int flags) {
-  if (flags & O_TRUNC) gone(path);
+static void emptied(int fd) {
+  struct stat about;
+  if (is_ours(fd, &about)) gone(&about);
 }
 
 int open(const char *path, int flags, ...) {
@@ -384,24 +396,16 @@ int open(const char *path, int flags, ...) {
     mode = va_arg(rest, mode_t);
     va_end(rest);
   }
-  emptied(path, flags);
-  return real_open(led_astray(path), flags, mode);
+  int fd = real_open(led_astray(path), flags, mode);
+  if (fd >= 0 && flags & O_TRUNC) emptied(fd);
+  return fd;
 }
 
-int open64(const char *path, int flags, ...) {
-  mode_t mode = 0;
-  if (flags & (O_CREAT | O_TMPFILE)) {
-    va_list rest;
-    va_start(rest, flags);
-    mode = va_arg(rest, mode_t);
-    va_end(rest);
-  }
-  emptied(path, flags);
-  return real_open(led_astray(path), flags, mode);
-}
+int open64(const char *path, int flags, ...) __attribute__((alias("open")));
 
 FILE *fopen64(const char *path, const char *mode) {
   REAL(fopen64);
-  if (mode[0] == 'w') gone(path);
-  return real(path, mode);
+  FILE *stream = real(path, mode);
+  if (stream && mode[0] == 'w') emptied(fileno(stream));
+  return stream;
 }

@@ -43,6 +43,7 @@ function run(disk: ShimmedDisk, data: string, script: string): { stdout: string;
   })
 }
 
+const kept = `const full=require('path').resolve;const f=fs.openSync('a','w');fs.writeSync(f,'kept');fs.fsyncSync(f);`
 const script = {
   twoWrites: `const f=fs.openSync('a','w');fs.writeSync(f,'one');fs.fsyncSync(f);fs.writeSync(f,'two');crash()`,
   inPlace: `const f=fs.openSync('a','w+');fs.writeSync(f,Buffer.alloc(4096,97),0,4096,0);fs.fdatasyncSync(f);
@@ -52,6 +53,10 @@ const script = {
   never: `fs.writeFileSync('a','nobody synced this');crash()`,
   cutShort: `const f=fs.openSync('a','w+');fs.writeSync(f,'0123456789');fs.fsyncSync(f);fs.ftruncateSync(f,3);crash()`,
   again: `const f=fs.openSync('b','w');fs.writeSync(f,'fresh');fs.fsyncSync(f);fs.renameSync('b','a');crash()`,
+  notRenamed: `${kept}try{fs.renameSync(full('none'),full('a'))}catch{crash()}`,
+  notEmptied: `${kept}try{fs.openSync(full('a'),'wx')}catch{crash()}`,
+  linked: `${kept}fs.linkSync('a','b');fs.unlinkSync(full('b'));crash()`,
+  emptied: `${kept}fs.writeFileSync('a','new');fs.closeSync(f);crash()`,
 } as const
 
 // Without a compiler the faults of disks are skipped as well, and the verdict of a run says so.
@@ -63,6 +68,10 @@ describe.runIf(shim.path !== undefined)('the disk shim', () => {
     ['a file that nobody synced is empty', script.never, ''],
     ['what was cut away and not synced comes back', script.cutShort, '0123456789'],
     ['a name is durable at once', script.again, 'fresh'],
+    ['a rename that did not happen takes nothing', script.notRenamed, 'kept'],
+    ['nor does an opening that was refused', script.notEmptied, 'kept'],
+    ['a file that has lost one of two names is whole', script.linked, 'kept'],
+    ['a file that was emptied has nothing durable', script.emptied, ''],
   ] as const)('after a loss of power: %s', async ([, text, left]) => {
     const { disk, data } = newDisk()
     run(disk, data, text)
