@@ -11,6 +11,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs'
+import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -77,6 +78,18 @@ describe.runIf(shim.path !== undefined)('the disk shim', () => {
     run(disk, data, text)
     await disk.losePower(new Prng(1), false)
     expect(readFileSync(join(data, 'a'), 'utf8')).toBe(left)
+    disk.close()
+  })
+
+  test('after a loss of power LevelDB has what it has synced, and no more', async () => {
+    const { disk, data } = newDisk()
+    const level = JSON.stringify(createRequire(import.meta.url).resolve('level'))
+    const open = `const db=new (require(${level}).Level)('rows');`
+    const write = `db.put('a','1',{sync:true}).then(()=>db.put('b','2')).then(crash)`
+    run(disk, data, open + write)
+    await disk.losePower(new Prng(1), false)
+    const read = `db.keys().all().then((keys)=>console.log(keys.join()))`
+    expect(run(disk, data, open + read).stdout).toBe('a\n')
     disk.close()
   })
 
