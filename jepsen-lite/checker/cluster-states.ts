@@ -8,6 +8,8 @@ export interface GroupState {
   readonly node: string
   readonly group: string
   readonly term: number
+  /** Its disk has this term at least; 0: not told. */
+  readonly storedTerm: number
   /** leader, follower, candidate, learner, ... */
   readonly role: string
   readonly commit: number | undefined
@@ -51,6 +53,7 @@ function statesOf(op: Op, before: ReadonlySet<string>): GroupState[] {
       node: op.node ?? '?',
       group: String(state['group']),
       term: numberOf(state['term']) ?? 0,
+      storedTerm: numberOf(state['storedTerm']) ?? 0,
       role: String(state['role']),
       commit: numberOf(state['commit']),
       applied: numberOf(state['applied']),

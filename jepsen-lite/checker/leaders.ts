@@ -3,11 +3,6 @@ import { clusterStates } from './cluster-states.ts'
 import type { GroupState } from './cluster-states.ts'
 import { Findings } from './verdict.ts'
 
-interface Look extends GroupState {
-  /** The replica has had this term on its disk by then. */
-  readonly storedTerm: number
-}
-
 /** Sampled, so it sees only what lasted; the simulator looks after every event. */
 export const leaders: Checker = {
   name: 'leaders',
@@ -15,7 +10,7 @@ export const leaders: Checker = {
   check(history) {
     const findings = new Findings('leaders')
     const leaderOf = new Map<string, GroupState>()
-    const lastOf = new Map<string, Look>()
+    const lastOf = new Map<string, GroupState>()
     for (const state of history.derived(clusterStates)) {
       findings.count('samples')
       const { node, group, term, op } = state
@@ -52,19 +47,19 @@ function beginsAnew(before: GroupState, now: GroupState): boolean {
 
 /**
  * A node shows a new term at once, but acts on it only when it is on disk. It may die in between. So a term counts as stored
- * when the node leads in it, or has lived until the next look.
+ * when the node says so or leads in it. It stays so, unless its loss has just been reported.
  */
-function storedTermOf(before: Look | undefined, now: GroupState): number {
+function storedTermOf(before: GroupState | undefined, now: GroupState): number {
   if (now.role === 'leader') return now.term
-  return before === undefined ? 0 : Math.min(dueTerm(before, now), now.term)
+  return Math.max(now.storedTerm, Math.min(before?.storedTerm ?? 0, now.term))
 }
 
 /** The lowest term that the replica may have now. */
-function dueTerm(before: Look, now: GroupState): number {
+function dueTerm(before: GroupState, now: GroupState): number {
   return now.boot === before.boot ? before.term : before.storedTerm
 }
 
-function checkForward(before: Look, now: GroupState, findings: Findings): void {
+function checkForward(before: GroupState, now: GroupState, findings: Findings): void {
   const report = (what: string, from: number, to: number): void =>
     findings.anomaly({
       kind: `${what}-went-back`,
@@ -73,7 +68,8 @@ function checkForward(before: Look, now: GroupState, findings: Findings): void {
       says: `on ${now.node}, the ${what} of group ${now.group} went from ${from} to ${to}`,
       ops: [before.op.index, now.op.index],
     })
-  if (now.term < dueTerm(before, now)) report('term', before.term, now.term)
+  const due = dueTerm(before, now)
+  if (now.term < due) report('term', due, now.term)
   // A replica that left and came back between two looks counts from nothing, as one of a new process does.
   if (now.boot !== before.boot || now.opened !== before.opened) return
   if ((now.commit ?? Infinity) < (before.commit ?? 0))

@@ -12,6 +12,8 @@ export interface Status {
     readonly group: number
     readonly role: string
     readonly term: number
+    /** Its disk has this term at least. Missing: an older server. */
+    readonly storedTerm?: number
     /** The end of its log. */
     readonly last: number
     readonly commit: number
@@ -181,6 +183,7 @@ export function factsOf(
       group: groupName(group),
       role: rest.role,
       term: rest.term,
+      ...(rest.storedTerm !== undefined && { storedTerm: rest.storedTerm }),
       commit: rest.commit,
       applied: rest.applied,
       voters: names(voters),

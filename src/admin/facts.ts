@@ -154,6 +154,8 @@ export interface GroupReport {
   readonly group: number
   readonly role: string
   readonly term: number
+  /** The disk has this term at least. 0: nothing was stored since the group was opened. Missing: an older server. */
+  readonly storedTerm?: number
   /** Node index of the leader; 0 or null if unknown. */
   readonly lead: number | null
   readonly commit: number

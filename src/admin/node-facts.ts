@@ -382,6 +382,7 @@ function groupReport(status: GroupStatus): GroupReport {
     group,
     role,
     term,
+    storedTerm: status.storedTerm,
     lead,
     commit,
     applied,

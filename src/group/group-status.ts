@@ -1,11 +1,13 @@
 import type { GroupId } from '../ids/group-id.ts'
-import type { Index, RaftId } from '../raft/entry.ts'
+import type { Index, RaftId, Term } from '../raft/entry.ts'
 import type { RaftStatus } from '../raft/status.ts'
 import type { Group } from './group.ts'
 
 /** A group as this node sees it. */
 export interface GroupStatus extends RaftStatus {
   readonly group: GroupId
+  /** The disk has this term at least; `term` may be ahead of it. 0: nothing was stored since the group was opened. */
+  readonly storedTerm: Term
   readonly first: Index
   readonly last: Index
   /** Committed entries that are not applied here, with those that its leader is still sending. Null: no leader has said yet. */
@@ -23,9 +25,10 @@ export interface GroupStatus extends RaftStatus {
 export function groupStatusOf(group: Group): GroupStatus {
   const status = group.status()
   const [first, last] = [group.log.firstIndex(), group.log.lastIndex()]
-  const { id, isMuted, opened, stuck } = group
+  const { id, isMuted, opened, stuck, storedTerm } = group
   const { voters } = status.config
   const isKnown = group.isLeader || group.leaderCommit > 0
   const lag = isKnown ? Math.max(status.commit, group.leaderCommit) - status.applied : null
-  return Object.assign(status, { group: id, first, last, lag, voters, isMuted, opened, stuck })
+  const more = { group: id, storedTerm, first, last, lag, voters, isMuted, opened, stuck }
+  return Object.assign(status, more)
 }

@@ -92,6 +92,10 @@ export class Group {
     return this.#term
   }
 
+  get storedTerm(): Term {
+    return this.#stores.term
+  }
+
   /** The leader as far as this node knows. 0: none. */
   get lead(): RaftId {
     return this.#lead
@@ -101,10 +105,7 @@ export class Group {
     return !this.#isClosed
   }
 
-  /**
-   * True if this node may have forgotten what it promised in this group, or had given the group up.
-   * It neither votes nor campaigns until it is refilled (P11).
-   */
+  /** It may have forgotten promises, or had given the group up: it neither votes nor campaigns until it is refilled (P11). */
   get isMuted(): boolean {
     return this.#stores.isMuted
   }

@@ -1,6 +1,6 @@
 import { assert, sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
-import type { Index } from '../raft/entry.ts'
+import type { Index, Term } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import type { Ready } from '../raft/ready.ts'
 import type { Step } from '../store/log.ts'
@@ -21,6 +21,7 @@ export class Stores {
   #installed: { readonly index: Index; readonly stored: () => void } | null = null
   #mute: 'muted' | 'ending' | 'free'
   #refilled: (() => void) | null = null
+  #term: Term = 0
 
   /** `settled`: called when the oldest store is on disk. */
   constructor(id: GroupId, deps: GroupDeps, settled: (messages: readonly Message[]) => void) {
@@ -50,6 +51,11 @@ export class Stores {
     return this.#mute !== 'free'
   }
 
+  /** The term of the last store that is on disk. 0: none has ended since the group was opened. */
+  get term(): Term {
+    return this.#term
+  }
+
   /** Calls `then` when the log durably has all that it may have forgotten. */
   whenRefilled(then: () => void): void {
     if (this.isMuted) this.#refilled = then
@@ -65,7 +71,7 @@ export class Stores {
 
   /** Stores a ready. Returns the messages that wait for nothing and can be sent now. */
   put(rd: Ready): readonly Message[] {
-    const { hardState, entries, snapshot, mustSync, afterStore } = rd
+    const { hardState, entries, snapshot, mustSync, afterStore, term } = rd
     const deps = this.#deps
     const { log, logger } = deps
     const meta = snapshot === null ? null : snapshot.meta
@@ -74,7 +80,7 @@ export class Stores {
     const step: Step = { hardState, entries, snapshot: meta, conf: null }
     if (mustSync) {
       this.#waiting.push([...afterStore])
-      log.append(this.#id, step, true, () => deps.guard(() => this.#stored()))
+      log.append(this.#id, step, true, () => deps.guard(() => this.#stored(term)))
     } else if (hardState !== null) log.append(this.#id, step, false, nothing)
     if (this.#mute === 'muted') this.#considerVoting()
     if (mustSync) return noMessages
@@ -103,9 +109,10 @@ export class Stores {
   }
 
   /** Stores end in their order (STORE-1), so this is the oldest one (GROUP-1). */
-  #stored(): void {
+  #stored(term: Term): void {
     const messages = this.#waiting.shift()
     assert(messages !== undefined, 'GROUP-1', { group: this.#id })
+    this.#term = term
     this.#settled(messages)
   }
 

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest'
+import { groupStatusOf } from '../../src/group/group-status.ts'
 import { message } from '../../src/raft/message.ts'
 import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { Cluster } from './cluster.ts'
@@ -215,6 +216,22 @@ describe('a hanging disk', () => {
     ;(log as MemoryLog).stall(false)
     await cluster.write('all again')
     expect(await texts(id)).toEqual(['before', 'held', 'goes on', 'all again'])
+  })
+
+  test('shows in the status: a new term is not stored until the disk has answered', async () => {
+    await start()
+    await cluster.write('before')
+    const { id, log } = await cluster.elected()
+    const group = cluster.group(id)
+    const { term } = group
+    await cluster.time.until(() => groupStatusOf(group).storedTerm === term, 'it is stored')
+    ;(log as MemoryLog).stall(true)
+    group.transferLeader((id % 3) + 1)
+    await cluster.time.until(() => group.term > term, 'the next term')
+    await cluster.time.advance(500)
+    expect(groupStatusOf(group).storedTerm).toBe(term)
+    ;(log as MemoryLog).stall(false)
+    await cluster.time.until(() => groupStatusOf(group).storedTerm === group.term, 'that one, too')
   })
 })
 

@@ -8,6 +8,7 @@ import { publish } from './story.ts'
 interface Row {
   readonly group?: string
   readonly term?: number
+  readonly storedTerm?: number
   readonly role?: string
   readonly commit?: number
   readonly applied?: number
@@ -27,9 +28,9 @@ function reborn(node: string, data: number, row: Row): Line {
   return { ...told, value: { ...(told.value as object), boot: `b${data}`, data } }
 }
 
-function restarted(node: string, row: Row): Line {
+function restarted(node: string, row: Row, boot = 'later'): Line {
   const told = state(node, [row])
-  return { ...told, value: { ...(told.value as object), boot: 'later' } }
+  return { ...told, value: { ...(told.value as object), boot } }
 }
 
 table(leaders, [
@@ -44,11 +45,7 @@ table(leaders, [
   ],
   [
     'but the term before was there',
-    [
-      state('n1', [{ term: 2 }]),
-      state('n1', [{ term: 3, role: 'candidate' }]),
-      restarted('n1', { term: 1 }),
-    ],
+    [state('n1', [{ term: 3, storedTerm: 2, role: 'candidate' }]), restarted('n1', { term: 1 })],
     ['term-went-back'],
   ],
   [
@@ -57,8 +54,31 @@ table(leaders, [
     ['term-went-back'],
   ],
   [
-    'a restart forgets a term that has lasted',
+    'a restart forgets a term that was just stored',
+    [state('n1', [{ term: 3, storedTerm: 3 }]), restarted('n1', { term: 2 })],
+    ['term-went-back'],
+  ],
+  [
+    'its disk hangs for two looks before it dies',
+    [
+      state('n1', [{ term: 3, storedTerm: 2 }]),
+      state('n1', [{ term: 3, storedTerm: 2 }]),
+      restarted('n1', { term: 2 }),
+    ],
+    [],
+  ],
+  [
+    'so may that of a server that does not tell what it has stored',
     [state('n1', [{ term: 3 }]), state('n1', [{ term: 3 }]), restarted('n1', { term: 2 })],
+    [],
+  ],
+  [
+    'what was stored stays so through a life that stores nothing',
+    [
+      state('n1', [{ term: 3, storedTerm: 3 }]),
+      restarted('n1', { term: 3, storedTerm: 0 }),
+      restarted('n1', { term: 2, storedTerm: 0 }, 'last'),
+    ],
     ['term-went-back'],
   ],
   [

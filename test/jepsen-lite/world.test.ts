@@ -201,6 +201,7 @@ test('answers of a node become facts', () => {
         group: 0,
         role: 'leader',
         term: 3,
+        storedTerm: 3,
         last: 9,
         commit: 9,
         applied: 9,
@@ -219,6 +220,7 @@ test('answers of a node become facts', () => {
     data: 2,
     groups: [{ group: 'meta', term: 3, voters: ['n1'], learners: ['7'], joint: true, opened: 12 }],
   })
+  expect(facts[0]?.value).toMatchObject({ groups: [{ storedTerm: 3 }] })
   expect(facts[1]?.value).toMatchObject({ applied: 4, partitions: { 0: ['n1'] }, replicas: 1 })
   expect(factsOf('n1', undefined, undefined, { final: false, replicas: 1 })).toEqual([])
 })
