@@ -43,5 +43,11 @@ function casArguments({ invoke }: Operation): readonly unknown[] {
 }
 
 function text(value: unknown): string {
-  return JSON.stringify(value ?? null)
+  return JSON.stringify(value ?? null, withSortedFields)
+}
+
+/** In JSON the order of fields means nothing, and many stores change it. */
+function withSortedFields(_name: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }

@@ -104,6 +104,16 @@ test.for([
     'b invoke read\nb ok read 1\na invoke write 1\na info write 1',
     'invalid',
   ],
+  [
+    'an object comes back with its fields in another order',
+    'a invoke write {"x":1,"y":{"p":1,"q":2}}\na ok write\nb invoke read\nb ok read {"y":{"q":2,"p":1},"x":1}',
+    'valid',
+  ],
+  [
+    'a list comes back in another order',
+    'a invoke write [1,2]\na ok write\nb invoke read\nb ok read [2,1]',
+    'invalid',
+  ],
   ['an operation that never ends', 'a invoke write 1\nb invoke read\nb ok read 1', 'valid'],
 ] as const)('register: %s', ([, text, expected]) => {
   expect(judge(registers, script(text)).result).toBe(expected)
