@@ -81,7 +81,8 @@ export class BackupSchedule {
       'backup_failures_total',
       'Backups that this node began by itself and could not finish, and looks at the place with the backups that failed',
     )
-    this.#stop = timers.every(Math.min(lookEveryMs, everyMs / 10), () => void this.#look())
+    this.#stop = timers.every(Math.min(lookEveryMs, everyMs / 10), () => void this.#look(true))
+    void this.#look(false) // the node is still starting, and could not serve a backup
   }
 
   facts(): ScheduleFacts {
@@ -92,14 +93,14 @@ export class BackupSchedule {
     this.#stop()
   }
 
-  async #look(): Promise<void> {
+  async #look(mayCreate: boolean): Promise<void> {
     if (this.#isBusy) return
     this.#isBusy = true
     const { everyMs, clock, logger } = this.#deps
     try {
       await this.#findNewest()
       const isDue = (this.#countedFrom ?? -Infinity) + everyMs <= clock.now()
-      if (isDue && this.#deps.isInCharge()) {
+      if (mayCreate && isDue && this.#deps.isInCharge()) {
         // One that has failed may be saved. Behind the next one of another cluster it would be overlooked, and the two would take
         // turns until no old backup is left.
         await endingWith(

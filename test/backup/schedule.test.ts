@@ -20,7 +20,9 @@ class Cluster {
   placeFault: Error | null = null
   isBegun = false
   readonly warnings: object[] = []
-  readonly nodes = [1, 2].map((node) => {
+  readonly nodes = [1, 2].map((node) => this.start(node))
+
+  start(node: number): BackupSchedule {
     return new BackupSchedule({
       everyMs: 24 * hour,
       ids: async () => {
@@ -45,9 +47,10 @@ class Cluster {
           ? { ...silentLogger, warn: (fields) => void this.warnings.push(fields) }
           : silentLogger,
     })
-  })
+  }
 
   async pass(hours: number): Promise<void> {
+    await new Promise((go) => setImmediate(go))
     for (let minute = 0; minute < hours * 60; minute++) {
       this.time.advance(60_000)
       for (let i = 0; i < 20; i++) await Promise.resolve()
@@ -66,6 +69,16 @@ test('a backup each day, whichever node is in charge', async () => {
   expect(cluster.by).toEqual([1, 1, 2])
   const newestAt = backupTime(cluster.made.at(-1)!)
   for (const node of cluster.nodes) expect(node.facts()).toMatchObject({ newestAt, failure: '' })
+})
+
+test('a node knows the newest backup as soon as it has started, and takes none yet', async () => {
+  const cluster = new Cluster()
+  const newestAt = cluster.time.now() - 25 * hour
+  cluster.made.push(backupId(newestAt))
+  const restarted = cluster.start(cluster.leader)
+  await cluster.pass(0)
+  expect(restarted.facts()).toMatchObject({ newestAt, failure: '' })
+  expect(cluster.by).toEqual([])
 })
 
 test('a backup that failed is tried again, and its reason is known until one succeeds', async () => {
