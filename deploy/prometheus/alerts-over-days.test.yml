@@ -30,6 +30,8 @@ tests:
     name: the last of the daily backups was taken three days ago
     input_series:
       - series: flotilla_backup_newest_timestamp_seconds{node="n1"}
+        values: 3600+0x900
+      - series: flotilla_backup_newest_timestamp_seconds{node="n2"}
         values: 0+0x900
       - series: flotilla_backup_interval_seconds{node="n1"}
         values: 86400+0x900
@@ -37,10 +39,34 @@ tests:
       - eval_time: 47h
         alertname: FlotillaBackupTooOld
         exp_alerts: []
-      - eval_time: 72h
+      - eval_time: 47h
+        alertname: FlotillaNoBackup
+        exp_alerts: []
+      - eval_time: 73h
         alertname: FlotillaBackupTooOld
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: The newest backup is 3d 0h 0m 0s old
+              cure: Each node logs why it could not take one, and `flotilla doctor` shows it. Then make one by hand with `flotilla backup create`.
+  - interval: 5m
+    name: no backup has ever succeeded
+    input_series:
+      - series: flotilla_backup_newest_timestamp_seconds{node="n1"}
+        values: 0+0x900
+      - series: flotilla_backup_interval_seconds{node="n1"}
+        values: 86400+0x900
+    alert_rule_test:
+      - eval_time: 72h
+        alertname: FlotillaBackupTooOld
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: FlotillaNoBackup
+        exp_alerts: []
+      - eval_time: 40m
+        alertname: FlotillaNoBackup
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The cluster should back itself up, and no node sees a backup of it
               cure: Each node logs why it could not take one, and `flotilla doctor` shows it. Then make one by hand with `flotilla backup create`.

@@ -45,11 +45,18 @@ groups:
           summary: 'The disk of {{ $labels.node }} will be full within three days, as it grows now'
           cure: Give it a larger disk, add nodes, or keep messages for a shorter time (keep-messages-s).
       - alert: FlotillaBackupTooOld
-        expr: time() - max(flotilla_backup_newest_timestamp_seconds) > 2 * max(flotilla_backup_interval_seconds)
+        expr: time() - max(flotilla_backup_newest_timestamp_seconds > 0) > 2 * max(flotilla_backup_interval_seconds)
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: 'The newest backup is {{ $value | humanizeDuration }} old'
+          cure: Each node logs why it could not take one, and `flotilla doctor` shows it. Then make one by hand with `flotilla backup create`.
+      - alert: FlotillaNoBackup
+        expr: max(flotilla_backup_newest_timestamp_seconds) == 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster should back itself up, and no node sees a backup of it
           cure: Each node logs why it could not take one, and `flotilla doctor` shows it. Then make one by hand with `flotilla backup create`.
       - alert: FlotillaClientCertificateEnds
         expr: (flotilla_client_certificate_end_timestamp_seconds > 0) - time() < 14 * 86400
