@@ -70,11 +70,11 @@ afterEach(async () => {
   rmSync(dir, { recursive: true })
 })
 
-const reported = ({ index, name, state }: ClusterMember) => ({
+const reported = ({ index, name, state, clientAddress }: ClusterMember) => ({
   index,
   name,
   peer: '',
-  client: '',
+  client: clientAddress,
   state: state === 'removed' ? 'gone' : 'voter',
   up: true,
   bootId: null,
@@ -229,6 +229,9 @@ describe('nodes', () => {
     expect(await run('nodes', 'remove', 'n3', '--dead')).toBe('ok')
     expect(Object.keys(edges).filter((name) => stateOf(name) === 'removed')).toEqual(['n3-e1'])
     expect(err.match(/(?<=flotilla nodes remove )\S+/g)).toEqual(['n3-e2', 'n3-e3', 'front'])
+    down.add(meta.state().members.find((it) => it.name === 'n3-e2')!.index)
+    expect(await run('nodes', 'remove', 'n3', '--dead')).toBe('ok') // as after an interruption
+    expect(stateOf('n3-e2')).toBe('removed')
   })
 
   test('while partitions have no leader, a removal waits and says so', async () => {

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { adminRefusals } from '../../admin/admin-refusals.ts'
-import type { MemberProgress, NodesReport } from '../../admin/facts.ts'
+import type { MemberProgress, MemberReport, NodesReport } from '../../admin/facts.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { AdminRefused, refusesToken } from './admin-client.ts'
@@ -88,12 +88,12 @@ export class ClusterChange {
     throw new CommandFailed('refused', `no member is called ${name}; there are: ${known}`)
   }
 
-  /** True if the cluster had a member of that name, and has none now. */
-  async wasRemoved(name: string): Promise<boolean> {
-    if ((await this.report()).nodes.some((node) => node.name === name)) return false
+  /** The last member of that name, if the cluster had one and has none now. */
+  async formerMember(name: string): Promise<MemberReport | undefined> {
+    if ((await this.report()).nodes.some((node) => node.name === name)) return undefined
     const all = await askAll(this.#nodes, (admin) => admin.status())
     const members = all.flatMap((it) => ('value' in it ? it.value.members : []))
-    return members.some((it) => it.name === name && it.state === 'gone')
+    return members.findLast((it) => it.name === name && it.state === 'gone')
   }
 
   /**

@@ -4,23 +4,22 @@ import { CommandFailed } from '../exit-codes.ts'
 import type { ClusterChange } from './change-cluster.ts'
 
 /**
- * Removes the edges beside a node that has just been removed, unless they leave by themselves. Returns lines for people.
- * `members`: as they were just before.
+ * Removes the edges beside a node that has been removed, unless they leave by themselves. Returns lines for people.
+ * `node` and `members`: as they were just before, if that is known.
  *
  * The cluster does not record whose an edge is. But a node gives its edges their names and its own client address. One of the two
  * may be chance (people choose names, and nodes may share a load balancer), so such an edge is only named.
  */
 export async function removeEdgesOf(
-  name: string,
+  node: Pick<MemberProgress, 'name' | 'client' | 'up'>,
   members: readonly MemberProgress[],
   change: ClusterChange,
 ): Promise<string[]> {
-  const node = members.find((it) => it.name === name)
-  if (node === undefined) return []
+  const { name } = node
   const lines: string[] = []
   for (const edge of members) {
     // An edge says that it is one only after it has joined.
-    if (edge === node || (edge.role !== 'edge' && edge.state !== 'joining')) continue
+    if (edge.name === name || (edge.role !== 'edge' && edge.state !== 'joining')) continue
     const hasName = isEdgeNameOf(name, edge.name)
     const hasAddress = node.client !== '' && edge.client === node.client
     const command = `flotilla nodes remove ${edge.name}`

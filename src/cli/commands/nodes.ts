@@ -97,7 +97,8 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
   handler: (argv) =>
     changing(argv, async (change, line, nodes) => {
       if (argv.with !== undefined) await change.member(argv.with)
-      if (await change.wasRemoved(argv.name)) return `${argv.name} is removed already`
+      const already = await removedAlready(change, argv.name)
+      if (already !== null) return already
       const before = (await change.report()).nodes
       const old = await change.member(argv.name)
       const replacement = new Replacement(change, line, old)
@@ -188,7 +189,8 @@ async function removed(
   isDead: boolean,
   loseFiles = false,
 ): Promise<string> {
-  if (await change.wasRemoved(name)) return `${name} is removed already`
+  const already = await removedAlready(change, name)
+  if (already !== null) return already
   const member = await change.member(name)
   if (isDead && member.up) {
     throw new CommandFailed(
@@ -208,7 +210,17 @@ async function removed(
   const { nodes } = await change.report()
   await change.remove(name, isDead, loseFiles)
   const done = `${name} is removed, for ever; its folder still has the secret of the cluster, which flotilla secret rotate changes`
-  return [done, ...(await removeEdgesOf(name, nodes, change))].join('\n')
+  const node = nodes.find((it) => it.name === name) ?? member
+  return [done, ...(await removeEdgesOf(node, nodes, change))].join('\n')
+}
+
+/** Null if the node was not removed. The command that removed it may have been interrupted before it came to the edges. */
+async function removedAlready(change: ClusterChange, name: string): Promise<string | null> {
+  const former = await change.formerMember(name)
+  if (former === undefined) return null
+  const { nodes } = await change.report()
+  const edges = await removeEdgesOf({ ...former, up: false }, nodes, change)
+  return [`${name} is removed already`, ...edges].join('\n')
 }
 
 function shown(report: NodesReport): string {
