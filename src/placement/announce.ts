@@ -1,7 +1,7 @@
 import { noNode } from '../ids/node-index.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import { memberAt } from '../meta/meta-state.ts'
+import { liveMembers, memberAt } from '../meta/meta-state.ts'
 import type { ClusterMember, MetaState } from '../meta/meta-state.ts'
 import { isPeerAddress } from '../meta/names.ts'
 import type { Cancel, Logger, Timers } from '../ports.ts'
@@ -18,6 +18,8 @@ const againMs = 100
  */
 const patientTries = 100
 const maxAddressLength = 300
+/** Stands for the address of a node between its old one and its new one. No name server knows a name that ends so. */
+const noAddress = (node: NodeIndex): string => `node-${node}-moves.invalid:1`
 
 export type Announced = Pick<
   ClusterMember,
@@ -62,9 +64,12 @@ export class AddressAnnouncer {
   #hasBegun = false
   /** For each node, 0 for this one: the refusal that was logged last. */
   readonly #loggedRefusals = new Map<NodeIndex, string>()
+  /** What each node has announced last, also this one. */
+  readonly #heard = new Map<NodeIndex, Announced>()
 
   constructor(deps: AnnounceDeps) {
     this.#deps = deps
+    this.#heard.set(deps.self.index, deps.self)
     this.#watching = deps.meta.onChange((state) => this.#watch(state))
     this.#telling = deps.timers.every(againMs, () => this.#tell())
   }
@@ -135,7 +140,10 @@ export class AddressAnnouncer {
       isName(incarnation, 64)
     if (!isWhole) return
     const announced = { index: from, address, clientAddress, bootId, incarnation }
-    if (isPeerAddress(address)) this.#deps.onHeard(announced)
+    if (isPeerAddress(address)) {
+      this.#heard.set(from, announced)
+      this.#deps.onHeard(announced)
+    }
     const refusal = await this.#submit(announced)
     this.#hearRefusal(from, address, refusal)
     // If the node cannot be reached at that address, only this log says why it is refused.
@@ -151,7 +159,24 @@ export class AddressAnnouncer {
     if (state !== null && isKnown(state, announced)) return null
     const outcome = await meta.submit({ kind: 'set-address', ...announced })
     if (outcome.ok || 'failed' in outcome || outcome.error === 'not-bootstrapped') return null
+    if (outcome.error === 'address-taken' && (await this.#vacate(announced.address))) return null
     return outcome.error
+  }
+
+  /**
+   * Takes the address from a member that has started at another one since. Otherwise nodes that swap theirs would wait for each
+   * other. Its boot id stays, so the cluster refuses this once it has that later start. Returns false if there is no such member.
+   */
+  async #vacate(address: string): Promise<boolean> {
+    const { meta } = this.#deps
+    const state = meta.state()
+    const holder = state && liveMembers(state).find((it) => it.address === address)
+    const said = holder && this.#heard.get(holder.index)
+    if (!said || said.bootId <= holder.bootId || said.address === address) return false
+    const { index, clientAddress, bootId, incarnation } = holder
+    const same = { index, clientAddress, bootId, incarnation }
+    await meta.submit({ kind: 'set-address', ...same, address: noAddress(index) })
+    return true
   }
 
   /**

@@ -213,6 +213,41 @@ test('an address that was heard gives way to the committed one of the same or a 
   expect(hosts).toEqual(['heard', 'committed', 'committed'])
 })
 
+test.for([
+  ['two others swap', { 2: 3, 3: 2 }],
+  ['the leader and another swap', { 1: 2, 2: 1 }],
+  ['three pass on', { 2: 3, 3: 4, 4: 2 }],
+] as const)('%s their addresses', async ([, takesFrom]) => {
+  const [time, before] = [new VirtualTime(), foundedBy(4)]
+  const meta = new FakeMeta(before)
+  const nodes = before.members.map(({ index }) => {
+    const address = addressOf(before, (takesFrom as Record<number, number>)[index] ?? index)!
+    return { index, address, clientAddress: '', bootId: 20, incarnation: disk(index) }
+  })
+  const announcers: AddressAnnouncer[] = nodes.map(
+    (self) =>
+      new AddressAnnouncer({
+        self,
+        meta,
+        lead: () => leader,
+        linked: () => (self.index === leader ? [] : [leader]),
+        unlinked: () => ({}),
+        post: (to, m) => (announcers[to - 1]!.receive(self.index, m), true),
+        beforeTelling: () => undefined,
+        onHeard: () => undefined,
+        onRemoved: () => undefined,
+        timers: time,
+        logger: silentLogger,
+      }),
+  )
+  open.push(...announcers)
+  for (let round = 0; round < 5; round++) {
+    time.advance(100)
+    await new Promise((go) => setImmediate(go))
+  }
+  expect(meta.state().members).toMatchObject(nodes)
+})
+
 test('a refusal is told, once, with what to do', async () => {
   const [one, two, three_] = await three()
   const known = three_.meta.state()
