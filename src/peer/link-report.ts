@@ -14,6 +14,10 @@ export interface RefusedHandshake {
 /** Without a secret in common nobody can prove to a node that it was removed, so it does not stop by itself. */
 const otherSecretCure =
   'run flotilla nodes on a node that is ready. If it does not list the node with the other secret, it was removed: stop it, and give it no secret. If it does: docs/operating/changing-the-secret.md. In a new cluster, compare the secret files with sha256sum: a line end counts, too'
+const noTlsCure =
+  'if it is a node of the cluster: set peer-tls to optional on all nodes, restart them one after another, and only then set it to required: docs/operating/tls-and-proxies.md'
+const certificateCure =
+  'if it is a node of the cluster: run flotilla config check on both, and compare their files of peer-tls-ca: docs/operating/tls-and-proxies.md'
 
 /**
  * Metrics and log lines of all links. A refusal is logged at once. The same reason is then logged
@@ -94,11 +98,17 @@ export class LinkReport {
     this.#logger.error({ error: error.message }, 'peer: the listening socket failed')
   }
 
-  tlsRefused(error: Error): void {
+  /** `reason`: what OpenSSL says, without the place in its source. */
+  tlsRefused({ code, reason, message }: Error & { code?: string; reason?: string }): void {
     this.#tlsRefusals.add()
-    if (this.#mayTell('tls')) {
-      this.#logger.error({ error: error.message }, 'peer: refused a connection by TLS')
-    }
+    const isPlain = code === 'ERR_SSL_WRONG_VERSION_NUMBER'
+    if (!this.#mayTell(isPlain ? 'no tls' : 'tls')) return
+    this.#logger.error(
+      isPlain
+        ? { error: 'it does not speak TLS, and this node requires that', cure: noTlsCure }
+        : { error: reason ?? message, cure: certificateCure },
+      'peer: refused a connection by TLS',
+    )
   }
 
   bulkFailed(node: NodeIndex, error: unknown): void {

@@ -73,6 +73,14 @@ test('the log says what is wrong with a certificate', async () => {
   expect(node.seen.lines.join('\n')).toMatch(/its certificate: [A-Z_]+/)
 })
 
+test('a node that requires TLS says what helps when another has none', async () => {
+  const nodes = await pair({}, { tls: by(ours) })
+  const said = () => nodes[1]!.seen.lines.find((it) => it.startsWith('error'))
+  await until(() => said() !== undefined, 'a refusal')
+  expect(said()).toMatch(/it does not speak TLS.*peer-tls.*optional/)
+  expect(said()).not.toContain('SSL routines')
+})
+
 const closed = (socket: Socket): Promise<void> =>
   new Promise((resolve) => void socket.once('close', () => resolve()))
 
