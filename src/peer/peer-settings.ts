@@ -12,6 +12,8 @@ export interface PeerSettings {
    */
   readonly backoffMinMs: number
   readonly backoffMaxMs: number
+  /** While TLS is optional, a node that refused it is connected to without it for this long, ms. */
+  readonly plainForMs: number
   /**
    * Bytes that were posted to one peer and that the kernel has not taken. Above: the queue is
    * dropped and the link starts anew.
@@ -35,6 +37,7 @@ export const defaultPeerSettings: PeerSettings = {
   handshakeMs: 2_000,
   backoffMinMs: 50,
   backoffMaxMs: 1_000,
+  plainForMs: 10_000,
   maxQueueBytes: 64 * 1024 * 1024,
   maxUnproven: 64,
   maxConnections: 8_192,

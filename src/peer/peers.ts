@@ -127,7 +127,7 @@ export class Peers {
       transport:
         options.tls === undefined
           ? plainTransport
-          : tlsTransport(options.tls, this.#settings.handshakeMs, clock),
+          : tlsTransport(options.tls, this.#settings, clock),
       timers,
       clock,
       random,

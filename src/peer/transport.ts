@@ -4,6 +4,7 @@ import type { TLSSocket } from 'node:tls'
 import type { CertificateSource, Clock } from '../ports.ts'
 import { sharedLookup as lookup } from '../tcp/name-lookups.ts'
 import { socketName } from '../tcp/socket-name.ts'
+import type { PeerSettings } from './peer-settings.ts'
 
 /** How connections between nodes are made. The handshake and all frames are the same over each. */
 export interface Transport {
@@ -30,8 +31,6 @@ export interface PeerTls {
   readonly isRequired: boolean
 }
 
-/** A node that refused TLS is connected to without it for this long, ms; then TLS is tried again. */
-const plainForMs = 10_000
 /** One that answers with less than this wants TLS: so long is an alert, and a handshake is longer. */
 const minAnswerBytes = 16
 /** The first byte of a TLS connection. A frame between nodes begins with 0. */
@@ -42,7 +41,8 @@ const tlsHandshake = 0x16
  * with addresses, because addresses may change. What counts is the signature of the cluster's own
  * authority; which node it is, the handshake over the cluster secret proves.
  */
-export function tlsTransport(tls: PeerTls, handshakeMs: number, clock: Clock): Transport {
+export function tlsTransport(tls: PeerTls, settings: PeerSettings, clock: Clock): Transport {
+  const { handshakeMs, plainForMs } = settings
   const encrypted = encryptedTransport(tls.credentials, handshakeMs)
   const serve: Transport['serve'] = (accept, room) => {
     const opening = new Set<string>()

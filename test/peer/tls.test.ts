@@ -4,7 +4,15 @@ import type { Socket } from 'node:net'
 import { connect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
 import { others, ours } from './certificates.ts'
-import { allUp, introduce, quickSettings, startNode, until, type TestNode } from './surroundings.ts'
+import {
+  allUp,
+  introduce,
+  patientSettings,
+  quickSettings,
+  startNode,
+  until,
+  type TestNode,
+} from './surroundings.ts'
 import type { PeersOptions } from '../../src/peer/peers.ts'
 import type { PeerTls } from '../../src/peer/transport.ts'
 import type { TlsCredentials } from '../../src/ports.ts'
@@ -111,6 +119,21 @@ test('a running cluster is switched node by node', async () => {
     () => isPlain(mixed!) === false && !isPlain(other!) && !isPlain(strict!),
     'no plain link',
   )
+})
+
+test('a link that fell back to plain is encrypted if the other node comes by TLS', async () => {
+  const settings = { ...patientSettings, plainForMs: 500 }
+  let current: TlsCredentials = ours
+  const credentials = { current: () => current, onChange: () => {} }
+  const one = await startNode({ index: 1 }, { tls: { credentials, isRequired: false }, settings })
+  const two = await startNode({ index: 2 }, { tls: by(ours, false), settings })
+  open.push(one, two)
+  current = { ...ours, ca: others.ca } // only for the connections that it makes
+  introduce([one, two])
+  const plainLinks = () => one.seen.values.get('peer_plain_links')
+  await until(() => plainLinks() === 1, 'a plain link')
+  current = ours
+  await until(() => plainLinks() === 0 && allUp([one, two]), 'an encrypted link')
 })
 
 test('a new certificate counts for new connections, and breaks none', async () => {
