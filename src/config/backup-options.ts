@@ -23,6 +23,7 @@ export const backupOptions = {
     min: 60,
     max: 31_536_000,
     section: 'backup',
+    isShared: true,
     says: 'A new backup is taken when the newest one is this old.',
   },
   'backup-keep': {
@@ -32,12 +33,14 @@ export const backupOptions = {
     min: 1,
     max: 100_000,
     section: 'backup',
+    isShared: true,
     says: 'So many of the newest backups are kept. Older ones are removed after each new one.',
   },
   'backup-key-file': {
     type: 'path',
     default: '',
     section: 'backup',
+    isShared: true,
     says: 'Backups are encrypted with what this file holds (`flotilla key new --secret-file FILE`). Keep a copy where the cluster is not: without it the backups are lost. Empty: they are not encrypted.',
   },
 } as const satisfies Record<string, OptionRow>

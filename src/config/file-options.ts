@@ -38,6 +38,7 @@ export const fileOptions = {
     min: 1,
     max: 1_000_000_000,
     section: 'files',
+    isShared: true,
     says: 'How long a file is kept that no message and no description names.',
   },
   'file-s3': {

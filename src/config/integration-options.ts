@@ -25,6 +25,7 @@ export const integrationOptions = {
     min: 64 * 1024,
     max: 1_024 * mib,
     section: 'integration',
+    isShared: true,
     says: 'Events that a partition keeps for hooks and push, about 130 bytes each. Above: the oldest are dropped, and the hook is told how many.',
   },
   'delivery-keep-s': {
@@ -34,6 +35,7 @@ export const integrationOptions = {
     min: 60,
     max: 31_536_000,
     section: 'integration',
+    isShared: true,
     says: 'How long events are kept for a hook that is away.',
   },
 } as const satisfies Record<string, OptionRow>

@@ -26,3 +26,16 @@ test('nodes compare who gets in, and for how long', () => {
   const told = sharedSettings({ ...defaultOptions(), ...ways })
   expect(Object.keys(told).toSorted()).toEqual(Object.keys(ways).toSorted())
 })
+
+test('what decides how long things are kept is told, because one node that differs deletes them', () => {
+  const kept = {
+    'backup-every-s': 3_600,
+    'backup-keep': 90,
+    'backup-key-file': '/etc/key',
+    'file-grace-s': 86_400,
+    'delivery-keep-bytes': 2 ** 28,
+    'delivery-keep-s': 1_000_000,
+  }
+  const told = sharedSettings({ ...defaultOptions(), ...kept })
+  expect(Object.keys(told).toSorted()).toEqual(Object.keys(kept).toSorted())
+})
