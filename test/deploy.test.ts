@@ -16,6 +16,7 @@ import { parseClusterFile } from '../src/config/cluster-file.ts'
 import { noOverrides, resolveCluster } from '../src/config/config.ts'
 import { manyIndexes } from '../src/cli/cluster/few-indexes.ts'
 import { exitCodes } from '../src/cli/exit-codes.ts'
+import { keepAliveMs } from '../src/session/http-server.ts'
 import { root } from './tidy-scan.ts'
 
 /** What deploy/ offers must fit the server that it starts. */
@@ -189,3 +190,9 @@ test.for(['prometheus/alerts.yml', 'grafana/flotilla.json'])(
     expect(names.filter((name) => !known.has(name))).toEqual([])
   },
 )
+
+test('Caddy gives up an idle connection before the node does, or a request on it may get 502', () => {
+  const page = readFileSync(join(root, 'docs/operating/tls-and-proxies.md'), 'utf8')
+  const seconds = Number(/^ +keepalive (\d+)s$/m.exec(page)?.[1])
+  expect(seconds * 1_000).toBeLessThan(keepAliveMs)
+})

@@ -37,6 +37,8 @@ import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 const channelsPath = '/v0/channels'
 /** How long a client may take to answer our close frame, ms. */
 const closeTimeoutMs = 5_000
+/** An HTTP connection is closed when it has been idle for this long, ms. */
+export const keepAliveMs = 5_000
 /** Plain requests of one address that wait for its debt. Those whose client has gone hold no connection, but count here. Above: 429. */
 const maxUnpaid = 1_024
 
@@ -366,7 +368,7 @@ function serverFor(options: SessionOptions, certificate: CertificateSource | und
     headersTimeout: options.handshakeMs,
     // Bodies have no time limit: `watchTransfer` demands a minimum rate.
     requestTimeout: 0,
-    keepAliveTimeout: 5_000,
+    keepAliveTimeout: keepAliveMs,
     connectionsCheckingInterval: Math.max(50, Math.min(1_000, options.handshakeMs / 4)),
   }
   if (certificate === undefined) return createServer(common)
