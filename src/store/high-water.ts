@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert } from '../assert.ts'
@@ -147,9 +147,11 @@ export async function openHighWater(disk: Disk, hasBegun: boolean): Promise<High
   return HighWater.create(disk, randomBytes(incarnationBytes))
 }
 
-/** The mark of the log in `dir`, which is neither opened nor made. Null: there is no whole one. */
+/** The mark of the log in `dir`, which is neither opened nor made. Null: there is no whole one. Throws if it may not look. */
 export function markIn(dir: string): Mark | null {
-  const paths = names.map((name) => join(dir, name)).filter((path) => existsSync(path))
+  const paths = names
+    .map((name) => join(dir, name))
+    .filter((path) => statSync(path, { throwIfNoEntry: false }) !== undefined)
   return paths.map((path) => newestSlot(readFileSync(path))).reduce(newer, null)?.mark ?? null
 }
 

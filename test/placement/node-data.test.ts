@@ -5,6 +5,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -17,7 +18,12 @@ import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { appliedKey } from '../../src/partition/rows.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
 import type { NodeData } from '../../src/placement/node-data.ts'
-import { openStoppedNode, openStoppedStore } from '../../src/placement/stopped-node.ts'
+import {
+  isDamage,
+  openStoppedLog,
+  openStoppedNode,
+  openStoppedStore,
+} from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { maxAsides } from '../../src/store/damage.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
@@ -119,6 +125,14 @@ test.each(['data', 'log'])('a command does not make a missing %s anew', async (n
   rmSync(join(dir, name), { recursive: true })
   await expect(openStoppedNode(dir)).rejects.toThrow('lost-majority')
   expect(existsSync(join(dir, name))).toBe(false)
+})
+
+test('a log whose folder cannot be entered is not taken for damaged', async () => {
+  // Rights do not stop root. A link to itself stops everybody.
+  symlinkSync('log', join(dir, 'log'))
+  const error = await openStoppedLog(dir).catch((it: unknown) => it)
+  expect(isDamage(error)).toBe(false)
+  expect(error).toMatchObject({ code: 'ELOOP' })
 })
 
 function damageLog(): void {
