@@ -13,7 +13,7 @@ const inMemory = [
   // A thread that has lowered its priority cannot raise it again, and a module that is loaded cannot be mocked.
   'test/session/**/!(password-floods|password-starvation).test.ts',
   // Those that are left out here start processes, or replace modules, timers or globals.
-  'test/backup/!(create-faults|format|storage).test.ts',
+  'test/backup/!(create-faults|failed-reads|format|storage).test.ts',
   'test/files/!(s3|failing-disk).test.ts',
   'test/jepsen-lite/*-{checker,checkers,property}.test.ts',
 ]

@@ -4,7 +4,7 @@ import type { BackupSource } from './create.ts'
 import type { BackupManifest } from './manifest.ts'
 import type { Repository } from './repository.ts'
 import { rowsIn, userIn } from './row-facts.ts'
-import { BackupUnusable } from './seal.ts'
+import { BackupUnusable, PlaceFailed } from './seal.ts'
 
 /**
  * Throws BackupUnusable unless the cluster has made one of the backups in the place, or was restored from one. Its id does not
@@ -19,21 +19,28 @@ export async function refuseStranger(source: BackupSource, at: Repository): Prom
     if (await hasUser(source, user)) return
     lacking.add(user)
   }
+  if (at.failure !== null) throw at.failure // the proof may be in what it has not given
   if (lacking.size === 0) return
   throw new BackupUnusable(
     `the backups in ${at.storage.name} have accounts that this cluster has never had: it was founded anew, or is another one with the same name and secret. Restore one of them into an empty cluster, or give this one a place of its own`,
   )
 }
 
-/** Null: it has none. */
+/** Null: it has none. Throws PlaceFailed if one may be in a chunk that the place has not given. */
 async function firstUserIn(manifest: BackupManifest, at: Repository): Promise<UserId | null> {
   if (manifest.counts.users === 0) return null
+  const failures: PlaceFailed[] = []
+  const passOver = (error: unknown): [] => {
+    if (error instanceof PlaceFailed) failures.push(error)
+    return noneIfDamaged(error)
+  }
   for (const chunk of manifest.partitions.flat()) {
-    for (const row of await at.get(chunk).then(rowsIn, noneIfDamaged)) {
+    for (const row of await at.get(chunk).then(rowsIn, passOver)) {
       const user = userIn(row)
       if (user !== null) return user
     }
   }
+  if (failures[0] !== undefined) throw failures[0]
   return null
 }
 

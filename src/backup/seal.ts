@@ -32,6 +32,9 @@ export class BackupUnusable extends Error {
   override readonly name = 'BackupUnusable'
 }
 
+/** The place has refused or has not answered. What it holds may well be whole. */
+export class PlaceFailed extends BackupUnusable {}
+
 /**
  * Packs and unpacks the parts of a backup: `FLBK · format · sealed or not · gzip`. A sealed part has nonce and tag of
  * AES-256-GCM before its content. The checksums of gzip or the tag find every flipped bit and every cut.

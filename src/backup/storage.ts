@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs'
 import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { asError, isNoSpace } from '../errors.ts'
+import { asError, isDiskFailure, isNoSpace } from '../errors.ts'
 import { Bucket, BucketFailed, readS3Settings } from '../files/bucket.ts'
 import { makeFolder } from '../store/make-folder.ts'
-import { BackupUnusable } from './seal.ts'
+import { BackupUnusable, PlaceFailed } from './seal.ts'
 
 /**
- * Where backups are kept. Names are paths with `/`. Every method throws BackupUnusable if the place cannot be used, and other errors if it is
- * full.
+ * Where backups are kept. Names are paths with `/`. Every method throws PlaceFailed if the place cannot be used, BackupUnusable if its
+ * disk has failed, and other errors if it is full.
  */
 export interface BackupStorage {
   /** How people name it. */
@@ -94,7 +94,8 @@ class FolderStorage implements BackupStorage {
     if (isNoSpace(error)) throw error
     const why = asError(error).message
     const cure = cureFor((error as NodeJS.ErrnoException).code, this.name)
-    throw new BackupUnusable(`${this.name} cannot be used for backups: ${why}. ${cure}`)
+    const says = `${this.name} cannot be used for backups: ${why}. ${cure}`
+    throw isDiskFailure(error) ? new BackupUnusable(says) : new PlaceFailed(says)
   }
 }
 
@@ -147,7 +148,7 @@ class BucketStorage implements BackupStorage {
 }
 
 export function unusable(error: unknown): never {
-  throw error instanceof BucketFailed ? new BackupUnusable(error.message) : error
+  throw error instanceof BucketFailed ? new PlaceFailed(error.message) : error
 }
 
 function nullIfMissing(error: NodeJS.ErrnoException): null {
