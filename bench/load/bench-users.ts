@@ -1,5 +1,5 @@
 import { BenchSession } from './bench-session.ts'
-import { soManyTimes } from './so-many-times.ts'
+import { someAtOnce } from './some-at-once.ts'
 
 /**
  * The users of a measurement. Each signs up when first needed and then logs in with a token. The
@@ -50,7 +50,7 @@ export class BenchUsers {
     count: number,
     each: (session: BenchSession, i: number) => Promise<void> | void,
   ): Promise<void> {
-    await soManyTimes(parallelConnects, count, async (i) => each(await this.connect(i), i))
+    await someAtOnce(parallelConnects, count, async (i) => each(await this.connect(i), i))
   }
 
   /** Makes a group that anybody may join, through `node`. Returns its name. */

@@ -4,7 +4,7 @@ import { Refused } from './bench-session.ts'
 import type { BenchSession } from './bench-session.ts'
 import { BenchUsers } from './bench-users.ts'
 import { Latencies } from './latencies.ts'
-import { soManyTimes } from './so-many-times.ts'
+import { someAtOnce } from './some-at-once.ts'
 
 const outstandingRequests = 64
 /** A message whose notes have not all arrived after so long has failed, ms. */
@@ -80,7 +80,7 @@ export class Conversations {
     })
     const chats: Chat[] = []
     say(`  they begin ${users * contacts} chats`)
-    await soManyTimes(outstandingRequests, users * contacts, async (n) => {
+    await someAtOnce(outstandingRequests, users * contacts, async (n) => {
       const first = people[n % users]!
       const second = people[(n + 1 + Math.floor(n / users)) % users]!
       await first.session.attach(second.session.user)

@@ -2,7 +2,7 @@ import { say } from '../../src/cli/output.ts'
 import type { BenchSession } from './bench-session.ts'
 import { BenchUsers } from './bench-users.ts'
 import { payload } from './payload.ts'
-import { soManyTimes } from './so-many-times.ts'
+import { someAtOnce } from './some-at-once.ts'
 
 /** Of all people together, unless they are more. */
 const topics = 900
@@ -45,7 +45,7 @@ export class ManyChats {
 
   /** Publishes so many messages as fast as they are taken. */
   fill(messages: number): Promise<void> {
-    return soManyTimes(inflight, messages, (n) => {
+    return someAtOnce(inflight, messages, (n) => {
       if (n % sayEvery === 0) say(`    ${n} of ${messages} messages`)
       return this.publish()
     })

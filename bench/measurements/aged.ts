@@ -6,7 +6,7 @@ import { NodeWatch } from '../cluster/node-metrics.ts'
 import { Refused } from '../load/bench-session.ts'
 import type { BenchSession } from '../load/bench-session.ts'
 import { BenchUsers } from '../load/bench-users.ts'
-import { soManyTimes } from '../load/so-many-times.ts'
+import { someAtOnce } from '../load/some-at-once.ts'
 import { measurement, number, value } from '../measurement.ts'
 
 /** One request to a topic with very many rows, and what the cluster noticed of it. */
@@ -67,12 +67,12 @@ async function agedTopic(
   const session = await users.connect(0)
   const topic = await session.newTopic()
   say(`  ${messages} messages in ${topic}, and a request about each`)
-  await soManyTimes(outstanding, messages, async () => void (await session.publish(topic, 'x')))
+  await someAtOnce(outstanding, messages, async () => void (await session.publish(topic, 'x')))
   session.close()
   const sessions: BenchSession[] = []
   await users.connectMany(sessionCount, (one) => void sessions.push(one))
   await Promise.all(sessions.map((one) => one.attach(topic)))
-  await soManyTimes(outstanding, messages, async (n) => {
+  await someAtOnce(outstanding, messages, async (n) => {
     await sessions[n % sessionCount]!.ask((id) => JSON.stringify(request(id, topic, n + 1)))
   })
   for (const one of sessions) one.close()

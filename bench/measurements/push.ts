@@ -8,7 +8,7 @@ import type { BenchSession } from '../load/bench-session.ts'
 import { BenchUsers } from '../load/bench-users.ts'
 import { Latencies, rounded } from '../load/latencies.ts'
 import { NoticeSink } from '../load/notice-sink.ts'
-import { soManyTimes } from '../load/so-many-times.ts'
+import { someAtOnce } from '../load/some-at-once.ts'
 import { measurement, number, value } from '../measurement.ts'
 import { loadOptions, loadsOf, runLoads } from './chat-loads.ts'
 import type { LoadUsage } from './chat-loads.ts'
@@ -58,7 +58,7 @@ class UnreadChats {
       session.close()
     })
     const chats: Chat[] = []
-    await soManyTimes(outstandingRequests, count * contacts, async (n) => {
+    await someAtOnce(outstandingRequests, count * contacts, async (n) => {
       const chat = [writers[(n + Math.floor(n / count)) % count]!, readers[n % count]!] as const
       await chat[0].attach(chat[1])
       chats[n] = chat

@@ -7,7 +7,7 @@ import type { BenchTarget } from '../cluster/bench-target.ts'
 import type { BenchSession } from '../load/bench-session.ts'
 import { BenchUsers } from '../load/bench-users.ts'
 import { median, rounded } from '../load/latencies.ts'
-import { soManyTimes } from '../load/so-many-times.ts'
+import { someAtOnce } from '../load/some-at-once.ts'
 import {
   valuesOf,
   inflights,
@@ -139,12 +139,12 @@ async function loadsOf(
   { topics, members }: ScaleSettings,
 ): Promise<{ loads: readonly Load[]; talkers: readonly Talker[] }> {
   const joinAll = (topic: string) =>
-    soManyTimes(outstandingRequests, sessions.length, (i) => sessions[i]!.attachToWrite(topic))
+    someAtOnce(outstandingRequests, sessions.length, (i) => sessions[i]!.attachToWrite(topic))
   const one = await users.newTopic(0)
   await joinAll(one)
   const own: string[][] = sessions.map(() => [])
   say(`  making ${topics} topics`)
-  await soManyTimes(outstandingRequests, topics, async (n) => {
+  await someAtOnce(outstandingRequests, topics, async (n) => {
     const i = n % sessions.length
     own[i]!.push(await sessions[i]!.newTopic())
   })
@@ -181,7 +181,7 @@ async function largeGroup(target: BenchTarget, members: number): Promise<string>
   const { topic } = JSON.parse(await call(0, 'POST', '/v1/groups', { owner: 'bench:owner' })) as {
     topic: string
   }
-  await soManyTimes(outstandingRequests, members, async (i) => {
+  await someAtOnce(outstandingRequests, members, async (i) => {
     await call(i, 'POST', '/v1/users', { externalId: `bench:${i}` })
     await call(i, 'PUT', `/v1/groups/${topic}/members/bench:${i}`, {})
   })

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Room } from '../measurements/fanout.ts'
 import { numberIn, payload } from '../load/payload.ts'
-import { soManyTimes } from '../load/so-many-times.ts'
+import { someAtOnce } from '../load/some-at-once.ts'
 import { within } from '../deadline.ts'
 import { loadFigures } from './load-figures.ts'
 import type { LoadFigures } from './load-figures.ts'
@@ -48,7 +48,7 @@ export async function fanoutLoad(system: Running, load: FanoutLoad): Promise<Fan
     })
   }
   try {
-    await soManyTimes(parallelConnects, load.subscribers, (i) =>
+    await someAtOnce(parallelConnects, load.subscribers, (i) =>
       within(subscribeMs, `subscriber ${i}`, enter(i)),
     )
     const publisher = await system.connect(0)
