@@ -2,6 +2,7 @@ import { sometimes } from '../assert.ts'
 import { isNoSpace } from '../errors.ts'
 import { whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
+import { whyWalWasSkipped, writeLife } from './level-life.ts'
 import type { PlainLevel } from './plain-level.ts'
 
 /**
@@ -68,6 +69,19 @@ export class LastingLevel {
     this.#openings++
     await this.#db.close()
     await whenFree(this.#space, () => this.#db.open({ createIfMissing: false }))
+    await this.#refuseHole().catch(async (error: unknown) => {
+      await this.#db.close()
+      throw error
+    })
     sometimes(true, 'store: LevelDB was opened anew after the disk was full')
+  }
+
+  /** Rejects if the opening has lost rows. The next start then replays them from the log (P11). */
+  async #refuseHole(): Promise<void> {
+    const dir = this.#db.location
+    const why = await whyWalWasSkipped(dir)
+    if (why === null) return
+    await whenFree(this.#space, () => writeLife(dir, 'opening'))
+    throw new Error(`LevelDB has passed over its write-ahead log: ${why}`)
   }
 }

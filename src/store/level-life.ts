@@ -11,6 +11,7 @@ import { join } from 'node:path'
 export type LifeState = 'opening' | 'open' | 'closed'
 
 const file = 'LIFE'
+const ignoredError = / Ignoring error (.*)/
 
 export interface Life {
   /** The text of the note. Null: the folder is new. */
@@ -29,12 +30,17 @@ export async function readLife(dir: string): Promise<Life> {
 }
 
 /**
- * True if LevelDB found damage in its write-ahead log when it was opened, and left rows out. It
+ * True if LevelDB found damage in its write-ahead log when it was opened, or could not open it, and left rows out. It
  * says so only in its own log file, which begins anew with each opening.
  */
 export async function droppedRows(dir: string): Promise<boolean> {
   const text = await textOf(join(dir, 'LOG'))
-  return text !== null && /: dropping \d+ bytes; /.test(text)
+  return text !== null && (/: dropping \d+ bytes; /.test(text) || ignoredError.test(text))
+}
+
+/** Why LevelDB has passed over a write-ahead log when it was opened, as for lack of descriptors. Null: it has not. */
+export async function whyWalWasSkipped(dir: string): Promise<string | null> {
+  return ignoredError.exec((await textOf(join(dir, 'LOG'))) ?? '')?.[1] ?? null
 }
 
 /** The note is on disk when this resolves. */
