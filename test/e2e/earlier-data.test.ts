@@ -30,6 +30,7 @@ const versions = [
   '0.3.12',
   '0.3.13',
   '0.3.14',
+  '0.3.15',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
