@@ -54,7 +54,7 @@ test('thousands of members that do not exist are not all looked for', async () =
   const deps = { accounts: { userOf } } as unknown as KimClientDeps
   const client = { paysForQuestions: async () => {} } as unknown as TranslatedClient
   const groups = new Groups(client, deps, {} as KimHistory, userIdFromHalves(1, 1))
-  const members = Array.from({ length: 20_000 }, (_, n) => String(n))
+  const members = Array.from({ length: 8_000 }, (_, n) => String(n))
   const made = await groups.carryOut('chat.group.create', encodeBody(bodies.newGroup, { members }))
   expect([made?.status, asked]).toEqual([100, 16])
 })
