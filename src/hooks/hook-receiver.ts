@@ -1,12 +1,11 @@
-import type { EntityRequest, EntityResponse } from '../chat/ask.ts'
 import type { DeliveryEvent } from '../chat/delivery-event.ts'
-import type { StoredMessage } from '../chat/message-row.ts'
-import type { Shown } from '../chat/oldest-shown.ts'
 import { asError } from '../errors.ts'
 import type { EventDelivery, Errand, Loss, Receiver } from '../partition/receiver.ts'
-import type { Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
+import type { Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
 import { eventBody, groupOf, lossBody } from './event-body.ts'
 import { HttpSender, isRefusing } from './http-sender.ts'
+import { LateMessages } from './late-messages.ts'
+import type { LateMessagesDeps } from './late-messages.ts'
 import { Pacer } from './pacer.ts'
 import type { Try } from './pacer.ts'
 import { secretsOf } from './settings.ts'
@@ -23,18 +22,13 @@ const maxRefusals = 10
 const maxFailingMs = 3_600_000
 /** Pause before a refused event is tried again, ms; it doubles up to the second. */
 const retryMs = [500, 60_000] as const
-/** Before a message that is so old is sent, its topic is asked whether it is still there, ms. */
-const lateMs = 2_000
 const standardEvents: readonly HookEvents[] = ['message', 'member', 'topic', 'account']
 
-export interface HookDeps {
-  readonly clock: Clock
+export interface HookDeps extends LateMessagesDeps {
   readonly timers: Timers
   readonly random: Random
   readonly logger: Logger
   readonly metrics: Metrics
-  /** Asks a topic. Undefined: no answer. Null: it cannot be read. */
-  ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
 }
 
 type Attempt = { readonly why: string; readonly isRefusal: boolean } | null
@@ -53,6 +47,7 @@ export class HookReceiver implements Receiver {
   readonly #deps: HookDeps
   readonly #sender = new HttpSender({ allowsPrivate: true, perHost: atOnce, inAll: atOnce })
   readonly #pacer: Pacer
+  readonly #late: LateMessages
   readonly #sent: Counter
   readonly #failed: Counter
   #wasFailing = false
@@ -62,6 +57,7 @@ export class HookReceiver implements Receiver {
     this.#events = new Set(settings.events ?? standardEvents)
     this.#deps = deps
     this.#pacer = new Pacer(atOnce, deps)
+    this.#late = new LateMessages(deps)
     this.#sent = deps.metrics.counter('hooks_sent_total', 'Events that the hook has accepted')
     this.#failed = deps.metrics.counter(
       'hooks_failed_total',
@@ -74,29 +70,8 @@ export class HookReceiver implements Receiver {
   }
 
   async take(delivery: EventDelivery, errand: Errand): Promise<boolean> {
-    const message = (): Promise<StoredMessage | null> => this.#messageOf(delivery)
+    const message = () => this.#late.messageOf(delivery)
     return this.#bring(delivery.id, () => eventBody({ ...delivery, message }), errand, true)
-  }
-
-  /**
-   * The row of a message that has expired, or went with very many others, stays for minutes. If the topic does not answer,
-   * the row counts: `deleted` would cost the hook a message for good.
-   */
-  async #messageOf(delivery: EventDelivery): Promise<StoredMessage | null> {
-    const { entity, at, event } = delivery
-    const isLate = this.#deps.clock.now() - at >= lateMs
-    if (!isLate || event.kind !== 'message') return delivery.message()
-    const question = {
-      kind: 'shown',
-      low: event.seq,
-      high: event.seq + 1,
-      mayBeStale: true,
-    } as const
-    const [message, shown] = await Promise.all([
-      delivery.message(),
-      this.#deps.ask(entity, question),
-    ])
-    return (shown as Shown | null | undefined)?.spans.length === 0 ? null : message
   }
 
   async lost(loss: Loss, errand: Errand): Promise<void> {
