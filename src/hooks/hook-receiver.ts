@@ -100,14 +100,14 @@ export class HookReceiver implements Receiver {
     for (let tries = 0; errand.isWanted && !this.#pacer.isClosed; tries++) {
       await this.#pacer.enter(kind, undefined, tries)
       if (this.#pacer.isClosed) break
-      if (!errand.isWanted) {
-        this.#pacer.leave(kind, 'unused')
-        break
-      }
-      const text = await body().catch((error: unknown) => {
+      const text = await ifWanted(body, errand).catch((error: unknown) => {
         this.#pacer.leave(kind, 'unused')
         throw error
       })
+      if (text === null) {
+        this.#pacer.leave(kind, 'unused')
+        break
+      }
       const failure = await this.#attempt(id, text, kind)
       if (failure === null) return true
       kind = 'retry'
@@ -163,4 +163,10 @@ export class HookReceiver implements Receiver {
     if (why === null) this.#deps.logger.info({}, 'the hook accepts events again')
     else this.#deps.logger.warn({ why }, 'the hook does not accept events: they are kept for it')
   }
+}
+
+/** Null: it is not wanted any more. A topic may take seconds to answer, and then the next owner may have sent later events. */
+async function ifWanted(body: () => Promise<string>, errand: Errand): Promise<string | null> {
+  const text = errand.isWanted ? await body() : null
+  return errand.isWanted ? text : null
 }

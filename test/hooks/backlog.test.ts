@@ -60,3 +60,13 @@ test('a hook catches up with a topic that gets a message with each commit', asyn
     Array.from({ length: 300 }, (_, n) => `${n + 1}`),
   )
 })
+
+test('a node that loses the partition while it asks the topic leaves the event to the next owner', async () => {
+  const it = await afterOutage(2)
+  it.publishOne()
+  it.comeBack()
+  await it.rest()
+  it.partition.follow(3, 9)
+  await it.rest()
+  expect(it.sent.map(({ seq }) => seq)).toEqual([1])
+})
