@@ -10,6 +10,8 @@ const ofAnother =
   'the newest backup is of another cluster. If this one was restored from it, take one now: flotilla backup create PLACE. Otherwise give each a place of its own'
 const vanished =
   'the backups that were in the place are gone. Is it mounted? If they were removed on purpose, take the first new one by hand: flotilla backup create PLACE'
+const silent =
+  'the place with the backups does not answer, and until it does this node takes none. Look at the share and its server. If this stays when they work again, restart this node'
 
 export interface BackupScheduleDeps {
   /** A new backup is due when the newest is this old, ms. */
@@ -55,6 +57,7 @@ export class BackupSchedule {
   readonly #deps: BackupScheduleDeps
   readonly #newest: Gauge
   readonly #failures: Counter
+  readonly #lookEveryMs: number
   readonly #stop: Cancel
   #newestAt: number | null = null
   /** The next backup is due an interval after this, ms since 1970. Null: at once. */
@@ -81,7 +84,8 @@ export class BackupSchedule {
       'backup_failures_total',
       'Backups that this node began by itself and could not finish, and looks at the place with the backups that failed',
     )
-    this.#stop = timers.every(Math.min(lookEveryMs, everyMs / 10), () => void this.#look(true))
+    this.#lookEveryMs = Math.min(lookEveryMs, everyMs / 10)
+    this.#stop = timers.every(this.#lookEveryMs, () => void this.#look(true))
     void this.#look(false) // the node is still starting, and could not serve a backup
   }
 
@@ -98,27 +102,37 @@ export class BackupSchedule {
     this.#isBusy = true
     const { everyMs, clock, logger } = this.#deps
     try {
-      await this.#findNewest()
+      await this.#read()
       const isDue = (this.#countedFrom ?? -Infinity) + everyMs <= clock.now()
       if (mayCreate && isDue && this.#deps.isInCharge()) {
         // One that has failed may be saved. Behind the next one of another cluster it would be overlooked, and the two would take
         // turns until no old backup is left.
         await endingWith(
           () => this.#create(),
-          () => this.#findNewest(),
+          () => this.#read(),
         )
         logger.info({ newestAt: this.#newestAt }, 'the cluster has backed itself up')
       }
       this.#failure = this.#failedBackup?.why ?? this.#doubt
     } catch (error) {
-      this.#failure = asError(error).message
-      this.#failures.add()
-      logger.warn(
-        { error: this.#failure },
-        'the cluster could not back itself up. It tries again when a backup is due',
-      )
+      this.#fail(asError(error).message)
     }
     this.#isBusy = false
+  }
+
+  #fail(why: string): void {
+    this.#failure = why
+    this.#failures.add()
+    this.#deps.logger.warn(
+      { error: why },
+      'the cluster could not back itself up. It tries again when a backup is due',
+    )
+  }
+
+  /** A read that hangs is only told of. Nothing can end it, and each further one would take another thread from log and store. */
+  #read(): Promise<void> {
+    const cancel = this.#deps.timers.after(this.#lookEveryMs, () => this.#fail(silent))
+    return this.#findNewest().finally(cancel)
   }
 
   async #create(): Promise<void> {

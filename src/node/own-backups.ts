@@ -7,11 +7,14 @@ import { openStorage } from '../backup/storage.ts'
 import { splitAddress } from '../config/address.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
+import type { Clock, Logger } from '../ports.ts'
 import type { NodeDeps } from './running-node.ts'
 import { packageFolder } from './version.ts'
 
 /** Answers of a program are short, bytes. */
 const maxOutputBytes = 1024 * 1024
+/** A read of the folder that has taken so long when the process ends counts as hanging, ms. */
+const hangsAfterMs = 2_000
 
 /**
  * The backups that the cluster takes by itself, or null if nobody has configured them. The leader of meta takes them, in a process of its
@@ -31,17 +34,20 @@ export function ownBackups(
   words.push('--json') // so it says nothing but what is wrong
   if (keyFile !== '') words.push('--key-file', keyFile)
   words.push('--admin', ownAddress(self.listen?.admin ?? self.admin))
+  const disks = () => (meta.state()?.members ?? []).map((it) => it.incarnation)
+  const log = logger.child({ room: 'backup' })
+  const read = <T>(reading: Promise<T>) =>
+    folder === '' ? reading : notPastExit(reading, clock, log)
   const schedule = new BackupSchedule({
     everyMs: options['backup-every-s'] * 1_000,
-    ids: () => repository.ids(),
-    isOfAnother: () =>
-      repository.isOfAnother((meta.state()?.members ?? []).map((it) => it.incarnation)),
+    ids: () => read(repository.ids()),
+    isOfAnother: () => read(repository.isOfAnother(disks())),
     isInCharge: () => meta.isLeader,
     create: () => run(words, secrets.adminToken, ending.signal),
     clock,
     timers,
     metrics,
-    logger: logger.child({ room: 'backup' }),
+    logger: log,
   })
   return {
     schedule,
@@ -50,6 +56,21 @@ export function ownBackups(
       ending.abort()
     },
   }
+}
+
+/**
+ * At its exit Node waits for every call of the file system, also for a share whose server is gone. The process would keep its
+ * ports and its data folder, and nobody would start it again. Only a signal ends it then.
+ */
+function notPastExit<T>(reading: Promise<T>, clock: Clock, logger: Logger): Promise<T> {
+  const began = clock.monotonic()
+  const kill = (code: number): void => {
+    if (clock.monotonic() - began < hangsAfterMs) return
+    logger.error({ code }, 'the folder of backups hangs, so this node ends by SIGKILL')
+    process.kill(process.pid, 'SIGKILL')
+  }
+  process.once('exit', kill)
+  return reading.finally(() => process.off('exit', kill))
 }
 
 /** Runs the command line of this package. Rejects with what it says. */

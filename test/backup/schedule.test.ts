@@ -18,6 +18,8 @@ class Cluster {
   lateFault: Error | null = null
   /** The place cannot be listed once a backup was begun. */
   placeFault: Error | null = null
+  /** The place answers when this resolves. */
+  silence: Promise<void> | null = null
   isBegun = false
   readonly warnings: object[] = []
   readonly nodes = [1, 2].map((node) => this.start(node))
@@ -26,6 +28,7 @@ class Cluster {
     return new BackupSchedule({
       everyMs: 24 * hour,
       ids: async () => {
+        if (this.silence !== null) await this.silence
         if (this.isBegun && this.placeFault !== null) throw this.placeFault
         return this.made.toSorted()
       },
@@ -114,6 +117,20 @@ test('the log has the reason of a failed backup, also if the place cannot be lis
   const error = 'there is no room left (and afterwards: the place is gone)'
   expect(cluster.warnings).toEqual([{ error }])
   expect(cluster.nodes[0]!.facts().failure).toBe(error)
+})
+
+test('a place that does not answer is named once, until it does', async () => {
+  const cluster = new Cluster()
+  await cluster.pass(1)
+  let answer = (): void => {}
+  cluster.silence = new Promise((resolve) => (answer = resolve))
+  await cluster.pass(1)
+  const error = expect.stringContaining('does not answer')
+  for (const node of cluster.nodes) expect(node.facts().failure).toEqual(error)
+  expect(cluster.warnings).toEqual([{ error }])
+  answer()
+  await cluster.pass(0)
+  for (const node of cluster.nodes) expect(node.facts().failure).toBe('')
 })
 
 test('a backup that is dated in the future is named, and keeps no other from being due', async () => {
