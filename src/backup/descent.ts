@@ -19,7 +19,8 @@ export async function refuseStranger(source: BackupSource, at: Repository): Prom
     if (await hasUser(source, user)) return
     lacking.add(user)
   }
-  if (at.failure !== null) throw at.failure // the proof may be in what it has not given
+  const [failure] = at.notGiven.values()
+  if (failure !== undefined) throw failure // the proof may be in what it has not given
   if (lacking.size === 0) return
   throw new BackupUnusable(
     `the backups in ${at.storage.name} have accounts that this cluster has never had: it was founded anew, or is another one with the same name and secret. Restore one of them into an empty cluster, or give this one a place of its own`,

@@ -112,7 +112,8 @@ export async function eraseFromAll(
 ): Promise<string[]> {
   const changed: string[] = []
   for (const id of await at.ids()) {
-    if (spared.includes(id)) continue
+    // One that the place has failed to give may be of another cluster.
+    if (spared.includes(id) || at.notGiven.has(id)) continue
     const cleaned = await at.ifUsable(id, (manifest) => {
       const done = new Set(manifest.erased)
       const users = new Set(erased.filter((user) => !done.has(user)))

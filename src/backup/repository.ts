@@ -27,6 +27,8 @@ export class Repository {
   readonly storage: BackupStorage
   /** Backups that `ifUsable` has passed over and that are still there, with the reason. The caller must tell of them. */
   readonly unusable = new Map<string, string>()
+  /** Of those, the ones that the place has failed to give, and that may well be whole. */
+  readonly notGiven = new Map<string, PlaceFailed>()
   readonly #seal: Seal
   /** Chunks that are known to be there. */
   readonly #known = new Set<string>()
@@ -34,16 +36,10 @@ export class Repository {
   readonly #saved = new Set<string>()
   /** How the mark of this process ends. Null: outside of `alone`. */
   #ownMark: string | null = null
-  #failure: PlaceFailed | null = null
 
   constructor(storage: BackupStorage, seal: Seal) {
     this.storage = storage
     this.#seal = seal
-  }
-
-  /** Why `ifUsable` has passed over a backup that may well be whole. Null: it has not. */
-  get failure(): PlaceFailed | null {
-    return this.#failure
   }
 
   /** The ids of all backups, the oldest first. */
@@ -90,7 +86,7 @@ export class Repository {
     } catch (error) {
       if (!(error instanceof BackupUnusable || error instanceof NewerFormat)) throw error
       this.unusable.set(id, error.message)
-      if (error instanceof PlaceFailed) this.#failure = error
+      if (error instanceof PlaceFailed) this.notGiven.set(id, error)
       return null
     }
   }
@@ -168,12 +164,12 @@ export class Repository {
    * Removes all backups but the newest `keep`, and what only they needed. Returns the ids of the removed ones. While a
    * manifest that stays cannot be read, all chunks stay: it may need any of them. `made`: the id of the one that was just
    * made. Nobody knows how old those with a later date are, so they stay and do not count. Nor do the `spared` ones.
-   * After a `failure` all stay: nobody knows whose they are, or which has the last copy of a file.
+   * If one is `notGiven`, all stay: nobody knows whose it is, or which has the last copy of a file.
    */
   async prune(keep: number, made?: string, spared: readonly string[] = []): Promise<string[]> {
     const ids = [...new Set([...(await this.ids()), ...this.#saved])].sort()
     const counted = ids.filter((id) => id <= (made ?? id) && !spared.includes(id))
-    const old = this.#failure !== null ? [] : counted.slice(0, Math.max(0, counted.length - keep))
+    const old = this.notGiven.size > 0 ? [] : counted.slice(0, Math.max(0, counted.length - keep))
     const needed = new Set<string>()
     let isCertain = true
     for (const id of ids.filter((it) => !old.includes(it))) {

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { createBackup } from '../../src/backup/create.ts'
+import { eraseFromAll } from '../../src/backup/erase.ts'
 import { backupsOfOthers } from '../../src/backup/other-clusters.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { Seal } from '../../src/backup/seal.ts'
@@ -86,6 +87,16 @@ test.for([
   const to = opened()
   const spared = (await backupsOfOthers(to, clusterOn('a'), time.now())).map(({ id }) => id)
   expect(await to.prune(1, own.id, spared)).toEqual(stays ? [] : [theirs.id])
+})
+
+test('nobody is erased from the backup of another cluster that the place failed to give for a moment', async () => {
+  const theirs = await backup(people(), { disk: 'b' })
+  const own = await backup(people())
+  failing.part = theirs.id
+  const to = opened()
+  const spared = (await backupsOfOthers(to, clusterOn('a'), time.now())).map(({ id }) => id)
+  failing.part = null
+  expect(await eraseFromAll([anna], to, spared)).toEqual([own.id])
 })
 
 test('a cluster with other accounts does not get into a place that fails to give its chunks', async () => {
