@@ -3,6 +3,7 @@ import { readIntact } from '../files/intact.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { UserId } from '../ids/user-id.ts'
+import { someAtOnce } from '../limits.ts'
 import { encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import type { Clock } from '../ports.ts'
@@ -54,8 +55,8 @@ interface FoundFile extends FileInRow {
   readonly partition: number
 }
 
-/** Partitions that are read at the same time. */
-const lanes = 4
+/** Partitions that a backup reads, or a restore writes, at the same time. */
+export const partitionsAtOnce = 4
 /** Tries to read a file. Above: it comes from an older backup, or this one lacks it. */
 const maxFileTries = 3
 
@@ -85,7 +86,7 @@ export async function createBackup(
   const erased = new Set<UserId>()
   const unreadable = new Set<string>()
   let done = 0
-  await inLanes(partitions.keys(), async (i) => {
+  await someAtOnce(partitionsAtOnce, [...partitions.keys()], async (i) => {
     for await (const rows of chunksOf(source.rows(i + 1))) {
       for (const row of rows) {
         countRow(row, counts)
@@ -243,26 +244,4 @@ async function copyFile(
   const isRight = await readIntact(source.file(id, facts), facts, keep)
   const { size, type, hash } = facts
   return isRight ? { id, size, type, hash, chunks } : null
-}
-
-/** Does some of them at the same time. Rejects with the first error, when no other is under way any more. */
-export async function inLanes<T>(
-  items: Iterable<T>,
-  work: (item: T) => Promise<void>,
-): Promise<void> {
-  const rest = items[Symbol.iterator]()
-  let isBroken = false
-  const lane = async (): Promise<void> => {
-    for (let next = rest.next(); next.done !== true && !isBroken; next = rest.next()) {
-      try {
-        await work(next.value)
-      } catch (error) {
-        isBroken = true
-        throw error
-      }
-    }
-  }
-  const ends = await Promise.allSettled(Array.from({ length: lanes }, lane))
-  const broken = ends.find((end) => end.status === 'rejected')
-  if (broken !== undefined) throw broken.reason
 }

@@ -1,10 +1,11 @@
 import { leapRows } from '../chat/leap.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { someAtOnce } from '../limits.ts'
 import { effectBytes, encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import { isEntityRow, restoringKey } from '../partition/rows.ts'
 import type { PreparedRestore } from './backups.ts'
-import { inLanes } from './create.ts'
+import { partitionsAtOnce } from './create.ts'
 import type { BackupProgress } from './create.ts'
 import { partsIn } from './file-content.ts'
 import type { Counts, BackupManifest, StoredFile } from './manifest.ts'
@@ -65,11 +66,11 @@ export async function restoreBackup(
   if (isComplete) return manifest.counts
   const all = Array.from({ length: count }, (_, i) => i + 1)
   const mark = (text: string) => [{ key: restoringKey, value: Buffer.from(text) }]
-  await inLanes(all, (partition) => writeRows(to, partition, mark(id)))
+  await someAtOnce(partitionsAtOnce, all, (partition) => writeRows(to, partition, mark(id)))
   await to.prepare(id) // somebody else may have begun another restore at the same moment
   const gap = { by: leap ?? leapAfter(manifest.at, now), isExact: leap !== undefined, now }
   let done = 0
-  await inLanes(partitions.entries(), async ([i, chunks]) => {
+  await someAtOnce(partitionsAtOnce, [...partitions.entries()], async ([i, chunks]) => {
     const restored = new ChangedRows((name, rows) => leapRows(name, rows, gap))
     const writer = new RowWriter(to, (row) => places.of(i + 1, row))
     for (const chunk of chunks) {
@@ -91,9 +92,13 @@ export async function restoreBackup(
     counts.bytes += file.size
     listener.progress(counts, i + 1, files.length)
   }
-  await inLanes(places.mail(), ([partition, rows]) => writeRows(to, partition, rows))
+  await someAtOnce(partitionsAtOnce, [...places.mail()], ([partition, rows]) =>
+    writeRows(to, partition, rows),
+  )
   // From here on a repeated restore writes nothing: outboxes are sent, and people change rows.
-  await inLanes(all, (partition) => writeRows(to, partition, mark(completeMark(id))))
+  await someAtOnce(partitionsAtOnce, all, (partition) =>
+    writeRows(to, partition, mark(completeMark(id))),
+  )
   return counts
 }
 
