@@ -68,7 +68,8 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   s.written(seq, head, ts, env)
   const data: TopicEvent = { kind: 'data', seq, from: uid, ts, head, content, skipSid }
   if (writtenAt !== undefined) return accepted(seq, [data])
-  if (sender !== undefined && (mode & R) !== 0) wroteLast(s, sender, command.sendAt !== undefined)
+  if (sender !== undefined && (mode & R) !== 0)
+    wroteLast(s, sender, env.now, command.sendAt !== undefined)
   const events: TopicEvent[] = [
     data,
     { kind: 'pres', to: 'watchers', what: 'msg', seq, act: uid, needs: J | R | P, anyOf: 0 },

@@ -5,7 +5,7 @@ import type { ColumnChange } from './columns.ts'
 import type { SubCommand } from './command.ts'
 import { createGroup } from './create-group.ts'
 import { getAfterSub } from './evaluate-get.ts'
-import { isCardCut } from './invitation-card.ts'
+import { acceptInvitation } from './invitation-card.ts'
 import type { Member } from './member.ts'
 import { makeOpenGroup, memberOrVisitor } from './open-group.ts'
 import { changeOwnMode } from './own-mode.ts'
@@ -158,8 +158,7 @@ function attach(t: Turn, command: SubCommand, member: Member, isNew: boolean): v
   const params = acs(member.want, member.given)
   d.parts.push(hasNewRights ? ok({ acs: params }) : replies.ok)
   if ((member.mode & J) === 0) return
-  if (isCardCut(s.description, member)) member.updated = t.env.now // their apps lack the rest
-  s.members.accept(member)
+  acceptInvitation(s, member, t.env.now)
   if (!actor.attached) {
     const { want, given } = member
     const isVisit = s.members.subscribed(actor.uid) === undefined

@@ -3,6 +3,7 @@ import type { ShownColumns } from './columns.ts'
 import type { Json } from './command.ts'
 import { isObject, jsonBytes } from './json-merge.ts'
 import type { Member } from './member.ts'
+import type { TopicState } from './topic-state.ts'
 
 /**
  * `public` of a group in the list of somebody who is only invited, bytes of JSON. Tinode's web app puts up to 4 KiB of a picture there.
@@ -27,7 +28,15 @@ export function listedColumns(topic: ShownColumns, member: Member): ShownColumns
   return { ...shown, public: { fn } }
 }
 
-export function isCardCut(topic: ShownColumns, { isOnlyInvited }: Member): boolean {
+/** The member takes part, whoever has added them. */
+export function acceptInvitation(s: TopicState, member: Member, now: number): void {
+  if (!member.isOnlyInvited) return
+  if (isCardCut(s.description, member)) member.updated = now // their apps lack the rest
+  member.isOnlyInvited = false
+  s.members.touch(member)
+}
+
+function isCardCut(topic: ShownColumns, { isOnlyInvited }: Member): boolean {
   return isOnlyInvited && isLarge(topic.public)
 }
 

@@ -161,13 +161,6 @@ export class Members {
     return member
   }
 
-  /** The member takes part, whoever has added them. */
-  accept(member: Member): void {
-    if (!member.isOnlyInvited) return
-    member.isOnlyInvited = false
-    this.touch(member)
-  }
-
   /** Ends a subscription. The rights stay on record, the member's own columns are emptied. */
   leave(member: Member, now: number): void {
     this.#forgetMarks(member)

@@ -1,4 +1,5 @@
 import { R } from './access-mode.ts'
+import { acceptInvitation } from './invitation-card.ts'
 import type { Member } from './member.ts'
 import type { Head } from './topic-rows.ts'
 import type { TopicState } from './topic-state.ts'
@@ -8,7 +9,7 @@ import type { TopicState } from './topic-state.ts'
  * were unread until now stay so for receipts: two people may write at the same moment. `isAway`: the server wrote it
  * in their name, so what was unread stays so.
  */
-export function wroteLast(s: TopicState, member: Member, isAway = false): void {
+export function wroteLast(s: TopicState, member: Member, now: number, isAway: boolean): void {
   const { head, members } = s
   const { seq } = head
   if (Math.max(member.read, readByAll(head)) === seq - 1) {
@@ -17,7 +18,7 @@ export function wroteLast(s: TopicState, member: Member, isAway = false): void {
     members.rose(member)
   } else if (isAway && ownReadOf(s, member) < seq - 1) return
   else member.wrote = seq
-  member.isOnlyInvited = false
+  acceptInvitation(s, member, now)
   members.touch(member)
 }
 

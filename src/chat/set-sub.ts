@@ -3,6 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { A, D, J, O, P, R, W, groupAuthMode, isAdmin, isSharer, parseMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import type { SetCommand, UserCard } from './command.ts'
+import { acceptInvitation } from './invitation-card.ts'
 import { breakCall, breakCallIfCutOff } from './media-call.ts'
 import type { Member } from './member.ts'
 import { changeOwnMode } from './own-mode.ts'
@@ -68,7 +69,7 @@ function setOther(
     if (s.members.get(user)?.record.subscribed === true) return answer
     return setAbsent(t, user, asked, command, answer === replies.rejected) ?? answer
   }
-  if (command.byProgram === true) s.members.accept(target)
+  if (command.byProgram === true) acceptInvitation(s, target, t.env.now)
   if (asked === undefined || asked === target.given) return replies.notModified
   if (s.description.owner === user && (asked & (O | J)) !== (O | J)) return replies.denied
   return give(t, target, asked, withGranted(target.want, target, asked, command))

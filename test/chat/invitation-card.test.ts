@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { MeRow } from '../../src/chat/ask.ts'
 import type { Json } from '../../src/chat/command.ts'
 import { maxInvitationCardBytes } from '../../src/chat/invitation-card.ts'
-import { anna, ben, people, team } from './world.ts'
+import { anna, ben, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const large = 'x'.repeat(maxInvitationCardBytes)
@@ -46,5 +46,19 @@ test('who opens the group gets the whole card, also if their app asks only for c
   w.now += 1_000
   const { parts } = w.run(ben, team, { kind: 'sub', get: { what: ['desc'], desc: { ims } } })
   expect(parts.at(-1)).toMatchObject({ part: 'desc', value: { public: card } })
+  expect(rowOf(w)).toMatchObject({ public: card, updated: w.now })
+})
+
+test.for<[string, (w: World) => unknown]>([
+  [
+    'a program adds them',
+    (w) => w.run(anna, team, { kind: 'set', sub: { user: ben }, byProgram: true }),
+  ],
+  ['a program writes in their name', (w) => w.run(ben, team, pub('hi'), { attached: true })],
+])('the whole card counts as a change also when %s', ([, takePart]) => {
+  const card = { fn: 'Team', photo: large }
+  const w = invitedTo(card)
+  w.now += 1_000
+  takePart(w)
   expect(rowOf(w)).toMatchObject({ public: card, updated: w.now })
 })
