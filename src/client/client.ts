@@ -91,17 +91,15 @@ export class FlotillaClient {
   }
 
   async createAccount(account: SignUp): Promise<CallOutcome> {
-    const { login, password, logIn = true } = account
+    const { login, password, invitation, logIn = true } = account
     const basic: Secret = { scheme: 'basic', login, password }
     const body = {
       user: 'new',
       ...secretFields(basic),
       login: logIn,
-      ...(account.tags === undefined ? {} : { tags: account.tags }),
-      ...(account.public === undefined ? {} : { desc: { public: account.public } }),
-      ...(account.invitation === undefined
-        ? {}
-        : { cred: [{ meth: 'invite', val: account.invitation }] }),
+      tags: account.tags,
+      desc: account.public === undefined ? undefined : { public: account.public },
+      cred: invitation === undefined ? undefined : [{ meth: 'invite', val: invitation }],
     }
     const { outcome } = await this.request('acc', body)
     if (logIn && outcome.code < 300) this.#session.keepLogin(outcome, basic)
@@ -177,14 +175,9 @@ export class FlotillaClient {
     options: PublishOptions = {},
   ): Promise<CallOutcome> {
     const { head, noecho, key, ...others } = options
-    const body = {
-      topic,
-      ...(noecho === true ? { noecho } : {}),
-      ...(head === undefined ? {} : { head }),
-      content,
-    }
-    const extra = key === undefined ? {} : { extra: { ...others.extra, ...key } }
-    return (await this.request('pub', body, { ...others, ...extra })).outcome
+    const body = { topic, noecho, head, content }
+    const extra = key === undefined ? others.extra : { ...others.extra, ...key }
+    return (await this.request('pub', body, { ...others, extra })).outcome
   }
 
   /**
@@ -334,7 +327,7 @@ export class FlotillaClient {
    * there is no connection.
    */
   note(topic: string, what: string, seq?: number): void {
-    this.#session.tell({ note: { topic, what, ...(seq === undefined ? {} : { seq }) } })
+    this.#session.tell({ note: { topic, what, seq } })
   }
 
   /**

@@ -34,7 +34,6 @@ export class Collector {
   }
 
   messages(): readonly Data[] {
-    const sorted = [...this.#found.values()].toSorted((a, b) => a.seq - b.seq)
-    return this.#limit < sorted.length ? sorted.slice(-this.#limit) : sorted
+    return [...this.#found.values()].toSorted((a, b) => a.seq - b.seq).slice(-this.#limit)
   }
 }

@@ -8,11 +8,11 @@ import type { LongestPause } from './long-pauses.ts'
 export interface ConnectionOptions {
   /** `host:port`, or a `ws://` or `wss://` URL without a path. */
   readonly address: string
-  readonly apiKey: string | undefined
+  readonly apiKey?: string
   /** Whom to trust at a `wss://` address, in Node (node:tls). Undefined: the authorities that it knows. */
-  readonly secureContext: object | undefined
+  readonly secureContext?: object
   /** That its certificate must be for. Undefined: the one in `address`. */
-  readonly serverName: string | undefined
+  readonly serverName?: string
   readonly connectTimeoutMs: number
   /**
    * Closes the connection when nothing at all has arrived for this long, ms. It asks for a sign of

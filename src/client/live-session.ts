@@ -61,7 +61,7 @@ export interface RequestOptions {
   /** How many answers the request gets. Default: 1. */
   readonly answers?: number
   /** Sent beside the verb, as `extra`. */
-  readonly extra?: object
+  readonly extra?: object | undefined
 }
 
 /**
@@ -223,9 +223,8 @@ export class LiveSession {
   }
 
   #open(address: string): void {
-    const { apiKey, connectTimeoutMs = 5_000, silenceMs = 15_000 } = this.#options
-    const { secureContext, serverName } = this.#options
-    const options = { address, apiKey, connectTimeoutMs, silenceMs, secureContext, serverName }
+    const { connectTimeoutMs = 5_000, silenceMs = 15_000 } = this.#options
+    const options = { ...this.#options, address, connectTimeoutMs, silenceMs }
     try {
       this.#connection = new Connection(options, this.#deps, {
         open: () => this.#hi(),

@@ -29,7 +29,7 @@ export async function scheduleMessage(
   { time, ...message }: { readonly topic: string; readonly content: unknown; readonly time: Date },
   { head, attachments, deadlineMs = sendDeadlineMs }: ScheduleOptions,
 ): Promise<{ readonly outcome: CallOutcome; readonly id: string | null }> {
-  const body = head === undefined ? message : { ...message, head }
+  const body = { ...message, head }
   const sent = datedProducer(client, deps)
   const outcome = await untilKnown(
     async (timeoutMs) => {
