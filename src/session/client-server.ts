@@ -339,7 +339,7 @@ export class ClientServer {
     }
     if (!hasTranslator) return protocol.server(common)
     const services = { vouching: new Vouching(deps), topics, timers, clock }
-    return new ProtocolServer({ ...common, protocol, services })
+    return new ProtocolServer({ ...common, protocol, services, requestMemory: deps.requestMemory })
   }
 
   #opened(socket: ClientSocket, network: Socket, sid: SessionId, address: string): void {

@@ -10,6 +10,7 @@ import type { CertificateSource } from '../ports.ts'
 import { codecs } from '../wire/client-codec.ts'
 import { OversizeFilter } from '../wire/oversize-filter.ts'
 import type { FilteredFrames, MessageBounds } from '../wire/oversize-filter.ts'
+import type { RequestMemory } from './address-shares.ts'
 import type {
   ClientProtocol,
   ConnectionServer,
@@ -31,6 +32,7 @@ const keepAliveMs = 60_000
 export interface ProtocolServerDeps extends ConnectionServerDeps {
   readonly protocol: ClientProtocol
   readonly services: ProtocolServices
+  readonly requestMemory: RequestMemory
 }
 
 /** Listens for clients of one other protocol. */
@@ -167,7 +169,7 @@ export class ProtocolServer implements ConnectionServer {
   }
 
   #begin(network: Socket, address: string, carrier: Carrier): TranslatedClient | null {
-    const { protocol, flusher, services } = this.#deps
+    const { protocol, flusher, services, requestMemory } = this.#deps
     network.setKeepAlive(true, keepAliveMs)
     network.on('error', () => {}) // `close` follows
     this.#open.add(network)
@@ -177,6 +179,11 @@ export class ProtocolServer implements ConnectionServer {
       flusher,
       (it) => protocol.translator(it, services),
       services.topics.debts,
+      {
+        add: (bytes) =>
+          bytes > 0 ? requestMemory.take(address, bytes) : requestMemory.leave(address, -bytes),
+        isFull: () => requestMemory.isFullFor(address),
+      },
     )
     const sid = this.#deps.begin(client, address)
     if (sid === null) {

@@ -16,6 +16,15 @@ import { maxAttachments } from './set-parts.ts'
  */
 const maxOwed = 1_024
 const maxOwedBytes = 512 * 1024
+/** The same bytes with the answers that wait: small requests may have large ones. Above: closed with 1013. */
+const maxHeldBytes = 4 * 1024 * 1024
+
+/** What the client's address has of the memory for requests (address-shares.ts). */
+export interface AddressMemory {
+  /** Negative: gives back. */
+  add(bytes: number): void
+  isFull(): boolean
+}
 
 /** The socket of a client. */
 export interface Carrier {
@@ -37,8 +46,8 @@ export type ClientAnswer = (payload: Buffer | null, sent?: () => void) => void
 export type Answered = (ctrl: CtrlObject) => void
 
 interface Owed {
-  /** Of the request. */
-  readonly bytes: number
+  /** Of the request, and of its answer if that waits. */
+  bytes: number
   /** Undefined: there is no answer yet. */
   payload: Buffer | null | undefined
   sent?: (() => void) | undefined
@@ -59,6 +68,7 @@ export class TranslatedClient implements ClientConnection {
   readonly #carrier: Carrier
   readonly #queue: SendQueue
   readonly #debts: Pick<WorkDebts, 'charge' | 'paid'>
+  readonly #memory: AddressMemory
   readonly #translator: Translator
   readonly #waiting = new Map<string, Answered>()
   /** Answers in the order of the requests. */
@@ -75,7 +85,9 @@ export class TranslatedClient implements ClientConnection {
     flusher: TurnFlusher,
     translatorOf: (client: TranslatedClient) => Translator,
     debts: Pick<WorkDebts, 'charge' | 'paid'>,
+    memory: AddressMemory,
   ) {
+    this.#memory = memory
     this.#debts = debts
     this.#carrier = carrier
     this.#queue = new SendQueue(carrier.outlet, flusher, () => this.listener?.eased())
@@ -173,17 +185,28 @@ export class TranslatedClient implements ClientConnection {
   owe(bytes: number): ClientAnswer {
     const answer: Owed = { bytes, payload: undefined }
     this.#owed.push(answer)
-    this.#owedBytes += bytes
+    this.#hold(bytes)
     const isMuch = this.#owed.length >= maxOwed || this.#owedBytes >= maxOwedBytes
-    if (isMuch && !this.#owesMuch) {
+    if (!this.#owesMuch && (isMuch || this.#memory.isFull())) {
       this.#owesMuch = true
       this.pause()
     }
     return (payload, sent) => {
+      if (!this.#isOpen || answer.payload !== undefined) return
       answer.payload = payload
       answer.sent = sent
-      this.#pay()
+      const length = payload?.length ?? 0
+      this.#debts.charge(this.listener?.payer ?? '', length * work.byteOut)
+      if (answer === this.#owed[0]) return this.#pay()
+      answer.bytes += length
+      this.#hold(length)
+      if (this.#owedBytes > maxHeldBytes) this.refuse('too many answers wait', tryAgainLater)
     }
+  }
+
+  #hold(bytes: number): void {
+    this.#owedBytes += bytes
+    this.#memory.add(bytes)
   }
 
   /** Sends a message. `payload` without the frame of a WebSocket. */
@@ -226,12 +249,12 @@ export class TranslatedClient implements ClientConnection {
       const [first] = this.#owed
       if (first?.payload === undefined) break
       this.#owed.shift()
-      this.#owedBytes -= first.bytes
+      this.#hold(-first.bytes)
       if (first.payload !== null) this.send(first.payload)
       first.sent?.()
     }
     const isLittle = this.#owed.length <= maxOwed / 2 && this.#owedBytes <= maxOwedBytes / 2
-    if (!this.#owesMuch || !isLittle) return
+    if (!this.#owesMuch || !isLittle || (this.#owed.length > 0 && this.#memory.isFull())) return
     this.#owesMuch = false
     this.resume()
   }
@@ -274,7 +297,7 @@ export class TranslatedClient implements ClientConnection {
     this.#pauses = 0
     this.#waiting.clear()
     this.#owed = []
-    this.#owedBytes = 0
+    this.#hold(-this.#owedBytes)
     this.#queue.close(flushing)
     this.#translator.closed?.()
   }

@@ -46,7 +46,14 @@ async function connected(token = kimToken('ann')) {
   const kim = kimProtocol({ listen: [], tokens: { secret: kimSecret }, maxMessageBytes: 65_536 })
   const carrier = { outlet: {}, close() {} } as unknown as Carrier
   const flusher = { memory: { add() {} } } as unknown as TurnFlusher
-  const client = new TranslatedClient(carrier, flusher, (it) => kim.translator(it, services), debts)
+  const memory = { add() {}, isFull: () => false }
+  const client = new TranslatedClient(
+    carrier,
+    flusher,
+    (it) => kim.translator(it, services),
+    debts,
+    memory,
+  )
   const session = { payer: 'ann', heardBytes() {}, heardMessage() {}, closed() {} }
   client.listener = session as unknown as ConnectionListener
   client.ask = async () => ({ code: 200, text: '', ts: '', params: { user: members[0] } })

@@ -4,12 +4,17 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { ClientProtocol } from '../../src/session/client-protocol.ts'
 import type { SessionOptions } from '../../src/session/session-options.ts'
+import type { ClientAnswer, TranslatedClient } from '../../src/session/translated-client.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, TestEdge } from './edge-fixture.ts'
 import { maskedFrame, RawClient, upgradeRequest } from './raw-client.ts'
 
 /** A server with one more protocol. */
-async function open(options: Partial<SessionOptions>, time?: VirtualTime): Promise<TestEdge> {
+async function open(
+  options: Partial<SessionOptions>,
+  time?: VirtualTime,
+  heard = (_client: TranslatedClient, _bytes: Buffer): void => {},
+): Promise<TestEdge> {
   const protocol: ClientProtocol = {
     name: 'other',
     listen: ['ws://127.0.0.1:0'],
@@ -17,7 +22,7 @@ async function open(options: Partial<SessionOptions>, time?: VirtualTime): Promi
     maxMessageBytes: 1_000,
     loginMs: 600_000,
     idleMs: 60_000,
-    translator: () => ({ heard() {}, said() {} }),
+    translator: (client) => ({ heard: (bytes) => heard(client, bytes), said() {} }),
   }
   const edge = new TestEdge(options, { protocols: [protocol], time })
   edge.port = (await edge.edge.listen('127.0.0.1', 0)).port
@@ -73,6 +78,31 @@ test('a message counts until it is whole, and who holds too much loses a connect
   expect(held()).toBeGreaterThan(0)
   second.close()
   await eventually(() => held() === 0)
+})
+
+test('P10: requests that wait in a translator count as those of all clients do', async () => {
+  const answers: ClientAnswer[] = []
+  let pauses = 0
+  await using edge = await open({ allRequestsBytes: 4_000 }, undefined, (client, bytes) => {
+    client.pause = () => void pauses++
+    client.resume = () => void pauses--
+    answers.push(client.owe(bytes.length))
+  })
+  const held = (): number => edge.counts.get('session_request_bytes') ?? 0
+  const client = await upgraded(edge)
+  const send = async (count: number): Promise<void> => {
+    for (let n = 0; n < count; n++) client.socket.write(maskedFrame(0x82, Buffer.alloc(1_000)))
+    await eventually(() => answers.length === count)
+  }
+  await send(3)
+  expect([held(), pauses]).toEqual([3_000, 1])
+  for (const answer of answers.splice(0)) answer(null)
+  expect([held(), pauses]).toEqual([0, 0])
+  await send(1)
+  client.close()
+  await eventually(() => held() === 0)
+  answers[0]!(Buffer.from('too late'))
+  expect(held()).toBe(0)
 })
 
 test('a message has at most 1,024 fragments', async () => {

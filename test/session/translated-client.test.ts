@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { work } from '../../src/edge/work-debts.ts'
 import type { Translator } from '../../src/session/client-protocol.ts'
 import type { TurnFlusher } from '../../src/session/send-queue.ts'
 import { TranslatedClient } from '../../src/session/translated-client.ts'
@@ -6,7 +7,7 @@ import type { Carrier, ClientAnswer } from '../../src/session/translated-client.
 
 /** A client whose requests are answered when the test wants. `reads`: whether its socket is read. */
 function client() {
-  const state = { reads: true, sent: 0 }
+  const state = { reads: true, sent: 0, ms: 0 }
   const outlet = { writableLength: 0, write: () => true, cork() {}, uncork() {}, once() {} }
   const carrier = {
     outlet,
@@ -23,8 +24,12 @@ function client() {
     memory: { add: () => true, take: () => true, bytes: 0, maxBytes: 1e9 },
     plan: () => void state.sent++,
   } as unknown as TurnFlusher
-  const debts = { charge() {}, paid: () => undefined }
-  const it = new TranslatedClient(carrier, flusher, () => ({}) as Translator, debts)
+  const debts = {
+    charge: (_payer: string, ms: number) => void (state.ms += ms),
+    paid: () => undefined,
+  }
+  const memory = { add() {}, isFull: () => false }
+  const it = new TranslatedClient(carrier, flusher, () => ({}) as Translator, debts, memory)
   return { it, state, outlet }
 }
 
@@ -57,4 +62,18 @@ test('what does not fit into the queue is the end, also if the session sends not
   expect(it.waiting).toBe(0)
   await Promise.resolve()
   expect(it.isOpen).toBe(false)
+})
+
+test('P10: large answers do not pile up behind one that is late', () => {
+  const { it } = client()
+  it.owe(100)
+  let held = 0
+  for (; it.isOpen && held < 100; held++) it.owe(100)(Buffer.alloc(1024 * 1024))
+  expect(held).toBe(4)
+})
+
+test('P10: a large answer to a small request is charged', () => {
+  const { it, state } = client()
+  it.owe(100)(Buffer.alloc(1_000_000))
+  expect(state.ms).toBe(1_000_000 * work.byteOut)
 })
