@@ -170,8 +170,8 @@ export interface SubCommand extends Ordered {
    */
   readonly again?: boolean
   /**
-   * With `again`: no person has asked for this, so it does not bring back the other user of a chat either. Owners up to
-   * 0.3.4 know only `again`.
+   * With `again`: no person has asked for this, so it does not bring back the other user of a chat either, and accepts no
+   * invitation. Owners up to 0.3.4 know only `again`; those up to 0.3.15 do accept.
    */
   readonly attachOnly?: boolean
   /**

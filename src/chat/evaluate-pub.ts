@@ -7,6 +7,7 @@ import type { Env } from './entity.ts'
 import type { TopicEvent } from './event.ts'
 import { beginCall, invitesToCall, refuseCall } from './media-call.ts'
 import { beginImport, refuseImport } from './imported.ts'
+import { acceptInvitation } from './invitation-card.ts'
 import { visitorOf } from './open-group.ts'
 import { introduce } from './large-group.ts'
 import { isUsedUp, maxSeq } from './last-seq.ts'
@@ -68,8 +69,8 @@ export function evaluatePub(s: TopicState, actor: Actor, command: PubCommand, en
   s.written(seq, head, ts, env)
   const data: TopicEvent = { kind: 'data', seq, from: uid, ts, head, content, skipSid }
   if (writtenAt !== undefined) return accepted(seq, [data])
-  if (sender !== undefined && (mode & R) !== 0)
-    wroteLast(s, sender, env.now, command.sendAt !== undefined)
+  if (sender?.isOnlyInvited === true) acceptInvitation(s, sender, env.now)
+  if (sender !== undefined && (mode & R) !== 0) wroteLast(s, sender, command.sendAt !== undefined)
   const events: TopicEvent[] = [
     data,
     { kind: 'pres', to: 'watchers', what: 'msg', seq, act: uid, needs: J | R | P, anyOf: 0 },

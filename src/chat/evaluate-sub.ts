@@ -158,7 +158,7 @@ function attach(t: Turn, command: SubCommand, member: Member, isNew: boolean): v
   const params = acs(member.want, member.given)
   d.parts.push(hasNewRights ? ok({ acs: params }) : replies.ok)
   if ((member.mode & J) === 0) return
-  acceptInvitation(s, member, t.env.now)
+  if (command.attachOnly !== true) acceptInvitation(s, member, t.env.now)
   if (!actor.attached) {
     const { want, given } = member
     const isVisit = s.members.subscribed(actor.uid) === undefined

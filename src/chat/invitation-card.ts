@@ -28,7 +28,7 @@ export function listedColumns(topic: ShownColumns, member: Member): ShownColumns
   return { ...shown, public: { fn } }
 }
 
-/** The member takes part, whoever has added them. */
+/** The member takes part, whoever has added them: they have opened the group, or written in it. */
 export function acceptInvitation(s: TopicState, member: Member, now: number): void {
   if (!member.isOnlyInvited) return
   if (isCardCut(s.description, member)) member.updated = now // their apps lack the rest

@@ -1,5 +1,4 @@
 import { R } from './access-mode.ts'
-import { acceptInvitation } from './invitation-card.ts'
 import type { Member } from './member.ts'
 import type { Head } from './topic-rows.ts'
 import type { TopicState } from './topic-state.ts'
@@ -9,7 +8,7 @@ import type { TopicState } from './topic-state.ts'
  * were unread until now stay so for receipts: two people may write at the same moment. `isAway`: the server wrote it
  * in their name, so what was unread stays so.
  */
-export function wroteLast(s: TopicState, member: Member, now: number, isAway: boolean): void {
+export function wroteLast(s: TopicState, member: Member, isAway = false): void {
   const { head, members } = s
   const { seq } = head
   if (Math.max(member.read, readByAll(head)) === seq - 1) {
@@ -18,7 +17,6 @@ export function wroteLast(s: TopicState, member: Member, now: number, isAway: bo
     members.rose(member)
   } else if (isAway && ownReadOf(s, member) < seq - 1) return
   else member.wrote = seq
-  acceptInvitation(s, member, now)
   members.touch(member)
 }
 

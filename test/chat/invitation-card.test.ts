@@ -62,3 +62,13 @@ test.for<[string, (w: World) => unknown]>([
   takePart(w)
   expect(rowOf(w)).toMatchObject({ public: card, updated: w.now })
 })
+
+test('a program that attaches by itself opens nothing: the card is whole once the user writes', () => {
+  const card = { fn: 'Team', photo: large }
+  const w = invitedTo(card)
+  w.run(ben, team, { kind: 'sub', again: true, attachOnly: true })
+  expect(rowOf(w).public).toEqual({ fn: 'Team' })
+  w.now += 1_000
+  w.run(ben, team, pub('hello'))
+  expect(rowOf(w)).toMatchObject({ public: card, updated: w.now })
+})
