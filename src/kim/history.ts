@@ -9,30 +9,21 @@ import { askAgain, isPassing, liveCursor } from '../session/translated-client.ts
 import type { TranslatedClient } from '../session/translated-client.ts'
 import { cutTo, kimContentOf } from './contents.ts'
 import type { KimContent } from './contents.ts'
+import { FoundMessages, maxFound, maxOfChat } from './found-messages.ts'
+import type { FoundMessage } from './found-messages.ts'
 import { messageIdOf, timeIn } from './message-id.ts'
 import { ConversionPace } from './conversion-pace.ts'
 
-/** Messages of one chat that are looked at for an index, the newest first. Above: older ones are left out. */
-const maxOfChat = 2_000
 /** Messages that are read at a time. */
 const pageSize = 100
 /** Chats whose rows are asked for at the same time. */
 const rowsAtOnce = 16
-/** Messages of all chats in an index, the newest ones. Above: older ones are left out. */
-const maxFound = 20_000
 /** Numbers of messages that are remembered for one client. Above: the first ones are looked up again. */
 const maxKnown = maxFound
 /** Characters of contents that are asked for together. Above: long ones are cut to an equal share, which is never below 5,000. */
 const maxContentsLength = 1_000_000
 /** A client that never had anything gets what came since then, ms. */
 const firstMs = 15 * 86_400_000
-
-/** What an index says of a message. Contents are fetched later. */
-export interface FoundMessage extends Pick<DataObject, 'topic' | 'seq' | 'ts'> {
-  readonly id: bigint
-  /** Undefined in channels, which do not say who writes. */
-  readonly from: string | undefined
-}
 
 /** Where a message is: the topic by the client's name, and its number there. */
 interface Place {
@@ -90,11 +81,15 @@ export class KimHistory {
     return this.#known.has(id)
   }
 
+  /** A chat of two people has another name for each of them, and one number for each message. */
+  idOf({ topic, seq, ts }: Pick<DataObject, 'topic' | 'seq' | 'ts'>): bigint {
+    const resolved = resolveTopic(topic, this.#uid)
+    return messageIdOf('name' in resolved ? resolved.name : topic, seq, Date.parse(ts))
+  }
+
   /** Remembers where the message is, and returns its number. */
   note({ topic, seq, ts }: Pick<DataObject, 'topic' | 'seq' | 'ts'>): bigint {
-    // A chat of two people has another name for each of them, and one number for each message.
-    const resolved = resolveTopic(topic, this.#uid)
-    const id = messageIdOf('name' in resolved ? resolved.name : topic, seq, Date.parse(ts))
+    const id = this.idOf({ topic, seq, ts })
     if (!this.#known.has(id)) this.#unmarked.splice(countUpTo(this.#unmarked, id), 0, id)
     this.#known.set(id, { topic, seq })
     if (this.#known.size > maxKnown) {
@@ -221,7 +216,7 @@ export class KimHistory {
     const topics = (list as TopicName[]).filter((topic) => ['p2p', 'grp'].includes(kindOf(topic)))
     const since = id > 0n ? timeIn(id) : this.#services.clock.now() - firstMs
     const ask = { kind: 'row', uid, maxMissed: maxOfChat } as const
-    let found: FoundMessage[] = []
+    const found = new FoundMessages()
     for (let at = 0; at < topics.length; at += rowsAtOnce) {
       const some = topics.slice(at, at + rowsAtOnce)
       await this.#client.paysForQuestions(some.length)
@@ -234,13 +229,15 @@ export class KimHistory {
         const low = id > 0n ? 1 : (row.missedAfter ?? row.recv) + 1
         const topic = clientTopicName(some[i] as TopicName, uid, row.chan === true)
         const high = isIndex ? row.seq : await this.#placeIn(topic)
-        const later = high === undefined ? high : await this.#since(topic, low, high, since)
+        const later =
+          high === undefined ? high : await this.#since(topic, { low, high, since }, found.room)
         if (later === undefined) return undefined
-        found.push(...later.filter((message) => message.id > id))
-        if (found.length > 2 * maxFound) found = newestOf(found)
+        found.add(later.filter((message) => message.id > id))
       }
     }
-    return newestOf(found)
+    const all = found.all()
+    for (const message of all) this.note(message)
+    return all
   }
 
   /**
@@ -297,12 +294,11 @@ export class KimHistory {
     return Math.max(this.#begins.get(topic) ?? 0, this.#streamed.get(topic) ?? 0)
   }
 
-  /** Messages from `low` to `high` that came at `since` or later, the newest at most. */
+  /** Messages from `low` to `high` that came at `since` or later, the newest first, in pages until there are `most`. */
   async #since(
     topic: string,
-    low: number,
-    high: number,
-    since: number,
+    { low, high, since }: Readonly<Record<'low' | 'high' | 'since', number>>,
+    most: number,
   ): Promise<FoundMessage[] | undefined> {
     if (high < low) return []
     const code = await this.#patiently(
@@ -310,14 +306,14 @@ export class KimHistory {
     )
     if (code >= 300) return code >= 500 ? undefined : []
     const all: FoundMessage[] = []
-    for (let before = high + 1; before > low && all.length < maxOfChat;) {
+    for (let before = high + 1; before > low && all.length < most;) {
       const end = before
       const query = { since: low, before, limit: pageSize }
       const page = await this.#read(topic, query, (seq) => seq >= low && seq < end)
       if (page === undefined) return undefined
       const late = page.filter(({ ts }) => Date.parse(ts) >= since)
       for (const { seq, ts, from: sender } of late) {
-        all.push({ id: this.note({ topic, seq, ts }), topic, seq, ts, from: sender })
+        all.push({ id: this.idOf({ topic, seq, ts }), topic, seq, ts, from: sender })
       }
       if (late.length < page.length || page.length === 0) break
       before = Math.min(...page.map(({ seq }) => seq))
@@ -356,11 +352,6 @@ export class KimHistory {
 }
 
 const empty = { type: 0, body: '', extra: '' }
-
-/** In their order, at most `maxFound`. */
-function newestOf(found: readonly FoundMessage[]): FoundMessage[] {
-  return found.toSorted((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)).slice(-maxFound)
-}
 
 /** How many of these rising numbers are not above `id`. */
 function countUpTo(rising: readonly bigint[], id: bigint): number {

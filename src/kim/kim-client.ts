@@ -1,5 +1,4 @@
 import { errors } from '../errors.ts'
-import { resolveTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel } from '../ports.ts'
 import type { DataObject, ParsedMessage, Translator } from '../session/client-protocol.ts'
@@ -11,10 +10,10 @@ import { bodies, decodeBody, encodeBody } from './bodies.ts'
 import type { BodyOf, Schema } from './bodies.ts'
 import { kimContentOf, kimPublishOf } from './contents.ts'
 import { Echoes } from './echoes.ts'
+import type { FoundMessage } from './found-messages.ts'
 import { Groups } from './groups.ts'
 import { KimHistory } from './history.ts'
-import type { FoundMessage } from './history.ts'
-import { messageIdOf, sendTimeOf } from './message-id.ts'
+import { sendTimeOf } from './message-id.ts'
 import { ConversionPace } from './conversion-pace.ts'
 import { flags, maxLoginBytes, pong, readPacket, statuses, writePacket } from './packets.ts'
 import type { Header } from './packets.ts'
@@ -240,9 +239,9 @@ export class KimClient implements Translator {
         return this.#answer(header, answer, kimResultOf(code, true))
       }
       this.#echoes.when(topic, seq, ts, (sent) => {
-        const time = Date.parse(sent)
-        const messageId = messageIdOf(this.#nameOf(topic), seq, time)
-        const talked = encodeBody(bodies.talked, { messageId, sendTime: sendTimeOf(time) })
+        const messageId = (this.#history as KimHistory).idOf({ topic, seq, ts: sent })
+        const sendTime = sendTimeOf(Date.parse(sent))
+        const talked = encodeBody(bodies.talked, { messageId, sendTime })
         this.#answer(header, answer, { status: statuses.ok, body: talked })
       })
     }
@@ -257,11 +256,6 @@ export class KimClient implements Translator {
       return uid === this.#uid ? null : uid
     }
     return this.#groups?.own(dest)
-  }
-
-  #nameOf(topic: string): string {
-    const resolved = resolveTopic(topic, this.#uid)
-    return 'name' in resolved ? resolved.name : topic
   }
 
   // --- what came while the client was away ---
@@ -361,7 +355,7 @@ export class KimClient implements Translator {
     const data = message.value.data as DataObject
     const { topic, from, ts } = data
     const history = this.#history as KimHistory
-    const id = messageIdOf(this.#nameOf(topic), data.seq, Date.parse(ts))
+    const id = history.idOf(data)
     if (from === undefined || history.knows(id)) return
     history.note(data)
     this.#backlog.add(message)
