@@ -147,7 +147,11 @@ export class GoimClient implements Translator {
       body.writeInt32BE(count)
       answer(goimOperations.heartbeatAnswer, body)
     }
-    if (this.#room.isIn) return void this.#deps.counts.of(this.#room.name).then(reply)
+    const { name, admission } = this.#room
+    if (admission !== null) {
+      // Nobody checks rights for a count.
+      return void admission.then((isIn) => (isIn ? this.#deps.counts.of(name) : 0)).then(reply)
+    }
     this.#room.comeBack()
     reply(0)
   }

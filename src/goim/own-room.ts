@@ -12,6 +12,8 @@ export class OwnRoom {
   #name = ''
   #topic: TopicName | null = null
   #isIn = false
+  /** Whether the latest attempt to enter was let in. */
+  #isLetIn = Promise.resolve(false)
   /** Where the stream begins when the session comes back. */
   #cursor = liveCursor
   /** Counts the attempts to enter. Only the answer to the latest one counts. */
@@ -32,9 +34,9 @@ export class OwnRoom {
     return this.#topic
   }
 
-  /** The session is attached, or about to be. */
-  get isIn(): boolean {
-    return this.#isIn
+  /** Null: the session is out. Otherwise it is attached or has asked for that, and this tells whether it may. */
+  get admission(): Promise<boolean> | null {
+    return this.#isIn ? this.#isLetIn : null
   }
 
   /** Leaves the room and enters the next, if that can be entered. A client is not told whether it could. */
@@ -78,15 +80,19 @@ export class OwnRoom {
   #attach(attachOnly: boolean, done: (code: number) => void): void {
     const [name, attempt] = [this.#name, ++this.#attempts]
     this.#isIn = true
+    let settle: (isLetIn: boolean) => void
+    this.#isLetIn = new Promise((resolve) => (settle = resolve))
     this.#client.request(
       'sub',
       { topic: nameOfRoom(name) },
       ({ code, params }) => {
+        // Somebody without the right J may get 200, but no stream.
+        const isLetIn = params?.['seq'] !== undefined
         if (attempt === this.#attempts && name === this.#name) {
           if (!isPassing(code)) this.#cursor = liveCursor
-          // Somebody without the right J may get 200, but no stream.
-          if (params?.['seq'] === undefined) this.#stayOut()
+          if (!isLetIn) this.#stayOut()
         }
+        settle(isLetIn)
         done(code)
       },
       { cursor: this.#cursor, attachOnly },
