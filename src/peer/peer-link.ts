@@ -70,6 +70,10 @@ export class PeerLink {
   #whyLost: string | undefined
   /** How far the log of the peer had come at its last pong. It outlives connections. */
   #witnessed: LogReach | null = null
+  /** A connection beside a plain link, which tries whether TLS works by now. */
+  #trial: FrameSocket | null = null
+  /** When the link came up, or the last trial ended, monotonic ms. */
+  #lastTrial = 0
 
   constructor(target: NodeIndex, address: PeerAddress, deps: LinkDeps, events: PeerLinkEvents) {
     this.target = target
@@ -181,6 +185,7 @@ export class PeerLink {
       sometimes(true, 'peer: own stall forgiven to the peer')
       this.#lastHeard = now
     }
+    if (this.isPlain && now - this.#lastTrial > settings.plainForMs) this.#tryTls()
     if (now - this.#lastHeard > settings.deadAfterMs) this.#socket?.close('no sign of life')
     else if (now - this.#lastPing >= settings.pingEveryMs) this.#ask()
   }
@@ -191,6 +196,30 @@ export class PeerLink {
     this.#isClosed = true
     this.#cancelTimer()
     this.#socket?.close('closed here')
+  }
+
+  /**
+   * A link that breaks costs elections, so the plain one stays until the peer has answered by TLS. The end of the handshake
+   * of TLS is not enough: the peer looks at our certificate only afterwards.
+   */
+  #tryTls(): void {
+    const { settings, timers, clock, context, transport } = this.#deps
+    if (transport.fallsBack !== true || this.#trial !== null) return
+    const dialled = { socket: transport.dial(this.#address), host: this.#address.host }
+    const cancel = afterLookup(dialled, timers, settings.handshakeMs, (why) => trial.close(why))
+    const trial: FrameSocket = new FrameSocket(dialled.socket, {
+      message: () => {
+        trial.close('it has answered')
+        if (!trial.isPlain) this.reset('TLS works now, and this link had none')
+      },
+      closed: () => {
+        cancel()
+        this.#trial = null
+        this.#lastTrial = clock.monotonic()
+      },
+    })
+    this.#trial = trial
+    trial.send(new DialerHandshake(context, this.target, 'link', randomBytes(nonceBytes)).hello())
   }
 
   #ask(): void {
@@ -223,6 +252,7 @@ export class PeerLink {
     this.#isOverfull = false
     this.#lastHeard = this.#deps.clock.monotonic()
     this.#lastTick = this.#lastHeard
+    this.#lastTrial = this.#lastHeard
     this.#peer = step.peer
     this.#events.up(step.peer)
     this.ping()
@@ -250,6 +280,7 @@ export class PeerLink {
   #lost(why: string): void {
     const wasUp = this.#peer !== null
     this.#whyLost = why
+    this.#trial?.close(why)
     this.#socket = null
     this.#peer = null
     this.#rttMs = undefined

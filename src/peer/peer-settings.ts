@@ -12,7 +12,7 @@ export interface PeerSettings {
    */
   readonly backoffMinMs: number
   readonly backoffMaxMs: number
-  /** While TLS is optional, a node that refused it is connected to without it for this long, ms. */
+  /** While TLS is optional, a node that refused it is connected to without it for this long, ms. Then TLS is tried again. */
   readonly plainForMs: number
   /**
    * Bytes that were posted to one peer and that the kernel has not taken. Above: the queue is

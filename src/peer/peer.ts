@@ -29,9 +29,6 @@ export class Peer {
   #incoming: Incoming | null = null
   #isUp = false
   #isClosed = false
-  /** When the plain link is dialled anew, monotonic ms. Null: there is no reason to. */
-  #encryptAt: number | null = null
-  #triesToEncrypt = 0
 
   constructor(node: NodeIndex, address: PeerAddress, deps: LinkDeps, events: PeerEvents) {
     this.node = node
@@ -80,7 +77,6 @@ export class Peer {
   tick(now: number): void {
     this.link.tick(now)
     this.#incoming?.tick(now)
-    this.#encryptIfPossible(now)
   }
 
   /** The node is no longer a member, or this node stops. */
@@ -90,22 +86,6 @@ export class Peer {
     const incoming = this.#incoming
     this.#incoming = null
     incoming?.close('closed here')
-  }
-
-  /**
-   * The node has come by TLS, so what made our link fall back to plain has passed. Each try breaks the link for a moment: if
-   * it falls back again, the next waits twice as long.
-   */
-  #encryptIfPossible(now: number): void {
-    if (!this.link.isPlain || this.#incoming?.socket.isPlain !== false) {
-      this.#encryptAt = null
-      return
-    }
-    this.#encryptAt ??= now + this.#deps.settings.plainForMs * 2 ** this.#triesToEncrypt
-    if (now < this.#encryptAt) return
-    this.#encryptAt = null
-    this.#triesToEncrypt++
-    this.link.reset('it has TLS, and this link had none')
   }
 
   #linkUp(identity: PeerIdentity): void {

@@ -8,6 +8,8 @@ import type { PeerSettings } from './peer-settings.ts'
 
 /** How connections between nodes are made. The handshake and all frames are the same over each. */
 export interface Transport {
+  /** True: `dial` tries TLS, and goes without it for a while after a refusal. */
+  readonly fallsBack?: true
   dial(address: { readonly host: string; readonly port: number }): Socket
   /**
    * Makes a server that does not listen yet. It calls `accept` for each connection that may begin
@@ -72,6 +74,7 @@ export function tlsTransport(tls: PeerTls, settings: PeerSettings, clock: Clock)
   if (tls.isRequired) return { ...encrypted, serve }
   const plainUntil = new Map<string, number>()
   return {
+    fallsBack: true,
     dial: (address) => {
       const key = `${address.host}:${address.port}`
       if (clock.monotonic() < (plainUntil.get(key) ?? 0)) {

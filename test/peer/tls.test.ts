@@ -136,6 +136,46 @@ test('a link that fell back to plain is encrypted if the other node comes by TLS
   await until(() => plainLinks() === 0 && allUp([one, two]), 'an encrypted link')
 })
 
+/** Two nodes with optional TLS whose certificates are of different authorities. `mend` gives one of them other files. */
+async function refusingEachOther() {
+  const settings = { ...patientSettings, plainForMs: 500 }
+  const listeners: ((fresh: TlsCredentials) => void)[] = []
+  let current: TlsCredentials = others
+  const credentials = {
+    current: () => current,
+    onChange: (listener: (fresh: TlsCredentials) => void) => void listeners.push(listener),
+  }
+  const nodes = await pair(
+    { tls: { credentials, isRequired: false }, settings },
+    { tls: by(ours, false), settings },
+  )
+  const have = (count: number): boolean =>
+    allUp(nodes) && nodes.every(({ seen }) => seen.values.get('peer_plain_links') === count)
+  await until(() => have(1), 'plain links')
+  const mend = (fresh: TlsCredentials): void => {
+    current = fresh
+    for (const listener of listeners) listener(fresh)
+  }
+  return { nodes, have, mend }
+}
+
+test('links that both fell back to plain are encrypted when the certificates are mended', async () => {
+  const { have, mend } = await refusingEachOther()
+  mend(ours)
+  await until(() => have(0), 'encrypted links')
+})
+
+test('a plain link is not broken while one side still refuses the certificate of the other', async () => {
+  const { nodes, have, mend } = await refusingEachOther()
+  // The first node now ends its part of TLS, and only then hears that it is refused.
+  mend({ ...others, ca: ours.ca })
+  const refusals = () => nodes[1]!.seen.values.get('peer_tls_refused_total') ?? 0
+  const before = refusals()
+  await until(() => refusals() >= before + 3, 'further tries')
+  expect(have(1)).toBe(true)
+  expect(nodes.map(({ seen }) => seen.values.get('peer_link_lost_total') ?? 0)).toEqual([0, 0])
+})
+
 test('a new certificate counts for new connections, and breaks none', async () => {
   const listeners: ((fresh: TlsCredentials) => void)[] = []
   let current: TlsCredentials = ours
