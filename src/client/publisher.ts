@@ -30,6 +30,7 @@ export class Publisher {
   }
 
   /**
+   * The deadline counts from this call: a message whose turn has not come by then fails, and is never sent.
    * The outcome is unknown only if the deadline passed without an answer. The topic then goes on
    * with a new producer, so that the message in doubt cannot hold up the next ones. If the topic
    * has retired the producer, or lost its last messages, this one is sent again under a new one.
@@ -40,10 +41,11 @@ export class Publisher {
     options: PublishOptions = {},
     deadlineMs = sendDeadlineMs,
   ): Promise<CallOutcome> {
+    const dueAt = this.#deps.clock.monotonic() + deadlineMs
     const lane = this.#topics.get(topic) ?? { ...this.#newProducer(), tail: Promise.resolve() }
     this.#topics.set(topic, lane)
     this.#resting.delete(topic)
-    const turn = lane.tail.then(() => this.#until(lane, topic, content, options, deadlineMs))
+    const turn = lane.tail.then(() => this.#until(lane, topic, content, options, dueAt))
     const tail: Promise<void> = turn
       .catch(() => {}) // the caller hears of it
       .then(() => {
@@ -66,9 +68,8 @@ export class Publisher {
     topic: string,
     content: unknown,
     options: PublishOptions,
-    deadlineMs: number,
+    dueAt: number,
   ): Promise<CallOutcome> {
-    const dueAt = this.#deps.clock.monotonic() + deadlineMs
     const send = async (): Promise<CallOutcome> => {
       const outcome = await untilKnown(
         (timeoutMs) => {

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { Publisher } from '../../src/client/client.ts'
 import type { FlotillaClient, PublishOptions } from '../../src/client/client.ts'
+import { realClientDeps } from '../../src/client/client-deps.ts'
+import { noAnswer } from '../../src/client/outcome.ts'
 import { maxRestingTopics } from '../../src/client/publisher.ts'
 import { errors } from '../../src/errors.ts'
 
@@ -56,4 +58,25 @@ test('of the topics in which nothing is under way, the one that has rested longe
   answer()
   await publisher.publish('busy', 'x')
   expect(['busy', 'often', 'once'].map((topic) => keys.get(topic)?.n)).toEqual([3, 3, 1])
+})
+
+test('the time of a message runs while it waits for earlier ones', async () => {
+  let now = 0
+  const client = {
+    clusterTime: Date.now(),
+    publish: async (_topic: string, _content: unknown, { timeoutMs = 0 }: PublishOptions) => {
+      now += timeoutMs
+      return noAnswer('timeout')
+    },
+  }
+  const publisher = new Publisher(client as unknown as FlotillaClient, {
+    ...realClientDeps,
+    clock: { now: () => Date.now(), monotonic: () => now },
+    timers: {
+      ...realClientDeps.timers,
+      after: (_ms, task) => realClientDeps.timers.after(0, task),
+    },
+  })
+  const outcomes = await Promise.all(['a', 'b', 'c'].map((it) => publisher.publish('slf', it)))
+  expect([now, outcomes.map(({ kind }) => kind)]).toEqual([30_000, ['unknown', 'fail', 'fail']])
 })
