@@ -19,6 +19,7 @@ export interface ClientEvents {
   meta?(meta: Meta): void
   /** Every `{ctrl}` that answers no request: evictions, shutdown. */
   ctrl?(ctrl: Ctrl): void
+  /** Connected, and logged in if there is a user. Requests made now go behind those that have waited for that. */
   ready?(): void
   lost?(why: string): void
   loggedOut?(why: CallOutcome): void

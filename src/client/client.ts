@@ -41,10 +41,8 @@ export class FlotillaClient {
     this.#events = options.events ?? {}
     this.#deps = deps
     this.#session = new LiveSession(options, deps, {
-      ready: () => {
-        this.#feeds.ready()
-        this.#events.ready?.()
-      },
+      resuming: () => this.#feeds.ready(),
+      ready: () => this.#events.ready?.(),
       lost: (why) => {
         this.#feeds.lost()
         this.#events.lost?.(why)

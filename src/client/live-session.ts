@@ -47,7 +47,9 @@ export interface LiveSessionOptions {
 }
 
 export interface LiveSessionEvents {
-  /** Called before the requests that waited are sent. */
+  /** Requests made now go before those that waited. */
+  resuming(): void
+  /** The requests that waited have been sent. */
   ready(): void
   /** The connection is gone. A new one is being made. */
   lost(why: string): void
@@ -290,13 +292,14 @@ export class LiveSession {
     if (this.#state !== 'connecting') return
     this.#state = 'ready'
     this.#reconnect.succeeded()
-    this.#events.ready()
+    this.#events.resuming()
     const waiting = this.#waiting
     this.#waiting = []
     for (const { id, text } of waiting) if (this.#requests.isOpen(id)) this.#transmit(id, text)
     // The request for it may have run out of time.
     const wanted = this.#wantedDevice
     if (wanted !== undefined && wanted !== this.#device) this.setDevice(wanted, () => {})
+    this.#events.ready()
     this.#settleReady(readyOutcome)
   }
 

@@ -58,3 +58,18 @@ test.each([false, true])(
     expect(lost).toEqual([expect.stringContaining('127.0.0.1:606060')])
   },
 )
+
+test('what is published when the client is ready comes behind what has waited for that', async () => {
+  let onReady = (): void => {}
+  const client = clientOf([], { events: { ready: () => onReady() } })
+  await client.connect()
+  await client.createAccount({ login: 'ann', password: 'correct horse' })
+  await client.subscribe('slf')
+  client.reconnect()
+  const first = client.publish('slf', 'first')
+  const second = new Promise(
+    (resolve) => (onReady = () => resolve(client.publish('slf', 'second'))),
+  )
+  await Promise.all([first, second])
+  expect(cluster.topic('slf').messages.map(({ content }) => content)).toEqual(['first', 'second'])
+})
