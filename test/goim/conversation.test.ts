@@ -391,19 +391,3 @@ test('visitors get nothing more when an open group closes, and come back when it
   await goim.holds('the message', () => goim.pushed.includes('5 for all'))
   expect(goim.pushed).toEqual(['5 for all'])
 })
-
-test('who is not let into a room does not learn how many are there, however fast they ask', async () => {
-  const [owner, spy] = [await person('olga'), await person('spy')]
-  const closed = { desc: { defacs: { auth: 'N' } } }
-  const { topic } = (await owner.client.subscribe('new1', { set: closed })).subscription!
-  const enter = [frame(12, 100, `grp://${topic.slice(3)}`), frame(2, 101), frame(2, 102)]
-  const counts = async (token: string): Promise<number[]> => {
-    const client = await connect('tcp')
-    await client.auth({ token })
-    client.write(Buffer.concat(enter))
-    await client.until('the last answer', ({ sequence }) => sequence === 102)
-    return client.heard.slice(-2).map(({ body }) => body.readInt32BE())
-  }
-  expect(await counts(spy.token)).toEqual([0, 0])
-  expect(await counts(owner.token)).toEqual([2, 2])
-})

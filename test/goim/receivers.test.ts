@@ -10,7 +10,7 @@ import { p2pName } from '../../src/ids/topic-name.ts'
 import { userIdToBigInt } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { LiveWorld } from '../session/live-world.ts'
-import { StockGoimClient } from './stock-client.ts'
+import { frame, StockGoimClient } from './stock-client.ts'
 
 /** Real sockets, sessions and partitions of one node. */
 let live: LiveWorld
@@ -86,4 +86,19 @@ test('the message that begins a call comes once', async () => {
   await eve.publish(fay.user!, 'next')
   await goim.holds('the next', () => goim.pushed.includes('5 next'))
   expect(goim.pushed).toEqual(['5 call', '5 next'])
+})
+
+test('who is not let into a room does not learn how many are there, however fast they ask', async () => {
+  const [owner, spy] = [await live.client('olga'), await live.client('spy')]
+  const closed = { desc: { defacs: { auth: 'N' } } }
+  const { topic } = (await owner.subscribe('new1', { set: closed })).subscription!
+  const enter = [frame(12, 100, `grp://${topic.slice(3)}`), frame(2, 101), frame(2, 102)]
+  const counts = async (app: FlotillaClient): Promise<number[]> => {
+    const client = await goimOf(app, {})
+    client.write(Buffer.concat(enter))
+    await client.until('the last answer', ({ sequence }) => sequence === 102)
+    return client.heard.slice(-2).map(({ body }) => body.readInt32BE())
+  }
+  expect(await counts(spy)).toEqual([0, 0])
+  expect(await counts(owner)).toEqual([2, 2])
 })

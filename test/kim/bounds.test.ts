@@ -1,4 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { MeRow } from '../../src/chat/ask.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { bodies } from '../../src/kim/bodies.ts'
 import { kimProtocol } from '../../src/kim/kim-protocol.ts'
 import { statuses } from '../../src/kim/packets.ts'
@@ -35,4 +37,18 @@ test('what is too long only as a request of the session is refused, and its send
   await ann.talk('user', 'bob', 'shorter')
   await bob.holds('it', () => bob.pushes.length > 0)
   expect(bob.pushes.map(({ body }) => body)).toEqual(['shorter'])
+})
+
+test('a stranger can neither fill the list of somebody who is online nor leave them a group', async () => {
+  const { hub } = live.world.node(1)
+  const { uid } = (await hub.ask('nam:basic:bob', { kind: 'login-find' })) as { uid: UserId }
+  const stranger = await live.client('zeno')
+  const card = { fn: 'Trap', photo: 'x'.repeat(100_000) }
+  const { topic } = (await stranger.createGroup(card)).subscription!
+  await stranger.set(topic, { sub: { user: uid, mode: 'JRWPAS' } })
+  await bob.until('the group', ({ header }) => header.command === 'chat.group.create')
+  const row = async () => (await hub.ask(topic, { kind: 'row', uid })) as MeRow | null
+  expect(Object.keys((await row())?.public ?? {})).toEqual(['fn'])
+  await stranger.request('del', { what: 'user', hard: true })
+  await expect.poll(row, { timeout: 10_000 }).toBeNull()
 })

@@ -1,6 +1,5 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { MeRow } from '../../src/chat/ask.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { bodies, decodeBody, encodeBody } from '../../src/kim/bodies.ts'
@@ -397,19 +396,4 @@ test("what is muted comes all the same, while the user's other apps hear nothing
   await ned.publish(loud, 'loud')
   await phone.holds('the next', () => phone.pushes.length === 2 && news.length > 0)
   expect([phone.pushes.map(textOf), news]).toEqual([['muted', 'loud'], [loud]])
-})
-
-test('a stranger can neither fill the list of somebody who is online nor leave them a group', async () => {
-  const phone = await enter('yara')
-  const uid = await uidOf('yara')
-  const stranger = await live.client('zeno')
-  const card = { fn: 'Trap', photo: 'x'.repeat(100_000) }
-  const { topic } = (await stranger.createGroup(card)).subscription!
-  await stranger.set(topic, { sub: { user: uid, mode: 'JRWPAS' } })
-  await phone.until('the group', ({ header }) => header.command === 'chat.group.create')
-  const row = async () =>
-    (await live.world.node(1).hub.ask(topic, { kind: 'row', uid })) as MeRow | null
-  expect(Object.keys((await row())?.public ?? {})).toEqual(['fn'])
-  await stranger.request('del', { what: 'user', hard: true })
-  await expect.poll(row, { timeout: 10_000 }).toBeNull()
 })
