@@ -30,7 +30,8 @@ export class Publisher {
   }
 
   /**
-   * The deadline counts from this call: a message whose turn has not come by then fails, and is never sent.
+   * The deadline counts from this call, or from when the topic last stored an earlier message of this publisher. So a long
+   * queue takes its time, but in an outage a message whose turn has not come by the deadline fails, and is never sent.
    * The outcome is unknown only if the deadline passed without an answer. The topic then goes on
    * with a new producer, so that the message in doubt cannot hold up the next ones. If the topic
    * has retired the producer, or lost its last messages, this one is sent again under a new one.
@@ -41,11 +42,17 @@ export class Publisher {
     options: PublishOptions = {},
     deadlineMs = sendDeadlineMs,
   ): Promise<CallOutcome> {
-    const dueAt = this.#deps.clock.monotonic() + deadlineMs
-    const lane = this.#topics.get(topic) ?? { ...this.#newProducer(), tail: Promise.resolve() }
+    const calledAt = this.#deps.clock.monotonic()
+    const lane = this.#topics.get(topic) ?? {
+      ...this.#newProducer(),
+      storedAt: calledAt,
+      tail: Promise.resolve(),
+    }
     this.#topics.set(topic, lane)
     this.#resting.delete(topic)
-    const turn = lane.tail.then(() => this.#until(lane, topic, content, options, dueAt))
+    const turn = lane.tail.then(() =>
+      this.#until(lane, topic, content, options, Math.max(calledAt, lane.storedAt) + deadlineMs),
+    )
     const tail: Promise<void> = turn
       .catch(() => {}) // the caller hears of it
       .then(() => {
@@ -81,7 +88,10 @@ export class Publisher {
         this.#deps,
         dueAt - this.#deps.clock.monotonic(),
       )
-      if (outcome.kind === 'ok') lane.n++
+      if (outcome.kind === 'ok') {
+        lane.n++
+        lane.storedAt = this.#deps.clock.monotonic()
+      }
       if (outcome.kind === 'unknown' || lasting.includes(outcome.text))
         Object.assign(lane, this.#newProducer())
       return outcome
@@ -91,7 +101,7 @@ export class Publisher {
     return first.kind === 'fail' && lasting.includes(first.text) ? send() : first
   }
 
-  #newProducer(): Omit<Lane, 'tail'> {
+  #newProducer(): Omit<Lane, 'storedAt' | 'tail'> {
     return { ...datedProducer(this.#client, this.#deps), n: 1 }
   }
 }
@@ -99,5 +109,7 @@ export class Publisher {
 interface Lane extends DatedProducer {
   /** The number of the next message. A refused message does not use one up. */
   n: number
+  /** When the last message was stored, or the first one was handed in, monotonic ms. */
+  storedAt: number
   tail: Promise<unknown>
 }

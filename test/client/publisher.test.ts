@@ -60,13 +60,23 @@ test('of the topics in which nothing is under way, the one that has rested longe
   expect(['busy', 'often', 'once'].map((topic) => keys.get(topic)?.n)).toEqual([3, 3, 1])
 })
 
-test('the time of a message runs while it waits for earlier ones', async () => {
+const stored = { kind: 'ok', code: 202, text: 'accepted' } as const
+
+test.for([
+  [
+    'in an outage the time of a message runs while it waits',
+    noAnswer('timeout'),
+    30_000,
+    ['unknown', 'fail', 'fail'],
+  ],
+  ['a queue that moves takes as long as it needs', stored, 60_000, ['ok', 'ok', 'ok']],
+] as const)('%s', async ([, outcome, tookMs, kinds]) => {
   let now = 0
   const client = {
     clusterTime: Date.now(),
     publish: async (_topic: string, _content: unknown, { timeoutMs = 0 }: PublishOptions) => {
-      now += timeoutMs
-      return noAnswer('timeout')
+      now += outcome === stored ? 20_000 : timeoutMs
+      return outcome
     },
   }
   const publisher = new Publisher(client as unknown as FlotillaClient, {
@@ -78,5 +88,5 @@ test('the time of a message runs while it waits for earlier ones', async () => {
     },
   })
   const outcomes = await Promise.all(['a', 'b', 'c'].map((it) => publisher.publish('slf', it)))
-  expect([now, outcomes.map(({ kind }) => kind)]).toEqual([30_000, ['unknown', 'fail', 'fail']])
+  expect([now, outcomes.map(({ kind }) => kind)]).toEqual([tookMs, kinds])
 })
