@@ -117,6 +117,8 @@ export class Outbox {
   add(items: readonly OutboxItem[], effects: Effect[]): Receipt[] {
     const receipts: Receipt[] = []
     const targets = new Set<GroupId>()
+    // The counter of the last partition ends the read of the others (stored-mail.ts), so it is written even if it is 0.
+    if (!this.#lanes.has(this.#partitions)) targets.add(this.#partitions)
     for (const item of items) {
       const target = partitionOf(item.to, this.#partitions)
       const lane = this.#lane(target)

@@ -14,21 +14,15 @@ import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
 import { keyAfter } from '../store/keys.ts'
 import { withoutBlocks } from '../store/message-blocks.ts'
-import type { KeyRange, Pair, Store } from '../store/store.ts'
+import type { Store } from '../store/store.ts'
 import { knowEffects } from './effect.ts'
-import type { Inbox } from './inbox.ts'
-import type { Outbox } from './outbox.ts'
 import { RemovedRows } from './removed-rows.ts'
-import type { RestoreMarks } from './restore-marks.ts'
 import {
   appliedKey,
   behindEntity,
   conversationRange,
   counterValue,
   entityOf,
-  mailRange,
-  readMailRow,
-  restoringKey,
   rowKey,
   rowKeyOffset,
   tableRange,
@@ -184,20 +178,15 @@ export class PartitionRows {
     await this.#store.verify?.({ gte: join(this.prefix, gte), lt: join(this.prefix, lt) })
   }
 
-  /** Nobody writes them meanwhile: the entity is not open. */
+  /** They may be very many, so each turn takes a bounded number. Nobody writes them meanwhile: the entity is not open. */
   async belowMessages(entity: Uint8Array): Promise<Row[]> {
-    const rows: Row[] = []
-    await this.#inSteps(tableRange(entity, 0, tables.messages), (row) => rows.push(this.#row(row)))
-    return rows
-  }
-
-  /** Gives `take` all rows of a range, which may be very many, a bounded number in each turn. */
-  async #inSteps(range: KeyRange, take: (row: Pair) => void): Promise<void> {
+    const range = tableRange(entity, 0, tables.messages)
     const lt = join(this.prefix, range.lt)
+    const rows: Row[] = []
     for (let gte = join(this.prefix, range.gte); ;) {
       const found = await this.#store.range({ gte, lt, limit: rowsPerStep })
-      for (const row of found) take(row)
-      if (found.length < rowsPerStep) return
+      for (const row of found) rows.push(this.#row(row))
+      if (found.length < rowsPerStep) return rows
       gte = keyAfter(found[rowsPerStep - 1]![0])
     }
   }
@@ -327,18 +316,9 @@ export class PartitionRows {
     return this.#store.get(join(this.prefix, rowKey(entity, tables.self, key)))
   }
 
-  /** Fills the outbox and inbox of a new owner. False: a restore writes here, so nobody may own the partition. */
-  async readMail(outbox: Outbox, inbox: Inbox, marks?: RestoreMarks): Promise<boolean> {
-    const mark = await this.#store.get(join(this.prefix, restoringKey))
-    marks?.note(this.#id, mark)
-    if (mark !== undefined) return false
-    await this.#inSteps(mailRange, ([key, value]) => {
-      const row = readMailRow(key.subarray(this.prefix.length), value)
-      if (row.kind === 'counter') outbox.restoreCounter(row.target, row.counter)
-      else if (row.kind === 'item') outbox.restoreItem(row.target, row.counter, value)
-      else inbox.restore(row.source, row.counter)
-    })
-    return true
+  /** The values of rows that are no messages, by their keys inside the partition. Undefined: not stored. */
+  at(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return this.#store.getMany(keys.map((key) => join(this.prefix, key)))
   }
 
   async #page(

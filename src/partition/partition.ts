@@ -24,6 +24,7 @@ import { Outbox } from './outbox.ts'
 import type { PartitionDeps, PartitionGroup } from './partition-deps.ts'
 import { PartitionRows } from './partition-rows.ts'
 import { Unreadable } from './stand-in.ts'
+import { readMail } from './stored-mail.ts'
 import { Sweeper } from './sweeper.ts'
 
 /**
@@ -228,10 +229,8 @@ export class Partition {
 
   /** No entry may be so large: Raft would send it for ever, and nothing behind it. */
   #refuseTooLarge<T extends Outcome | EntityResult>({ name, sink, tooLarge }: Evaluation<T>): void {
-    this.#deps.logger.error(
-      { partition: this.id, entity: name },
-      'a change is larger than an entry',
-    )
+    const about = { partition: this.id, entity: name }
+    this.#deps.logger.error(about, 'a change is larger than an entry')
     if (tooLarge === null) sink.refused('internal')
     else sink.released(tooLarge, [], 0)
     this.#again()
@@ -343,7 +342,7 @@ export class Partition {
     const deliveries = this.#newDeliveries()
     this.#rows.whenApplied(this.#lastIndex, () => {
       if (this.#outbox !== outbox) return // the term ended meanwhile
-      const mail = this.#rows.readMail(outbox, this.#inbox, this.#deps.marks)
+      const mail = readMail(this.#deps, this.#rows, outbox, this.#inbox)
       Promise.all([mail, deliveries?.begin()]).then(
         ([isReady]) => {
           if (this.#outbox !== outbox || !isReady) return deliveries?.close()

@@ -152,19 +152,13 @@ export function inboxKey(source: GroupId): Uint8Array {
   return withNumbers(section.inbox, source)
 }
 
-/** All rows of outbox and inbox lie in [gte, lt). */
-export const mailRange = {
-  gte: Uint8Array.of(section.outboxCounter),
-  lt: Uint8Array.of(section.inbox + 1),
-} as const
-
 export type MailRow =
   | { readonly kind: 'counter'; readonly target: GroupId; readonly counter: number }
   | { readonly kind: 'item'; readonly target: GroupId; readonly counter: number }
   | { readonly kind: 'inbox'; readonly source: GroupId; readonly counter: number }
 
 /**
- * Reads a key of {@link mailRange}. The values of `counter` and `inbox` rows are their counters.
+ * Reads a row of outbox or inbox. The values of `counter` and `inbox` rows are their counters.
  */
 export function readMailRow(key: Uint8Array, value: Uint8Array): MailRow {
   const bytes = Buffer.from(key.buffer, key.byteOffset, key.byteLength)

@@ -169,6 +169,10 @@ export class LevelStore implements Store {
     return this.#lasting.read(() => this.#db.get(key)).catch(this.#unreadable)
   }
 
+  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return this.#lasting.read(() => this.#db.getMany(keys)).catch(this.#unreadable)
+  }
+
   range(query: RangeQuery): Promise<Pair[]> {
     if (query.limit !== undefined && query.limit <= 0) return Promise.resolve([])
     return this.#lasting.read(() => readRange(this.#db, query)).catch(this.#unreadable)
@@ -189,8 +193,7 @@ export class LevelStore implements Store {
   }
 
   async #batch(writes: readonly (Op | NewMessageRows)[]): Promise<void> {
-    const getMany = (keys: Uint8Array[]) =>
-      this.#lasting.read(() => this.#db.getMany(keys)).catch(this.#unreadable)
+    const getMany = (keys: Uint8Array[]) => this.getMany(keys)
     const split = (ops: readonly Op[]) => this.#split(ops)
     const ops = this.format < 2 ? withoutBlocks(writes) : await withBlocks(writes, getMany, split)
     await this.#lasting.write(() => this.#db.batchAsIs(ops))

@@ -22,6 +22,10 @@ export class MemoryStore implements Store {
     return Promise.resolve(hit ? this.#rows.values[at] : undefined)
   }
 
+  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return Promise.all(keys.map((key) => this.get(key)))
+  }
+
   range(query: RangeQuery): Promise<Pair[]> {
     return Promise.resolve(select(this.#rows, query))
   }

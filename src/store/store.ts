@@ -70,6 +70,8 @@ export interface Store {
   trust(): Promise<void>
 
   get(key: Uint8Array): Promise<Uint8Array | undefined>
+  /** The same for many keys in one read. None of them may be that of a message. */
+  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   range(query: RangeQuery): Promise<Pair[]>
   /** Resolves when a read would see it. */
   write(ops: readonly Op[]): Promise<void>

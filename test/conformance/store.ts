@@ -44,6 +44,12 @@ export function storeConformance(name: string, create: () => Promise<StoreUnderT
       ])
     })
 
+    test('gives the values of many keys in their order', async () => {
+      await under.store.write(['a', 'c'].map((it) => ({ key: text(it), value: text(it) })))
+      const values = await under.store.getMany(['c', 'b', 'a'].map(text))
+      expect(values.map((it) => it && hex(it))).toEqual(['63', undefined, '61'])
+    })
+
     test('numbers keep their order across byte boundaries', async () => {
       const numbers = [0, 1, 254, 255, 256, 257, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1]
       const key = (n: number) => new KeyWriter(11).u16(7).u8(1).u64(n).key()

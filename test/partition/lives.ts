@@ -103,6 +103,7 @@ export function life(
   const lead = async (): Promise<void> => {
     partition.lead(1)
     await pass(0)
+    await pass(0) // it reads its outbox in several steps
   }
   const restart = (other: Partial<ChatLimits>, laterMs = 0) =>
     life(other, store, partition.applied(), time.now() + laterMs)

@@ -48,6 +48,10 @@ export class SlowStore implements Store {
     return this.rows.get(key)
   }
 
+  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return this.rows.getMany(keys)
+  }
+
   trust(): Promise<void> {
     return this.rows.trust()
   }

@@ -1,0 +1,93 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { OutboxItem } from '../../src/chat/outcome.ts'
+import { partitionOf } from '../../src/ids/routing-key.ts'
+import type { Effect } from '../../src/partition/effect.ts'
+import { Inbox } from '../../src/partition/inbox.ts'
+import { Outbox } from '../../src/partition/outbox.ts'
+import { PartitionRows } from '../../src/partition/partition-rows.ts'
+import { outboxCounterKey } from '../../src/partition/rows.ts'
+import { readMail } from '../../src/partition/stored-mail.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+import { AgedStore } from './aged-store.ts'
+
+const partitions = 4
+const names = Array.from({ length: 100 }, (_, n) => `nam:basic:${n}`)
+
+function item(target: number): OutboxItem {
+  const to = names.find((name) => partitionOf(name, partitions) === target)!
+  return { to, fact: { kind: 'name-free', holder: 'x' as never } }
+}
+
+/** Its messages arrive up to the counter that `upTo` gives for their partition. */
+function outboxWith(upTo: (target: number) => number) {
+  const arrived: string[] = []
+  const outbox = new Outbox({
+    timers: new VirtualTime(),
+    carry(target, messages, done) {
+      const taken = messages.filter(({ counter }) => counter <= upTo(target))
+      for (const { counter } of taken) arrived.push(`${target} ${counter}`)
+      done(taken.at(-1)?.counter ?? null)
+    },
+    partitions,
+    waiting: () => {},
+    batchDue: () => {},
+  })
+  return { outbox, arrived }
+}
+
+/** How many messages to a partition have arrived, and how many wait behind these. */
+type Lane = readonly [arrived: number, waiting: number]
+
+/** A new owner reads what one with these lanes has left, and sends it. */
+async function takeOver(lanes: readonly Lane[], isKept: (row: Effect) => boolean = () => true) {
+  const store = new AgedStore()
+  const rows = new PartitionRows(1, store, 0, () => {})
+  const old = outboxWith((target) => lanes[target - 1]![0]).outbox
+  const effects: Effect[] = []
+  for (const [at, [arrived, waiting]] of lanes.entries()) {
+    const items = Array<OutboxItem>(arrived + waiting).fill(item(at + 1))
+    old.committed(old.add(items, effects))
+  }
+  old.takeArrived(effects)
+  await store.write(
+    effects.filter(isKept).map((it) => ({ ...it, key: Buffer.concat([rows.prefix, it.key]) })),
+  )
+  const { outbox, arrived } = outboxWith(() => Infinity)
+  await readMail({ id: 1, partitions }, rows, outbox, new Inbox())
+  outbox.sendAll()
+  const next = lanes.map((_, at) => outbox.add([item(at + 1)], [])[0]!.counter)
+  return { arrived, next, steps: store.steps }
+}
+
+function left(lanes: readonly Lane[]) {
+  const arrived = lanes.flatMap(([before, length], at) =>
+    Array.from({ length }, (_, n) => `${at + 1} ${before + n + 1}`),
+  )
+  return { arrived, next: lanes.map(([before, waiting]) => before + waiting + 1) }
+}
+
+test.for<Lane[]>([
+  [[2_000, 0]],
+  [
+    [2_000, 3],
+    [0, 5_000],
+    [700, 0],
+    [300, 1],
+  ],
+])('a new owner steps over no message that has arrived (%j)', async (lanes) => {
+  expect(await takeOver(lanes)).toEqual({ ...left(lanes), steps: 0 })
+})
+
+test('a new owner finds all that waits, also if the last partition has no counter', async () => {
+  const count = fc.oneof(fc.nat(5), fc.nat(70))
+  const some = fc.array(fc.tuple(count, count), { maxLength: partitions })
+  // Owners up to 0.3.15 write that counter only with a message.
+  const isOfOld = ({ key, value }: Effect): boolean =>
+    Buffer.compare(key, outboxCounterKey(partitions)) !== 0 || value!.some((byte) => byte > 0)
+  await fc.assert(
+    fc.asyncProperty(some, async (lanes) => {
+      expect(await takeOver(lanes, isOfOld)).toMatchObject(left(lanes))
+    }),
+  )
+})
