@@ -1,6 +1,6 @@
 /**
  * The tables of an entity, in the order of their keys. When an entity is opened, one scan reads
- * everything below `messages`, and another the latest messages. The others are read by seq when
+ * everything below `stop`, and another the latest messages. The others are read by seq when
  * somebody asks for history.
  */
 export const tables = {
@@ -39,6 +39,11 @@ export const tables = {
   takenBack: 0x0d,
   /** Registers of the cluster: an entry. Invitations: one, by its hash. */
   entry: 0x08,
+  /**
+   * Conversation that has lost many messages: one row that says nothing. LevelDB steps over removed rows until it meets a row, also
+   * behind the end of a range. This one ends the scan before them. Key: empty.
+   */
+  stop: 0x7f,
   /** Conversation: a message. Key: seq (8 bytes). */
   messages: 0x80,
 } as const

@@ -1,5 +1,6 @@
 import type { EntityResult } from '../chat/entity.ts'
 import type { Outcome } from '../chat/outcome.ts'
+import { numberFromKey } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { effectBytes } from './effect.ts'
 import type { Effect } from './effect.ts'
@@ -7,7 +8,7 @@ import type { Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
 import type { OwnerError } from '../errors.ts'
 import type { Receipt, Sink } from './evaluation.ts'
-import { dueRow, rowKey } from './rows.ts'
+import { dueRow, rowKey, stopRow } from './rows.ts'
 import { assert } from '../assert.ts'
 import { limits } from '../limits.ts'
 import type { MemoryShare, TimeSlice } from '../limits.ts'
@@ -72,6 +73,9 @@ export class OpenBatch {
   }
 }
 
+/** The removal of each such message writes the row `stop`. So nobody need remember whether a topic has it, and small ones have none. */
+const stopEvery = 1_024
+
 /**
  * Appends the changed rows of an entity to `to`. Returns how many messages were removed among them.
  */
@@ -80,7 +84,9 @@ export function takeRows(slot: Slot, to: Effect[]): number {
   for (const { table, key, value } of slot.entity?.takeWrites() ?? []) {
     to.push({ key: rowKey(slot.key, table, key), value })
     if (table === tables.scheduled) to.push(dueRow(slot.key, key, value !== null))
-    if (value === null && table === tables.messages) removed++
+    if (value !== null || table !== tables.messages) continue
+    removed++
+    if (numberFromKey(key) % stopEvery === 0) to.push(stopRow(slot.key))
   }
   return removed
 }

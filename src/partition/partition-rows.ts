@@ -168,8 +168,11 @@ export class PartitionRows {
     const rows = await this.belowMessages(entity)
     if (!rows.some((row) => row.table === tables.producer)) return rows // nobody has published here
     const head = rows.find((row) => row.table === tables.self && row.key.length === 0)
-    if (head === undefined || decodeHead(head.value).touched + repeatMs <= now) return rows
-    return rows.concat(await this.#latest(entity, now - repeatMs))
+    if (head === undefined) return rows
+    const { touched, seq, swept } = decodeHead(head.value)
+    if (touched + repeatMs <= now) return rows
+    const most = Math.min(rereadMessages, seq + 1 - swept) // else LevelDB steps over all trimmed ones
+    return rows.concat(await this.#latest(entity, now - repeatMs, most))
   }
 
   /** As `Store.verify`, for all rows of an entity. */
@@ -180,7 +183,7 @@ export class PartitionRows {
 
   /** They may be very many, so each turn takes a bounded number. Nobody writes them meanwhile: the entity is not open. */
   async belowMessages(entity: Uint8Array): Promise<Row[]> {
-    const range = tableRange(entity, 0, tables.messages)
+    const range = tableRange(entity, 0, tables.stop)
     const lt = join(this.prefix, range.lt)
     const rows: Row[] = []
     for (let gte = join(this.prefix, range.gte); ;) {
@@ -192,14 +195,14 @@ export class PartitionRows {
   }
 
   /** The latest messages back to `since` (ms) and some before, newest first. */
-  async #latest(entity: Uint8Array, since: number): Promise<Row[]> {
+  async #latest(entity: Uint8Array, since: number, most: number): Promise<Row[]> {
     const { gte, lt } = tableRange(entity, tables.messages, tables.messages + 1)
     const from = join(this.prefix, gte)
     let before = join(this.prefix, lt)
     const latest: Row[] = []
     let maxBytes = latestBytes
-    for (let step = firstLatest; latest.length < rereadMessages;) {
-      const limit = Math.min(step, rereadMessages - latest.length)
+    for (let step = firstLatest; latest.length < most;) {
+      const limit = Math.min(step, most - latest.length)
       const found = await this.#store.range({
         gte: from,
         lt: before,

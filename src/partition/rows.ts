@@ -188,6 +188,11 @@ export function rowKey(entity: Uint8Array, table: number, key: Uint8Array): Uint
   return bytes
 }
 
+/** The row of the table `stop`. */
+export function stopRow(entity: Uint8Array): Effect {
+  return { key: rowKey(entity, tables.stop, new Uint8Array(0)), value: Uint8Array.of(rowVersion) }
+}
+
 /** Where the row's own key begins, behind entity and table. */
 export const rowKeyOffset = 2 + entityKeyBytes
 

@@ -30,9 +30,11 @@ export function publish(n: number): Command {
 
 /** One partition whose log the test commits by hand. */
 /** `deliveries`: who outside the cluster hears of changes. */
-export function world(deliveries: DeliveryOptions | null = null) {
+export function world(
+  deliveries: DeliveryOptions | null = null,
+  { store = new MemoryStore(), keepMessages = 0 } = {},
+) {
   const time = new VirtualTime(1_800_000_000_000)
-  const store = new MemoryStore()
   const log: Entry[] = []
   const told: string[] = []
   const reads: ((index: number | null) => void)[] = []
@@ -79,7 +81,7 @@ export function world(deliveries: DeliveryOptions | null = null) {
       minTagLength: 2,
       maxTagLength: 96,
       messageDeleteAgeS: 0,
-      keepMessages: 0,
+      keepMessages,
       keepMessagesS: 0,
       callTimeoutS: 30,
       reactions: ['👍', '👎'],
@@ -132,8 +134,8 @@ export function world(deliveries: DeliveryOptions | null = null) {
   return { ...seen, partition, time, store, log, told, reads, state, sent, run, commit, ask, lead }
 }
 
-export async function withGroup(deliveries: DeliveryOptions | null = null) {
-  const it = world(deliveries)
+export async function withGroup(...options: Parameters<typeof world>) {
+  const it = world(...options)
   await it.lead(1)
   it.ask('make', { kind: 'sub', create: 'grp' })
   await it.run()

@@ -112,7 +112,7 @@ test('the next owner knows a message that its client sends again, although all p
 
 test.each([
   [3, 1],
-  [6, 2],
+  [6, 1],
   [7, 2],
   [90, 2],
   [900, 3],
