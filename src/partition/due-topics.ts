@@ -41,7 +41,7 @@ export class DueTopics {
   readonly #deps: DueTopicsDeps
   readonly #sent: Counter
   readonly #unsent: Counter
-  /** When the next message is due, as far as this is known, ms. */
+  /** No message is due earlier, apart from those of topics that are left alone, ms. */
   #next = Infinity
   /** The rows are complete when the store has applied this entry. */
   #lastIndex: Index = 0
@@ -99,20 +99,23 @@ export class DueTopics {
     if (clock.monotonic() < this.#notBefore) return
     const round = {}
     this.#round = round
+    // LevelDB would step over the rows of all that were sent before. But those of a topic that is left alone lie there.
+    const since = this.#failed.size === 0 ? this.#next : 0
     this.#next = Infinity // `noticed` lowers it if something is scheduled meanwhile
     rows.whenApplied(this.#lastIndex, () => {
       if (this.#round !== round) return // the term ended meanwhile
-      this.#nextDue().then((found) => {
+      this.#nextDue(since).then((found) => {
         if (this.#round === round) this.#ask(found, round)
       }, broken)
     })
   }
 
   /** What topics have to send next, the first message first. None of it belongs to a topic that is left alone. */
-  async #nextDue(): Promise<readonly DueMessage[]> {
+  async #nextDue(since: number): Promise<readonly DueMessage[]> {
     const limit = dueAtOnce
-    for (let from: Uint8Array = dueRange.gte; ;) {
-      const found = await this.#deps.rows.between(from, dueRange.lt, { limit })
+    const { gte, lt } = dueRange(since)
+    for (let from = gte; ;) {
+      const found = await this.#deps.rows.between(from, lt, { limit })
       const due = found.map(([key]) => readDueKey(key)).filter(({ name }) => this.#isAsked(name))
       const last = found.at(-1)
       if (due.length > 0 || last === undefined || found.length < limit) return due

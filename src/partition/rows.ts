@@ -1,7 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import type { GroupId } from '../ids/group-id.ts'
 import { fileBytes, isFileId } from '../ids/file-id.ts'
-import { numberFromKey, rowVersion } from '../chat/row-bytes.ts'
+import { numberFromKey, numberKey, rowVersion } from '../chat/row-bytes.ts'
 import { tables } from '../chat/tables.ts'
 import { conversationKinds, topicFromKey, topicKey } from '../ids/topic-key.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -109,11 +109,13 @@ export function dueRowFor(key: Uint8Array, isThere: boolean): Effect | null {
   return dueRow(entityOf(key), key.subarray(rowKeyOffset), isThere)
 }
 
-/** The range of all such rows. */
-export const dueRange = {
-  gte: Uint8Array.of(section.due),
-  lt: Uint8Array.of(section.due + 1),
-} as const
+/** The range of such rows from a time on, ms. */
+export function dueRange(since: number): { readonly gte: Uint8Array; readonly lt: Uint8Array } {
+  return {
+    gte: Uint8Array.of(section.due, ...numberKey(since)),
+    lt: Uint8Array.of(section.due + 1),
+  }
+}
 
 /** When the topic has something to send, ms. */
 export function readDueKey(key: Uint8Array): { readonly at: number; readonly name: TopicName } {
