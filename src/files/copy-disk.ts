@@ -1,5 +1,4 @@
 import { isDiskFailure, isNoSpace } from '../errors.ts'
-import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock, Counter, Gauge, Metrics, Timers } from '../ports.ts'
 import { Places } from './places.ts'
 
@@ -36,11 +35,11 @@ const periodMs = sharedPieceBytes.least / leastRate
 /** As many as most partitions have replicas. */
 const partsOfPeriod = 3
 
-/** How long the node waits for its part of the period, ms; 0 within it. `now`: the time that the cluster agrees on, ms. */
-export function waitForTurn(node: NodeIndex, now: number): number {
+/** How long the node at that place waits for its part of the period, ms; 0 within it. `now`: the time that the cluster agrees on, ms. */
+export function waitForTurn(place: number, now: number): number {
   // In thirds of a ms, so that nothing is rounded.
   const all = periodMs * partsOfPeriod
-  const sinceBegin = (now * partsOfPeriod + all - (node % partsOfPeriod) * periodMs) % all
+  const sinceBegin = (now * partsOfPeriod + all - (place % partsOfPeriod) * periodMs) % all
   return sinceBegin < periodMs ? 0 : (all - sinceBegin) / partsOfPeriod
 }
 
@@ -73,7 +72,8 @@ export function inPieces(chunk: Uint8Array, bytes: number): Uint8Array[] {
 }
 
 export interface CopyDiskDeps {
-  readonly self: NodeIndex
+  /** The place of this node among those that hold data. Neighbours take turns. */
+  place(): number
   /** The node's log, which counts its writes. */
   readonly log: { stats(): { readonly lastSequence: number } }
   readonly clock: Clock
@@ -181,9 +181,9 @@ export class CopyDisk {
   piece(bytes: number, work: () => Promise<void>): Promise<void> {
     return this.#pieces.run(async () => {
       if (this.#deps === null) return work()
-      const { self, clock, timers } = this.#deps
+      const { clock, timers } = this.#deps
       const rested = (ms: number) => new Promise<void>((resolve) => timers.after(ms, resolve))
-      const wait = waitForTurn(self, clock.now())
+      const wait = waitForTurn(this.#deps.place(), clock.now())
       if (wait > 0) await rested(wait)
       const began = clock.monotonic()
       await this.orStop(work)

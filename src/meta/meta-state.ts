@@ -94,6 +94,12 @@ export function joinedDataMembers(state: MetaState): ClusterMember[] {
   return dataMembers(state).filter((it) => it.state !== 'joining')
 }
 
+/** From 1. Unlike indexes, places have no gaps where nodes were removed, or are edges. */
+export function placeAmongDataMembers(state: MetaState | null, node: NodeIndex): number {
+  if (state === null) return node
+  return joinedDataMembers(state).filter(({ index }) => index < node).length + 1
+}
+
 export function memberAt(state: MetaState, index: NodeIndex): ClusterMember | undefined {
   return state.members.find((member) => member.index === index)
 }

@@ -5,6 +5,7 @@ import { Copies } from '../files/copies.ts'
 import { CopyDisk } from '../files/copy-disk.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { MetaGroup } from '../meta/meta-group.ts'
+import { placeAmongDataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { ClusterClock } from '../peer/cluster-clock.ts'
 import type { PeerMembers } from '../peer/identity.ts'
@@ -89,7 +90,11 @@ export async function openNode(
       throw new Expelled('removed', config.self.name, data, 'its own copy of the member list')
     }
     const partitions = meta.state()?.partitions ?? config.cluster.partitions
-    const disk = new CopyDisk({ ...deps, self: identity.index, log })
+    const disk = new CopyDisk({
+      ...deps,
+      place: () => placeAmongDataMembers(state(), identity.index),
+      log,
+    })
     const copies = await Copies.open(join(data, 'files'), partitions, disk)
     known = meta
     const parts = { knownTime: memory, log, store, seed, meta, metaLink, copies, mint, partitions }

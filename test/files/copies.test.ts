@@ -120,7 +120,7 @@ test.for([
   const seen: number[] = []
   const fatal = () => void seen.push(readdirSync(join(folder, '1')).length)
   const log = { stats: () => ({ lastSequence: 0 }) }
-  const deps = { self: 1, log, clock: time, timers: time, metrics: noMetrics, fatal }
+  const deps = { place: () => 1, log, clock: time, timers: time, metrics: noMetrics, fatal }
   const disk = new CopyDisk({ ...deps, space: { refused: () => undefined } })
   const copies = await Copies.open(folder, 1, disk)
   const path = await written(copies, Buffer.from('whole'), [])

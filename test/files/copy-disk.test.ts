@@ -7,9 +7,12 @@ import { afterAll, expect, test, vi } from 'vitest'
 import { Copies } from '../../src/files/copies.ts'
 import { CopyDisk, inPieces, restAfter, sizeAfter, waitForTurn } from '../../src/files/copy-disk.ts'
 import { CopyReader } from '../../src/files/copy-reader.ts'
+import { placeAmongDataMembers } from '../../src/meta/meta-state.ts'
+import { seedState } from '../../src/meta/seed.ts'
 import { realClock, realSystem } from '../../src/node/system.ts'
 import { noMetrics } from '../../src/ports.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
+import { seedOf } from '../meta/seeds.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-copy-disk-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -69,7 +72,7 @@ function shared() {
   const fatal: Error[] = []
   const space = { isFull: false, refused: () => void (space.isFull = true) }
   const disk = new CopyDisk({
-    self: 3,
+    place: () => 3,
     log: { stats: () => ({ lastSequence: log.writes }) },
     clock: time,
     timers: time,
@@ -157,6 +160,20 @@ test('of three neighbours exactly one begins pieces at any moment, each in its t
   )
 })
 
+test.for([
+  ['the second was replaced', [1, 3, 4], { state: 'removed' }],
+  ['each has joined with two edges', [1, 4, 7], { role: 'edge' }],
+] as const)('three nodes take turns, also if %s', ([, nodes, other]) => {
+  const all = seedState(seedOf(7))
+  const members = all.members.map((it) =>
+    nodes.some((node) => node === it.index) ? it : { ...it, ...other },
+  )
+  const waits = nodes.map((node) =>
+    waitForTurn(placeAmongDataMembers({ ...all, members }, node), 0),
+  )
+  expect(new Set(waits).size).toBe(3)
+})
+
 test('a piece that fails is reported, and the next one is written', async () => {
   const { disk } = shared()
   await expect(disk.piece(1, () => Promise.reject(new Error('no space')))).rejects.toThrow(
@@ -187,7 +204,7 @@ test('a copy is the same whenever people begin and stop to write messages', asyn
   const clock = { ...realClock, monotonic: () => performance.now() * 1_000 }
   const { timers } = realSystem((error) => expect.unreachable(String(error)))
   const disk = new CopyDisk({
-    self: 1,
+    place: () => 1,
     log: { stats: () => ({ lastSequence: isLogged ? (writes += 1e6) : writes }) },
     clock,
     timers,

@@ -82,7 +82,14 @@ describe.for([
 
   test('the copy of an upload, on the way to its place', async () => {
     const log = { stats: () => ({ lastSequence: 0 }) }
-    const deps = { self: 1, log, clock, timers: new VirtualTime(), metrics: noMetrics, fatal }
+    const deps = {
+      place: () => 1,
+      log,
+      clock,
+      timers: new VirtualTime(),
+      metrics: noMetrics,
+      fatal,
+    }
     const copies = await Copies.open(dir, 1, new CopyDisk({ ...deps, space: { refused() {} } }))
     vi.mocked(rename).mockRejectedValueOnce(error)
     await expect(copies.place('draft', fileIdFromBytes(new Uint8Array(16)))).rejects.toBe(error)
