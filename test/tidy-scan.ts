@@ -41,7 +41,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   grpc: ['wire', 'types:edge', 'session'],
   validators: ['types:chat', 'types:session', 'config'],
   providers: ['ids', 'types:chat', 'session', 'config'],
-  files: ['ids', 'chat', 'wire', 'types:store', 'peer', 'partition', 'edge', 'session', 'config'],
+  files: ['ids', 'chat', 'wire', 'store', 'peer', 'partition', 'edge', 'session', 'config'],
   import: ['ids', 'chat', 'config'],
   backup: ['ids', 'types:raft', 'chat', 'wire', 'store', 'partition', 'files'],
   api: ['ids', 'chat', 'wire', 'edge', 'session'],

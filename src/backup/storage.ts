@@ -1,9 +1,9 @@
-import { existsSync } from 'node:fs'
 import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { asError, isDiskFailure, isNoSpace } from '../errors.ts'
 import { Bucket, BucketFailed, readS3Settings } from '../files/bucket.ts'
-import { makeFolder } from '../store/make-folder.ts'
+import { makeFolderInBackground } from '../store/make-folder.ts'
+import { syncNameInBackground } from '../store/sync-path.ts'
 import { BackupUnusable, PlaceFailed } from './seal.ts'
 
 /**
@@ -48,10 +48,7 @@ class FolderStorage implements BackupStorage {
 
   async #write(whole: string, bytes: Uint8Array): Promise<void> {
     const draft = `${whole}.${process.pid}-${++this.#made}.part`
-    // A name is on disk when its folder is. That holds for the names of new folders, too.
-    const changed = [dirname(whole)]
-    for (let it = dirname(whole); !existsSync(it); it = dirname(it)) changed.push(dirname(it))
-    makeFolder(dirname(whole))
+    await makeFolderInBackground(dirname(whole))
     try {
       const file = await open(draft, 'w', 0o600)
       try {
@@ -65,7 +62,7 @@ class FolderStorage implements BackupStorage {
       await rm(draft, { force: true })
       throw error
     }
-    for (const folder of changed) await syncFolder(folder)
+    await syncNameInBackground(whole)
   }
 
   async list(folder: string): Promise<string[]> {
@@ -87,7 +84,7 @@ class FolderStorage implements BackupStorage {
 
   async #remove(whole: string): Promise<void> {
     await rm(whole, { force: true })
-    await syncFolder(dirname(whole)).catch(nullIfMissing)
+    await syncNameInBackground(whole).catch(nullIfMissing)
   }
 
   readonly #refuse = (error: unknown): never => {
@@ -106,19 +103,6 @@ function cureFor(code: string | undefined, folder: string): string {
   }
   if (code !== 'EACCES') return another
   return `${another}. If somebody has made a backup there as root, give it to the user who makes the others: chown -R USER ${folder}`
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r')
-  try {
-    await folder.sync()
-  } catch (error) {
-    // Some network shares have no such call. There the server decides when a name is on disk.
-    const { code } = error as NodeJS.ErrnoException
-    if (code !== 'EINVAL' && code !== 'ENOTSUP') throw error
-  } finally {
-    await folder.close()
-  }
 }
 
 class BucketStorage implements BackupStorage {

@@ -11,6 +11,7 @@ import {
 import { open, readFile, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isNoSpace } from '../errors.ts'
+import { syncPath, syncPathInBackground } from '../store/sync-path.ts'
 
 /**
  * Writes a small file so that a crash leaves either the old or the new one: it is written under
@@ -29,12 +30,7 @@ export function writeDurably(path: string, content: string | Uint8Array): void {
     closeSync(file)
   }
   renameSync(draft, path)
-  const folder = openSync(dirname(path), 'r')
-  try {
-    fsyncSync(folder)
-  } finally {
-    closeSync(folder)
-  }
+  syncPath(dirname(path))
 }
 
 /**
@@ -62,7 +58,7 @@ export async function overwriteInBackground(path: string, content: string): Prom
   try {
     await syncFile(draft, 'w', content)
     await rename(draft, path)
-    await syncFile(dirname(path), 'r')
+    await syncPathInBackground(dirname(path))
   } catch (error) {
     await rm(draft, { force: true }).catch(() => undefined) // as in removeDraft
     if (!isNoSpace(error) || (await readFile(path, 'utf8')).length !== content.length) throw error
@@ -79,10 +75,10 @@ function removeDraft(draft: string): void {
   }
 }
 
-async function syncFile(path: string, flags: string, content?: string): Promise<void> {
+async function syncFile(path: string, flags: string, content: string): Promise<void> {
   const file = await open(path, flags, 0o600)
   try {
-    if (content !== undefined) await file.writeFile(content)
+    await file.writeFile(content)
     await file.sync()
   } finally {
     await file.close()

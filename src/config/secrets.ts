@@ -5,6 +5,7 @@ import { ConfigRefused } from './cluster-file.ts'
 import type { SecretSource } from './config.ts'
 import { cureOf } from './machine-cure.ts'
 import { mintApiKey } from '../session/api-key.ts'
+import { syncName } from '../store/sync-path.ts'
 
 /**
  * Keys that never change, because ids, the cluster's own id and programs of clients depend on them.
@@ -116,9 +117,15 @@ export function isReadableByOthers(mode: number): boolean {
 /**
  * Makes the file with new random bytes, unless it exists. Returns true if it was made. If several
  * nodes on one machine start at once, all end up with the same file, because it appears whole or
- * not at all.
+ * not at all. It is on disk when this returns.
  */
 export function createSecretFile(path: string): boolean {
+  const isMade = linkNewSecret(path)
+  syncName(path) // also for another node that was first, and has not come so far
+  return isMade
+}
+
+function linkNewSecret(path: string): boolean {
   const draft = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
   try {
     writeFileSync(draft, randomBytes(minSecretBytes), { mode: 0o600, flag: 'wx', flush: true })

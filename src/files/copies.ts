@@ -1,9 +1,11 @@
-import { lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { lstat, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { FileId } from '../ids/file-id.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import { makeFolderInBackground } from '../store/make-folder.ts'
+import { syncPathInBackground } from '../store/sync-path.ts'
 import { CopyDisk } from './copy-disk.ts'
 import { CopyReader } from './copy-reader.ts'
 import { CopyWriter } from './copy-writer.ts'
@@ -41,7 +43,7 @@ export class Copies {
     disk: CopyDisk = new CopyDisk(null),
   ): Promise<Copies> {
     await rm(join(root, coming), { recursive: true, force: true })
-    await mkdir(join(root, coming), { recursive: true, mode: 0o700 })
+    await makeFolderInBackground(join(root, coming))
     // Others put things here, too: a disk of its own has `lost+found`.
     const numbers = (await readdir(root)).filter((name) => /^[1-9]\d*$/.test(name)).map(Number)
     const partitions = numbers.filter((it) => it <= count)
@@ -61,11 +63,11 @@ export class Copies {
    */
   async place(path: string, file: FileId): Promise<void> {
     const folder = this.#folder(file)
-    const made = await this.disk.orStop(() => mkdir(folder, { recursive: true, mode: 0o700 }))
+    await this.disk.run(() => makeFolderInBackground(folder))
     await this.disk.orStop(() => rename(path, this.#path(file)))
     this.#partitions.add(this.#partitionOf(file))
     this.#placed++
-    for (const changed of [this.#path(file), folder, ...(made === undefined ? [] : [this.#root])]) {
+    for (const changed of [this.#path(file), folder]) {
       await this.disk.run(() => this.#syncOrRemove(changed, file))
     }
   }
@@ -73,7 +75,7 @@ export class Copies {
   /** Removes before it rejects, because the error may end the node. */
   async #syncOrRemove(path: string, file: FileId): Promise<void> {
     try {
-      await sync(path)
+      await syncPathInBackground(path)
     } catch (error) {
       await this.remove(file).catch(() => undefined) // the error of the sync says more
       throw error
@@ -127,13 +129,4 @@ function nameOf(file: FileId): string {
 function nullIfMissing(error: NodeJS.ErrnoException): null {
   if (error.code === 'ENOENT') return null
   throw error
-}
-
-async function sync(path: string): Promise<void> {
-  const handle = await open(path, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
 }

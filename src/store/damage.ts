@@ -1,11 +1,13 @@
 import { existsSync, writeFileSync } from 'node:fs'
-import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isNoSpace } from '../errors.ts'
 import { logFolder, storeFolder } from './folders.ts'
 import { markIn } from './high-water.ts'
 import { LogDamaged } from './log.ts'
 import type { LogDamage } from './log.ts'
+import { makeFolder } from './make-folder.ts'
+import { syncPathInBackground } from './sync-path.ts'
 import { damagedTable } from './table-file.ts'
 
 /** Rows are missing, or cannot be read. The log may still have all of them. */
@@ -148,7 +150,7 @@ export async function setAside(data: string, part: 'log' | 'store', aside: strin
         'Check the disk; move those folders to another disk, and start again. Delete them only when all nodes are ready: they may hold the last copy',
     )
   }
-  await mkdir(logFolder(aside), { recursive: true, mode: 0o700 })
+  makeFolder(logFolder(aside))
   // In the second round of a start, the store is one that was made in the first, and holds nothing.
   if (existsSync(storeFolder(aside))) await rm(storeFolder(data), { recursive: true, force: true })
   else if (existsSync(storeFolder(data))) await rename(storeFolder(data), storeFolder(aside))
@@ -158,6 +160,8 @@ export async function setAside(data: string, part: 'log' | 'store', aside: strin
       await rename(join(logFolder(data), name), join(logFolder(aside), name))
     }
   }
+  // The next opening syncs the folders that they have left. By then they must have arrived.
+  for (const folder of [aside, logFolder(aside)]) await syncPathInBackground(folder)
   if (isWaiting) return
   for (const folder of old.slice(0, -1)) await rm(folder, { recursive: true })
 }

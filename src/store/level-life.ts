@@ -1,5 +1,6 @@
 import { open, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
+import { syncPathInBackground } from './sync-path.ts'
 
 /**
  * A note beside LevelDB's files says how the last run ended, and since which start of the machine.
@@ -63,12 +64,7 @@ async function writeNote(dir: string, note: string): Promise<void> {
     await next.close()
   }
   await rename(`${path}.new`, path)
-  const parent = await open(dir, 'r')
-  try {
-    await parent.sync()
-  } finally {
-    await parent.close()
-  }
+  await syncPathInBackground(dir)
 }
 
 /** Differs after every start of the machine. Null if the system does not say. */

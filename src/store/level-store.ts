@@ -9,6 +9,7 @@ import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
 import { LevelRows } from './level-rows.ts'
 import { LevelSnapshot, readRange } from './level-snapshot.ts'
+import { makeFolderInBackground } from './make-folder.ts'
 import { isNumbered, withBlocks, withoutBlocks } from './message-blocks.ts'
 import { PlainLevel, viewsOnly } from './plain-level.ts'
 import { RemovedRanges } from './removed-ranges.ts'
@@ -121,6 +122,7 @@ export class LevelStore implements Store {
   static async open(dir: string, options: LevelStoreOptions): Promise<LevelStore> {
     const space = options.space ?? unwatchedSpace
     const isNew = !(await hasStore(dir))
+    await whenFree(space, () => makeFolderInBackground(dir))
     const life = await readLife(dir)
     const isShort = life.note !== null && !life.isDoubtful && (await hasLostWrites(dir))
     // Rows that LevelDB drops now are gone for good. The note says that nobody has checked them

@@ -1,15 +1,38 @@
-import { existsSync, mkdirSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs'
+import { opendir } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { syncName, syncNameInBackground } from './sync-path.ts'
 
 /**
- * Makes a folder that only its owner may read, and those above it that are missing. Throws at once if that is not possible. `mkdirSync` with
- * `recursive` never returns for a path below a folder that takes no others, such as /proc.
+ * Makes a folder that only its owner may read, and those above it that are missing, so that no loss of power takes them. Throws at once if
+ * that is not possible. `mkdirSync` with `recursive` never returns for a path below a folder that takes no others, such as /proc.
+ *
+ * A folder that is there but empty is synced in its parent, too: whoever made it may still wait for that, or was killed. One that holds
+ * something has been synced, because nobody fills it before this returns.
  */
 export function makeFolder(path: string): void {
+  for (const folder of madeFolders(path)) if (!isFilled(folder)) syncName(folder)
+}
+
+/** As makeFolder, but the event loop waits for no sync, and for nothing at all if the folder holds something. */
+export async function makeFolderInBackground(path: string): Promise<void> {
+  if (await isFilledInBackground(path)) return
+  for (const folder of madeFolders(path)) {
+    if (!isFilled(folder)) await syncNameInBackground(folder)
+  }
+}
+
+/** Yields the last folder on the way to `path` that is there, then makes and yields one after the other. */
+function* madeFolders(path: string): Generator<string> {
   const found = statSync(path, { throwIfNoEntry: false })
-  if (found?.isDirectory() === true) return
-  if (found !== undefined) throw new Error(`${path} is a file, and no folder`)
-  makeFolder(dirname(path))
+  if (found === undefined) {
+    yield* madeFolders(dirname(path))
+    makeOne(path)
+  } else if (!found.isDirectory()) throw new Error(`${path} is a file, and no folder`)
+  yield path
+}
+
+function makeOne(path: string): void {
   try {
     mkdirSync(path, { mode: 0o700 })
   } catch (error) {
@@ -20,5 +43,25 @@ export function makeFolder(path: string): void {
     if (!existsSync(path)) {
       throw new Error(`${path} is a link to something that is not there. Is it mounted?`)
     }
+  }
+}
+
+/** False also if the folder cannot be read: a sync too many does no harm. */
+function isFilled(path: string): boolean {
+  try {
+    return readdirSync(path).length > 0
+  } catch {
+    return false
+  }
+}
+
+/** As isFilled. It reads one name, for there may be millions. */
+async function isFilledInBackground(path: string): Promise<boolean> {
+  const folder = await opendir(path, { bufferSize: 1 }).catch(() => null)
+  if (folder === null) return false
+  try {
+    return (await folder.read()) !== null
+  } finally {
+    await folder.close()
   }
 }

@@ -1,5 +1,5 @@
 import { constants, fdatasync, read, write } from 'node:fs'
-import { mkdir, open, readFile, readdir, rename, rm } from 'node:fs/promises'
+import { open, readFile, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -8,6 +8,8 @@ import type { Metrics } from '../ports.ts'
 import { alignedBytes, directBlockBytes, DirectFile, WriteMemory } from './direct-file.ts'
 import type { Disk, DiskFile, Done } from './disk.ts'
 import { LogDamaged } from './log.ts'
+import { makeFolder } from './make-folder.ts'
+import { syncPathInBackground } from './sync-path.ts'
 
 const readAt = promisify(read)
 
@@ -52,7 +54,7 @@ export class NodeDisk implements Disk {
    */
   async lock(): Promise<void> {
     if (this.#lock !== null) return
-    await mkdir(this.#dir, { recursive: true })
+    makeFolder(this.#dir)
     const dir = join(this.#dir, 'lock')
     if ((await this.#tryLock(dir)) === null) return
     for (const name of await readdir(dir))
@@ -147,13 +149,8 @@ export class NodeDisk implements Disk {
     return rm(join(this.#dir, name))
   }
 
-  async syncDir(): Promise<void> {
-    const dir = await open(this.#dir, 'r')
-    try {
-      await dir.sync()
-    } finally {
-      await dir.close()
-    }
+  syncDir(): Promise<void> {
+    return syncPathInBackground(this.#dir)
   }
 
   async close(): Promise<void> {

@@ -167,7 +167,8 @@ test('the names of what is written are on disk, with those of new folders', asyn
     synced.add((await this.stat()).ino)
   })
   await openStorage(join(place, 'new')).write('chunks/aa/one', Buffer.from('1'))
-  const folders = ['', 'new', 'new/chunks', 'new/chunks/aa']
+  // The place was empty, so its own name may be new.
+  const folders = ['..', '', 'new', 'new/chunks', 'new/chunks/aa']
   expect(synced).toEqual(new Set(folders.map((it) => statSync(join(place, it)).ino)))
 })
 

@@ -1,9 +1,18 @@
-import { mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { openStorage } from '../../src/backup/storage.ts'
-import { makeFolder } from '../../src/store/make-folder.ts'
+import { makeFolder, makeFolderInBackground } from '../../src/store/make-folder.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'flotilla-folder-'))
 afterAll(() => rmSync(dir, { recursive: true }))
@@ -13,6 +22,25 @@ test('makes what is missing, for its owner alone, and leaves what is there', () 
   makeFolder(path)
   makeFolder(path)
   expect(statSync(path).mode & 0o777).toBe(0o700)
+})
+
+test('an empty folder is taken although this user may not read the one above it', async () => {
+  const above = mkdtempSync(join(tmpdir(), 'flotilla-closed-'))
+  const path = join(above, 'data')
+  mkdirSync(path)
+  chmodSync(above, 0o111)
+  // Root may read everything.
+  const isRoot = process.geteuid?.() === 0
+  if (isRoot) process.seteuid?.(65_534)
+  try {
+    expect(() => readdirSync(above)).toThrow('EACCES')
+    makeFolder(path)
+    await makeFolderInBackground(path)
+  } finally {
+    if (isRoot) process.seteuid?.(0)
+    chmodSync(above, 0o700)
+    rmSync(above, { recursive: true })
+  }
 })
 
 writeFileSync(join(dir, 'file'), '')

@@ -1,4 +1,4 @@
-import { existsSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { splitAddress } from '../../config/address.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
@@ -7,6 +7,7 @@ import { readClusterFile, resolveCluster } from '../../config/config.ts'
 import type { Overrides } from '../../config/config.ts'
 import type { Options } from '../../config/options.ts'
 import { createSecretFile } from '../../config/secrets.ts'
+import { writeDurably } from '../../config/durable-file.ts'
 import { readMembership, writeMembership } from '../../config/membership.ts'
 import type { Membership } from '../../config/membership.ts'
 import { isFreePort } from '../../node/free-ports.ts'
@@ -140,8 +141,7 @@ function switchToTls(dir: string, content: ClusterFile, joined: readonly NodeSee
 
 /** The file appears whole or not at all, because a second start may be reading it. */
 function writeClusterFile(file: string, content: ClusterFile): void {
-  writeFileSync(`${file}.new`, `${JSON.stringify(content, null, 2)}\n`, { flush: true })
-  renameSync(`${file}.new`, file)
+  writeDurably(file, `${JSON.stringify(content, null, 2)}\n`)
 }
 
 async function newFolder(

@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import type { SecureContext } from 'node:tls'
@@ -6,10 +6,12 @@ import type { CommandModule } from 'yargs'
 import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
 import { isAddress } from '../../config/address.ts'
 import { loadCluster, noOverrides } from '../../config/config.ts'
+import { writeDurably } from '../../config/durable-file.ts'
 import type { ApiCalls, ApiPlace } from '../../import/api-calls.ts'
 import type { ImportReport } from '../../import/importer.ts'
 import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
 import { ImportRefused } from '../../import/import-refused.ts'
+import { makeFolder } from '../../store/make-folder.ts'
 import { examinePort } from '../cluster/client-port.ts'
 import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
 import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -104,7 +106,7 @@ export const importCommand: CommandModule<object, ImportArguments> = {
 async function tell(path: string, folder: string, json: boolean): Promise<void> {
   const { readArchive } = await import('../../import/read-archive.ts')
   const line = new ProgressLine()
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  makeFolder(folder)
   try {
     const archive = await readArchive(path, folder)
     const { system, people, chats, unread } = archive
@@ -160,7 +162,7 @@ async function bring(said: Bringing): Promise<void> {
     import('../../import/import-progress.ts'),
   ])
   const { maxMembers, ...place } = await apiOf(said)
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  makeFolder(folder)
   const line = new ProgressLine()
   line.progress(`reading ${path}…`)
   const progress = new ImportProgress(join(folder, 'done'))
@@ -324,7 +326,7 @@ async function writeLogins(
   rmSync(file, { force: true })
   if (rows.length === 0) return null
   const cells = [['login', 'password', 'name'], ...rows].map((row) => row.map(quoted).join(','))
-  writeFileSync(file, `${cells.join('\n')}\n`, { mode: 0o600 })
+  writeDurably(file, `${cells.join('\n')}\n`)
   return file
 }
 

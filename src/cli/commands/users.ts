@@ -8,6 +8,7 @@ import type { Changed, FoundPage, NewPassword } from '../../admin/people.ts'
 import type { PrivateNote } from '../../admin/private-notes.ts'
 import type { AccountFacts, FoundAccount } from '../../chat/admin-views.ts'
 import type { SeenScheduled } from '../../chat/scheduled.ts'
+import { syncName } from '../../store/sync-path.ts'
 import { writeKeptNumbers } from '../../wire/exact-numbers.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
@@ -198,7 +199,7 @@ async function writeZipped(
   refuseUnwritable(file, '--out')
   const draft = `${file}.part`
   const zip = createGzip()
-  const written = finished(zip.pipe(createWriteStream(draft, { mode: 0o600 })))
+  const written = finished(zip.pipe(createWriteStream(draft, { mode: 0o600, flush: true })))
   written.catch(() => {}) // told below
   try {
     await fill(async (value) => {
@@ -208,6 +209,7 @@ async function writeZipped(
     zip.end()
     await written
     renameSync(draft, file)
+    syncName(file)
   } catch (error) {
     rmSync(draft, { force: true })
     throw error
