@@ -13,7 +13,7 @@ import { join, resolve } from 'node:path'
 import type { GroupId } from '../ids/group-id.ts'
 import { StoreDamaged } from './damage.ts'
 import { storeFolder } from './folders.ts'
-import { damagedTable, emptyDamagedBlocks } from './table-file.ts'
+import { damagedTable, emptyDamagedBlocks, finishedTables } from './table-file.ts'
 
 /** A store without the blocks whose checksums are wrong. The rows of all groups but `damaged` are as they were written. */
 export interface SoundCopy {
@@ -56,9 +56,10 @@ async function copySound(from: string, to: string): Promise<GroupId[] | null> {
   await mkdir(to)
   const damaged = new Set<GroupId>()
   for (const name of await readdir(from)) {
+    if (otherFiles.test(name)) await copyFile(join(from, name), join(to, name))
+  }
+  for (const name of await finishedTables(from)) {
     const [source, target] = [join(from, name), join(to, name)]
-    if (otherFiles.test(name)) await copyFile(source, target)
-    if (!name.endsWith('.ldb')) continue
     const table = await readFile(source)
     const holes = emptyDamagedBlocks(table)
     if (holes === null || holes.some(({ last }) => groupOf(last) >= notesPrefix)) return null

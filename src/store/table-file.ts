@@ -1,6 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import crc32c from 'crc-32/crc32c.js'
+import { readManifest } from './level-manifest.ts'
 import { Varints } from './varints.ts'
 
 /**
@@ -65,9 +66,19 @@ export function emptyDamagedBlocks(file: Buffer): KeyBounds[] | null {
   return holes
 }
 
-/** Reads all table files of a folder, and says what is wrong with the first that is not as it was written. Null: all are. */
+/**
+ * The table files of a store that is not open. One that the manifest does not name was still being written, so a loss of power may
+ * have torn it anywhere, and LevelDB deletes it unread.
+ */
+export async function finishedTables(dir: string): Promise<string[]> {
+  const named = (await readManifest(dir))?.tables
+  const all = (await readdir(dir)).filter((name) => name.endsWith('.ldb'))
+  return all.filter((name) => named?.has(parseInt(name, 10)) ?? true)
+}
+
+/** Reads all finished tables of a folder, and says what is wrong with the first that is not as it was written. Null: all are. */
 export async function damagedTable(dir: string): Promise<string | null> {
-  for (const name of (await readdir(dir)).filter((it) => it.endsWith('.ldb'))) {
+  for (const name of await finishedTables(dir)) {
     for (const fault of checkTable(await readFile(join(dir, name)))) {
       if (fault !== null) return `${name}: ${fault}`
     }

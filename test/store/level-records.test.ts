@@ -99,6 +99,21 @@ test('a manifest that was cut anywhere is damage, or nothing is missing', async 
   expect([...ends]).toEqual(['damaged'])
 }, 60_000)
 
+test('a flipped bit in the manifest is damage, or is left to LevelDB', async () => {
+  const dir = copy()
+  const path = join(
+    dir,
+    readdirSync(dir).find((it) => it.startsWith('MANIFEST'))!,
+  )
+  const manifest = readFileSync(path)
+  for (const [at, byte] of manifest.entries()) {
+    writeFileSync(path, manifest.with(at, byte ^ 0x80))
+    await hasLostWrites(dir).catch((error: unknown) => {
+      expect(damagedPart(error), `byte ${at}: ${String(error)}`).toBe('store')
+    })
+  }
+})
+
 test('a write-ahead log that was cut leaves the first rows, never a hole', async () => {
   const logs = readdirSync(killed).filter((it) => /^\d+\.log$/.test(it))
   for (const name of logs) {

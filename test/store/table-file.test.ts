@@ -178,6 +178,32 @@ test('a start that was cut short has the next one look at the tables', async () 
   }
 })
 
+test('a table that a loss of power has torn before the manifest named it is no damage', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-torn-'))
+  onTestFinished(() => rmSync(data, { recursive: true }))
+  const folder = storeFolder(data)
+  const store = await LevelStore.open(folder, { onFatal: () => {}, metrics: noMetrics })
+  const keys = Array.from({ length: 20 }, (_, n) => Buffer.of(0, 1, n))
+  await store.write(keys.map((key) => ({ key, value: randomBytes(5_000) })))
+  await store.close()
+  const name = readdirSync(folder).find((it) => it.endsWith('.ldb'))!
+  const table = readFileSync(join(folder, name))
+  // The disk has taken its last sector, but not the one before.
+  writeFileSync(
+    join(folder, '000099.ldb'),
+    Buffer.from(table).fill(0, table.length - 4_200, table.length - 48),
+  )
+  await noteStart(folder)
+  await refuseDamaged(folder)
+  expect(await soundCopyOf(data)).toBe(null)
+
+  writeFileSync(join(folder, name), table.with(100, table[100]! ^ 1))
+  await expect(refuseDamaged(folder)).rejects.toThrow(name)
+  const copy = await soundCopyOf(data)
+  await copy?.close()
+  expect(copy?.damaged).toEqual([0, 1])
+})
+
 describe('a sync', () => {
   async function newStore() {
     const own = mkdtempSync(join(tmpdir(), 'flotilla-syncs-'))
