@@ -2,7 +2,8 @@ import { sometimes } from '../assert.ts'
 import { isNoSpace } from '../errors.ts'
 import { whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
-import { whyWalWasSkipped, writeLife } from './level-life.ts'
+import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
+import { readManifest } from './level-manifest.ts'
 import type { PlainLevel } from './plain-level.ts'
 
 /**
@@ -68,20 +69,25 @@ export class LastingLevel {
     if (!(await this.#space.freed())) throw cause
     this.#openings++
     await this.#db.close()
-    await whenFree(this.#space, () => this.#db.open({ createIfMissing: false }))
-    await this.#refuseHole().catch(async (error: unknown) => {
+    await this.#openWhole().catch(async (error: unknown) => {
       await this.#db.close()
       throw error
     })
     sometimes(true, 'store: LevelDB was opened anew after the disk was full')
   }
 
-  /** Rejects if the opening has lost rows. The next start then replays them from the log (P11). */
-  async #refuseHole(): Promise<void> {
+  /** Rejects if the opening may have lost rows. However it ends then, the next start replays them from the log (P11). */
+  async #openWhole(): Promise<void> {
     const dir = this.#db.location
-    const why = await whyWalWasSkipped(dir)
-    if (why === null) return
+    const life = await readLife(dir)
+    const manifest = await readManifest(dir)
     await whenFree(this.#space, () => writeLife(dir, 'opening'))
-    throw new Error(`LevelDB has passed over its write-ahead log: ${why}`)
+    await whenFree(this.#space, () => this.#db.open({ createIfMissing: false }))
+    const leftOut = await leftOutRows(dir, manifest)
+    // Damaged records are what the full disk has left of writes that are repeated.
+    if (leftOut?.isWholeWal === true) {
+      throw new Error(`LevelDB has passed over its write-ahead log: ${leftOut.why}`)
+    }
+    await whenFree(this.#space, () => restoreLife(dir, life))
   }
 }

@@ -1,5 +1,6 @@
 import { open, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { LevelManifest } from './level-manifest.ts'
 import { syncPathInBackground } from './sync-path.ts'
 
 /**
@@ -12,7 +13,6 @@ import { syncPathInBackground } from './sync-path.ts'
 export type LifeState = 'opening' | 'open' | 'closed'
 
 const file = 'LIFE'
-const ignoredError = / Ignoring error (.*)/
 
 export interface Life {
   /** The text of the note. Null: the folder is new. */
@@ -30,18 +30,30 @@ export async function readLife(dir: string): Promise<Life> {
   return { note, isDoubtful: state === 'opening' || now === null || boot !== now }
 }
 
-/**
- * True if LevelDB found damage in its write-ahead log when it was opened, or could not open it, and left rows out. It
- * says so only in its own log file, which begins anew with each opening.
- */
-export async function droppedRows(dir: string): Promise<boolean> {
-  const text = await textOf(join(dir, 'LOG'))
-  return text !== null && (/: dropping \d+ bytes; /.test(text) || ignoredError.test(text))
+/** Rows that LevelDB has left out when it was opened. */
+export interface LeftOut {
+  /** True: it has passed over a whole write-ahead log, as for lack of descriptors. False: only over damaged records. */
+  readonly isWholeWal: boolean
+  readonly why: string
 }
 
-/** Why LevelDB has passed over a write-ahead log when it was opened, as for lack of descriptors. Null: it has not. */
-export async function whyWalWasSkipped(dir: string): Promise<string | null> {
-  return ignoredError.exec((await textOf(join(dir, 'LOG'))) ?? '')?.[1] ?? null
+/**
+ * Call it after an opening, with the manifest from before. Null: LevelDB has left out nothing. It tells that only in its own log file,
+ * which begins anew with each opening, and goes on if it cannot write there. So silence about a write-ahead log counts as its loss.
+ */
+export async function leftOutRows(
+  dir: string,
+  before: LevelManifest | null,
+): Promise<LeftOut | null> {
+  const text = (await textOf(join(dir, 'LOG'))) ?? ''
+  const ignored = / Ignoring error (.*)/.exec(text)?.[1]
+  if (ignored !== undefined) return { isWholeWal: true, why: ignored }
+  const unread = before?.wals.find((it) => !text.includes(` Recovering log #${it}\n`))
+  if (unread !== undefined) {
+    return { isWholeWal: true, why: `its LOG does not say that it has read number ${unread}` }
+  }
+  const damage = /: dropping \d+ bytes; (.*)/.exec(text)?.[1]
+  return damage === undefined ? null : { isWholeWal: false, why: damage }
 }
 
 /** The note is on disk when this resolves. */

@@ -4,7 +4,8 @@ import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
 import { hasStore, isRefused, noteDamage } from './damage.ts'
-import { droppedRows, readLife, restoreLife, writeLife } from './level-life.ts'
+import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
+import { readManifest } from './level-manifest.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
 import { LevelRows } from './level-rows.ts'
@@ -125,6 +126,7 @@ export class LevelStore implements Store {
     await whenFree(space, () => makeFolderInBackground(dir))
     const life = await readLife(dir)
     const isShort = life.note !== null && !life.isDoubtful && (await hasLostWrites(dir))
+    const manifest = await readManifest(dir)
     // Rows that LevelDB drops now are gone for good. The note says that nobody has checked them
     // yet.
     if (life.note !== null) await whenFree(space, () => writeLife(dir, 'opening'))
@@ -138,13 +140,12 @@ export class LevelStore implements Store {
       maxOpenFiles: options.openFiles ?? 1_000,
     })
     await whenFree(space, () => db.open())
-    const format = await takeStoreFormat(db, options.upgrade === true).catch(async (error) => {
-      await db.close()
-      if (!(await droppedRows(dir))) await restoreLife(dir, life)
-      throw error
-    })
     try {
-      const dropped = isShort || (await droppedRows(dir))
+      const dropped = isShort || (await leftOutRows(dir, manifest)) !== null
+      const format = await takeStoreFormat(db, options.upgrade === true).catch(async (error) => {
+        if (!dropped) await restoreLife(dir, life)
+        throw error
+      })
       sometimes(dropped, 'store: LevelDB left out rows of a damaged WAL')
       const doubtful = life.isDoubtful || dropped
       if (!doubtful) await whenFree(space, () => writeLife(dir, 'open'))

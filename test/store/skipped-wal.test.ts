@@ -1,8 +1,15 @@
-import { readdirSync, rmSync, symlinkSync } from 'node:fs'
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+} from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import { unwatchedSpace } from '../../src/store/free-space.ts'
 import { groupRange } from '../../src/store/keys.ts'
@@ -15,8 +22,14 @@ const row = (n: number) => ({
   value: Buffer.from('value'),
 })
 
-/** A store with one row in its WAL. When LevelDB is opened next, the system refuses to open that file. */
-async function withRefusedWal() {
+/** Rights do not stop root, but a link to itself does. */
+function refuse(path: string): void {
+  rmSync(path)
+  symlinkSync(path, path)
+}
+
+/** A store with one row in its WAL. When LevelDB is opened next, something happens to that file before, and to `LOG` afterwards. */
+async function withMishaps(ofWal: (path: string) => void, ofLog: (path: string) => void) {
   const dir = await mkdtemp(join(tmpdir(), 'flotilla-wal-'))
   onTestFinished(async () => {
     vi.restoreAllMocks()
@@ -27,36 +40,65 @@ async function withRefusedWal() {
   const options = { metrics: noMetrics, space, onFatal: (error: Error) => void fatal.push(error) }
   const store = await LevelStore.open(dir, options)
   await store.write([row(1)])
-  vi.spyOn(PlainLevel.prototype, 'open').mockImplementationOnce(function (this: PlainLevel) {
-    const wal = join(
-      dir,
-      readdirSync(dir).find((name) => name.endsWith('.log'))!,
-    )
-    // Rights do not stop root, but a link to itself does.
-    rmSync(wal)
-    symlinkSync(wal, wal)
-    return this.open()
+  vi.spyOn(PlainLevel.prototype, 'open').mockImplementationOnce(async function (this: PlainLevel) {
+    const wal = readdirSync(dir).find((name) => name.endsWith('.log'))!
+    ofWal(join(dir, wal))
+    await this.open()
+    ofLog(join(dir, 'LOG'))
   })
-  return { store, fatal, again: () => LevelStore.open(dir, options) }
+  return { store, dir, fatal, again: () => LevelStore.open(dir, options) }
 }
 
-test('P11: a store whose WAL is passed over after a full disk stops, and is replayed', async () => {
-  const { store, fatal, again } = await withRefusedWal()
+function failNextWrite(): void {
   const noSpace = Object.assign(new Error('write'), { code: 'ENOSPC' })
   vi.spyOn(PlainLevel.prototype, 'batchAsIs').mockRejectedValueOnce(noSpace)
+}
+
+const nothing = (): void => {}
+
+describe.for<[string, (path: string) => void]>([
+  ['says so', nothing],
+  ['was not taken by the disk', (path) => truncateSync(path)],
+  ['could not be made', (path) => rmSync(path)],
+])('P11: LevelDB passes over a WAL, and its LOG %s', ([, ofLog]) => {
+  test('after a full disk the store stops, and is replayed', async () => {
+    const { store, fatal, again } = await withMishaps(refuse, ofLog)
+    failNextWrite()
+    await expect(store.write([row(2)])).rejects.toThrow(StoreBroken)
+    await expect(store.get(row(1).key)).rejects.toThrow(StoreBroken)
+    expect(fatal).toHaveLength(1)
+    await store.close()
+    const next = await again()
+    expect(next.doubtful).toBe(true)
+    await next.close()
+  })
+
+  test('at its start the store is replayed', async () => {
+    const { store, again } = await withMishaps(refuse, ofLog)
+    await store.close()
+    const next = await again()
+    expect(next.doubtful).toBe(true)
+    await next.close()
+  })
+})
+
+test('P11: a store that ends after a full disk before it has read the LOG is replayed', async () => {
+  const { store, again } = await withMishaps(refuse, refuse)
+  failNextWrite()
   await expect(store.write([row(2)])).rejects.toThrow(StoreBroken)
-  await expect(store.get(row(1).key)).rejects.toThrow(StoreBroken)
-  expect(fatal).toHaveLength(1)
   await store.close()
   const next = await again()
   expect(next.doubtful).toBe(true)
   await next.close()
 })
 
-test('P11: a store whose WAL is passed over at its start is replayed', async () => {
-  const { store, again } = await withRefusedWal()
+test('what a full disk has left of a write in the WAL neither stops the store nor has it replayed', async () => {
+  const torn = Buffer.of(0, 0, 0, 0, 1, 0, 1, 0) // a record of one byte, without its checksum
+  const { store, dir } = await withMishaps((path) => appendFileSync(path, torn), nothing)
+  failNextWrite()
+  await store.write([row(2)])
+  expect(await store.range(groupRange(1))).toHaveLength(2)
+  expect(readFileSync(join(dir, 'LOG'), 'utf8')).toContain('dropping')
+  expect(readFileSync(join(dir, 'LIFE'), 'utf8')).toMatch(/^open /)
   await store.close()
-  const next = await again()
-  expect(next.doubtful).toBe(true)
-  await next.close()
 })
