@@ -3,6 +3,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { O, fullMode } from './access-mode.ts'
 import { audited } from './audit.ts'
 import type { EntityResult, Env, Row } from './entity.ts'
+import type { Fact } from './fact.ts'
 import { leapRows } from './leap.ts'
 import { decodeMember, encodeMember } from './member.ts'
 import { Members } from './members.ts'
@@ -111,13 +112,17 @@ export function bringBackTopic(
   const { description } = state
   description.tags = description.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
   description.epoch = (description.epoch ?? 0) + 1
-  // Members say whether this still holds when the topic enters their list; the others do when they come back.
+  // Members say whether this still holds when the topic enters their list. Former ones say so if they are suspended.
   description.suspended = description.suspended.filter(
     (uid) => state.members.subscribed(uid) !== undefined,
   )
   state.touchDescription()
   const t: Turn = { s: state, actor: nobody, env, d: draft() }
-  for (const member of state.members.all()) if (member.subscribed) listed(t, member)
+  const former: Fact = { kind: 'list', topic: name, gone: true, at: env.now, former: true }
+  for (const member of state.members.all()) {
+    if (member.subscribed) listed(t, member)
+    else t.d.outbox.push({ to: member.uid, fact: former })
+  }
   const outbox = [...t.d.outbox, ...tagsOf(name, description.tags)]
   for (const file of [...state.rare.attachments.all(), ...state.rare.scheduled.files()])
     outbox.push(fileNamed(file, 1, false))

@@ -47,7 +47,7 @@ export function deliveryEventsOf(
   const listed = new Set<string>()
   // Whoever joins or leaves hears of it by such a fact.
   for (const { to, fact } of outbox) {
-    if (fact.kind !== 'list') continue
+    if (fact.kind !== 'list' || fact.former === true) continue
     listed.add(to)
     const uid = to as UserId
     found.push({ kind: 'member', what: fact.gone ? 'left' : 'joined', uid, ...fact.notice?.dacs })

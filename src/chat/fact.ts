@@ -30,6 +30,8 @@ export type Fact =
       readonly chan?: boolean
       /** The topic takes the user for suspended. If it is wrong either way, it hears `user-state`. */
       readonly suspended?: boolean
+      /** With `gone`: the user had left a topic that is back out of a backup. Owners up to 0.3.15 ignore it. */
+      readonly former?: true
     }
   /**
    * To a user: the account begins. Sent by the entity of the login name, which so decides alone.

@@ -156,6 +156,13 @@ export class UserRecord {
     return was === gone
   }
 
+  /** A topic still knows the user, and so must hear if the account is suspended or deleted. A restored account has forgotten it. */
+  rememberLeft(topic: TopicName, at: number): void {
+    if (this.list.has(topic)) return
+    this.setListed(topic, false, at)
+    this.setListed(topic, true, at)
+  }
+
   /** They must be in the list. */
   forgetTopics(topics: Iterable<TopicName>): void {
     for (const topic of topics) {

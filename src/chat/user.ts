@@ -154,7 +154,8 @@ export class User implements Entity {
     if (fact.kind === 'list') {
       // A topic that came back out of a backup does not know what has become of this user since.
       const assumed = fact.suspended === true ? 'susp' : 'ok'
-      const isWrong = !fact.gone && account !== null && account.state !== assumed
+      const isAsking = !fact.gone || fact.former === true
+      const isWrong = isAsking && account !== null && account.state !== assumed
       const outbox = isWrong ? [{ to: fact.topic, fact: stateOf(this.name, account) }] : []
       return { response: null, events: this.#listed(fact), outbox }
     }
@@ -280,6 +281,10 @@ export class User implements Entity {
     const { account } = this.#record
     const { topic, gone, at, notice, chan } = fact
     if (account === null || account.state === 'del') return []
+    if (fact.former === true) {
+      this.#record.rememberLeft(topic, at)
+      return []
+    }
     const events: TopicEvent[] = []
     if (this.#record.setListed(topic, gone, at)) {
       events.push({ kind: 'list', topic, gone, at })

@@ -1,0 +1,123 @@
+import { expect, test } from 'vitest'
+import type { AdminAnswer } from '../../src/admin/administration.ts'
+import { Restorations } from '../../src/admin/restorations.ts'
+import { rowsIn, topicRowOf } from '../../src/backup/row-facts.ts'
+import { SingleRestore } from '../../src/backup/single.ts'
+import type { RunningCluster } from '../../src/backup/single.ts'
+import type { AccountFacts, TopicFacts } from '../../src/chat/admin-views.ts'
+import { deliveryEventsOf } from '../../src/chat/delivery-event.ts'
+import type { Row } from '../../src/chat/entity.ts'
+import { tables } from '../../src/chat/tables.ts'
+import { TopicState } from '../../src/chat/topic-state.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
+import { encodeEffects } from '../../src/partition/effect.ts'
+import { entityKey, rowKey } from '../../src/partition/rows.ts'
+import { anna, ben, chat, codes, people, pub, team } from '../chat/world.ts'
+import type { World } from '../chat/world.ts'
+
+// Accounts and topics come back out of a backup, and people have left, or were deleted, before or since.
+
+const admin = 'operator root'
+
+const rowsOf = (w: World, name: string): Row[] =>
+  [...(w.rows.get(name)?.values() ?? [])].sort(
+    (a, b) => a.table - b.table || Buffer.compare(a.key, b.key),
+  )
+const decoded = (rows: Uint8Array): Row[] => rowsIn(rows).map((row) => topicRowOf(row)!)
+const accountOf = (w: World, uid: UserId) => w.ask(uid, { kind: 'account' }) as AccountFacts
+const factsOf = (w: World, topic: TopicName) => w.ask(topic, { kind: 'topic' }) as TopicFacts | null
+const messagesIn = (w: World, topic: TopicName): number =>
+  rowsOf(w, topic).filter(({ table }) => table === tables.messages).length
+
+function valueOf<T>(answer: AdminAnswer<T>): T {
+  if (!answer.ok) throw new Error(answer.error)
+  return answer.value
+}
+
+/** Takes a backup now. The result restores from it. */
+function backUp(w: World): SingleRestore {
+  const chunk = encodeEffects(
+    [anna, ben, chat, team].flatMap((name) =>
+      rowsOf(w, name).map(({ table, key, value }) => ({
+        key: rowKey(entityKey(name), table, key),
+        value,
+      })),
+    ),
+  )
+  const node = new Restorations({ order: async (name, request) => w.ask(name, request) })
+  const to: Omit<RunningCluster, 'hasFile' | 'file'> = {
+    madeAt: async (topic) => factsOf(w, topic)?.created ?? null,
+    stateOf: async (uid) => (accountOf(w, uid).erased ? 'erased' : accountOf(w, uid).state),
+    messages: async (topic, rows, life) => valueOf(await node.messages(topic, decoded(rows), life)),
+    topic: async (topic, rows, life) =>
+      void valueOf(await node.topic(topic, decoded(rows), life, admin)),
+    member: async (topic, uid, rows) => valueOf(await node.member(topic, uid, decoded(rows))).back,
+    account: async (uid, rows) =>
+      void valueOf(await node.account(uid, decoded(rows), undefined, admin)),
+    resumeAccount: async (uid, rows) =>
+      valueOf(await node.resumeAccount(uid, decoded(rows), undefined)),
+  }
+  const manifest = { at: w.now, partitions: [['chunk']], files: [] } as never
+  w.now += 1_000
+  const from = { get: async () => chunk } as never
+  return new SingleRestore(manifest, from, to as RunningCluster, { progress() {} } as never)
+}
+
+/** Ben has written in a chat and a group, and has left both. Anna has kept them. */
+function benHasLeft(): World {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(anna, chat, { kind: 'sub' })
+  for (const topic of [chat, team]) {
+    w.run(ben, topic, { kind: 'sub' })
+    w.run(ben, topic, pub('mine'))
+    w.run(ben, topic, { kind: 'set', react: { seq: 1, val: '👍' } })
+    w.run(ben, topic, { kind: 'leave', unsub: true })
+  }
+  return w
+}
+
+test('a chat that comes back goes with the erasure of who had left it', async () => {
+  const w = benHasLeft()
+  const backup = backUp(w)
+  w.ask(anna, { kind: 'close', admin })
+  w.ask(ben, { kind: 'close', admin })
+  await backup.user(ben)
+  expect(await backup.user(anna)).toMatchObject({ topics: [chat, team] })
+  expect(messagesIn(w, chat)).toBe(1)
+  w.ask(ben, { kind: 'close', admin, forget: true })
+  expect([factsOf(w, chat), messagesIn(w, chat)]).toEqual([null, 0])
+})
+
+test('a chat that comes back is read-only if who had left it is suspended', async () => {
+  const w = benHasLeft()
+  const backup = backUp(w)
+  w.ask(chat, { kind: 'close-topic', admin })
+  w.ask(ben, { kind: 'set-state', state: 'susp', admin })
+  await backup.topic(chat)
+  expect(codes(w.run(anna, chat, pub('hello'), { attached: true }))).toEqual([403])
+})
+
+test.each([
+  ['deleted', false, [anna, ben]],
+  ['erased', true, [anna]],
+])('a group that comes back learns that a former member was %s', async (_, forget, known) => {
+  const w = benHasLeft()
+  const backup = backUp(w)
+  w.ask(team, { kind: 'close-topic', admin })
+  w.ask(ben, { kind: 'close', admin, forget })
+  await backup.topic(team)
+  const { members, rare } = new TopicState(team, rowsOf(w, team))
+  expect([...members.all()].map(({ uid }) => uid)).toEqual(known)
+  expect([...rare.reactions.users(1)]).toEqual([])
+})
+
+test('hooks hear who is in a topic that comes back, and nothing of former members', () => {
+  const w = benHasLeft()
+  const rows = rowsOf(w, team).filter(({ table }) => table < tables.messages)
+  w.ask(team, { kind: 'close-topic', admin })
+  const order = { kind: 'restore-topic', rows, claimed: [], admin } as const
+  const events = deliveryEventsOf(team, w.reopened(team).ask(order, w.env(team)))
+  expect(events).toMatchObject([{ kind: 'member', what: 'joined', uid: anna }])
+})
