@@ -134,19 +134,15 @@ export class SingleRestore {
     if (account === null || account.state === 'del') return null
     const name = account.login === undefined ? undefined : await this.#login(account.login)
     const saved = encodeEffects(name === undefined ? rows : [...rows, name])
-    const listed = [...record.list].filter(([, { left }]) => left === 0).map(([topic]) => topic)
-    if (isResumed) return this.#topicsOf(user, listed, await this.#to.resumeAccount(user, saved))
+    if (isResumed) return this.#topicsOf(user, record, await this.#to.resumeAccount(user, saved))
     await this.#fetchFiles([...(account.files ?? []), ...shownFiles(account.public)])
     await this.#to.account(user, saved)
-    return this.#topicsOf(user, listed, { topics: [], leftTopics: [] })
+    return this.#topicsOf(user, record, { topics: [], leftTopics: [] })
   }
 
-  /** Brings back those of `listed` that the user has not been in since. */
-  async #topicsOf(
-    user: UserId,
-    listed: readonly TopicName[],
-    since: TopicsSince,
-  ): Promise<SingleRestored> {
+  /** Brings back those topics of the backup's list that the user has not been in since. */
+  async #topicsOf(user: UserId, { list }: UserRecord, since: TopicsSince): Promise<SingleRestored> {
+    const listed = [...list].filter(([, { left }]) => left === 0).map(([topic]) => topic)
     const [isIn, hasLeft] = [new Set(since.topics), new Set(since.leftTopics)]
     const kept: TopicName[] = []
     const gone: TopicName[] = []
@@ -156,8 +152,14 @@ export class SingleRestore {
       if (madeAt !== null && madeAt > this.#manifest.at) anew.push(topic)
       else if (!isIn.has(topic)) (madeAt === null ? gone : kept).push(topic)
     }
+    // A chat that only the other one had kept has gone with the account, too.
+    const ofOthers: TopicName[] = []
+    for (const [topic, { left }] of list) {
+      if (left === 0 || kindOf(topic) !== 'p2p' || hasLeft.has(topic)) continue
+      if ((await this.#to.madeAt(topic)) === null) ofOthers.push(topic)
+    }
     const withDeleted: TopicName[] = []
-    const topics = await this.#topics(gone, {
+    const topics = await this.#topics([...gone, ...ofOthers], {
       isWanted: async ({ name, description }) => {
         if (kindOf(name) === 'grp') return description.owner === user
         if ((await deletedUserOf(name, this.#to)) === undefined) return true

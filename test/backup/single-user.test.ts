@@ -121,3 +121,24 @@ test('hooks hear who is in a topic that comes back, and nothing of former member
   const events = deliveryEventsOf(team, w.reopened(team).ask(order, w.env(team)))
   expect(events).toMatchObject([{ kind: 'member', what: 'joined', uid: anna }])
 })
+
+test('a user comes back with the chat that they had left, which the other one has lost with the account', async () => {
+  const w = benHasLeft()
+  const backup = backUp(w)
+  w.ask(ben, { kind: 'close', admin })
+  expect(factsOf(w, chat)).toBeNull()
+  const nothingElse = { joined: [], keptOut: [], missing: [], anew: [], left: [] }
+  expect(await backup.user(ben)).toMatchObject({ topics: [chat], ...nothingElse })
+  expect([factsOf(w, chat)?.members, messagesIn(w, chat)]).toEqual([[anna], 1])
+  // What Anna deletes from then on stays deleted.
+  w.run(anna, chat, { kind: 'leave', unsub: true })
+  expect(await backup.user(ben, true)).toMatchObject({ topics: [], ...nothingElse })
+})
+
+test('a chat that both had left is not missed', async () => {
+  const w = benHasLeft()
+  w.run(anna, chat, { kind: 'leave', unsub: true })
+  const backup = backUp(w)
+  w.ask(ben, { kind: 'close', admin })
+  expect(await backup.user(ben)).toMatchObject({ topics: [], missing: [], withDeleted: [] })
+})
