@@ -175,8 +175,8 @@ export function bringBackMember(
 
 /**
  * A deleted account is as a backup has it again, without login name and topics: those come back by themselves. All
- * tokens stay revoked, and one that was suspended then is so again. Topics that have not heard of the deletion yet still have
- * the user, so they stay in the list.
+ * tokens stay revoked, with their devices. One that was suspended then is so again, and one that has lost the level root since
+ * stays without it. Topics that have not heard of the deletion yet still have the user, so they stay in the list.
  */
 export function bringBackAccount(
   uid: UserId,
@@ -191,6 +191,7 @@ export function bringBackAccount(
   before.forgetSeen()
   const writes = before.takeWrites()
   if (account.state === 'del') account.state = 'ok'
+  if (account.level === 'root') account.level = before.account?.level ?? 'root'
   account.serial = Math.max(account.serial, before.account?.serial ?? 0) + 1
   account.updated = env.now
   account.privateUpdated = env.now
@@ -202,6 +203,8 @@ export function bringBackAccount(
     if (!claimed.includes(`${it.meth}:${it.val}`)) credentials.remove(it)
   }
   credentials.dirty = true
+  state.devices.revoke('')
+  if (state.seen !== null) state.see(state.seen.when, state.seen.ua)
   state.touchAccount()
   const outbox = tagsOf(uid, account.tags)
   tellShown(outbox, undefined, account.public)

@@ -142,3 +142,33 @@ test('a chat that both had left is not missed', async () => {
   w.ask(ben, { kind: 'close', admin })
   expect(await backup.user(ben)).toMatchObject({ topics: [], missing: [], withDeleted: [] })
 })
+
+test.each([
+  ['root', 'root', 'root'],
+  ['root', 'auth', 'auth'],
+  ['auth', 'root', 'auth'],
+] as const)('who was %s in the backup and %s in the end is %s', async (saved, last, level) => {
+  const w = people()
+  w.ask(ben, { kind: 'set-level', level: saved, admin })
+  const backup = backUp(w)
+  w.ask(ben, { kind: 'set-level', level: last, admin })
+  w.ask(ben, { kind: 'close', admin })
+  await backup.user(ben)
+  expect(accountOf(w, ben).level).toBe(level)
+})
+
+test('a user comes back without devices, and was last seen as the backup says, whoever owns the account', async () => {
+  const w = people()
+  const device = { id: 'phone', platform: 'ios', lang: 'en', at: w.now, sid: 's1' }
+  w.ask(ben, { kind: 'device-add', device })
+  w.ask(ben, { kind: 'seen', when: 5, ua: 'phone' })
+  const backup = backUp(w)
+  w.ask(ben, { kind: 'close', admin })
+  w.shadowed = false
+  await backup.user(ben)
+  const atFirst = accountOf(w, ben)
+  w.open(ben)
+  for (const { seen, devices } of [atFirst, accountOf(w, ben)]) {
+    expect([seen, devices]).toEqual([5, undefined])
+  }
+})
