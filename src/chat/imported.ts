@@ -11,7 +11,7 @@ import type { TopicState } from './topic-state.ts'
 
 /** Why the message cannot be stored with its time. Null: it can, or has none. */
 export function refuseImport(
-  { head }: TopicState,
+  s: TopicState,
   { writtenAt }: PubCommand,
   now: number,
 ): CtrlPart | null {
@@ -19,15 +19,24 @@ export function refuseImport(
   if (writtenAt < 0 || writtenAt > now) {
     return policy('an imported message was written between 1970 and now')
   }
-  if (head.seq === 0 || writtenAt >= head.touched) return null
+  if (writtenAt >= s.head.touched || isEmpty(s)) return null
   return policy(
     'a newer message is here already: import the oldest first, and before people write here',
   )
 }
 
 /** The topic is about to store a message of that time. */
-export function beginImport({ head }: TopicState, writtenAt: number): void {
-  // Until now this was the time of the creation.
-  if (head.seq === 0) head.touched = writtenAt
+export function beginImport(s: TopicState, writtenAt: number): void {
+  const { head } = s
+  // Until now this was the time of the creation, or of a message that is gone.
+  if (writtenAt < head.touched) {
+    head.touched = writtenAt
+    s.times.forgetMarks()
+  }
   head.imported = head.seq + 1
+}
+
+/** It may have used numbers all the same: in an earlier life, for messages that are deleted, or in the leap of a restore. */
+function isEmpty(s: TopicState): boolean {
+  return s.countHidden('', 1, s.head.seq + 1) === s.head.seq
 }

@@ -154,6 +154,12 @@ export class TimeMarks {
     this.dirty = true
   }
 
+  /** All messages are gone, and older ones follow. The marks would let those count as young. */
+  forgetMarks(): void {
+    this.dirty ||= this.#marks.length > 0
+    this.#marks = []
+  }
+
   /** Where marks are missing for the limit of the cluster, because it was longer or off when the messages came. */
   vague(head: Head, { keepMessagesS }: Retention): Vague[] {
     if (keepMessagesS === 0 || head.state !== 'live') return []

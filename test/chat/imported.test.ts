@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import type { PubCommand } from '../../src/chat/command.ts'
+import { leapRows } from '../../src/chat/leap.ts'
 import { decodeMessage } from '../../src/chat/message-row.ts'
 import { tables } from '../../src/chat/tables.ts'
 import type { NoticeReaders } from '../../src/chat/devices.ts'
-import { anna, ben, carl, limits, people, pub, team } from './world.ts'
+import { anna, ben, carl, chat, limits, people, pub, team } from './world.ts'
 import type { World } from './world.ts'
 
 const day = 86_400_000
@@ -92,4 +93,49 @@ test('old reactions of members are added, whatever is allowed now, and the same 
   expect(w.written).toEqual([])
   expect(shown()).toEqual(before)
   expect([react(2, [anna, '👍']), react(1, [carl, '👍'])]).toEqual([false, 1])
+})
+
+test.each([
+  [
+    'were deleted',
+    (w: World) => {
+      w.run(anna, team, pub('a trial'))
+      w.run(anna, team, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true })
+    },
+  ],
+  [
+    'a restore has left out',
+    (w: World) => {
+      const rows = w.rows.get(team)!
+      for (const { table, key, value } of leapRows(team, [...rows.values()], { by: 1, now: w.now }))
+        rows.set(`${table}:${Buffer.from(key).toString('hex')}`, { table, key, value: value! })
+      w.open(team)
+    },
+  ],
+])('old messages may follow numbers that %s', (_, useNumber) => {
+  const w = group()
+  useNumber(w)
+  expect([bring(w, 5 * day), bring(w, 4 * day)]).toEqual([2, 3])
+  expect(bring(w, 5 * day)).toMatch(/import the oldest first/)
+  expect([times(w), unread(w)]).toEqual([[-5 * day, -4 * day], 0])
+})
+
+test('old messages come into a chat that both had left, and that has begun again', () => {
+  const w = people()
+  w.run(anna, chat, { kind: 'sub' })
+  w.run(anna, chat, { ...(pub('first export') as PubCommand), writtenAt: w.now - 9 * day })
+  for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'leave', unsub: true })
+  w.run(anna, chat, { kind: 'sub' })
+  const later = { ...(pub('later export') as PubCommand), writtenAt: w.now - day }
+  expect(w.run(anna, chat, later).parts).toMatchObject([{ code: 202, params: { seq: 2 } }])
+})
+
+test('old messages count as old for the limit, also behind newer ones that were deleted', () => {
+  const w = group()
+  w.limits = { ...limits, keepMessagesS: 10 * 86_400 }
+  w.run(anna, team, pub('a trial'))
+  w.run(anna, team, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true })
+  for (const age of [30, 5]) bring(w, age * day)
+  w.ask(team, { kind: 'sweep' })
+  expect(times(w)).toEqual([-5 * day])
 })
