@@ -196,6 +196,7 @@ export function bringBackAccount(
   account.updated = env.now
   account.privateUpdated = env.now
   account.epoch = Math.max(account.epoch ?? 0, before.account?.epoch ?? 0) + 1
+  if (before.account?.leap !== undefined) account.leap = before.account.leap
   account.tags = account.tags.filter((tag) => !isUnique(tag) || claimed.includes(tag))
   delete account.login
   delete account.externalId

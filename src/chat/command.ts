@@ -124,6 +124,8 @@ export interface UserCard extends Readonly<ShownColumns> {
   readonly isFull?: true
   /** The user has blocked whoever is about to add them to a group. Only then the card says so. */
   readonly blocks?: true
+  /** As in the account. Missing: 0, or a node up to 0.3.15 has answered. */
+  readonly leap?: number
 }
 /** Null: there is no such user. */
 export type UserCards = Readonly<Record<UserId, UserCard | null>>

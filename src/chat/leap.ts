@@ -30,11 +30,14 @@ export function leapRows(name: string, rows: readonly Row[], leap: Leap): readon
   return kindOf(name as TopicName) === 'fnd' ? [] : topicRows(name as TopicName, rows, leap)
 }
 
-function userRows(rows: readonly Row[], { now }: Leap): readonly Write[] {
+function userRows(rows: readonly Row[], leap: Leap): readonly Write[] {
   const record = ifReadable(() => new UserRecord(rows))
   if (record === undefined || record.account === null) return []
-  record.account.updated = now
-  record.account.privateUpdated = now
+  const { account } = record
+  const { leap: earlier = 0 } = account
+  account.leap = earlier + lengthOf(leap, earlier)
+  account.updated = leap.now
+  account.privateUpdated = leap.now
   record.touchAccount()
   return record.takeWrites()
 }
@@ -44,14 +47,8 @@ function topicRows(name: TopicName, rows: readonly Row[], leap: Leap): readonly 
   if (s === undefined) return []
   const { head } = s
   if (head.state === 'none') return []
-  const { now, isExact } = leap
-  const by = isExact ? leap.by : Math.min(leap.by, longestLeap(head.seq))
-  const gap: Span = [head.seq + 1, head.seq + by + 1]
-  head.seq += by
-  head.deletions += by
-  s.times.leap(gap)
-  if (s.lastReaction > 0) s.rare.reactions.skipTo(s.lastReaction + by)
-  s.hide('', [gap])
+  const { now } = leap
+  leaveOut(s, lengthOf(leap, head.seq))
   for (const member of s.members.all()) {
     member.updated = now
     s.members.touch(member)
@@ -59,4 +56,19 @@ function topicRows(name: TopicName, rows: readonly Row[], leap: Leap): readonly 
   s.description.updated = now
   s.touchDescription()
   return s.takeWrites(false) // the rows that it would remove may be written after these
+}
+
+function lengthOf({ by, isExact }: Leap, seq: number): number {
+  return isExact ? by : Math.min(by, longestLeap(seq))
+}
+
+/** The next `by` numbers of the topic are never used, and count as deleted for everybody. */
+export function leaveOut(s: TopicState, by: number): void {
+  const { head } = s
+  const gap: Span = [head.seq + 1, head.seq + by + 1]
+  head.seq += by
+  head.deletions += by
+  s.times.leap(gap)
+  if (s.lastReaction > 0) s.rare.reactions.skipTo(s.lastReaction + by)
+  s.hide('', [gap])
 }

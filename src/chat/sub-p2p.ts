@@ -5,6 +5,7 @@ import type { AccessMode } from './access-mode.ts'
 import type { Actor, SubCommand, UserCard } from './command.ts'
 import type { Env } from './entity.ts'
 import type { Fact } from './fact.ts'
+import { leaveOut } from './leap.ts'
 import type { Member } from './member.ts'
 import type { Outcome } from './outcome.ts'
 import { draft, replies, unreadableRights } from './replies.ts'
@@ -167,6 +168,9 @@ export function leaveBlocks(
 }
 
 function openP2p({ s, env }: Turn, cards: readonly UserCard[]): void {
+  // The two may have begun it behind a backup that was restored. Their apps would take new messages for those that they have.
+  const leap = Math.min(...cards.map((card) => card.leap ?? 0))
+  if (s.head.state === 'none' && leap > 0) leaveOut(s, leap)
   if (!s.live) s.open(env.now)
   s.description.suspended = cards.filter((card) => card.state === 'susp').map((card) => card.uid)
   s.touchDescription()

@@ -57,6 +57,8 @@ export interface Account extends DescColumns {
   orders?: readonly string[]
   /** The epoch of the user's claims of unique tags. Missing: 0, none was given up yet. */
   epoch?: number
+  /** Numbers that restores of the whole cluster have left out since the account began. Missing: 0. */
+  leap?: number
 }
 
 /** A topic in a user's list. `left` 0: it is in the list now. */

@@ -253,6 +253,7 @@ export class User implements Entity {
       login: account.login ?? '',
       ...(missing.length === 0 ? {} : { unproved: missing }),
       ...(this.#record.topics < maxInvited ? {} : { isFull: true }),
+      ...(account.leap === undefined ? {} : { leap: account.leap }),
     }
   }
 

@@ -3,7 +3,10 @@ import { leapRows } from '../../src/chat/leap.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { withoutSpans } from '../../src/chat/seq-ranges.ts'
-import { anna, ben, limits, people, pub, team, World } from './world.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { anna, ben, chat, limits, people, pub, team, World } from './world.ts'
 
 const usual = 1_000_000
 
@@ -14,8 +17,15 @@ function restored(keepMessages = 0, by = usual, isExact = false): World {
   before.run(ben, team, { kind: 'sub' })
   for (let n = 0; n < 10; n++) before.run(anna, team, pub(`message ${n}`))
   before.run(ben, team, { kind: 'note', what: 'read', seq: 8 })
-  const w = new World()
+  const w = restoredFrom(before, by, isExact)
   w.limits = { ...limits, keepMessages }
+  w.run(anna, team, { kind: 'sub' })
+  w.run(ben, team, { kind: 'sub' })
+  return w
+}
+
+function restoredFrom(before: World, by = usual, isExact = false): World {
+  const w = new World()
   w.now = before.now + 60_000
   for (const [name, rows] of before.rows) {
     const copy = new Map(rows)
@@ -31,8 +41,6 @@ function restored(keepMessages = 0, by = usual, isExact = false): World {
     w.rows.set(name, copy)
     w.open(name)
   }
-  w.run(anna, team, { kind: 'sub' })
-  w.run(ben, team, { kind: 'sub' })
   return w
 }
 
@@ -107,4 +115,40 @@ test('what is left of spans without others', () => {
     [9, 12],
     [13, 20],
   ])
+})
+
+/** Anna begins a chat. Returns the number of her first message. */
+function firstSeq(w: World, topic: TopicName): unknown {
+  w.run(anna, topic, { kind: 'sub' })
+  const [part] = w.run(anna, topic, pub('hello')).parts
+  return part?.kind === 'ctrl' ? part.params?.['seq'] : part
+}
+
+test('a chat that the backup does not have leaps, too: apps may know it from the lost cluster', () => {
+  const w = restoredFrom(people())
+  expect(firstSeq(w, chat)).toBe(usual + 1)
+  expect(w.ask(chat, { kind: 'row', uid: ben })).toMatchObject({ seq: usual + 1, read: usual })
+  w.run(ben, chat, { kind: 'sub' })
+  expect(w.run(ben, chat, { kind: 'get', query: { what: ['del'] } }).parts).toMatchObject([
+    { value: { clear: usual + 1, delseq: [{ low: 1, hi: usual + 1 }] } },
+  ])
+  // It does so once.
+  for (const uid of [anna, ben]) w.run(uid, chat, { kind: 'leave', unsub: true })
+  expect(firstSeq(w, chat)).toBe(usual + 2)
+})
+
+test('after two restores such a chat begins behind both leaps, and one with a new user at 1', () => {
+  const w = restoredFrom(restoredFrom(people()))
+  const newcomer = userIdFromHalves(0, 55)
+  w.account(newcomer)
+  expect([firstSeq(w, chat), firstSeq(w, p2pName(anna, newcomer))]).toEqual([2 * usual + 1, 1])
+})
+
+test('such a chat leaps also if one of the two has come back from an older backup', () => {
+  const before = people()
+  const rows = [...before.rows.get(ben)!.values()]
+  const w = restoredFrom(before)
+  w.ask(ben, { kind: 'close', admin: 'root' })
+  w.ask(ben, { kind: 'restore-account', rows, claimed: [], admin: 'root' })
+  expect(firstSeq(w, chat)).toBe(usual + 1)
 })
