@@ -36,6 +36,7 @@ function userRows(rows: readonly Row[], leap: Leap): readonly Write[] {
   const { account } = record
   const { leap: earlier = 0 } = account
   account.leap = earlier + lengthOf(leap, earlier)
+  account.leastSerial = Math.floor(leap.now / 1_000)
   account.updated = leap.now
   account.privateUpdated = leap.now
   record.touchAccount()

@@ -159,6 +159,8 @@ export interface Revocation {
    * answer.
    */
   readonly closed: boolean
+  /** The serial until now. Missing: one less. */
+  readonly before?: number
 }
 
 /**

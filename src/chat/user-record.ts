@@ -40,6 +40,8 @@ export interface Account extends DescColumns {
   tags: readonly string[]
   /** Tokens with another serial are revoked. */
   serial: number
+  /** The next serial is not below this. The cluster that a restore has replaced may have made tokens with lower ones. */
+  leastSerial?: number
   /** The rights that users want on their own `me`. Without P others do not see them online. */
   want: AccessMode
   /** When data changed that only the user sees. */

@@ -74,10 +74,12 @@ export function revoke(
   account: Account,
   by: SessionId,
 ): Revocation {
-  account.serial++
+  const before = account.serial
+  const serial = Math.max(before + 1, account.leastSerial ?? 0)
+  account.serial = serial
   record.devices.revoke(by)
   record.touchAccount()
-  return { uid, serial: account.serial, by, closed: account.state !== 'ok' }
+  return { uid, serial, by, closed: account.state !== 'ok', ...(serial > before + 1 && { before }) }
 }
 
 /** What is left of a deleted account: that its id is used up. */

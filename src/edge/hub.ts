@@ -289,8 +289,8 @@ export class Hub implements Topics {
         this.#calls.refused(from, m)
         break
       case topicKinds.revoked: {
-        const [, uid, serial, by, closed] = m
-        this.#logins.revoked({ uid, serial, by, closed })
+        const [, uid, serial, by, closed, before = serial - 1] = m
+        this.#logins.revoked({ uid, serial, by, closed, before })
         break
       }
       case topicKinds.strain:

@@ -212,13 +212,13 @@ export class Logins {
   }
 
   #end(account: Account, revocation: Revocation): void {
-    const { serial } = revocation
+    const { serial, before = serial - 1 } = revocation
     if (serial <= account.serial) return
     account.serial = serial
     account.isClosed = revocation.closed
     for (const session of account.sessions.filter((it) => it.serial < serial)) {
       // Whoever asked for this one is not spared an earlier one that was missed.
-      const by = session.serial === serial - 1 ? revocation.by : ''
+      const by = session.serial === before ? revocation.by : ''
       if (session.sid !== by) this.#ended.add()
       session.revoked({ ...revocation, by })
     }

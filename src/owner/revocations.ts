@@ -36,9 +36,9 @@ export class Revocations {
   /** Call it after the commit. The user may have sessions on any node, including this one. */
   tell({ revoked }: { readonly revoked?: Revocation }): void {
     if (revoked === undefined) return
-    const { uid, serial, by, closed } = revoked
+    const { uid, serial, by, closed, before = serial - 1 } = revoked
     const { self, post } = this.#deps
     for (const node of [self, ...this.#deps.nodes()])
-      post(node, [topicKinds.revoked, uid, serial, by, closed])
+      post(node, [topicKinds.revoked, uid, serial, by, closed, before])
   }
 }

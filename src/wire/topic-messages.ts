@@ -275,9 +275,7 @@ export type Dropped = readonly [30, TopicName, SessionId, UserId, ua?: string, b
 export type NumbersOnly = readonly [42, topic: TopicName, isEnough: boolean]
 /** owner → edge: there are messages up to `seq`. It takes the place of events if the edge has asked for that. */
 export type Passed = readonly [43, topic: TopicName, term: Term, seq: number]
-/**
- * edge → owner: send the messages of [low, high) in rising order. The owner answers with a page.
- */
+/** edge → owner: send the messages of [low, high) in rising order. The owner answers with a page. */
 export type CatchUp = readonly [
   31,
   call: number,
@@ -296,9 +294,7 @@ export type OutboxBatch = readonly [
   target: GroupId,
   messages: readonly OutboxMessage[],
 ]
-/**
- * owner → source partition: the messages up to this counter are committed. Null: send them again.
- */
+/** owner → source partition: the messages up to this counter are committed. Null: send them again. */
 export type Taken = readonly [35, call: number, upTo: number | null]
 /** This was not carried out here. `owner`: ask this node instead; 0 if unknown. */
 export type RefusedMessage = readonly [
@@ -310,11 +306,15 @@ export type RefusedMessage = readonly [
 ]
 /** To every node, when the sender becomes an owner and when a link comes up. */
 export type Leads = readonly [37, readonly (readonly [partition: GroupId, term: Term])[]]
-/**
- * Sent by the owner of a user's partition to every node after the commit of a {@link Revocation}.
- */
-export type Revoked = readonly [38, uid: UserId, serial: number, by: SessionId, closed: boolean]
-
+/** Sent by the owner of a user's partition to every node after the commit of a {@link Revocation}. Nodes up to 0.3.15 know no `before`. */
+export type Revoked = readonly [
+  38,
+  uid: UserId,
+  serial: number,
+  by: SessionId,
+  closed: boolean,
+  before?: number,
+]
 /** Sent to every node (edge/pressure.ts). Nodes of version 0.1.0 ignore it; those up to 0.3.3 know no `isHeavy`. */
 export type StrainMessage = readonly [41, isLate: boolean, isWaitedFor: boolean, isHeavy?: boolean]
 

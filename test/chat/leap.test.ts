@@ -152,3 +152,14 @@ test('such a chat leaps also if one of the two has come back from an older backu
   w.ask(ben, { kind: 'restore-account', rows, claimed: [], admin: 'root' })
   expect(firstSeq(w, chat)).toBe(usual + 1)
 })
+
+test('logins of the backup stay, and whoever ends them makes no token of the lost cluster valid', () => {
+  const before = people()
+  const w = restoredFrom(before)
+  const endLogins = (of: World): unknown => of.ask(anna, { kind: 'revoke', by: '' })
+  const lost = [endLogins(before), endLogins(before)]
+  expect(w.ask(anna, { kind: 'serial' })).toBe(1)
+  const serials = [endLogins(w), endLogins(w)]
+  expect(new Set([1, ...lost, ...serials]).size).toBe(5)
+  expect(serials[1]).toBeLessThan(2 ** 32)
+})

@@ -161,6 +161,8 @@ test('a cluster of another size takes it, and those who stayed logged in go on',
   const seqs = Array.from({ length: count }, (_, i) => backedUp - count + i + 1)
   const expected = seqs.map((seq) => [seq, `message ${seq}`])
   expect(history.toSorted(([a], [b]) => a - b)).toEqual(expected)
+  // The serial of the account leaps now, and the session that asks for it stays all the same.
+  await other.tinode.updateAccountBasic(null, 'ben', 'another-secret')
   await bens.publishMessage(bens.createMessage('after the restore', true))
   const fresh = await until('the new message', () => seen.find((it) => it.seq > said))
   expect(fresh.content).toBe('after the restore')

@@ -84,6 +84,17 @@ test('a session does not outlive a missed revocation by asking for the next one'
 })
 
 test.each([
+  [1, 'own'],
+  [2, ''],
+])('the same holds if the serial leaps from %i, as after a restore', (before, by) => {
+  const { logins, session } = node()
+  const own = session('own', 1)
+  logins.begin(own)
+  logins.revoked({ uid, serial: 1_800_000_000, by: 'own', closed: false, before })
+  expect(own.told).toMatchObject([{ by }])
+})
+
+test.each([
   ['more come than can be asked about', 200, 20],
   ['answers take longer than the pause between renewals', 2_500, 1],
 ])('logins do not cost those who are here their lease if %s', async (_, answerMs, perStep) => {
