@@ -1,5 +1,5 @@
 import { unreachable } from '../assert.ts'
-import { meTopic } from '../ids/topic-name.ts'
+import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { P, parseMode, selfTopicMode } from './access-mode.ts'
@@ -283,7 +283,8 @@ export class User implements Entity {
     const { topic, gone, at, notice, chan } = fact
     if (account === null || account.state === 'del') return []
     if (fact.former === true) {
-      this.#record.rememberLeft(topic, at)
+      // An erasure finds groups without the list, and one may have banned a stranger who must not learn its name.
+      if (kindOf(topic) === 'p2p') this.#record.rememberLeft(topic, at)
       return []
     }
     const events: TopicEvent[] = []

@@ -106,11 +106,23 @@ test.each([
   const w = benHasLeft()
   const backup = backUp(w)
   w.ask(team, { kind: 'close-topic', admin })
-  w.ask(ben, { kind: 'close', admin, forget })
+  w.ask(ben, { kind: 'close', admin, ...(forget && { forget }) })
   await backup.topic(team)
   const { members, rare } = new TopicState(team, rowsOf(w, team))
   expect([...members.all()].map(({ uid }) => uid)).toEqual(known)
   expect([...rare.reactions.users(1)]).toEqual([])
+})
+
+test('a stranger who was banned from a group does not learn its name when it comes back', async () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  const ban = { kind: 'set', sub: { user: ben, mode: 'N' }, byProgram: true } as const
+  w.run(anna, team, ban)
+  const backup = backUp(w)
+  w.ask(team, { kind: 'close-topic', admin })
+  await backup.topic(team)
+  expect(factsOf(w, team)?.restricted).toEqual([ben])
+  expect(accountOf(w, ben).leftTopics).toEqual([])
 })
 
 test('hooks hear who is in a topic that comes back, and nothing of former members', () => {
