@@ -162,7 +162,7 @@ test('a cluster of another size takes it, and those who stayed logged in go on',
   const expected = seqs.map((seq) => [seq, `message ${seq}`])
   expect(history.toSorted(([a], [b]) => a - b)).toEqual(expected)
   // The serial of the account leaps now, and the session that asks for it stays all the same.
-  await other.tinode.updateAccountBasic(null, 'ben', 'another-secret')
+  await other.tinode.updateAccountBasic(null, 'ben', 'ben-secret')
   await bens.publishMessage(bens.createMessage('after the restore', true))
   const fresh = await until('the new message', () => seen.find((it) => it.seq > said))
   expect(fresh.content).toBe('after the restore')
