@@ -14,7 +14,7 @@ const inMemory = [
   'test/session/**/!(password-floods|password-starvation).test.ts',
   // Those that are left out here start processes, or replace modules, timers or globals.
   'test/backup/!(create-faults|failed-reads|format|storage).test.ts',
-  'test/files/!(s3|failing-disk).test.ts',
+  'test/files/!(s3|failing-disk|many-copies).test.ts',
   'test/jepsen-lite/*-{checker,checkers,property}.test.ts',
 ]
 

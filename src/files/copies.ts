@@ -1,5 +1,6 @@
 import { lstat, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { FileId } from '../ids/file-id.ts'
 import { parseFileUrl } from '../ids/file-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
@@ -12,6 +13,8 @@ import { CopyWriter } from './copy-writer.ts'
 import type { Known } from './copy-writer.ts'
 
 const coming = 'coming'
+/** Names of copies that are parsed in one turn of the event loop. Each takes about 1 µs. */
+const namesPerTurn = 4_096
 
 /**
  * The copies on this node's disk: complete ones as `PARTITION/ID`, others as `coming/…`. One rename
@@ -101,7 +104,13 @@ export class Copies {
     const placed = this.#placed
     const names = (await readdir(join(this.#root, String(partition))).catch(nullIfMissing)) ?? []
     if (names.length === 0 && placed === this.#placed) this.#partitions.delete(partition)
-    return new Set(names.map(parseFileUrl).filter((file) => file !== null))
+    const files = new Set<FileId>()
+    for (const [n, name] of names.entries()) {
+      if (n > 0 && n % namesPerTurn === 0) await nextTurn()
+      const file = parseFileUrl(name)
+      if (file !== null) files.add(file)
+    }
+    return files
   }
 
   /** Also if the copy is damaged. */
