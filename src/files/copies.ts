@@ -1,4 +1,4 @@
-import { lstat, readdir, rename, rm } from 'node:fs/promises'
+import { lstat, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { FileId } from '../ids/file-id.ts'
@@ -18,13 +18,16 @@ const namesPerTurn = 4_096
 
 /**
  * The copies on this node's disk: complete ones as `PARTITION/ID`, others as `coming/…`. One rename
- * puts a copy in its place, so no half copy is ever there.
+ * puts a copy in its place, so no half copy is ever there. Until it is synced there, the empty file `coming/….ID` says so to
+ * the next start. That one need not be synced: what a loss of power leaves is on the disk.
  */
 export class Copies {
   readonly #root: string
   readonly #count: number
   /** Partitions of which this node may have copies. */
   readonly #partitions: Set<GroupId>
+  /** Copies that are being put in their places, by the paths that they had. */
+  readonly #placing = new Map<string, FileId>()
   readonly disk: CopyDisk
   #made = 0
   #placed = 0
@@ -37,20 +40,26 @@ export class Copies {
   }
 
   /**
-   * Opens the folder, and removes what the last run of this node left unfinished. `count`: of
-   * partitions.
+   * Opens the folder. Syncs the copies that the last run of this node had only put in their places, and removes
+   * what else it left unfinished. `count`: of partitions.
    */
   static async open(
     root: string,
     count: number,
     disk: CopyDisk = new CopyDisk(null),
   ): Promise<Copies> {
-    await rm(join(root, coming), { recursive: true, force: true })
-    await makeFolderInBackground(join(root, coming))
+    await makeFolderInBackground(root)
     // Others put things here, too: a disk of its own has `lost+found`.
     const numbers = (await readdir(root)).filter((name) => /^[1-9]\d*$/.test(name)).map(Number)
     const partitions = numbers.filter((it) => it <= count)
-    return new Copies(root, count, partitions, disk)
+    const copies = new Copies(root, count, partitions, disk)
+    for (const name of (await readdir(join(root, coming)).catch(nullIfMissing)) ?? []) {
+      const file = parseFileUrl(name.split('.')[1] ?? '')
+      if (file !== null && (await copies.has(file))) await copies.#sync(file)
+    }
+    await rm(join(root, coming), { recursive: true, force: true })
+    await makeFolderInBackground(join(root, coming))
+    return copies
   }
 
   /** Begins a copy. It has no place yet. `known`: see CopyWriter.create. */
@@ -65,12 +74,28 @@ export class Copies {
    * is removed: it would look whole, and be counted, although the disk may lack it.
    */
   async place(path: string, file: FileId): Promise<void> {
-    const folder = this.#folder(file)
-    await this.disk.run(() => makeFolderInBackground(folder))
-    await this.disk.orStop(() => rename(path, this.#path(file)))
-    this.#partitions.add(this.#partitionOf(file))
-    this.#placed++
-    for (const changed of [this.#path(file), folder]) {
+    await this.disk.run(() => makeFolderInBackground(this.#folder(file)))
+    const note = `${path}.${nameOf(file)}`
+    await this.disk.orStop(() => writeFile(note, ''))
+    this.#placing.set(path, file)
+    try {
+      await this.disk.orStop(() => rename(path, this.#path(file)))
+      this.#partitions.add(this.#partitionOf(file))
+      this.#placed++
+      await this.#sync(file)
+    } finally {
+      this.#placing.delete(path)
+      await rm(note, { force: true })
+    }
+  }
+
+  /** True: the copy may be in its place, but nobody may rely on it yet. */
+  isUnsynced(file: FileId): boolean {
+    return [...this.#placing.values()].includes(file)
+  }
+
+  async #sync(file: FileId): Promise<void> {
+    for (const changed of [this.#path(file), this.#folder(file)]) {
       await this.disk.run(() => this.#syncOrRemove(changed, file))
     }
   }

@@ -188,7 +188,7 @@ export class CopyLinks {
       return true
     }
     if (!(await this.#looks.run(() => withCopy(() => {})))) return false
-    if (n === 0) return true
+    if (n === 0) return !copies.isUnsynced(file) // who asks may then remove the last other copy
     if (this.#parts.waiting >= maxWaitingParts) return false
     // A part that waits holds no file.
     const send = (reader: CopyReader) => this.#send(from, file, ['part', n], reader.read(low, high))
