@@ -39,8 +39,7 @@ export interface DeliverySideDeps {
 
 /** Everything of a node that talks to programs outside the cluster: hooks and push. */
 export interface DeliverySide {
-  /** Null: nobody outside hears of anything. */
-  readonly options: DeliveryOptions | null
+  readonly options: DeliveryOptions
   /** What sessions and other senders of messages must use, so that a hook is asked first. */
   readonly topics: Topics
   readonly routes: readonly HttpRoute[]
@@ -61,7 +60,7 @@ export function deliverySideOf(deps: DeliverySideDeps): DeliverySide {
   const push = pushOf(deps)
   if (push !== null) receivers.push(push.receiver)
   return {
-    options: receivers.length === 0 ? null : { receivers, keepBytes, keepMs: keepS * 1_000 },
+    options: { receivers, keepBytes, keepMs: keepS * 1_000 },
     topics: asked === null ? hub : new AskedTopics(hub, asked, node.clock),
     routes: push?.routes ?? [],
     webPushKey: push?.webPushKey ?? null,

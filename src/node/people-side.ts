@@ -22,11 +22,12 @@ export function peopleOf(deps: PeopleSideDeps): People {
   const { hub, owner } = topics
   const cost = { costLog2: defaultSessionOptions.passwordCostLog2, blockSize: 8, parallel: 1 }
   const hash = (password: string): Promise<string> => hashPassword(password, cost)
+  const isConfigured = deps.deliveries.options.receivers.length > 0
   const deliveries = {
     node: config.self.name,
-    isConfigured: deps.deliveries.options !== null,
+    isConfigured,
     partitions,
-    owned: () => owner.led.flatMap((partition) => partition.deliveries ?? []),
+    owned: () => (isConfigured ? owner.led.flatMap((partition) => partition.deliveries ?? []) : []),
   }
   const { clock } = node
   return new People({ topics: hub, inspection: hub.inspection, newUser, hash, clock, deliveries })

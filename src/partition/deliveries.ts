@@ -13,6 +13,7 @@ import { deliveryKey, deliveryNumber, entityKey, firstDeliveryKey, progressKey }
 
 /** Who gets deliveries, and how long a partition keeps them. */
 export interface DeliveryOptions {
+  /** None: there are no new deliveries, and those of earlier receivers are kept as for one that is away. */
   readonly receivers: readonly Receiver[]
   /** Bytes of the rows of one partition. Above: the oldest are dropped. */
   readonly keepBytes: number
@@ -86,6 +87,15 @@ export class Deliveries implements DeliveryLog {
 
   /** Reads what earlier owners left, and lets the receivers begin. */
   async begin(): Promise<void> {
+    const { options, timers } = this.#deps
+    if (options.receivers.length > 0) return this.#resume()
+    // Most likely there are no rows, so no failover waits for this.
+    this.#looking = timers.after(lookEveryMs, () => {
+      this.#resume().catch((error: unknown) => this.#deps.broken(error))
+    })
+  }
+
+  async #resume(): Promise<void> {
     const { options, timers, logger, lost } = this.#deps
     const broken = (error: unknown): void => this.#deps.broken(error)
     const { saved, savedFirst, from, oldest, latest } = await readEnds(this.#deps.rows)
@@ -97,6 +107,10 @@ export class Deliveries implements DeliveryLog {
     this.#oldest = oldest === undefined ? null : recordOf(oldest[1])
     this.#offset = latest === undefined ? 0 : recordOf(latest[1]).offset + latest[1].length
     this.#readable = this.#next
+    if (options.receivers.length > 0 || oldest !== undefined)
+      this.#looking = timers.every(lookEveryMs, () => this.#trim())
+    // This node may lack its settings by mistake, so the progress of receivers stays.
+    if (options.receivers.length === 0) return
     const changed = (): void => this.#progressLater()
     this.#couriers = options.receivers.map((receiver) => {
       const progress = saved.get(receiver.key)
@@ -113,7 +127,6 @@ export class Deliveries implements DeliveryLog {
       if (settleMs === 0) begin()
       else timers.after(settleMs, begin)
     }
-    this.#looking = timers.every(lookEveryMs, () => this.#trim())
   }
 
   /** Adds what receivers want to hear of a result to the open batch. `now`: ms. */
@@ -123,6 +136,7 @@ export class Deliveries implements DeliveryLog {
     to: Effect[],
     now: number,
   ): void {
+    if (this.#couriers.length === 0) return
     for (const event of deliveryEventsOf(name, result)) {
       if (!this.#couriers.some(({ receiver }) => receiver.wants(event))) continue
       const stored = { entity: name, at: now, event, offset: this.#offset }
@@ -233,7 +247,7 @@ export class Deliveries implements DeliveryLog {
   /** All below this were taken, and nobody may want them again. */
   get #floor(): number {
     const floors = this.#couriers.map((it) => (it.receiver.isOrdered ? 0 : it.floor))
-    return Math.min(...floors)
+    return floors.length === 0 ? 0 : Math.min(...floors)
   }
 
   #progressLater(): void {

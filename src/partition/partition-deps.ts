@@ -48,7 +48,7 @@ export interface PartitionDeps {
   readonly memory: PartitionMemory
   readonly listener: PartitionListener
   readonly carry: SendOutbox
-  /** Missing or null: nobody outside the cluster gets deliveries. */
+  /** Missing or null: the partition keeps no deliveries. */
   readonly deliveries?: DeliveryOptions | null
   /** Hears whether a restore keeps a new leader from owning the partition. */
   readonly marks?: RestoreMarks

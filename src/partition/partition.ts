@@ -126,7 +126,7 @@ export class Partition {
     this.#outbox?.whenDelivered(receipt, then)
   }
 
-  /** Null if this node is not the owner, or nobody outside the cluster gets deliveries. */
+  /** Null if this node is not the owner, or the partition keeps no deliveries. */
   get deliveries(): Deliveries | null {
     return this.#deliveries
   }

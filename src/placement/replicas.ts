@@ -233,7 +233,7 @@ export interface ReplicaDeps {
   readonly owner: TopicOwner
   readonly limits: ChatLimits
   readonly memory: PartitionMemoryBounds
-  /** Null: nobody outside the cluster gets deliveries. */
+  /** Null: partitions keep no deliveries. */
   readonly deliveries: DeliveryOptions | null
   readonly timers: Timers
   readonly clock: Clock

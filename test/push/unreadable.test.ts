@@ -28,7 +28,7 @@ function receiverOf(world: World) {
     side.close()
     rmSync(folder, { recursive: true })
   })
-  return side.options!.receivers[0]!
+  return side.options.receivers[0]!
 }
 
 // A delivery that stays open holds up the later ones of its topic, and at last all of its partition.
