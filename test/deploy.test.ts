@@ -131,6 +131,12 @@ test('the services of compose are built here, can drill, and come back after a r
   }
 })
 
+test('a node is not the first process of its container, which could not end itself by SIGKILL', () => {
+  const [{ services }] = documents('docker/compose.yaml')
+  expect(Object.values<any>(services).map(({ init }) => init)).toEqual([true, true, true])
+  expect(ofKind('StatefulSet').spec.template.spec.shareProcessNamespace).toBe(true)
+})
+
 test('no operator is told to run npx, which would fetch the package of somebody else', () => {
   const pages = readdirSync(join(root, 'docs/operating')).map((it) => `../docs/operating/${it}`)
   const files = [...pages, 'docker/compose.yaml', 'kubernetes/flotilla.yaml']

@@ -19,7 +19,7 @@ RUN mkdir /data && chown node:node /data
 USER node
 VOLUME /data
 EXPOSE 6060 6061 6062
-# Stopping drains: give it time, docker stop --time 60.
+# Use docker run --init, as compose.yaml explains. Stopping drains: give it time, docker stop --time 60.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["node", "/opt/flotilla/dist/src/cli/flotilla.cjs"]
 CMD ["serve", "--config", "/etc/flotilla/cluster.json"]

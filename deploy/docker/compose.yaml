@@ -8,6 +8,8 @@ x-node: &node
     context: ../..
     dockerfile: deploy/docker/Dockerfile
   restart: unless-stopped
+  # A node whose folder of backups hangs ends itself by SIGKILL. The first process of a container cannot.
+  init: true
   read_only: true
   stop_grace_period: 60s
   ulimits:

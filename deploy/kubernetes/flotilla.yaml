@@ -116,7 +116,9 @@ spec:
         app: flotilla
     spec:
       automountServiceAccountToken: false
-      # Draining, and half a minute more.
+      # A node whose folder of backups hangs ends itself by SIGKILL. The first process of a container cannot.
+      shareProcessNamespace: true
+      # drain-timeout-ms, and at least 15 s more.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
