@@ -202,3 +202,14 @@ test('Caddy gives up an idle connection before the node does, or a request on it
   const seconds = Number(/^ +keepalive (\d+)s$/m.exec(page)?.[1])
   expect(seconds * 1_000).toBeLessThan(keepAliveMs)
 })
+
+test('no proxy cuts a phone that pauses for as long as a node grants', () => {
+  const page = readFileSync(join(root, 'docs/operating/tls-and-proxies.md'), 'utf8')
+  const file = parseClusterFile(read('docker/cluster.json'), 'cluster.json')
+  const { options } = resolveCluster(file, 'cluster.json', noOverrides)
+  const silentMs = options['max-heartbeat-s'] * 1_000 + options['idle-timeout-ms']
+  for (const setting of ['proxy_read_timeout', 'timeout tunnel', 'timeout client']) {
+    const minutes = Number(new RegExp(`^ +${setting} (\\d+)m;?$`, 'm').exec(page)?.[1])
+    expect(minutes * 60_000, setting).toBeGreaterThan(silentMs)
+  }
+})
