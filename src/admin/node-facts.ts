@@ -1,7 +1,6 @@
 import type { NodeConfig } from '../config/config.ts'
 import { sharedSettings } from '../config/shared-options.ts'
 import type { GroupHost } from '../group/group-host.ts'
-import type { GroupStatus } from '../group/group-status.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -21,7 +20,6 @@ import type { Hub } from '../edge/hub.ts'
 import type {
   ClockFacts,
   DigestReport,
-  GroupReport,
   LocateReport,
   NodeFacts,
   NodesReport,
@@ -35,6 +33,7 @@ import type { Identity } from '../config/identity.ts'
 import type { ScheduleFacts } from '../backup/schedule.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
 import type { VitalsReport } from './vitals.ts'
+import { groupReport } from './group-report.ts'
 import { nodesReport } from './nodes-report.ts'
 import type { LedBy } from './nodes-report.ts'
 import { minorityReason } from './reach.ts'
@@ -371,27 +370,6 @@ export class NodeFactsReader implements NodeFacts {
 
   #name(node: NodeIndex): string {
     return this.#of.meta.state()?.members.find((it) => it.index === node)?.name ?? String(node)
-  }
-}
-
-function groupReport(status: GroupStatus): GroupReport {
-  const { group, role, term, lead, commit, applied, last, voters, config, isMuted, opened } = status
-  const { learners, outgoing } = config
-  const joint = outgoing.length > 0
-  return {
-    group,
-    role,
-    term,
-    storedTerm: status.storedTerm,
-    lead,
-    commit,
-    applied,
-    last,
-    voters,
-    learners,
-    joint,
-    muted: isMuted,
-    opened,
   }
 }
 
