@@ -44,8 +44,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: 64 partitions have no leader, so nobody can write to their topics
-              cure: A majority of their replicas is down or cut off. Bring the nodes back that `flotilla status` names.
+              summary: A node knows no leader of 64 partitions
+              cure: Either that node is cut off, or a majority of their replicas is down, and then nobody can write to their topics. Bring the nodes back that `flotilla status` names.
   - interval: 15s
     name: a certificate for clients comes near its end, and another node has none
     input_series:

@@ -15,8 +15,8 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: '{{ $value }} partitions have no leader, so nobody can write to their topics'
-          cure: A majority of their replicas is down or cut off. Bring the nodes back that `flotilla status` names.
+          summary: 'A node knows no leader of {{ $value }} partitions'
+          cure: Either that node is cut off, or a majority of their replicas is down, and then nobody can write to their topics. Bring the nodes back that `flotilla status` names.
       - alert: FlotillaLeaderStuck
         expr: flotilla_groups_stuck > 0
         for: 30s

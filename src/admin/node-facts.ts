@@ -13,7 +13,7 @@ import { liveMembers, roleOf } from '../meta/meta-state.ts'
 import type { UnfinishedRestore } from '../partition/restore-marks.ts'
 import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Peers } from '../peer/peers.ts'
-import type { Cancel, Clock, Timers } from '../ports.ts'
+import type { Cancel, Clock, Metrics, Timers } from '../ports.ts'
 import { tableHash } from '../ring/table.ts'
 import { dataFormat } from '../wire/versions.ts'
 import type { Hub } from '../edge/hub.ts'
@@ -61,6 +61,7 @@ export interface NodeFactsDeps {
   readonly version: string
   readonly clock: Clock
   readonly timers: Timers
+  readonly metrics: Metrics
   readonly startedAt: number
   readonly peers: Peers
   readonly groups: GroupHost
@@ -106,7 +107,14 @@ export class NodeFactsReader implements NodeFacts {
 
   constructor(sources: NodeFactsDeps) {
     this.#of = sources
-    this.#looking = sources.timers.every(lookEveryMs, () => this.#look())
+    const leaderless = sources.metrics.gauge(
+      'groups_leaderless',
+      'Groups of which this node knows no leader, but for partitions that wait to move here or away',
+    )
+    this.#looking = sources.timers.every(lookEveryMs, () => {
+      this.#look()
+      leaderless.set(this.#leaderless.size)
+    })
   }
 
   close(): void {

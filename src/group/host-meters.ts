@@ -1,7 +1,6 @@
 import type { GroupId } from '../ids/group-id.ts'
 import type { Counter, Gauge, Logger, Metrics } from '../ports.ts'
 import type { CampaignCause, RaftEvent } from '../raft/config.ts'
-import { none } from '../raft/entry.ts'
 import type { Group } from './group.ts'
 
 export interface HostMeters {
@@ -10,7 +9,6 @@ export interface HostMeters {
   readonly quiescent: Gauge
   readonly muted: Gauge
   readonly stuck: Gauge
-  readonly leaderless: Gauge
   readonly elections: Counter
   /** The same elections, by cause. */
   readonly electionsBy: Readonly<Record<CampaignCause, Counter>>
@@ -33,10 +31,6 @@ export function hostMeters(metrics: Metrics): HostMeters {
     stuck: metrics.gauge(
       'groups_stuck',
       'Groups that this node leads and that commit nothing although there is something to commit',
-    ),
-    leaderless: metrics.gauge(
-      'groups_leaderless',
-      'Groups without a leader that this node knows of',
     ),
     elections: metrics.counter('group_elections_total', 'Times that this node stood for election'),
     electionsBy: {
@@ -75,19 +69,16 @@ export function countGroups(groups: Iterable<Group>, meters: HostMeters): number
   let quiescent = 0
   let muted = 0
   let stuck = 0
-  let leaderless = 0
   for (const group of groups) {
     if (group.isLeader) led++
     if (group.isQuiescent) quiescent++
     if (group.isMuted) muted++
     if (group.stuck !== null) stuck++
-    if (group.lead === none) leaderless++
   }
   meters.led.set(led)
   meters.quiescent.set(quiescent)
   meters.muted.set(muted)
   meters.stuck.set(stuck)
-  meters.leaderless.set(leaderless)
   return quiescent
 }
 

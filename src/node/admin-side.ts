@@ -16,6 +16,7 @@ export function nodeFactsOf(
     NodeFactsDeps,
     | 'clock'
     | 'timers'
+    | 'metrics'
     | 'version'
     | 'startedAt'
     | 'digest'
@@ -63,6 +64,7 @@ export function nodeFactsOf(
     clientCertificateFault: () => node.certificates.clientFault(),
     clock,
     timers,
+    metrics,
     version,
     startedAt: clock.monotonic(),
     digest: () => digests.report(),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { MetricRegistry } from '../../src/admin/metrics.ts'
 import { NodeFactsReader } from '../../src/admin/node-facts.ts'
 import type { NodeFactsDeps } from '../../src/admin/node-facts.ts'
 import type { ClusterMember } from '../../src/meta/meta-state.ts'
@@ -40,6 +41,7 @@ function reader(member: Partial<ClusterMember> | null, changes: Partial<NodeFact
     identity: { index: 1, incarnation: disk },
     clock: { monotonic: () => 10_000 },
     timers: { every: () => () => {} },
+    metrics: new MetricRegistry({}),
     groups: well,
     meta: { state: () => state },
     peers: { isUp: () => true },
@@ -95,7 +97,10 @@ test.each([
 ])('P8: no leader is known of a partition that %s', (_, replicas, voters, ready) => {
   const conf = { voters, outgoing: [], learners: [], learnersNext: [] }
   const members = [{ index: 1, state: 'active', incarnation: disk }]
+  const [time, metrics] = [new VirtualTime(), new MetricRegistry({})]
   const sources = {
+    timers: time,
+    metrics,
     groups: {
       ...well,
       leaders: () => well.leaders().set(1, 0),
@@ -104,6 +109,9 @@ test.each([
     meta: { state: () => ({ members, table: { partitions: [{ replicas }] } }) },
   }
   expect(readiness({}, sources as unknown as NodeFactsDeps).ready).toBe(ready)
+  time.advance(1_000)
+  // An alert calls people out of bed for this metric.
+  expect(metrics.value('groups_leaderless')).toBe(ready ? 0 : 1)
 })
 
 test.each([
