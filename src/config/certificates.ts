@@ -174,7 +174,7 @@ function readPem(
     const text = readPemText(path)
     const isKey = kind === 'key' && !text.includes(begin.certificate)
     if (isKey && isReadableByOthers(statSync(path).mode)) {
-      const says = `everybody on this machine may read the key ${path}`
+      const says = `everybody on this machine may read the key ${path}, or its group may write it`
       complaints.push({ at, says, cure: `chmod 640 ${path}` })
     }
     return text

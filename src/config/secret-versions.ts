@@ -1,9 +1,11 @@
 import { createHash, randomBytes } from 'node:crypto'
+import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDiskFailure } from '../errors.ts'
 import type { Cancel } from '../ports.ts'
+import { ConfigRefused } from './cluster-file.ts'
 import { readIfThere, writeDurably } from './durable-file.ts'
-import { accessKeys } from './secrets.ts'
+import { accessKeys, isReadableByOthers } from './secrets.ts'
 import type { AccessKeys } from './secrets.ts'
 import { damagedFile } from './stored-json.ts'
 
@@ -126,6 +128,18 @@ export function secretVersionIn(data: string): number {
   return storedVersions(data)?.[0]?.version ?? 1
 }
 
+/**
+ * People copy this file by hand, and after a change it has the only secret that counts. What its group may do is not looked
+ * at: Kubernetes may have let that write all files of a volume. Throws ConfigRefused.
+ */
+export function refuseOpenSecrets(data: string): void {
+  const path = join(data, secretsFile)
+  if (!existsSync(path) || !isReadableByOthers(statSync(path).mode & ~0o070)) return
+  const cure = `chmod 600 ${path}, and let it belong to the user of the node`
+  const says = 'others on this machine may read or change it'
+  throw new ConfigRefused(path, [{ at: 'the secret', says, cure }])
+}
+
 const copyCure = `copy ${secretsFile} from the data folder of another node, as it is`
 
 /** Of those that are known, newest first. */
@@ -164,6 +178,7 @@ export class ClusterSecrets {
     this.#clusterName = clusterName
     this.#fatal = fatal
     this.#versions = storedVersions(data) ?? [firstVersion(first)]
+    refuseOpenSecrets(data)
   }
 
   get newest(): SecretVersion {

@@ -96,7 +96,7 @@ export function readSecret(source: SecretSource): Uint8Array {
     )
   }
   if (isReadableByOthers(mode)) {
-    const says = `everybody on this machine may read it (mode ${(mode & 0o777).toString(8)})`
+    const says = `everybody on this machine may read it, or its group may write it (mode ${(mode & 0o777).toString(8)})`
     refuse(says, `chmod 600 ${source.path}; a platform that mounts it is told mode 0440`)
   }
   if (bytes.length < minSecretBytes || bytes.length > maxSecretBytes) {

@@ -1,4 +1,12 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -151,4 +159,14 @@ test.for([0, 10, 60])('a file of which %i bytes are left is refused, and is no s
   writeFileSync(path, readFileSync(path).subarray(0, left))
   expect(open).toThrow(`${path} cannot be used`)
   expect(() => currentSecrets(first, [dir])).toThrow('another node')
+})
+
+test('a copy of the file that everybody may read stops the start, as the first secret does', () => {
+  open().rotate(1_000, 0)
+  const path = join(dir, secretsFile)
+  chmodSync(path, 0o644)
+  expect(open).toThrow(`chmod 600 ${path}`)
+  // As Kubernetes may have left all files of a volume.
+  chmodSync(path, 0o660)
+  expect(open().newest.version).toBe(2)
 })

@@ -11,6 +11,7 @@ import { clusterFileSchema, ConfigRefused } from '../../config/cluster-file.ts'
 import type { Profile } from '../../config/cluster-file.ts'
 import { changeMembership, memberConfig, membershipFile } from '../../config/membership.ts'
 import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
+import { refuseOpenSecrets } from '../../config/secret-versions.ts'
 import { readSecret } from '../../config/secrets.ts'
 import { slipsOf } from '../../config/slips.ts'
 import { checkSettingsFiles } from '../../node/settings-files.ts'
@@ -124,6 +125,7 @@ async function checked(config: Omit<NodeConfig, 'self'>): Promise<CertificateRem
   const { cluster, nodes, options, joined } = config
   // Others make their secret at the first start.
   if (cluster.profile === 'production' || joined !== null) readSecret(cluster.secret)
+  for (const { data } of nodes) refuseOpenSecrets(data)
   checkSettingsFiles(options)
   checkBackupKey(options['backup-key-file'])
   const addresses = nodes.map(({ client }) => client)
