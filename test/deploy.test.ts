@@ -70,6 +70,10 @@ test('the filter of system calls lets Node run', () => {
   expect(read('flotilla.service')).toMatch(/^SystemCallErrorNumber=EPERM$/m)
 })
 
+test('the service may list the networks of its machine, as Fastify does when it listens on 0.0.0.0', () => {
+  expect(read('flotilla.service')).toMatch(/^RestrictAddressFamilies=.*AF_NETLINK/m)
+})
+
 test('the image has the sources that the package has', () => {
   const { files } = JSON.parse(read('../package.json')) as { files: string[] }
   const sources = files.filter((path) => path.startsWith('src/'))
