@@ -109,7 +109,7 @@ export class NodeFactsReader implements NodeFacts {
     this.#of = sources
     const leaderless = sources.metrics.gauge(
       'groups_leaderless',
-      'Groups of which this node knows no leader, but for partitions that wait to move here or away',
+      'Groups of which this node knows no leader, except partitions that wait to move here or away',
     )
     this.#looking = sources.timers.every(lookEveryMs, () => {
       this.#look()
