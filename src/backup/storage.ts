@@ -1,14 +1,14 @@
 import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { asError, isDiskFailure, isNoSpace } from '../errors.ts'
+import { asError, isNoSpace } from '../errors.ts'
 import { Bucket, BucketFailed, readS3Settings } from '../files/bucket.ts'
 import { makeFolderInBackground } from '../store/make-folder.ts'
 import { syncNameInBackground } from '../store/sync-path.ts'
-import { BackupUnusable, PlaceFailed } from './seal.ts'
+import { PlaceFailed } from './seal.ts'
 
 /**
- * Where backups are kept. Names are paths with `/`. Every method throws PlaceFailed if the place cannot be used, BackupUnusable if its
- * disk has failed, and other errors if it is full.
+ * Where backups are kept. Names are paths with `/`. Every method throws PlaceFailed if the place cannot be used, and other
+ * errors if it is full. Only bytes that were read prove damage: a share says EIO also when its server is late.
  */
 export interface BackupStorage {
   /** How people name it. */
@@ -91,13 +91,13 @@ class FolderStorage implements BackupStorage {
     if (isNoSpace(error)) throw error
     const why = asError(error).message
     const cure = cureFor((error as NodeJS.ErrnoException).code, this.name)
-    const says = `${this.name} cannot be used for backups: ${why}. ${cure}`
-    throw isDiskFailure(error) ? new BackupUnusable(says) : new PlaceFailed(says)
+    throw new PlaceFailed(`${this.name} cannot be used for backups: ${why}. ${cure}`)
   }
 }
 
 function cureFor(code: string | undefined, folder: string): string {
   const another = 'Name a folder in which this user may write'
+  if (code === 'EIO') return 'Look at its disk, or at the share and its server'
   if (code === 'EROFS') {
     return 'A service of systemd writes where ReadWritePaths says: docs/operating/backup.md'
   }

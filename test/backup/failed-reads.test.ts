@@ -76,18 +76,18 @@ test('a backup with the last copy of a file stays while the place fails to give 
   expect(await later.ids()).toEqual([made.id])
 })
 
-test.for([
-  { code: 'EMFILE', stays: true },
-  { code: 'EACCES', stays: true },
-  { code: 'EIO', stays: false },
-])('after $code the backup of another cluster stays: $stays', async ({ code, stays }) => {
-  const theirs = await backup(people(), { disk: 'b' })
-  const own = await backup(people())
-  Object.assign(failing, { part: theirs.id, code })
-  const to = opened()
-  const spared = (await backupsOfOthers(to, clusterOn('a'), time.now())).map(({ id }) => id)
-  expect(await to.prune(1, own.id, spared)).toEqual(stays ? [] : [theirs.id])
-})
+// A share that is mounted `soft` says EIO when its server is late.
+test.for(['EMFILE', 'EACCES', 'EIO'])(
+  'after %s the backup of another cluster stays',
+  async (code) => {
+    const theirs = await backup(people(), { disk: 'b' })
+    const own = await backup(people())
+    Object.assign(failing, { part: theirs.id, code })
+    const to = opened()
+    const spared = (await backupsOfOthers(to, clusterOn('a'), time.now())).map(({ id }) => id)
+    expect(await to.prune(1, own.id, spared)).toEqual([])
+  },
+)
 
 test('nobody is erased from the backup of another cluster that the place failed to give for a moment', async () => {
   const theirs = await backup(people(), { disk: 'b' })
