@@ -167,7 +167,10 @@ async function storeFiles(
   }
   if (before !== null) await to.ifUsable(before.id, takeFrom)
   for (let tries = 0; tries < maxFileTries; tries++) {
-    for (const { id, facts } of missing.values()) take(await copyFile(source, id, facts, put))
+    for (const { id, facts } of missing.values()) {
+      take(await copyFile(source, id, facts, put))
+      to.onStep()
+    }
     if (missing.size === 0 || source.goneAfterPause === undefined) break
     for (const id of await source.goneAfterPause([...missing.keys()])) missing.delete(id)
   }

@@ -16,7 +16,7 @@ export async function refuseStranger(source: BackupSource, at: Repository): Prom
   for (const id of (await at.ids()).toReversed()) {
     const user = await at.ifUsable(id, (manifest) => firstUserIn(manifest, at))
     if (user === null || lacking.has(user)) continue
-    if (await hasUser(source, user)) return
+    if (await hasUser(source, user, at)) return
     lacking.add(user)
   }
   const [failure] = at.notGiven.values()
@@ -51,9 +51,10 @@ function noneIfDamaged(error: unknown): [] {
   throw error
 }
 
-async function hasUser(source: BackupSource, user: UserId): Promise<boolean> {
+async function hasUser(source: BackupSource, user: UserId, at: Repository): Promise<boolean> {
   for await (const rows of source.rows(partitionOf(user, source.partitions))) {
     if (rows.some((row) => userIn(row) === user)) return true
+    at.onStep()
   }
   return false
 }

@@ -29,6 +29,8 @@ export class Repository {
   readonly unusable = new Map<string, string>()
   /** Of those, the ones that the place has failed to give, and that may well be whole. */
   readonly notGiven = new Map<string, PlaceFailed>()
+  /** Called whenever the work gets on. Renewing the mark does not count: that goes on beside a call that hangs. */
+  readonly onStep: () => void
   readonly #seal: Seal
   /** Chunks that are known to be there. */
   readonly #known = new Set<string>()
@@ -37,8 +39,9 @@ export class Repository {
   /** How the mark of this process ends. Null: outside of `alone`. */
   #ownMark: string | null = null
 
-  constructor(storage: BackupStorage, seal: Seal) {
+  constructor(storage: BackupStorage, seal: Seal, onStep = (): void => {}) {
     this.storage = storage
+    this.onStep = onStep
     this.#seal = seal
   }
 
@@ -60,7 +63,7 @@ export class Repository {
   /** Throws BackupUnusable, or NewerFormat. */
   async manifest(id: string): Promise<BackupManifest> {
     const path = `${manifestFolder}/${id}`
-    const packed = await this.storage.read(path)
+    const packed = await this.#read(path)
     if (packed === null) {
       const all = (await this.ids()).join(', ')
       throw new BackupUnusable(
@@ -98,7 +101,7 @@ export class Repository {
 
   /** Chunks that somebody has removed, perhaps because they were damaged, are written again. */
   async forgetMissing(): Promise<void> {
-    const there = new Set(await this.storage.list(chunkFolder))
+    const there = new Set(await this.storage.list(chunkFolder, this.onStep))
     for (const chunk of this.#known) if (!there.has(pathOf(chunk))) this.#known.delete(chunk)
   }
 
@@ -109,6 +112,7 @@ export class Repository {
 
   /** Stores a chunk, if it is not there. Returns its name, and how many bytes it has added. */
   async put(content: Uint8Array): Promise<{ readonly name: string; readonly added: number }> {
+    this.onStep()
     const name = this.#seal.nameOf(content)
     if (this.#known.has(name)) return { name, added: 0 }
     const packed = await this.#seal.pack(content)
@@ -121,7 +125,7 @@ export class Repository {
   async get(name: string): Promise<Buffer> {
     this.#known.delete(name)
     const path = pathOf(name)
-    const packed = await this.storage.read(path)
+    const packed = await this.#read(path)
     if (packed === null) throw damaged(path)
     const content = await this.#seal.unpack(packed, path)
     if (this.#seal.nameOf(content) !== name) throw damaged(path)
@@ -131,10 +135,10 @@ export class Repository {
 
   /** Throws BackupUnusable if a chunk of this backup is not there. The mark is no lock: a write that has hung can put it back. */
   async refuseGaps(manifest: BackupManifest): Promise<void> {
-    const there = new Set(await this.storage.list(chunkFolder))
+    const there = new Set(await this.storage.list(chunkFolder, this.onStep))
     for (const path of new Set(chunksIn(manifest).map(pathOf))) {
       // The list of a share or bucket may show a new chunk late.
-      if (there.has(path) || (await this.storage.read(path)) !== null) continue
+      if (there.has(path) || (await this.#read(path)) !== null) continue
       throw new BackupUnusable(
         `somebody has removed parts of this backup from ${this.storage.name} while it was written. Start again`,
       )
@@ -183,7 +187,7 @@ export class Repository {
       this.#saved.delete(id)
     }
     if (!isCertain) return old
-    for (const path of await this.storage.list(chunkFolder)) {
+    for (const path of await this.storage.list(chunkFolder, this.onStep)) {
       if (!needed.has(path)) await this.#remove(path)
     }
     for (const chunk of this.#known) if (!needed.has(pathOf(chunk))) this.#known.delete(chunk)
@@ -248,7 +252,13 @@ export class Repository {
     )
   }
 
+  #read(path: string): Promise<Buffer | null> {
+    this.onStep()
+    return this.storage.read(path)
+  }
+
   async #remove(path: string): Promise<void> {
+    this.onStep()
     await this.#confirm()
     await this.storage.remove(path)
   }

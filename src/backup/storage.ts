@@ -17,8 +17,8 @@ export interface BackupStorage {
   read(path: string): Promise<Buffer | null>
   /** What was there is replaced. It appears whole or not at all, and is on disk when this resolves. */
   write(path: string, bytes: Uint8Array): Promise<void>
-  /** The paths of everything below a folder. */
-  list(folder: string): Promise<string[]>
+  /** The paths of everything below a folder. `onStep` is called on the way, where that takes a request for each. */
+  list(folder: string, onStep?: () => void): Promise<string[]>
   /** When this resolves, no loss of power brings it back. May be called twice. */
   remove(path: string): Promise<void>
 }
@@ -65,7 +65,7 @@ class FolderStorage implements BackupStorage {
     await syncNameInBackground(whole)
   }
 
-  async list(folder: string): Promise<string[]> {
+  async list(folder: string, onStep?: () => void): Promise<string[]> {
     const whole = join(this.name, folder)
     const found = readdir(whole, { recursive: true }).catch(nullIfMissing).catch(this.#refuse)
     const names = (await found) ?? []
@@ -74,6 +74,7 @@ class FolderStorage implements BackupStorage {
       // Whoever writes a backup renames and removes files meanwhile.
       const facts = await stat(join(whole, name)).catch(nullIfMissing).catch(this.#refuse)
       if (facts?.isFile() === true) files.push(`${folder}/${name}`)
+      onStep?.()
     }
     return files
   }

@@ -1,5 +1,3 @@
-import { execFile } from 'node:child_process'
-import { join } from 'node:path'
 import { Repository } from '../backup/repository.ts'
 import { BackupSchedule } from '../backup/schedule.ts'
 import { Seal } from '../backup/seal.ts'
@@ -8,11 +6,9 @@ import { splitAddress } from '../config/address.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import type { Clock, Logger } from '../ports.ts'
+import { backUpInProcess } from './backup-process.ts'
 import type { NodeDeps } from './running-node.ts'
-import { packageFolder } from './version.ts'
 
-/** Answers of a program are short, bytes. */
-const maxOutputBytes = 1024 * 1024
 /** A read of the folder that has taken so long when the process ends counts as hanging, ms. */
 const hangsAfterMs = 2_000
 
@@ -30,7 +26,7 @@ export function ownBackups(
   const place = folder === '' ? `s3:${bucket}` : folder
   const repository = new Repository(openStorage(place), new Seal(null)) // ids are never encrypted
   const ending = new AbortController()
-  const words = ['backup', 'create', place, '--keep', String(options['backup-keep'])]
+  const words = [place, '--keep', String(options['backup-keep'])]
   words.push('--json') // so it says nothing but what is wrong
   if (keyFile !== '') words.push('--key-file', keyFile)
   words.push('--admin', ownAddress(self.listen?.admin ?? self.admin))
@@ -43,7 +39,8 @@ export function ownBackups(
     ids: () => read(repository.ids()),
     isOfAnother: () => read(repository.isOfAnother(disks())),
     isInCharge: () => meta.isLeader,
-    create: () => run(words, secrets.adminToken, ending.signal),
+    create: () =>
+      backUpInProcess(words, { adminToken: secrets.adminToken, signal: ending.signal, timers }),
     clock,
     timers,
     metrics,
@@ -71,23 +68,6 @@ function notPastExit<T>(reading: Promise<T>, clock: Clock, logger: Logger): Prom
   }
   process.once('exit', kill)
   return reading.finally(() => process.off('exit', kill))
-}
-
-/** Runs the command line of this package. Rejects with what it says. */
-function run(words: readonly string[], adminToken: string, signal: AbortSignal): Promise<void> {
-  const program = join(packageFolder(), 'dist/src/cli/flotilla.cjs')
-  const env = { ...process.env, FLOTILLA_ADMIN_TOKEN: adminToken }
-  return new Promise((resolve, reject) => {
-    execFile(
-      process.execPath,
-      [program, ...words],
-      { env, signal, maxBuffer: maxOutputBytes },
-      (error, _out, says) => {
-        if (error === null) resolve()
-        else reject(new Error(says.trim() || error.message))
-      },
-    )
-  })
 }
 
 /** An address to listen on that means every network is reached from here by the loopback. */

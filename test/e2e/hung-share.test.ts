@@ -1,9 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { constants, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { backupId } from '../../src/backup/manifest.ts'
+import { backUpInProcess, backupStepMs } from '../../src/node/backup-process.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { TestCluster, until } from './cluster.ts'
 
 test('a node whose folder of backups hangs starts, says so, and ends when it is stopped', async () => {
@@ -23,4 +26,37 @@ test('a node whose folder of backups hangs starts, says so, and ends when it is 
   cluster.signal(0, 'SIGTERM')
   await until('its end', () => child?.signalCode === 'SIGKILL')
   expect(readFileSync(logFile, 'utf8')).toContain('the folder of backups hangs')
+})
+
+test('a backup that hangs is killed, and one that gets on may take longer', async () => {
+  await using cluster = await TestCluster.start(1)
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-share-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const [time, ending] = [new VirtualTime(0), new AbortController()]
+  onTestFinished(() => ending.abort())
+  const adminToken = (await cluster.flotilla('admin', 'token')).out.trim()
+  const words = [folder, '--admin', cluster.nodes[0]!.admin]
+  const backUp = (timers: Pick<VirtualTime, 'after'>) =>
+    backUpInProcess(words, { adminToken, signal: ending.signal, timers })
+
+  const mark = join(folder, 'running')
+  execFileSync('mkfifo', [mark])
+  const hanging = backUp(time)
+  const opened = () => open(mark, constants.O_WRONLY | constants.O_NONBLOCK).catch(() => null)
+  await using pipe = await until('a reader of the mark', opened)
+  time.advance(backupStepMs)
+  await expect(hanging).rejects.toThrow('no progress for 30 minutes')
+  const refusal = () => pipe.write('1').catch(({ code }: NodeJS.ErrnoException) => code)
+  await expect.poll(refusal, { timeout: 15_000 }).toBe('EPIPE')
+
+  rmSync(mark)
+  const began = time.now()
+  await backUp({
+    after(ms, task) {
+      const cancel = time.after(ms, task)
+      time.advance(ms - 1)
+      return cancel
+    },
+  })
+  expect(time.now() - began).toBeGreaterThan(backupStepMs)
 })

@@ -43,9 +43,17 @@ export function oneOf(y: Argv) {
   })
 }
 
-export function openRepository(place: string, keyFile: string | undefined): Repository {
+export function openRepository(
+  place: string,
+  keyFile: string | undefined,
+  onStep?: () => void,
+): Repository {
   if (place.startsWith('s3:')) refuseMissingSettings(place.slice('s3:'.length))
-  return new Repository(openStorage(place), new Seal(keyFile === undefined ? null : keyIn(keyFile)))
+  return new Repository(
+    openStorage(place),
+    new Seal(keyFile === undefined ? null : keyIn(keyFile)),
+    onStep,
+  )
 }
 
 /** Other programs write a bucket as `s3://bucket`. */

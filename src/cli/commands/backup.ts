@@ -60,7 +60,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
     takeLowPriority()
     const line = new ProgressLine()
     const made = await explained(async () => {
-      const to = openRepository(place, keyFile)
+      const to = openRepository(place, keyFile, stepsToNode())
       return to.alone(realClock, async () => {
         const admin = await nodeOf(where)
         const cut = await ClusterCut.take(admin)
@@ -105,6 +105,19 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
     if (future !== '') say(future)
     if (failure !== '') throw new CommandFailed('failed', failure)
   },
+}
+
+/** A node that has started this process hears of a step so often at most, ms. */
+const tellEveryMs = 1_000
+
+/** That node ends a backup that makes no steps (node/backup-process.ts). If it is gone, the next call of it fails. */
+function stepsToNode(): () => void {
+  let lastAt = -Infinity
+  return () => {
+    if (performance.now() - lastAt < tellEveryMs) return
+    lastAt = performance.now()
+    process.send?.('step', undefined, undefined, () => {})
+  }
 }
 
 /** If the place is full, `write` gets a second try. A cluster that may not use the place is refused before it writes. */
