@@ -47,7 +47,7 @@ export class BucketFailed extends Error {
 
 /** How long a bucket may take, ms. */
 export interface BucketPatience {
-  /** Until it begins to answer, and between two pieces of an answer. */
+  /** Until it begins to answer, and then for each `stepBytes` of the answer. */
   readonly answerMs: number
   /** More for each byte that it is sent. */
   readonly byteMs: number
@@ -56,6 +56,15 @@ export interface BucketPatience {
 }
 
 const patience: BucketPatience = { answerMs: 20_000, byteMs: 0.01, pausesMs: [300, 1_500] }
+
+/** An answer that brings less than this in `answerMs` drips, bytes. It counts as silent. */
+const stepBytes = 16 * 1024
+/** S3 sends blanks for minutes while it puts parts together. So a POST may drip for so many times `answerMs`. */
+const postSteps = 30
+/** Largest answer that is no object, such as a page of a list or an error, bytes. Above: the request has failed. */
+const maxTextBytes = 16 * 1024 * 1024
+/** Largest object that is read into memory, bytes. No part of a backup is larger. Above: likewise. */
+const maxWholeBytes = 1024 ** 3
 
 /** A bucket of an S3 server. Every method throws {@link BucketFailed} if it cannot do its work. */
 export class Bucket {
@@ -107,16 +116,16 @@ export class Bucket {
   }
 
   /** Null: there is no such object. */
-  readWhole(key: string): Promise<Buffer | null> {
-    return this.#ifThere(() => this.#client.getObjectRaw(key))
+  readWhole(key: string, maxBytes = maxWholeBytes): Promise<Buffer | null> {
+    return this.#ifThere(() => this.#client.getObjectRaw(key), maxBytes)
   }
 
   /** Bytes [from, to) of an object, as far as it has them. Null: there is no such object, or it ends before them. */
   readPart(key: string, from: number, to: number): Promise<Buffer | null> {
-    return this.#ifThere(() => this.#client.getObjectRaw(key, false, from, to))
+    return this.#ifThere(() => this.#client.getObjectRaw(key, false, from, to), maxWholeBytes)
   }
 
-  async #ifThere(get: () => Promise<Response>): Promise<Buffer | null> {
+  async #ifThere(get: () => Promise<Response>, maxBytes: number): Promise<Buffer | null> {
     const answer = await this.#tried(async () => {
       try {
         return await get()
@@ -127,7 +136,11 @@ export class Bucket {
     })
     if (answer === null) return null
     const chunks: Uint8Array[] = []
-    for await (const chunk of this.#bodyOf(answer)) chunks.push(chunk)
+    let bytes = 0
+    for await (const chunk of this.#bodyOf(answer)) {
+      if ((bytes += chunk.length) > maxBytes) throw this.#failed(tooLong)
+      chunks.push(chunk)
+    }
     return Buffer.concat(chunks)
   }
 
@@ -200,16 +213,21 @@ export class Bucket {
     return new BucketFailed(this.failure, { cause })
   }
 
-  /** Bodies are buffers and texts, so they can be sent again. */
+  /**
+   * Bodies are buffers and texts, so they can be sent again. A redirect is not followed: whatever page it leads to would pass for
+   * the object, or for the word that it is stored.
+   */
   async #fetch(input: Parameters<typeof fetch>[0], init: RequestInit = {}): Promise<Response> {
     const { answerMs, byteMs, pausesMs } = this.#patience
     const bytes = init.body instanceof Uint8Array ? init.body.length : 0
     for (const pauseMs of [...pausesMs, null]) {
       const given = new AbortController()
       try {
-        const answering = fetch(input, { ...init, signal: given.signal })
+        const answering = fetch(input, { ...init, redirect: 'manual', signal: given.signal })
         const answer = await inTime(answering, answerMs + bytes * byteMs)
-        if (answer.status < 500 || pauseMs === null) return watched(answer, answerMs, given)
+        if (answer.status < 500 || pauseMs === null) {
+          return watched(answer, boundsOf(answer, init, answerMs), given)
+        }
         await answer.body?.cancel()
       } catch (error) {
         given.abort()
@@ -249,6 +267,7 @@ async function onlyList(answer: Response): Promise<Response> {
   return new Response(body, { status: /ListBucketResult/i.test(body) ? 200 : 404 })
 }
 
+const tooLong = 'the answer is too long'
 const settingsCure = 'in the file that file-s3 or backup-s3 names'
 /** What helps, by the code of the S3 server or of the connection. */
 const cures: readonly (readonly [RegExp, string])[] = [
@@ -262,6 +281,7 @@ const cures: readonly (readonly [RegExp, string])[] = [
     /^(AuthorizationHeaderMalformed|InvalidRegion|PermanentRedirect|TemporaryRedirect)$/,
     `Correct region ${settingsCure}`,
   ],
+  [/^(HTTP status 3\d\d|the answer is too long)$/, `Correct endpoint ${settingsCure}`],
   [/^RequestTimeTooSkewed$/, 'Correct the clock of this machine'],
   [
     /^(E[A-Z_]+|UND_ERR_.*|silent)$/,
@@ -285,18 +305,42 @@ class Silent extends Error {
   override readonly name = 'Silent'
 }
 
+interface BodyBounds {
+  /** For any piece, and for `stepBytes`, ms. */
+  readonly pieceMs: number
+  readonly stepMs: number
+  readonly maxBytes: number
+}
+
+/** Whoever asks for an object knows how long that may be. */
+function boundsOf({ ok, url }: Response, { method }: RequestInit, answerMs: number): BodyBounds {
+  const isObject = ok && method === 'GET' && new URL(url).search === ''
+  return {
+    pieceMs: answerMs,
+    stepMs: method === 'POST' ? postSteps * answerMs : answerMs,
+    maxBytes: isObject ? Infinity : maxTextBytes,
+  }
+}
+
 /**
- * The same answer, whose body fails if a piece takes more than `ms`, whoever reads it. The time runs only while somebody
- * waits for that piece, so a slow reader does no harm.
+ * The same answer, whose body fails if it stalls, drips or is too long, whoever reads it. The time runs only while somebody
+ * waits for a piece, so a slow reader does no harm.
  */
-function watched(answer: Response, ms: number, request: AbortController): Response {
+function watched(answer: Response, bounds: BodyBounds, request: AbortController): Response {
   if (answer.body === null) return answer
-  const pieces = answer.body.getReader()
+  const pieces: ReadableStreamDefaultReader<Uint8Array> = answer.body.getReader()
+  let bytes = 0
+  let step = { endsAt: stepBytes, leftMs: bounds.stepMs }
   const pull = async (body: ReadableStreamDefaultController): Promise<void> => {
     try {
-      const { done, value } = await inTime(pieces.read(), ms)
-      if (done) body.close()
-      else body.enqueue(value)
+      if (step.leftMs <= 0) throw new Silent('the answer drips')
+      const began = performance.now()
+      const { done, value } = await inTime(pieces.read(), bounds.pieceMs)
+      if (done) return body.close()
+      if ((bytes += value.length) > bounds.maxBytes) throw new Error(tooLong)
+      if (bytes < step.endsAt) step.leftMs -= performance.now() - began
+      else step = { endsAt: bytes + stepBytes, leftMs: bounds.stepMs }
+      body.enqueue(value)
     } catch (error) {
       request.abort()
       throw error

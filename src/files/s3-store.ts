@@ -27,6 +27,8 @@ const maxLogged = 100
 const ownerKey = 'flotilla-cluster'
 /** This one names the disk of one of its members. A cluster that is founded anew, with the same file and secret, has the same id. */
 const diskKey = 'flotilla-disk'
+/** Longest answer for one of these two, bytes. Above: it is not from the bucket. */
+const maxNameBytes = 4_096
 
 export interface S3StoreDeps {
   readonly settings: S3Settings
@@ -190,9 +192,9 @@ export class S3Store implements FileStore {
 
   async #claim(): Promise<void> {
     const { clusterId, settings } = this.#deps
-    const owner = await this.#bucket.readWhole(ownerKey)
+    const owner = await this.#bucket.readWhole(ownerKey, maxNameBytes)
     // An owner of 0.2.0 has named no disk.
-    const disk = owner === null ? null : await this.#bucket.readWhole(diskKey)
+    const disk = owner === null ? null : await this.#bucket.readWhole(diskKey, maxNameBytes)
     const disks = this.#deps.incarnations()
     const [first] = disks
     this.#refusal = ''

@@ -131,6 +131,51 @@ test.for([200, 403, 503])('an answer %i that stalls in its body is given up', as
   await Promise.all(asked.map((one) => expect(one).rejects.toThrow('silent')))
 })
 
+/** Sends `piece` every 10 ms, and then `end`. */
+const drips =
+  (status: number, piece: string, times = Infinity, end = ''): Answer =>
+  (_, response) => {
+    let sent = 0
+    response.writeHead(status)
+    const timer = setInterval(
+      () => (sent++ < times ? response.write(piece) : response.end(end)),
+      10,
+    )
+    response.on('close', () => clearInterval(timer))
+  }
+
+test.for([200, 403])('an answer %i that drips is given up', { timeout: 9_000 }, async (status) => {
+  const bucket = await bucketOf(drips(status, ' '))
+  const asked = [bucket.list('1/'), bucket.readWhole('a'), buffer(bucket.read('a', 0, 9_999))]
+  await Promise.all(asked.map((one) => expect(one).rejects.toThrow('silent')))
+})
+
+test('an object that keeps coming may take long, and so may putting parts together', async () => {
+  const steady = await bucketOf(drips(200, 'x'.repeat(20_000), 60))
+  expect(await steady.readWhole('a')).toHaveLength(1_200_000)
+  const done = '<CompleteMultipartUploadResult><ETag>e</ETag></CompleteMultipartUploadResult>'
+  const busy = await bucketOf(begins, takes, drips(200, ' ', 60, done))
+  await busy.putParts('a', parts(), 'text/plain')
+})
+
+test('only a file or a part of a backup may be a long answer', async () => {
+  const long = Buffer.alloc(17 * 1024 * 1024)
+  const refusing = await bucketOf((_, response) => response.writeHead(403).end(long))
+  await expect(refusing.readWhole('a')).rejects.toThrow('too long')
+  const endpoint = await serverOf((_, response) => response.end(long))
+  const settings = { endpoint, accessKeyId: 'a', secretAccessKey: 'b' }
+  await expect(new Bucket(settings).list('1/')).rejects.toThrow('too long')
+  await expect(storeOf(settings).tend(1, new Map(), true, [])).rejects.toThrow('too long')
+  expect((await new Bucket(settings).readWhole('a'))?.length).toBe(long.length)
+})
+
+test.for([302, 303, 307])('a page to which %i leads is not the bucket', async (status) => {
+  const location = await serverOf((_, response) => response.end('Please log in'))
+  const bucket = await bucketOf((_, response) => response.writeHead(status, { location }).end())
+  await expect(bucket.put('a', Buffer.from('x'), 'text/plain')).rejects.toThrow('endpoint')
+  await expect(bucket.readWhole('a')).rejects.toThrow('endpoint')
+})
+
 test('a reader may pause for longer than the server may', async () => {
   const size = 8_000_000
   const bucket = await bucketOf((_, response) => response.end(Buffer.alloc(size)))
