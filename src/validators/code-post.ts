@@ -11,6 +11,8 @@ const atOnce = 4
 const pausesMs = [5_000, 30_000]
 /** A server that does not answer for this long has not taken the message, ms. */
 const answerMs = 20_000
+/** Nor has a mail server that keeps talking for this long, ms. */
+const mailMs = 60_000
 
 interface Waiting {
   readonly message: CodeMessage
@@ -51,7 +53,8 @@ export class CodePost implements CodeSender {
       failed: deps.metrics.counter('codes_failed_total', 'Attempts to send a code that failed'),
     }
     const ways: [string, Deliver][] = []
-    if (settings.email !== undefined) ways.push(['email', byMail(settings, settings.email)])
+    if (settings.email !== undefined)
+      ways.push(['email', byMail(settings, settings.email, deps.timers)])
     if (settings.tel !== undefined) ways.push(['tel', byWebhook(settings, settings.tel)])
     const idle = { open: 0, running: 0 }
     this.#ways = new Map(ways.map(([method, deliver]) => [method, { deliver, queue: [], ...idle }]))
@@ -116,6 +119,7 @@ interface Failure extends Error {
 function byMail(
   { texts = {} }: CodeSettings,
   { smtp, from }: NonNullable<CodeSettings['email']>,
+  timers: Timers,
 ): Deliver {
   const opened = import('nodemailer').then(({ createTransport }) => {
     const times = { connectionTimeout: answerMs, socketTimeout: answerMs }
@@ -123,7 +127,10 @@ function byMail(
   })
   return async (message) => {
     const to = { name: '', address: message.val }
-    return (await opened).sendMail({ from, to, ...textFor(texts, message) })
+    const transport = await opened
+    const late = new AbortController()
+    const mail = { from, to, ...textFor(texts, message), signal: late.signal }
+    return transport.sendMail(mail).finally(timers.after(mailMs, () => late.abort()))
   }
 }
 

@@ -1,13 +1,14 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { SMTPServer } from 'smtp-server'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { CodeMessage } from '../../src/session/codes.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { CodePost } from '../../src/validators/code-post.ts'
 import { countingMetrics } from '../session/edge-fixture.ts'
 import { until } from '../e2e/cluster.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 
 const message: CodeMessage = {
   meth: 'email',
@@ -120,4 +121,26 @@ test('a webhook that does not answer does not keep mails waiting, and the log sa
   server.closeAllConnections()
   server.close()
   mail.close()
+})
+
+test('mails that the server has not taken in a minute make way for others', async () => {
+  const asked: string[] = []
+  const server = new SMTPServer({
+    authOptional: true,
+    disabledCommands: ['STARTTLS'],
+    closeTimeout: 1,
+    onRcptTo: ({ address }) => void asked.push(address),
+  })
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => server.close())
+  const { port } = server.server.address() as AddressInfo
+  const [counts, timers] = [new Map<string, number>(), new VirtualTime()]
+  const email = { smtp: `smtp://127.0.0.1:${port}`, from: 'chat@example.org' }
+  const post = new CodePost({ email }, { ...deps(counts), timers })
+  for (let i = 0; i < 5; i++) post.send({ ...message, val: `${i}@example.org` })
+  await until('all connections', () => asked.length === 4)
+  // By the library's own clock the server has not been silent for long.
+  timers.advance(60_000)
+  await until('the next mail', () => asked.includes('4@example.org'), 10_000)
+  expect(counts.get('codes_failed_total')).toBe(4)
 })
