@@ -33,7 +33,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   edge: ['ids', 'types:raft', 'chat', 'wire'],
   session: ['ids', 'chat', 'wire', 'tcp', 'edge'],
   config: ['ids', 'wire', 'store', 'session'],
-  hooks: ['ids', 'chat', 'wire', 'peer', 'types:partition', 'edge', 'config'],
+  hooks: ['ids', 'chat', 'wire', 'tcp', 'peer', 'types:partition', 'edge', 'config'],
   push: ['ids', 'chat', 'types:partition', 'edge', 'session', 'config', 'hooks'],
   web: ['session'],
   goim: ['ids', 'types:chat', 'types:edge', 'wire', 'session', 'api'],

@@ -1,10 +1,10 @@
-import { lookup } from 'node:dns'
 import { Agent as HttpAgent, request as httpRequest } from 'node:http'
 import type { IncomingMessage } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
 import type { LookupFunction } from 'node:net'
 import ipaddr from 'ipaddr.js'
+import { lookupWithoutThreads, sharedLookup } from '../tcp/name-lookups.ts'
 
 /** So much of an answer is read, bytes. Above: it is cut off, and its status counts. */
 const answerStartBytes = 64 * 1024
@@ -48,6 +48,8 @@ export class HttpSender {
     readonly allowsPrivate: boolean
     readonly perHost: number
     readonly inAll: number
+    /** Who is asked for names that users give. Missing: the name servers of this machine. */
+    readonly nameServers?: readonly string[]
   }) {
     this.#allowsPrivate = options.allowsPrivate
     const agent = {
@@ -55,7 +57,7 @@ export class HttpSender {
       maxSockets: options.perHost,
       maxTotalSockets: options.inAll,
       maxFreeSockets: maxIdleSockets,
-      ...(options.allowsPrivate ? {} : { lookup: publicLookup }),
+      lookup: options.allowsPrivate ? sharedLookup : publicLookup(options.nameServers),
     }
     this.#http = new HttpAgent(agent)
     this.#https = new HttpsAgent(agent)
@@ -170,15 +172,19 @@ function retryAfter(value: string | undefined): number | null {
 }
 
 /** Refuses names that lead to a private address, at the moment of the connection. */
-const publicLookup: LookupFunction = (hostname, options, callback) => {
-  lookup(hostname, { ...options, all: true }, (error, found) => {
-    if (error !== null) return callback(error, '')
-    const inside = found.find(({ address }) => !isPublic(address))
-    if (inside !== undefined) return callback(new PrivateAddress(hostname), '')
-    const [first] = found
-    if (options.all === true) callback(null, found)
-    else callback(null, first?.address ?? '', first?.family)
-  })
+function publicLookup(nameServers: readonly string[] | undefined): LookupFunction {
+  return (hostname, options, callback) => {
+    const found = lookupWithoutThreads(hostname, nameServers)
+    found.then(
+      (all) => {
+        if (!all.every(({ address }) => isPublic(address)))
+          callback(new PrivateAddress(hostname), '')
+        else if (options.all === true) callback(null, all)
+        else callback(null, all[0].address, all[0].family)
+      },
+      (error: Error) => callback(error, ''),
+    )
+  }
 }
 
 /** False for addresses of this machine, of private networks, and all that are reserved for something else. */

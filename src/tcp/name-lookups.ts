@@ -1,4 +1,6 @@
 import { lookup } from 'node:dns'
+import type { LookupAddress } from 'node:dns'
+import { Resolver } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import type { LookupFunction, Socket } from 'node:net'
 import type { Cancel, Timers } from '../ports.ts'
@@ -26,6 +28,32 @@ export function sharing(lookUp: LookupFunction): LookupFunction {
 
 /** For the option `lookup` of connections that all ask in the same way: they name no `family` and no `hints`. */
 export const sharedLookup = sharing(lookup)
+
+/** How long `lookupWithoutThreads` waits before it asks again, and in all, ms. */
+const askMs = { again: 1_000, inAll: 5_000 }
+
+/**
+ * For names that strangers give, and whose servers may be silent on purpose: these would hold all threads for lookups, and no node could
+ * find another. This asks the name servers itself, and gives up. It knows no /etc/hosts, and tries no search domains.
+ */
+export async function lookupWithoutThreads(
+  name: string,
+  nameServers?: readonly string[],
+): Promise<[LookupAddress, ...LookupAddress[]]> {
+  if (/(^|\.)localhost\.?$/.test(name)) return [{ address: '127.0.0.1', family: 4 }] // RFC 6761
+  const resolver = new Resolver({ timeout: askMs.again })
+  if (nameServers !== undefined) resolver.setServers(nameServers)
+  const late = setTimeout(() => resolver.cancel(), askMs.inAll)
+  const [four, six] = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)])
+  clearTimeout(late)
+  const [first, ...others] = [four, six]
+    .flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
+    .map((address) => ({ address, family: isIP(address) }))
+  if (first !== undefined) return [first, ...others]
+  const code = four.status === 'rejected' ? (four.reason as NodeJS.ErrnoException).code : 'ENODATA'
+  const why = code === 'ECANCELLED' ? 'no answer from the name servers' : code
+  throw new Error(`no address for ${name}: ${why}`)
+}
 
 /** For callers of `afterLookup` that are given no timers. */
 export const machineTimers: Pick<Timers, 'after'> = {

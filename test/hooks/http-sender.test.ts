@@ -1,7 +1,10 @@
+import { createHook } from 'node:async_hooks'
+import { createSocket } from 'node:dgram'
 import { createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { HttpSender } from '../../src/hooks/http-sender.ts'
+import { HttpSender, PrivateAddress } from '../../src/hooks/http-sender.ts'
+import { lookupWithoutThreads } from '../../src/tcp/name-lookups.ts'
 
 const created = 'HTTP/1.1 201 Created\r\ncontent-length: 0\r\n\r\n'
 
@@ -100,4 +103,44 @@ test('a request that a stop breaks off does not go again', async () => {
   const post = () => sender.post(url, { headers: {}, body: '{}', withinMs: 3_000 })
   await post()
   await expect(post()).rejects.toThrow('socket hang up')
+})
+
+/** A name server that gives this IPv4 address for every name, and is silent about all else. */
+async function nameServer(address?: readonly number[]): Promise<string[]> {
+  const server = createSocket('udp4').on('message', (query, from) => {
+    const end = query.indexOf(0, 12) + 5
+    if (address === undefined || query.readUInt16BE(end - 4) !== 1) return
+    const head = [...query.subarray(0, 2), 0x81, 0x80, 0, 1, 0, 1, 0, 0, 0, 0]
+    const record = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, ...address]
+    server.send(
+      Buffer.from([...head, ...query.subarray(12, end), ...record]),
+      from.port,
+      from.address,
+    )
+  })
+  await new Promise<void>((listening) => server.bind(0, '127.0.0.1', listening))
+  onTestFinished(() => void server.close())
+  return [`127.0.0.1:${server.address().port}`]
+}
+
+test('names that users give take none of the threads with which nodes find each other', async () => {
+  let lookups = 0
+  const hook = createHook({ init: (_, type) => (lookups += Number(type === 'GETADDRINFOREQWRAP')) })
+  onTestFinished(() => void hook.disable())
+  hook.enable()
+  const post = (nameServers: string[]) =>
+    new HttpSender({ allowsPrivate: false, perHost: 1, inAll: 1, nameServers }).post(
+      'https://push.test/',
+      { headers: {}, body: '{}', withinMs: 30_000 },
+    )
+  const [silent, inside] = [await nameServer(), await nameServer([127, 0, 0, 1])]
+  const outside = await nameServer([192, 0, 2, 7])
+  await Promise.all([
+    expect(post(silent)).rejects.toThrow('no address for push.test'),
+    expect(post(inside)).rejects.toBeInstanceOf(PrivateAddress),
+    expect(lookupWithoutThreads('push.test', outside)).resolves.toEqual([
+      { address: '192.0.2.7', family: 4 },
+    ]),
+  ])
+  expect(lookups).toBe(0)
 })
