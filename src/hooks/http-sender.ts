@@ -33,8 +33,13 @@ export interface PostOptions {
   readonly maxAnswerBytes?: number
 }
 
+/** What goes to the other side. */
+interface Outgoing extends Pick<PostOptions, 'headers' | 'body' | 'withinMs'> {
+  readonly method: string
+}
+
 /**
- * Sends POSTs to servers outside the cluster. Redirects are not followed. Connections are kept, and there are never
+ * Sends requests to servers outside the cluster. Redirects are not followed. Connections are kept, and there are never
  * more than its bounds say.
  */
 export class HttpSender {
@@ -65,21 +70,28 @@ export class HttpSender {
   }
 
   /** Rejects if no answer came. The text of the error is for operators. */
-  async post(address: string, options: PostOptions): Promise<HttpAnswer> {
-    const url = new URL(address)
-    const host = url.hostname.replace(/^\[|\]$/g, '')
-    if (!this.#allowsPrivate && isIP(host) !== 0 && !isPublic(host)) throw new PrivateAddress(host)
-    const signal = AbortSignal.timeout(options.withinMs)
-    try {
-      const answer = await this.#send(url, options, signal, true)
+  post(address: string, options: PostOptions): Promise<HttpAnswer> {
+    return this.#exchange(address, { ...options, method: 'POST' }, async (answer) => {
       const status = answer.statusCode ?? 0
       const isAllSaid = status >= 200 && status < 300 && options.maxAnswerBytes === undefined
       const body = await (isAllSaid ? skipBody(answer) : bodyOf(answer, options.maxAnswerBytes))
       return { status, retryAfterMs: retryAfter(answer.headers['retry-after']), body }
-    } catch (error) {
-      if (signal.aborted) throw new Error(`no answer within ${options.withinMs} ms`)
-      throw error
-    }
+    })
+  }
+
+  /** For libraries that want a `fetch`. The answer is whole when it resolves. */
+  async fetch(
+    request: Request,
+    { withinMs, maxAnswerBytes }: { readonly withinMs: number; readonly maxAnswerBytes: number },
+  ): Promise<Response> {
+    // Some firewalls let nothing through that has no user-agent.
+    const headers = { 'user-agent': 'flotilla', ...Object.fromEntries(request.headers) }
+    const outgoing = { method: request.method, headers, body: await request.text(), withinMs }
+    return this.#exchange(request.url, outgoing, async (answer) => {
+      const named = Object.entries(answer.headers).map(([name, value]) => [name, String(value)])
+      const body = await bodyOf(answer, maxAnswerBytes)
+      return new Response(body || null, { status: answer.statusCode ?? 0, headers: named })
+    })
   }
 
   close(): void {
@@ -88,20 +100,37 @@ export class HttpSender {
     this.#https.destroy()
   }
 
+  async #exchange<T>(
+    address: string,
+    options: Outgoing,
+    read: (answer: IncomingMessage) => Promise<T>,
+  ): Promise<T> {
+    const url = new URL(address)
+    const host = url.hostname.replace(/^\[|\]$/g, '')
+    if (!this.#allowsPrivate && isIP(host) !== 0 && !isPublic(host)) throw new PrivateAddress(host)
+    const signal = AbortSignal.timeout(options.withinMs)
+    try {
+      return await read(await this.#send(url, options, signal, true))
+    } catch (error) {
+      if (signal.aborted) throw new Error(`no answer within ${options.withinMs} ms`)
+      throw error
+    }
+  }
+
   /**
    * The other side may end an idle connection just when a request sets out on it. That says nothing about its health, so
    * the request goes once more, and not by another one that was idle.
    */
   #send(
     url: URL,
-    options: PostOptions,
+    options: Outgoing,
     signal: AbortSignal,
     isFirst: boolean,
   ): Promise<IncomingMessage> {
     const [request, agent] =
       url.protocol === 'https:' ? [httpsRequest, this.#https] : [httpRequest, this.#http]
     return new Promise((resolve, reject) => {
-      const sent = request(url, { method: 'POST', headers: options.headers, signal, agent })
+      const sent = request(url, { method: options.method, headers: options.headers, signal, agent })
       let isAnswered = false
       sent.once('response', (answer) => {
         isAnswered = true

@@ -6,6 +6,7 @@ import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { malformed, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
+import { otherSystem } from './other-system.ts'
 import type { JwtSettings } from './settings.ts'
 
 /** Longest token that is looked at, bytes. */
@@ -155,6 +156,7 @@ function keysAt(url: string): Issuer['find'] {
       cacheMaxAge: keySetAgeMs,
       cooldownDuration: keySetPauseMs,
       timeoutDuration: fetchMs,
+      [jose.customFetch]: otherSystem(fetchMs),
     }))
 }
 

@@ -8,6 +8,7 @@ import type { ProvedLogin } from '../session/login-providers.ts'
 import { isRefusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import { provedBy } from './jwt-logins.ts'
+import { otherSystem } from './other-system.ts'
 import type { OpenIdSettings } from './settings.ts'
 
 /** Where people are sent to log in, and where the other system sends them back. */
@@ -50,6 +51,7 @@ export class OpenIdLogin {
   readonly #base: string
   /** Loaded at the start: a package that Node once could not open, for lack of descriptors, stays missing. */
   readonly #library = import('openid-client')
+  readonly #fetch = otherSystem(answerS * 1_000)
   #found: Promise<Configuration> | undefined
 
   constructor(settings: OpenIdSettings, deps: OpenIdDeps) {
@@ -172,7 +174,8 @@ export class OpenIdLogin {
       const auth = clientSecret
         ? asOffered(openid.ClientSecretPost(clientSecret), openid.ClientSecretBasic(clientSecret))
         : openid.None()
-      return openid.discovery(url, clientId, clientSecret, auth, { ...options, timeout: answerS })
+      const way = { timeout: answerS, [openid.customFetch]: this.#fetch }
+      return openid.discovery(url, clientId, clientSecret, auth, { ...options, ...way })
     })
     this.#found.catch(() => (this.#found = undefined))
     return this.#found

@@ -7,6 +7,7 @@ import type { Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { policyRefusal, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
+import { otherSystem } from './other-system.ts'
 import type { RestSettings } from './settings.ts'
 
 /** How long the service may take, ms. */
@@ -42,6 +43,7 @@ const refusals: Readonly<Record<string, ErrorCode>> = {
 export class RestLogins {
   readonly #settings: RestSettings
   readonly #logger: Logger
+  readonly #fetch = otherSystem(answerMs, maxAnswerBytes)
 
   constructor(settings: RestSettings, logger: Logger) {
     this.#settings = settings
@@ -82,16 +84,13 @@ export class RestLogins {
     const { url, useSeparateEndpoints = false, headers = {} } = this.#settings
     const to = useSeparateEndpoints ? `${url.replace(/\/$/, '')}/${endpoint}` : url
     try {
-      const answer = await fetch(to, {
+      const answer = await this.#fetch(to, {
         method: 'POST',
         headers: { 'content-type': 'application/json', ...headers },
         body: JSON.stringify({ endpoint, ...said }),
-        redirect: 'error',
-        signal: AbortSignal.timeout(answerMs),
       })
-      const text = await boundedText(answer)
       if (!answer.ok) return this.#nonsense(`it answered ${answer.status}`)
-      const { err, ...found } = JSON.parse(text) as RestAnswer
+      const { err, ...found } = (await answer.json()) as RestAnswer
       if (err === undefined || err === null || err === '') return found
       const error = Object.hasOwn(refusals, err) ? refusals[err] : undefined
       if (error === undefined) return this.#nonsense(`it answered "${err}"`)
@@ -111,15 +110,4 @@ export class RestLogins {
 
 function whyOf(error: ErrorCode): { readonly what: string } | undefined {
   return errors[error].ctrl === 401 ? { what: 'auth' } : undefined
-}
-
-async function boundedText(answer: Response): Promise<string> {
-  const parts: Uint8Array[] = []
-  let length = 0
-  for await (const part of answer.body ?? []) {
-    length += part.length
-    if (length > maxAnswerBytes) throw new Error(`the answer has over ${maxAnswerBytes} bytes`)
-    parts.push(part)
-  }
-  return Buffer.concat(parts).toString('utf8')
 }

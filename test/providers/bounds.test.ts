@@ -1,0 +1,76 @@
+import { createHook } from 'node:async_hooks'
+import { createServer } from 'node:http'
+import type { RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { exportJWK, generateKeyPair, SignJWT } from 'jose'
+import { expect, onTestFinished, test } from 'vitest'
+import { silentLogger } from '../../src/ports.ts'
+import { JwtLogins } from '../../src/providers/jwt-logins.ts'
+import { OpenIdLogin } from '../../src/providers/openid-login.ts'
+import { RestLogins } from '../../src/providers/rest-logins.ts'
+import type { HttpCall } from '../../src/session/http-route.ts'
+
+// Anybody can make a node ask the other system, so that must cost little, however it answers.
+
+const clock = { now: Date.now, monotonic: () => 0 }
+const paddings = [
+  { bytes: 0, isTaken: true },
+  { bytes: 2_000_000, isTaken: false },
+]
+
+async function serving(answer: RequestListener): Promise<string> {
+  const server = createServer(answer)
+  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+  onTestFinished(() => server.close().closeAllConnections())
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+function padded(value: () => object, bytes: number): RequestListener {
+  return (_, response) =>
+    response
+      .setHeader('content-type', 'application/json')
+      .end(JSON.stringify(value()) + ' '.repeat(bytes))
+}
+
+test.for(paddings)('a key set with $bytes bytes more is taken: $isTaken', async (it) => {
+  const { publicKey, privateKey } = await generateKeyPair('ES256')
+  const key = await exportJWK(publicKey)
+  const keys = await serving(padded(() => ({ keys: [key] }), it.bytes))
+  const shop = { source: 'shop', issuer: 'shop', audience: 'chat', keys }
+  const token = await new SignJWT({ iss: 'shop', aud: 'chat', sub: '42', exp: 2 ** 32 })
+    .setProtectedHeader({ alg: 'ES256' })
+    .sign(privateKey)
+  expect(await new JwtLogins([shop], clock, silentLogger).check(Buffer.from(token))).toMatchObject(
+    it.isTaken ? { externalId: 'shop:42' } : { error: 'provider-away' },
+  )
+})
+
+test.for(paddings)('OpenID Connect with $bytes bytes more is taken: $isTaken', async (it) => {
+  const issuer: string = await serving(
+    padded(() => ({ issuer, authorization_endpoint: `${issuer}/in` }), it.bytes),
+  )
+  const { routes } = new OpenIdLogin(
+    { source: 'corp', issuer, page: 'http://chat.example', clientId: 'chat' },
+    { logger: silentLogger, admit: async () => ({}) },
+  )
+  const page = await serving(
+    (request, response) => void routes[0]!.handle({ request, response } as HttpCall),
+  )
+  expect((await fetch(page, { redirect: 'manual' })).status).toBe(it.isTaken ? 302 : 502)
+})
+
+test('a crowd of logins takes one lookup and 256 connections', async () => {
+  const ports = new Set<number | undefined>()
+  const url = await serving(({ socket }) => void ports.add(socket.remotePort))
+  let lookups = 0
+  const hook = createHook({ init: (_, type) => (lookups += Number(type === 'GETADDRINFOREQWRAP')) })
+  onTestFinished(() => void hook.disable())
+  hook.enable()
+  const logins = new RestLogins({ url: url.replace('127.0.0.1', 'localhost') }, silentLogger)
+  const checks = Array.from({ length: 300 }, () => logins.check(Buffer.from('a'), '192.0.2.7'))
+  await expect.poll(() => ports.size, { timeout: 9_000 }).toBeGreaterThan(0)
+  expect(lookups).toBe(1)
+  expect(await Promise.race(checks)).toMatchObject({ error: 'provider-away' })
+  expect(ports.size).toBeLessThanOrEqual(256)
+  await Promise.all(checks)
+})
