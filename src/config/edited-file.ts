@@ -25,7 +25,11 @@ type Fault = Pick<EditedFileRefused, 'at' | 'says' | 'cure'>
  * the machine says.
  */
 export function readEditedText(path: string): string {
-  const bytes = readFileSync(path)
+  return editedTextIn(readFileSync(path))
+}
+
+/** As readEditedText, for a file that is read already. */
+export function editedTextIn(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes)
   const decode = (part: Uint8Array): string =>
     new TextDecoder(encoding, { fatal: true }).decode(part)

@@ -1,6 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { Ajv } from 'ajv'
 import type { ErrorObject, KeywordDefinition } from 'ajv'
-import { EditedFileRefused, parseEditedJson, readEditedText } from './edited-file.ts'
+import { EditedFileRefused, parseEditedJson, editedTextIn } from './edited-file.ts'
 import { misfit } from '../session/schema.ts'
 
 /** For schemas: where requests go, and headers that they have. With others no request could be sent. */
@@ -43,8 +44,13 @@ function telling(errors: readonly ErrorObject[]): ErrorObject[] {
 
 /** Throws an Error that names the file. */
 export function readJsonFile(path: string): unknown {
+  return jsonInFile(path, readFileSync(path))
+}
+
+/** As readJsonFile, for a file that is read already. */
+export function jsonInFile(path: string, bytes: Uint8Array): unknown {
   try {
-    return parseEditedJson(readEditedText(path))
+    return parseEditedJson(editedTextIn(bytes))
   } catch (cause) {
     if (!(cause instanceof EditedFileRefused)) throw cause
     throw new Error(`${path}, ${cause.message}`, { cause })

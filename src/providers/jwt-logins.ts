@@ -1,7 +1,8 @@
+import { readFile } from 'node:fs/promises'
 import type * as jose from 'jose'
 import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose'
 import type { Json } from '../chat/command.ts'
-import { readJsonFile } from '../config/settings-file.ts'
+import { jsonInFile, readJsonFile } from '../config/settings-file.ts'
 import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { malformed, refusal } from '../session/refusal.ts'
@@ -27,7 +28,7 @@ type FindKey = JWTVerifyGetKey & { readonly coolingDown?: boolean }
 
 interface Issuer extends JwtSettings {
   /** Null: the keys cannot be had now. */
-  find(jose: Jose): FindKey | null
+  find(jose: Jose): Promise<FindKey | null>
 }
 
 /** Checks tokens that other systems have signed (RFC 7519), with the keys of each (RFC 7517). */
@@ -53,7 +54,7 @@ export class JwtLogins {
     const issuer = this.#issuers.get(issuerIn(library, token))
     if (issuer === undefined) return refused('issuer')
     const { audience, algorithms = defaultAlgorithms, clockSkewS = defaultSkewS } = issuer
-    const keys = issuer.find(library)
+    const keys = await issuer.find(library)
     if (keys === null) return refusal('provider-away')
     const mayBeNew = keys.coolingDown === true
     try {
@@ -151,7 +152,7 @@ function refused(what: string): Refusal {
 
 function keysAt(url: string): Issuer['find'] {
   let find: FindKey | undefined
-  return (jose) =>
+  return async (jose) =>
     (find ??= jose.createRemoteJWKSet(new URL(url), {
       cacheMaxAge: keySetAgeMs,
       cooldownDuration: keySetPauseMs,
@@ -162,12 +163,13 @@ function keysAt(url: string): Issuer['find'] {
 
 /** The file is small, and is read for each token. While it is broken no key counts: one may just have been removed. */
 function keysIn(path: string, logger: Logger): Issuer['find'] {
-  readKeySet(path)
+  keySetOf(path, readJsonFile(path))
+  const read = readerOf(path)
   let known: { readonly text: string; readonly find: FindKey } | undefined
   let wasBroken = false
-  return (jose) => {
+  return async (jose) => {
     try {
-      const keys = readKeySet(path)
+      const keys = keySetOf(path, jsonInFile(path, await read()))
       const text = JSON.stringify(keys)
       if (known?.text !== text) known = { text, find: jose.createLocalJWKSet(keys) }
       wasBroken = false
@@ -181,8 +183,23 @@ function keysIn(path: string, logger: Logger): Issuer['find'] {
   }
 }
 
-function readKeySet(path: string): JSONWebKeySet {
-  const value = readJsonFile(path) as Partial<JSONWebKeySet>
+/** Callers share the read that is under way. One that hangs cannot be ended, and holds a thread: they all fail until it is over. */
+function readerOf(path: string): () => Promise<Buffer> {
+  let reading: Promise<Buffer> | undefined
+  return () =>
+    (reading ??= new Promise((resolve, reject) => {
+      const late = setTimeout(() => reject(new Error(`no answer within ${fetchMs} ms`)), fetchMs)
+      readFile(path)
+        .finally(() => {
+          clearTimeout(late)
+          reading = undefined
+        })
+        .then(resolve, reject)
+    }))
+}
+
+function keySetOf(path: string, json: unknown): JSONWebKeySet {
+  const value = json as Partial<JSONWebKeySet>
   if (Array.isArray(value.keys)) return value as JSONWebKeySet
   throw new Error(`${path} is no JSON Web Key Set: it has no list "keys"`)
 }

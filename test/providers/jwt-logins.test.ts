@@ -1,4 +1,5 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -164,6 +165,28 @@ test('keys in a file change too; while it is broken nobody gets in, and tokens s
   expect(warnings).toMatchObject([{ path: keys }])
   writeFileSync(keys, JSON.stringify({ keys: [next.jwk] }))
   expect(await changing.check(after)).toHaveProperty('externalId')
+})
+
+test('a file of keys that hangs stops only its logins, and takes one thread', async () => {
+  const keys = join(folder, 'hanging.json')
+  const save = () => writeFileSync(keys, JSON.stringify({ keys: [own.jwk] }))
+  save()
+  const hanging = new JwtLogins([{ ...shop, keys }], clock, silentLogger)
+  const token = await tokenOf({})
+  // Who reads a pipe waits until its writer is done, as on a share whose server is gone.
+  rmSync(keys)
+  execFileSync('mkfifo', [keys])
+  const writer = openSync(keys, 'r+')
+  try {
+    const crowd = await Promise.all(Array.from({ length: 20 }, () => hanging.check(token)))
+    for (const answer of crowd) expect(answer).toEqual({ error: 'provider-away' })
+    expect(await logins.check(token)).toHaveProperty('externalId')
+  } finally {
+    rmSync(keys)
+    closeSync(writer)
+  }
+  save()
+  await expect.poll(() => hanging.check(token), { timeout: 9_000 }).toHaveProperty('externalId')
 })
 
 test('settings say what is wrong with them', () => {
