@@ -32,6 +32,21 @@ export function linesTo(fd: number): { write(line: string): void } {
   return lines
 }
 
+/**
+ * Edges share the pipe of their node, and each that starts or ends makes it a blocking one for all of them. A reader that hangs would
+ * stop them then. Node has no public way to undo that.
+ */
+function linesToStdout(): { write(line: string): void } {
+  const lines = linesTo(1)
+  const stdout: { isTTY: boolean; _handle?: { setBlocking(is: boolean): void } } = process.stdout
+  return {
+    write(line) {
+      if (!stdout.isTTY) stdout._handle?.setBlocking(false)
+      lines.write(line)
+    },
+  }
+}
+
 export function openLog(options: LogOptions): Logger {
   const settings = {
     level: options.level,
@@ -40,7 +55,7 @@ export function openLog(options: LogOptions): Logger {
     formatters: { level: (label: string) => ({ level: label }) },
     timestamp: () => `,"time":"${new Date().toISOString()}"`,
   }
-  return adapt(pino(settings, options.to ?? linesTo(1)))
+  return adapt(pino(settings, options.to ?? linesToStdout()))
 }
 
 /**

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -71,6 +71,21 @@ test('a reader that hangs stops no node, and gets lines again when it reads', ()
   }
   expect(read.indexOf('b')).toBeGreaterThan(2 ** 20)
   expect(read.indexOf('b') % 10_000).toBe(0) // no line is torn
+})
+
+test('nor does it stop a node that has shared its output with an edge', async () => {
+  // Starting a process makes the pipe that it inherits a blocking one, for both.
+  const program = `
+    import { spawnSync } from 'node:child_process'
+    import { openLog } from '${new URL('../../dist/src/node/log.js', import.meta.url).href}'
+    process.stdout.on('error', () => {})
+    const log = openLog({ level: 'info', fields: {} })
+    spawnSync(process.execPath, ['-e', ''], { stdio: 'inherit' })
+    for (let n = 0; n < 200; n++) log.info({}, 'a'.repeat(9_999))
+    process.exit(7)`
+  const node = spawn(process.execPath, ['--input-type=module', '-e', program])
+  onTestFinished(() => void node.kill('SIGKILL'))
+  await expect.poll(() => node.exitCode, { timeout: 15_000 }).toBe(7)
 })
 
 test('the text of the registry has every kind, process figures and the lag of the event loop', async () => {
