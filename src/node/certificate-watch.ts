@@ -213,18 +213,19 @@ export class CertificateWatch implements CertificateSource {
     }
   }
 
+  /** One file after the other: on a share that hangs, each would take a thread from log and store. */
   async #state(): Promise<string> {
-    const names = Object.values(this.#files) as OptionName[]
-    const states = names.map(async (name) => {
+    const states: string[] = []
+    for (const name of Object.values(this.#files) as OptionName[]) {
       try {
         const { ino, size, ctimeMs } = await stat(String(this.#options[name]))
         // That time also changes with owner and mode: a file that could not be read is tried again then.
-        return `${ino} ${size} ${ctimeMs}`
+        states.push(`${ino} ${size} ${ctimeMs}`)
       } catch (error) {
-        return String((error as NodeJS.ErrnoException).code)
+        states.push(String((error as NodeJS.ErrnoException).code))
       }
-    })
-    return (await Promise.all(states)).join(', ')
+    }
+    return states.join(', ')
   }
 }
 

@@ -2,14 +2,16 @@ import { X509Certificate } from 'node:crypto'
 import {
   copyFileSync,
   mkdtempSync,
+  promises,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
 import { clientCertificate, peerCertificate } from '../../src/config/certificates.ts'
 import { defaultOptions } from '../../src/config/options.ts'
@@ -187,4 +189,29 @@ test('files with which nodes cannot link replace nothing, and prevent no start',
     expect.stringContaining('the old one stays'),
     expect.stringContaining('other nodes refuse'),
   ])
+})
+
+test('files on a share that hangs take one thread of the pool, however often they are looked at', async () => {
+  const folder = join(dir, 'hanging')
+  await makeOwnCertificates(folder, Date.now())
+  const watch = new CertificateWatch(
+    { ...defaultOptions(), ...ownTlsOptions(folder) },
+    peerCertificate,
+    {
+      clock: { now: () => Date.now(), monotonic: () => 0 },
+      timers: { after: () => () => {}, every: () => () => {}, soon: () => {} },
+      logger: new Seen().logger,
+    },
+  )
+  const { stat } = promises
+  let threads = 0
+  promises.stat = () => new Promise<never>(() => threads++)
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    promises.stat = stat
+    syncBuiltinESMExports()
+  })
+  void watch.look()
+  await watch.look()
+  expect(threads).toBe(1)
 })
