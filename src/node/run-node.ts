@@ -8,7 +8,7 @@ import { certificatesOf } from './certificate-watch.ts'
 import type { NodeCertificates } from './certificate-watch.ts'
 import { DataNodeBeside } from './data-node-beside.ts'
 import type { EdgeStop } from './data-node-beside.ts'
-import { Lifecycle, runStartPlan, runStopPlan } from './lifecycle.ts'
+import { Lifecycle, runStartPlan, runStopPlan, withDeadline } from './lifecycle.ts'
 import type { LifecycleDeps, LifecycleStep } from './lifecycle.ts'
 import { IdleMemory, processCpuMs, shrinker, tuneHeap } from './idle-memory.ts'
 import { openLog } from './log.ts'
@@ -37,6 +37,8 @@ export const readyDeadlineMs = 60_000
 const readyLookMs = 15
 /** As long as a timer can wait. */
 const noDeadlineMs = 2 ** 31 - 1
+/** How long a stop waits for the collectors of spans, ms. */
+const lastSpansMs = 2_000
 
 /**
  * One process with one node. It runs the start plan, waits for a signal, and runs the stop plan.
@@ -183,7 +185,7 @@ export class NodeRun {
           this.#space?.close() // from here on no write waits for space
           this.#memory?.close()
           await this.#node?.close()
-          await this.#spans?.close()
+          await this.#sendLastSpans()
         },
       },
       {
@@ -196,6 +198,15 @@ export class NodeRun {
         },
       },
     ]
+  }
+
+  /** The node has stopped well, whatever a collector does. */
+  async #sendLastSpans(): Promise<void> {
+    try {
+      await withDeadline({ deadlineMs: lastSpansMs, run: () => this.#spans?.close() })
+    } catch (error) {
+      this.#log.warn({ error: String(error) }, 'the last spans are lost. Look at trace-collectors')
+    }
   }
 
   async #stop(why: string): Promise<number> {
