@@ -114,7 +114,7 @@ export class Accounts {
     if (!isOld && !isFresh) return known
     const card = await this.#card(uid, who)
     if (card.state !== 'ok') throw new Problem('denied', `${who ?? uid} is suspended`)
-    const user = { uid, serial: card.serial }
+    const user = actingUser(card)
     this.#known.set(uid, user)
     return user
   }
@@ -122,7 +122,8 @@ export class Accounts {
   /** The same in a topic. There it may be the owner of an open group, who is nobody and has no account. */
   async actingIn(topic: TopicName, app: AppKey, who: string): Promise<ActingUser> {
     const uid = nobodyOf(topic)
-    return who === uid && app.as === undefined ? { uid, serial: 0 } : this.acting(app, who)
+    if (who === uid && app.as === undefined) return { uid, serial: 0, level: 'auth' }
+    return this.acting(app, who)
   }
 
   /** As `actingIn`, only to read. A key that is no bot's also sees what a suspended user would. */
@@ -145,8 +146,7 @@ export class Accounts {
     } catch (error) {
       const isDenied = error instanceof Problem && error.error === 'denied'
       if (!isDenied || app.as !== undefined) throw error
-      const uid = await this.find(who)
-      return { uid, serial: (await this.#card(uid)).serial }
+      return actingUser(await this.#card(await this.find(who)))
     }
   }
 
@@ -155,4 +155,8 @@ export class Accounts {
     if (card === null || card.state === 'del') throw noUser(who)
     return card
   }
+}
+
+function actingUser({ uid, serial, level }: UserCard): ActingUser {
+  return { uid, serial, level: level === 'anon' ? level : 'auth' }
 }

@@ -12,6 +12,8 @@ export interface ActingUser {
   readonly uid: UserId
   /** Of the account when it was looked at. If the account has a higher one, owners refuse. */
   readonly serial: number
+  /** It decides which defaults of a topic or user count. Never `root`: no key has the powers of an administrator. */
+  readonly level: AuthLevel
   /** Whom the audit log names for changes. Missing: they are the user's own. */
   readonly admin?: string
 }
@@ -86,7 +88,7 @@ class AnswerTaker implements Subscriber, Principal {
   readonly uid: UserId
   readonly sid: string
   readonly serial: number
-  readonly level: AuthLevel = 'auth'
+  readonly level: AuthLevel
   readonly userAgent = ''
   readonly isBackground = true
   readonly isSlow = false
@@ -96,9 +98,10 @@ class AnswerTaker implements Subscriber, Principal {
   readonly #messages: ReadonlyMap<string, string>[] = []
   #ctrl: Ctrl | undefined
 
-  constructor({ uid, serial }: ActingUser, id: string) {
+  constructor({ uid, serial, level }: ActingUser, id: string) {
     this.uid = uid
     this.serial = serial
+    this.level = level
     this.sid = id
   }
 

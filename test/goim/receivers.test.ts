@@ -59,7 +59,7 @@ test('a user who has blocked the bot keeps its push from nobody else', async () 
     admit: async () => ({ id: 'key', as: uid }),
     api: {
       topics: hub,
-      accounts: { acting: async () => ({ uid, serial }) },
+      accounts: { acting: async () => ({ uid, serial, level: 'auth' }) },
       mint: { session: () => `api${minted++}` },
     },
   } as unknown as ApiTools

@@ -1,0 +1,30 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { startNode } from '../../src/node/start-node.ts'
+import type { EmbeddedNode } from '../../src/node/start-node.ts'
+import { ApiClient } from '../e2e/api-client.ts'
+import { RawClient } from '../e2e/raw-client.ts'
+
+/** A program that acts for a user can do no more than that user's own session. */
+let node: EmbeddedNode
+let api: ApiClient
+
+beforeAll(async () => {
+  node = await startNode({ options: { 'anonymous-sign-up': 'yes' } })
+  api = new ApiClient(node.api, await node.newAppKey())
+}, 60_000)
+
+afterAll(() => node?.close())
+
+test('an anonymous account begins a chat only with somebody who lets such accounts in', async () => {
+  const ann = await RawClient.signUp(node.client, 'ann')
+  const guest = await RawClient.connect(node.client)
+  const { params } = await guest.must({ acc: { user: 'new', scheme: 'anonymous', login: true } })
+  const message = { from: params?.['user'], content: 'hi' }
+  const send = async () => (await api.post(`/v1/topics/${ann.uid}/messages`, message)).status
+  const open = async () => (await guest.ask({ sub: { topic: ann.uid } })).code
+  expect([await open(), await send(), await open()]).toEqual([403, 403, 403])
+
+  await ann.must({ sub: { topic: 'me' } })
+  await ann.must({ set: { topic: 'me', desc: { defacs: { anon: 'JRWP' } } } })
+  expect([await send(), await open()]).toEqual([201, 200])
+})
