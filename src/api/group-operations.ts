@@ -158,7 +158,7 @@ const read = operation({
       members,
       restricted,
       public: shown,
-    } = await topicFactsOf(api, topic, true)
+    } = await topicFactsOf(api, topic, { withoutReaders: call.app.as !== undefined })
     return {
       topic,
       owner: shownOwner(topic, owner),
@@ -283,7 +283,9 @@ const expel = operation({
       throw new Problem('denied', `the owner cannot leave the group: ${cure}`)
     }
     const removal = { kind: 'del', what: 'sub', user: uid, hard: false } as const
-    const command = { ...removal, key: call.id, byProgram: true } as const
+    // A bot must not learn who reads its channel, as no other owner does.
+    const ofReaders = call.app.as === undefined && ({ byProgram: true } as const)
+    const command = { ...removal, key: call.id, ...ofReaders }
     const { code } = await actAs(api.topics, user, call.id, topic, command)
     return { removed: code < 300 }
   },

@@ -2,6 +2,7 @@ import { J, R, effective } from '../chat/access-mode.ts'
 import type { AccessMode } from '../chat/access-mode.ts'
 import type { TopicFacts } from '../chat/admin-views.ts'
 import type { MeRow } from '../chat/ask.ts'
+import type { TopicPart } from '../chat/moderate.ts'
 import {
   kindOf,
   looksLikeGroup,
@@ -84,10 +85,9 @@ export async function rightsIn(api: Api, topic: TopicName, uid: UserId): Promise
 export async function topicFactsOf(
   api: Api,
   topic: TopicName,
-  withMembers = false,
+  part: TopicPart = { withoutMembers: true },
 ): Promise<TopicFacts> {
-  const ask = withMembers ? {} : { withoutMembers: true }
-  const facts = await api.accounts.order(topic, { kind: 'topic', ...ask })
+  const facts = await api.accounts.order(topic, { kind: 'topic', ...part })
   if (facts === null || facts === false) throw new Problem('topic-not-found')
   return facts as TopicFacts
 }

@@ -28,3 +28,17 @@ test('an anonymous account begins a chat only with somebody who lets such accoun
   await ann.must({ set: { topic: 'me', desc: { defacs: { anon: 'JRWP' } } } })
   expect([await send(), await open()]).toEqual([201, 200])
 })
+
+test('a bot does not learn who reads its channel; the operator does', async () => {
+  const { user } = (await api.post('/v1/users', { externalId: 'shop:bot' })).body
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: user }))
+  const { topic } = (await bot.post('/v1/groups', { channel: true })).body
+  const ben = await RawClient.signUp(node.client, 'ben')
+  await ben.must({ sub: { topic: topic.replace('grp', 'chn') } })
+  const learnt = async (app: ApiClient) => ({
+    members: (await app.get(`/v1/groups/${topic}`)).body.members,
+    ...(await app.call('DELETE', `/v1/groups/${topic}/members/${ben.uid}`)).body,
+  })
+  expect(await learnt(bot)).toEqual({ members: [user], removed: false })
+  expect(await learnt(api)).toEqual({ members: [user, ben.uid], removed: true })
+})
