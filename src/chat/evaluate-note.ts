@@ -99,9 +99,8 @@ function payload(t: Turn, member: Member, command: NoteCommand): void {
 
 /** What rings, accepts and hangs up may do so from a device that is not attached. Hanging up needs no right. */
 function call(t: Turn, member: Member, command: NoteCommand): void {
-  const { s, actor } = t
   const isEarly = ['ringing', 'accept', 'hang-up'].includes(command.event ?? '')
-  if (s.kind !== 'p2p' || (!actor.attached && !isEarly)) return
+  if (!t.actor.attached && !isEarly) return
   if ((member.mode & R) !== 0 || command.event === 'hang-up') callNote(t, command)
 }
 

@@ -1,4 +1,4 @@
-import { J, O, R, A } from './access-mode.ts'
+import { J, R, isAdmin } from './access-mode.ts'
 import { changeDesc } from './change-desc.ts'
 import { applyChange, changeColumns, ownColumns, pickColumns, topicColumns } from './columns.ts'
 import type { Json, SetCommand, SetDesc } from './command.ts'
@@ -132,8 +132,7 @@ function setAux(t: Turn, member: Member, said: Json): CtrlPart {
   const { description } = s
   if (!actor.attached) return replies.denied
   if (s.kind === 'sys') return replies.notAllowed
-  const isAdmin = (member.mode & (O | A)) !== 0 && !member.reader
-  const change = changeColumns(description, { aux: said }, { admin: isAdmin })
+  const change = changeColumns(description, { aux: said }, { admin: isAdmin(member.mode) })
   if ('code' in change) return change
   if (!isObject(said) && said !== clearMark) {
     return malformedReply(`aux is an object, or ${clearMark} to clear it`)

@@ -105,7 +105,7 @@ export function askedOfGroup(
     return { want: asked, given: now.given | asked, takesOver: false }
   }
   if (asked & O && (now.given & O) === 0) return null
-  const given = isAdmin(now.given) ? now.given | (asked & ~(D | O)) : now.given
+  const given = isAdmin(now.given) ? now.given | (asked & ~D) : now.given
   const takesOver = (asked & O) !== 0
   if (takesOver && (asked & J) === 0) return null
   return { want: asked, given, takesOver }
