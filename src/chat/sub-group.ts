@@ -64,7 +64,7 @@ function newcomerRights(t: Turn, asked: AccessMode | undefined): Rights | null {
 
 function usualRights({ s, actor }: Turn): AccessMode {
   const { defaults, channel } = s.description
-  return newcomerMode(actor.level, defaults, channel)
+  return newcomerMode(actor.level, defaults, channel) & ~O
 }
 
 /**
