@@ -31,6 +31,7 @@ const versions = [
   '0.3.13',
   '0.3.14',
   '0.3.15',
+  '0.3.16',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
