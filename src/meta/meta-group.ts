@@ -314,7 +314,7 @@ export class MetaGroup {
   /** A node that has already acted on another seed must not go on. */
   #checkSeed(committed: MetaState): void {
     const { seed } = this.#options
-    if (seed === null || isSame(seed, committed)) return
+    if (seed === null || isSameSeed(seed, committed)) return
     this.#options.onFatal(mismatchOf(seed, committed))
   }
 
@@ -367,7 +367,11 @@ function laterMismatch(seed: MetaState | null, later: MetaState | null): SeedMis
   return origin(seed) === origin(later) ? null : mismatchOf(seed, later)
 }
 
-function isSame(a: MetaState, b: MetaState): boolean {
-  const [x, y] = [encodeState(a), encodeState(b)]
+/** Addresses do not count: no voter follows from them, and a node may have moved before it has applied the first entry. */
+function isSameSeed(a: MetaState, b: MetaState): boolean {
+  const nowhere = { address: '', clientAddress: '' }
+  const encoded = (state: MetaState): Uint8Array =>
+    encodeState({ ...state, members: state.members.map((it) => ({ ...it, ...nowhere })) })
+  const [x, y] = [encoded(a), encoded(b)]
   return x.length === y.length && x.every((byte, at) => byte === y[at])
 }

@@ -147,6 +147,19 @@ describe('start', () => {
 
   test.for([
     [{ zone: 'elsewhere' }, true],
+    [{ address: 'elsewhere:9', clientAddress: 'elsewhere:10' }, false],
+  ] as const)('a seed in which a founder has %o: the node must stop: %s', async ([has, stops]) => {
+    const founded = frozenState(3)
+    const members = founded.members.with(1, { ...founded.members[1]!, ...has })
+    const { meta, raft, fatal, commit } = await bench({ seed: { ...founded, members } })
+    raft.append(encodeCommand({ kind: 'bootstrap', state: founded }))
+    commit()
+    expect(fatal).toEqual(stops ? [expect.any(SeedMismatch)] : [])
+    expect(meta.state()).toEqual(founded)
+  })
+
+  test.for([
+    [{ zone: 'elsewhere' }, true],
     [{ address: '127.0.0.1:9', bootId: 7, state: 'removed' }, false],
   ] as const)('a snapshot whose founders have %o: the node must stop: %s', async ([has, stops]) => {
     const { meta, store, fatal } = await bench()
