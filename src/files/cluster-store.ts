@@ -24,7 +24,7 @@ export interface ClusterStoreDeps {
   readonly copies: Copies
   readonly links: CopyLinks
   readonly space: { readonly isFull: boolean }
-  /** The nodes that should have copies of a partition's files, by the current table. */
+  /** The nodes that should have copies of a partition's files, by the current table. None: this node knows no table yet. */
   keepersOf(partition: GroupId): readonly NodeIndex[]
   partitionOf(file: FileId): GroupId
   /** All other members that can be reached. */
@@ -340,7 +340,7 @@ export class ClusterStore implements FileStore {
   async #isNeeded(file: FileId, isKeeper: boolean): Promise<boolean> {
     const found = await this.#deps.ask(file, { kind: 'file-find' })
     if (found === null) return false
-    if (isKeeper || !isFound(found)) return true
+    if (isKeeper || !isFound(found) || this.#keepersOf(file).length === 0) return true
     for (const node of this.#keepersOf(file)) {
       if ((await this.#deps.links.has(node, file)) !== true) return true
     }
@@ -383,6 +383,7 @@ export function isFound(
 
 /** Resolves as soon as the result is certain. */
 function atLeast(sent: readonly Promise<boolean>[], needed: number): Promise<boolean> {
+  if (sent.length < needed) return Promise.resolve(false)
   return new Promise((resolve) => {
     let good = 0
     let left = sent.length
@@ -392,8 +393,6 @@ function atLeast(sent: readonly Promise<boolean>[], needed: number): Promise<boo
       if (good >= needed) resolve(true)
       else if (good + left < needed) resolve(false)
     }
-    for (const one of sent) {
-      one.then(count, () => count(false))
-    }
+    for (const one of sent) one.then(count, () => count(false))
   })
 }

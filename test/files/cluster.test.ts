@@ -282,3 +282,23 @@ test('what an administrator deletes goes from every disk, although it is named',
   for (const { files } of world.nodes.values()) files.start()
   await expect.poll(() => world.holders(url), soon).toEqual([])
 })
+
+test('a node that knows no table yet refuses an upload', async () => {
+  world.keepers = []
+  expect((await upload(randomBytes(9))).status).toBe(503)
+}, 10_000)
+
+test('nor does it give up a copy, or take the keepers for damaged', async () => {
+  const uploads = await Promise.all(Array.from({ length: 8 }, () => upload(randomBytes(9))))
+  for (const { url } of uploads)
+    await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 3])
+  world.keepers = []
+  world.nodes.get(1)!.files.start()
+  // What is deleted still goes, and that shows that rounds have passed.
+  for (const { url } of uploads.splice(0, 3)) {
+    await world.ask(parseFileUrl(url)!, { kind: 'file-delete', admin: 'operator' })
+    await expect.poll(() => world.holders(url), soon).toEqual([2, 3])
+  }
+  for (const { url } of uploads) expect(await world.holders(url)).toEqual([1, 2, 3])
+  expect(world.warnings).toEqual([])
+})
