@@ -2,12 +2,13 @@ import { describe, expect, test } from 'vitest'
 import { encodeCommand } from '../../src/meta/codec.ts'
 import type { MetaCommand } from '../../src/meta/command.ts'
 import { MetaGroup, maxWaitingCommands } from '../../src/meta/meta-group.ts'
-import type { MetaEntry, MetaOutcome, MetaRaft } from '../../src/meta/meta-group.ts'
+import type { MetaOutcome } from '../../src/meta/meta-group.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { writeSaved } from '../../src/meta/saved.ts'
 import { SeedMismatch } from '../../src/meta/seed.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
+import { HandRaft } from './hand-raft.ts'
 import { frozenState } from './seeds.ts'
 import { viewOf } from './view-of.ts'
 
@@ -18,38 +19,6 @@ const token = (hash: string): MetaCommand => ({
   nowMs: 0,
   sealed: '',
 })
-
-/** A Raft group of one node by hand: proposals wait in `log` until `commit` is called. */
-class HandRaft implements MetaRaft {
-  isLeader = true
-  term = 1
-  lead = 1
-  /** What the state machine has reported. */
-  reported = 0
-  readonly log: MetaEntry[] = []
-  committed = 0
-
-  propose(data: Uint8Array, term: number) {
-    if (!this.isLeader || term !== this.term) return { error: 'not leader' }
-    return this.append(data)
-  }
-
-  append(data: Uint8Array, kind: MetaEntry['kind'] = 'normal') {
-    const at = { index: this.log.length + 1, term: this.term }
-    this.log.push({ ...at, kind, data })
-    return at
-  }
-
-  applied(index: number): void {
-    expect(index).toBeGreaterThan(this.reported)
-    this.reported = index
-  }
-
-  /** What a new leader makes of entries that were not committed. */
-  truncate(): void {
-    this.log.length = this.committed
-  }
-}
 
 /** Everything that can run now has run. */
 function turn(): Promise<void> {
