@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { Level } from 'level'
+import type { BatchOperation } from 'level'
 import type { Archive } from './archive.ts'
 import { openLevel } from './open-level.ts'
 import type { EarlierPeople, NameAndAddress } from './recognize.ts'
@@ -55,6 +56,8 @@ export interface ImportKey {
   readonly key: string
 }
 
+type Change = BatchOperation<Level<string, unknown>, string, unknown>
+
 /** What an import has done, on disk: so it can go on where it ended, and take a later export. */
 export class ImportProgress {
   readonly #level: Level<string, unknown>
@@ -80,7 +83,7 @@ export class ImportProgress {
   }
 
   knowPerson(id: string, person: KnownPerson): Promise<void> {
-    return this.#level.put(`person:${id}`, person)
+    return this.#write([put(`person:${id}`, person)])
   }
 
   /** Whose exports were brought. Undefined: none yet. */
@@ -98,11 +101,10 @@ export class ImportProgress {
   }
 
   async knowSource({ system, people }: Pick<Archive, 'system' | 'people'>): Promise<void> {
-    const batch = this.#level.batch().put('system', system)
-    for (const { id, login, email, isMissing } of people) {
-      if (isMissing !== true) batch.put(`identity:${id}`, { login, email })
-    }
-    await batch.write()
+    const identities = people
+      .filter(({ isMissing }) => isMissing !== true)
+      .map(({ id, login, email }) => put(`identity:${id}`, { login, email }))
+    await this.#write([put('system', system), ...identities])
   }
 
   /** The same at each call, so that repetitions of a call make one account. */
@@ -112,7 +114,7 @@ export class ImportProgress {
     if (known !== undefined) return known
     // With a minus in front, a spreadsheet would show an error instead.
     const made = randomBytes(9).toString('base64url').replace(/^-/, '_')
-    await this.#level.put(key, made)
+    await this.#write([put(key, made)])
     return made
   }
 
@@ -122,11 +124,11 @@ export class ImportProgress {
   }
 
   async knowApp({ id, key }: ImportKey): Promise<void> {
-    await this.#level.put('app', { id, key })
+    await this.#write([put('app', { id, key })])
   }
 
   async forgetApp(): Promise<void> {
-    await this.#level.del('app')
+    await this.#write([{ type: 'del', key: 'app' }])
   }
 
   async chat(id: string): Promise<KnownChat> {
@@ -134,7 +136,7 @@ export class ImportProgress {
   }
 
   knowChat(id: string, chat: KnownChat): Promise<void> {
-    return this.#level.put(`chat:${id}`, chat)
+    return this.#write([put(`chat:${id}`, chat)])
   }
 
   /** Those of the archive whom an import has made members. */
@@ -152,11 +154,7 @@ export class ImportProgress {
     members: readonly string[],
     unsettled: readonly string[] = [],
   ): Promise<void> {
-    await this.#level
-      .batch()
-      .put(`members:${chat}`, members)
-      .put(`unsettled:${chat}`, unsettled)
-      .write()
+    await this.#write([put(`members:${chat}`, members), put(`unsettled:${chat}`, unsettled)])
   }
 
   /** Whether an import has seen to it that nobody joins the group by themselves. False: it was open. Undefined: version 0.2.0 made it. */
@@ -165,7 +163,7 @@ export class ImportProgress {
   }
 
   async knowPrivate(chat: string, isPrivate: boolean): Promise<void> {
-    await this.#level.put(`private:${chat}`, isPrivate)
+    await this.#write([put(`private:${chat}`, isPrivate)])
   }
 
   /** Whether an import has left the group to its admins. Version 0.2.0 did not note that. */
@@ -174,7 +172,7 @@ export class ImportProgress {
   }
 
   async knowClosed(chat: string, isClosed: boolean): Promise<void> {
-    await this.#level.put(`closed:${chat}`, isClosed)
+    await this.#write([put(`closed:${chat}`, isClosed)])
   }
 
   /** The ids here of those who are members only while messages come. */
@@ -183,7 +181,7 @@ export class ImportProgress {
   }
 
   async knowGuests(chat: string, uids: readonly string[]): Promise<void> {
-    await this.#level.put(`guests:${chat}`, uids)
+    await this.#write([put(`guests:${chat}`, uids)])
   }
 
   async file(place: string): Promise<KnownFile | undefined> {
@@ -191,7 +189,7 @@ export class ImportProgress {
   }
 
   async knowFile(place: string, { url, expires }: KnownFile): Promise<void> {
-    await this.#level.put(`file:${place}`, { url, expires })
+    await this.#write([put(`file:${place}`, { url, expires })])
   }
 
   /** Undefined: it was left out, or not brought yet. */
@@ -218,10 +216,8 @@ export class ImportProgress {
     known: KnownMessage,
     end?: KnownChat,
   ): Promise<void> {
-    const batch = this.#level.batch()
-    batch.put(messageKey(chat, message), known)
-    if (end !== undefined) batch.put(`chat:${chat}`, end)
-    await batch.write()
+    const more = end === undefined ? [] : [put(`chat:${chat}`, end)]
+    await this.#write([put(messageKey(chat, message), known), ...more])
   }
 
   async root(chat: string, message: string): Promise<KnownRoot | undefined> {
@@ -229,8 +225,20 @@ export class ImportProgress {
   }
 
   knowRoot(chat: string, message: string, root: KnownRoot): Promise<void> {
-    return this.#level.put(rootKey(chat, message), root)
+    return this.#write([put(rootKey(chat, message), root)])
   }
+
+  /**
+   * The cluster keeps what it has answered, so a loss of power must not take the note of it. Nor a password or key that was sent:
+   * with another one the cluster would not recognise the call.
+   */
+  #write(changes: Change[]): Promise<void> {
+    return this.#level.batch(changes, { sync: true })
+  }
+}
+
+function put(key: string, value: unknown): Change {
+  return { type: 'put', key, value }
 }
 
 function messageKey(chat: string, message: string): string {

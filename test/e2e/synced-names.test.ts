@@ -22,7 +22,8 @@ const dispensable = [
   /\/data\/(\d+\.(log|ldb)|MANIFEST-\d+|LOG)$/, // LevelDB syncs them when it needs them; until then the log has the rows
   /\/(snowflake-ceiling|known-time)$/, // replaced in the background, and the old ones hold until that is done
   /\.draft$/, // has not replaced anything yet
-  /\/(done|messages)(\/|$)/, // what an import notes while it runs
+  /\/messages(\/|$)/, // an import sorts them anew at each run
+  /\/done\/LOG$/, // LevelDB's diary
 ]
 
 function atRisk(process: Traced, said: string): string[] {

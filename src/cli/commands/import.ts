@@ -12,6 +12,7 @@ import type { ImportReport } from '../../import/importer.ts'
 import type { ImportKey, ImportProgress } from '../../import/import-progress.ts'
 import { ImportRefused } from '../../import/import-refused.ts'
 import { makeFolder } from '../../store/make-folder.ts'
+import { syncName } from '../../store/sync-path.ts'
 import { examinePort } from '../cluster/client-port.ts'
 import { caOption, clientTargetOf, trusting } from '../cluster/client-target.ts'
 import { clusterFileOf, whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -153,20 +154,16 @@ async function bring(said: Bringing): Promise<void> {
     { ApiCalls },
     { Importer },
     { earlierPeople, OtherCluster, OtherSource },
-    { ImportProgress },
   ] = await Promise.all([
     import('../../import/read-archive.ts'),
     import('../../import/api-calls.ts'),
     import('../../import/importer.ts'),
     import('../../import/imported-people.ts'),
-    import('../../import/import-progress.ts'),
   ])
   const { maxMembers, ...place } = await apiOf(said)
-  makeFolder(folder)
   const line = new ProgressLine()
   line.progress(`reading ${path}…`)
-  const progress = new ImportProgress(join(folder, 'done'))
-  await progress.open()
+  const progress = await openProgress(join(folder, 'done'))
   const earlier = await earlierPeople(progress, said['external-id'])
   const archive = await readArchive(path, folder, earlier)
   const interrupted = await progress.app()
@@ -214,6 +211,15 @@ async function bring(said: Bringing): Promise<void> {
     calls.close()
     await Promise.all([archive.close(), progress.close()])
   }
+}
+
+async function openProgress(folder: string): Promise<ImportProgress> {
+  const { ImportProgress } = await import('../../import/import-progress.ts')
+  makeFolder(folder)
+  const progress = new ImportProgress(folder)
+  await progress.open()
+  syncName(join(folder, 'CURRENT')) // LevelDB renames a file to it at each opening, and syncs no folder then
+  return progress
 }
 
 /** The next run does not come to the same messages again, so one that ends early tells what it has left out. */
