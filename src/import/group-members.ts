@@ -1,9 +1,19 @@
 import { ApiRefused, isLocalRefusal } from './api-calls.ts'
 import type { ApiCalls } from './api-calls.ts'
 
+/** Who cannot come in loses what they wrote, and no later run could add it. So the import ends. */
+class GroupFull extends Error {
+  constructor(topic: string, { message }: ApiRefused) {
+    super(
+      `${topic} is full: ${message}. Raise max-subscriber-count for the cluster above the members of the largest channel, and restart its nodes`,
+    )
+  }
+}
+
 /** Adds and removes the members of one group. */
 export class GroupMembers {
   readonly #calls: Pick<ApiCalls, 'call'>
+  readonly #topic: string
   readonly #path: string
   readonly #restricted: ReadonlySet<string>
 
@@ -11,14 +21,19 @@ export class GroupMembers {
   constructor(calls: Pick<ApiCalls, 'call'>, topic: string, restricted: readonly string[] = []) {
     this.#restricted = new Set(restricted)
     this.#calls = calls
+    this.#topic = topic
     this.#path = `/v1/groups/${topic}/members`
   }
 
-  /** Returns the refusal, if they cannot be one: restricted, suspended, deleted, in too many topics, or the group is full. */
+  /** Returns the refusal, if they cannot be one: restricted, suspended, deleted, or in too many topics. Throws GroupFull. */
   async add(uid: string, rights?: string): Promise<ApiRefused | undefined> {
-    if (!this.#restricted.has(uid)) return this.#put(uid, rights)
-    const detail = 'an admin has banned them from the group here, or forbidden them to write'
-    return new ApiRefused({ status: 403, error: 'denied', detail })
+    if (this.#restricted.has(uid)) {
+      const detail = 'an admin has banned them from the group here, or forbidden them to write'
+      return new ApiRefused({ status: 403, error: 'denied', detail })
+    }
+    const refusal = await this.#put(uid, rights)
+    if (refusal?.message.includes('max-subscriber-count')) throw new GroupFull(this.#topic, refusal)
+    return refusal
   }
 
   async #put(uid: string, rights: string | undefined): Promise<ApiRefused | undefined> {
@@ -65,11 +80,11 @@ export class Guests {
   async let(uid: string): Promise<ApiRefused | undefined> {
     if (this.#deps.own.has(uid) || this.#entered.has(uid)) return undefined
     if (this.#refused.has(uid)) return this.#refused.get(uid)
-    let refusal = await this.#enter(uid)
-    if (refusal?.error === 'policy' && this.#entered.size > 0) {
-      await this.leave() // the group may be full
-      refusal = await this.#enter(uid)
-    }
+    const refusal = await this.#enter(uid).catch(async (error: unknown) => {
+      if (!(error instanceof GroupFull) || this.#entered.size === 0) throw error
+      await this.leave()
+      return this.#enter(uid)
+    })
     if (refusal !== undefined) this.#refused.set(uid, refusal)
     return refusal
   }

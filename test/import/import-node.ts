@@ -22,10 +22,13 @@ let key: string
 let count = 0
 /** Of the latest import. */
 export let report: ImportReport
+/** Of a group. */
+export const maxMembers = 12
 export const folder = mkdtempSync(join(tmpdir(), 'import-rights-'))
 
 beforeAll(async () => {
-  node = await startNode({ data: join(folder, 'node') })
+  const options = { 'max-subscriber-count': maxMembers }
+  node = await startNode({ data: join(folder, 'node'), options })
   key = await node.newAppKey()
   api = new ApiClient(node.api, key)
 }, 60_000)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
-import { api, bring, people, report, say } from './import-node.ts'
+import { api, bring, maxMembers, people, report, say } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
 type Meddle = (calls: ApiCalls) => Pick<ApiCalls, 'call'>
@@ -92,4 +92,18 @@ test('a quota that is used up ends the import, so that the file can come later',
   const others = exported('skip', 'channels.json', say(0, 'skip1', withFile))
   await bring('skip', others, { skipFailingFiles: true }, full)
   expect(report).toMatchObject({ messages: 1, files: 0 })
+})
+
+test('a group that is full ends the import, so that nobody loses their messages', async () => {
+  const all = Array.from({ length: maxMembers + 1 }, (_, i) => `many${i}`)
+  const withMembers = (count: number): ExportFiles => ({
+    'users.json': all.map((id) => ({ id, deleted: true })),
+    'channels.json': [{ id: 'Cmany', name: 'many', members: all.slice(0, count) }],
+    'many/2021-01-01.json': all.toReversed().map((id, i) => say(i, id)),
+  })
+  for (const count of [maxMembers + 1, maxMembers]) {
+    await expect(bring('many', withMembers(count))).rejects.toThrow('Raise max-subscriber-count')
+  }
+  await bring('many', withMembers(maxMembers - 1)) // two former members take turns
+  expect(report).toMatchObject({ messages: all.length, leftOut: new Map() })
 })
