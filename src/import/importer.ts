@@ -249,10 +249,7 @@ export class Importer {
   ): Promise<BroughtMessage | undefined> {
     const { by, topic, isStranger } = this.#placeOf(chat, group, author, message)
     const text = message.text(this.#mentions)
-    const root =
-      message.replyTo === undefined
-        ? undefined
-        : await this.#deps.progress.root(chat.id, message.replyTo)
+    const { root, reply } = await this.#threadOf(chat, message)
     const to = new RichTextWriter()
     const reader = group === undefined ? by.uid : undefined
     if (root && (root.seq >= firstNew || (await mayQuote(this.#api, root, topic, reader)))) {
@@ -269,7 +266,6 @@ export class Importer {
       this.#leaveOut('messages without text')
       return undefined
     }
-    const reply = root === undefined ? {} : { reply: `:${root.seq}` }
     const ts = new Date(message.at).toISOString()
     const send = (written: RichTextWriter, attempt = ''): Promise<BroughtMessage> => {
       const { content, head } = written.done()
@@ -298,6 +294,18 @@ export class Importer {
       this.#leaveOutOf(chat, message, `messages: ${error.message}`)
       return undefined
     }
+  }
+
+  /** An export of some days may lack a message that had no answers in an earlier one. Then only its number is known. */
+  async #threadOf(
+    { id }: Chat,
+    { replyTo }: OldMessage,
+  ): Promise<{ readonly root?: KnownRoot | undefined; readonly reply?: { reply: string } }> {
+    if (replyTo === undefined) return {}
+    const { progress } = this.#deps
+    const root = await progress.root(id, replyTo)
+    const known = root ?? (await progress.message(id, replyTo))
+    return known === undefined ? {} : { root, reply: { reply: `:${known.seq}` } }
   }
 
   /** Who writes it, and where. A program may have written into a chat of two, which only these two can do here. */

@@ -107,3 +107,10 @@ test('a group that is full ends the import, so that nobody loses their messages'
   await bring('many', withMembers(maxMembers - 1)) // two former members take turns
   expect(report).toMatchObject({ messages: all.length, leftOut: new Map() })
 })
+
+test('an answer finds its message, although the later export begins behind that', async () => {
+  await bring('week', exported('week', 'channels.json', say(0, 'week1')))
+  const answer = say(1, 'week2', { thread_ts: '1609500000.0' })
+  const here = await bring('week', exported('week', 'channels.json', answer))
+  expect(await messagesIn(here['Cweek'])).toMatchObject([{}, { head: { reply: ':1' } }])
+})
