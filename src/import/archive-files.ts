@@ -11,7 +11,7 @@ import { ZipReader } from './zip-reader.ts'
 
 /** The files of an export, which is a zip or a folder with its content. */
 export interface ArchiveFiles {
-  /** Paths with `/`. In a zip it also stands for each backslash. */
+  /** Paths with `/`. In a zip it also stands for each backslash. Their letters are composed (NFC), which macOS undoes. */
   readonly names: readonly string[]
   open(name: string): Promise<Readable>
   /** Bytes, as they are read. */
@@ -41,15 +41,27 @@ export async function readJson(files: ArchiveFiles, name: string): Promise<unkno
 
 async function folder(path: string): Promise<ArchiveFiles> {
   const found = await readdir(path, { recursive: true, withFileTypes: true })
-  const names = found
-    .filter((entry) => entry.isFile())
-    .map((entry) => relative(path, join(entry.parentPath, entry.name)).split(sep).join('/'))
+  const places = new Map<string, string>()
+  for (const { parentPath, name } of found.filter((entry) => entry.isFile())) {
+    const place = join(parentPath, name)
+    places.set(relative(path, place).split(sep).join('/').normalize(), place)
+  }
+  const placeOf = (name: string): string => places.get(name) ?? join(path, name)
   return {
-    names,
-    open: async (name) => createReadStream(join(path, name)),
-    sizeOf: (name) => statSync(join(path, name)).size,
+    names: namesIn(places),
+    open: async (name) => createReadStream(placeOf(name)),
+    sizeOf: (name) => statSync(placeOf(name)).size,
     close: () => undefined,
   }
+}
+
+/** Without what macOS notes of folders, and of a file as `._NAME`: beside it, or below `__MACOSX/` in a zip. */
+function namesIn(found: ReadonlyMap<string, unknown>): string[] {
+  return [...found.keys()].filter((name) => {
+    if (/(^|\/)(__MACOSX\/|\.DS_Store$)/.test(name)) return false
+    const about = name.replace(/(?<=^|\/)\._(?=[^/]+$)/, '')
+    return about === name || !found.has(about)
+  })
 }
 
 const empty = Buffer.alloc(0)
@@ -84,14 +96,14 @@ async function zip(path: string): Promise<ArchiveFiles> {
       // Slack writes names in UTF-8, and does not say so.
       const { generalPurposeBitFlag: flags, fileNameRaw, extraFields } = entry
       const name = yauzl.getFileNameLowLevel(flags | isUtf8, fileNameRaw, extraFields, false)
-      if (!name.endsWith('/')) entries.set(name, Object.assign(entry, unneeded))
+      if (!name.endsWith('/')) entries.set(name.normalize(), Object.assign(entry, unneeded))
       opened.readEntry()
     })
     opened.once('end', resolve).once('error', reject)
     opened.readEntry()
   })
   return {
-    names: [...entries.keys()],
+    names: namesIn(entries),
     open: (name) =>
       new Promise((resolve, reject) => {
         const entry = entries.get(name)

@@ -98,6 +98,7 @@ export function messageOf(
       .map(({ user, emoji_name: name }) => ({ from: idOfUser(user), name })),
     files: (post.attachments ?? []).map(({ path }) => {
       const place = [`${root}data/${path}`, root + path]
+        .map((it) => it.normalize())
         .flatMap((it) => [it, it.replaceAll('\\', '/')])
         .find((it) => known.has(it))
       return {

@@ -101,7 +101,7 @@ export async function readSlack(
       ...(creator === undefined ? {} : { owner: creator }),
       members,
     })
-    for (const folder of [root + channel.id, root + name]) {
+    for (const folder of [root + channel.id, root + name.normalize()]) {
       days.set(id, [...(days.get(id) ?? []), ...(folders.get(folder) ?? [])])
       folders.delete(folder) // so that no other chat has its messages, too
     }
