@@ -3,8 +3,10 @@ import { open, readdir } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { TextDecoder } from 'node:util'
 import type { Entry, ZipFile } from 'yauzl'
 import yauzl from 'yauzl'
+import { encodingOf } from '../config/edited-file.ts'
 import { asError } from '../errors.ts'
 import { ArchiveUnusable } from './archive.ts'
 import { ZipReader } from './zip-reader.ts'
@@ -31,12 +33,41 @@ export async function openArchive(path: string): Promise<ArchiveFiles> {
 
 /** Throws ArchiveUnusable if the file is not JSON. */
 export async function readJson(files: ArchiveFiles, name: string): Promise<unknown> {
-  const written = await text(await files.open(name))
+  const written = await text(textIn(files, name))
   try {
     return JSON.parse(written)
   } catch (error) {
     throw new ArchiveUnusable(`${name} is not JSON: ${(error as Error).message}`)
   }
+}
+
+/** The lines of a file of any size. Throws ArchiveUnusable. */
+export async function* linesIn(files: ArchiveFiles, name: string): AsyncIterable<string> {
+  let begun = ''
+  for await (const part of textIn(files, name)) {
+    const lines = part.split('\n')
+    lines[0] = begun + lines[0]
+    begun = lines.pop() ?? ''
+    yield* lines
+  }
+  yield begun
+}
+
+/** People correct exports, and their editors save them as they save cluster files. */
+async function* textIn(files: ArchiveFiles, name: string): AsyncIterable<string> {
+  let decoder: TextDecoder | undefined
+  const decoded = (bytes?: Buffer): string => {
+    decoder ??= new TextDecoder(encodingOf(bytes ?? empty), { fatal: true })
+    try {
+      return decoder.decode(bytes, { stream: bytes !== undefined })
+    } catch {
+      throw new ArchiveUnusable(
+        `${name} has a letter that is not UTF-8: save the file again, with the encoding UTF-8`,
+      )
+    }
+  }
+  for await (const bytes of await files.open(name)) yield decoded(bytes as Buffer)
+  yield decoded()
 }
 
 async function folder(path: string): Promise<ArchiveFiles> {

@@ -1,4 +1,4 @@
-import { createInterface } from 'node:readline'
+import { linesIn } from './archive-files.ts'
 import type { ArchiveFiles } from './archive-files.ts'
 import { ArchiveUnusable } from './archive.ts'
 import type { Archive, Chat, OldMessage, OldPerson } from './archive.ts'
@@ -76,9 +76,8 @@ export async function readMattermost(
   const found = new MattermostReader(sorter)
   await sorter.begin()
   for (const file of parts) {
-    const lines = createInterface({ input: await files.open(file), crlfDelay: Infinity })
     let number = 0
-    for await (const line of lines) {
+    for await (const line of linesIn(files, file)) {
       number++
       if (line.trim() === '') continue
       await found.take(parsed(line, `${file}, line ${number}`))

@@ -69,3 +69,26 @@ test.for(forms)('what macOS adds to a %s takes the place of no file', async (for
   const lines = { ...mattermostLines({ post }), '._import.jsonl': 'of macOS' }
   expect(await contentOf(lines, form)).toEqual(['hi'])
 })
+
+/** Longer than a block that is read at once, so that a letter is cut in two. */
+const long = '日é'.repeat(20_000)
+const savings = {
+  'UTF-8 with a mark': (it: string) => Buffer.from(`\ufeff${it}`),
+  'UTF-16': (it: string) => Buffer.from(`\ufeff${it}`, 'utf16le'),
+}
+
+test.for(Object.entries(savings))('files that Windows has saved in %s', async ([, saved]) => {
+  const edited = saved(JSON.stringify(day({ text: long })))
+  expect(await contentOf({ ...slack('c'), 'c/2024-01-01.json': edited })).toEqual([long])
+  const lines = [long, 'a\u2028b'].map((message) => JSON.stringify({ post: { ...post, message } }))
+  const found = await contentOf({ 'import.jsonl': saved(`${lines.join('\r\n')}\r\n`) })
+  expect(found).toEqual([long, 'a\u2028b'])
+})
+
+test('a file in an older encoding is refused, because its letters would be lost', async () => {
+  const saved = (json: object): Buffer => Buffer.from(JSON.stringify(json), 'latin1')
+  const users = { ...slack('c'), 'users.json': saved([{ id: 'U1', name: 'rené' }]) }
+  await expect(contentOf(users)).rejects.toThrow(/^users.json .* UTF-8/)
+  const lines = { 'import.jsonl': saved({ post: { ...post, message: 'café' } }) }
+  await expect(contentOf(lines)).rejects.toThrow(/^import.jsonl .* UTF-8/)
+})
