@@ -28,6 +28,8 @@ interface SlackChannel {
   readonly name?: string
   readonly creator?: string
   readonly is_archived?: boolean
+  /** People move such channels to `channels.json` for programs that read no other list. */
+  readonly is_private?: boolean
   readonly members?: readonly string[]
   readonly topic?: { readonly value?: string }
   readonly purpose?: { readonly value?: string }
@@ -96,7 +98,7 @@ export async function readSlack(
       kind,
       name: file === 'mpims.json' || name === '' ? others : name,
       ...(about === '' ? {} : { about }),
-      isOpen,
+      isOpen: isOpen && channel.is_private !== true,
       isClosed: channel.is_archived === true,
       ...(creator === undefined ? {} : { owner: creator }),
       members,

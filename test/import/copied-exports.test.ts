@@ -92,3 +92,11 @@ test('a file in an older encoding is refused, because its letters would be lost'
   const lines = { 'import.jsonl': saved({ post: { ...post, message: 'café' } }) }
   await expect(contentOf(lines)).rejects.toThrow(/^import.jsonl .* UTF-8/)
 })
+
+test('a private channel stays private, also in the list of the open ones', async () => {
+  const channels = [true, false].map((is_private) => ({ id: `C${is_private}`, is_private }))
+  const files = { 'users.json': [], 'channels.json': channels }
+  const archive = await readArchive(writeZip(join(folder, 'private'), files), folder)
+  await archive.close()
+  expect(archive.chats).toMatchObject([{ isOpen: false }, { isOpen: true }])
+})
