@@ -115,7 +115,7 @@ export async function readSlack(
     system: 'slack',
     people,
     chats: [...chats.values()].sort((a, b) => (sizes.get(b.id) ?? 0) - (sizes.get(a.id) ?? 0)),
-    unread: new Map(folders.size === 0 ? [] : [[unlisted, folders.size]]),
+    unread: new Map(folders.size === 0 ? [] : [[unlisted([...folders.keys()]), folders.size]]),
     async *messages(chat) {
       for await (const message of sorter.of(chat.id)) {
         yield readMessage(chat, Number(message.ts) * 1_000, () => messages.read(message))
@@ -136,8 +136,15 @@ function purposeOf({ purpose, topic }: SlackChannel): string {
   return written.find((it) => it && !/^Group messaging(?: with:|$)/.test(it)) ?? ''
 }
 
-/** Those about a file, a canvas or a list are among them. */
-const unlisted = 'conversations that the export does not list'
+/** Folders that are told by name. Above: only counted. */
+const maxNamedFolders = 10
+
+/** Most exports have some, about a file, a canvas or a list (`FC:…`). Any other may be a channel whose name a tool has garbled. */
+function unlisted(folders: readonly string[]): string {
+  const others = folders.filter((it) => !/(^|\/)FC:/.test(it)).slice(0, maxNamedFolders)
+  const names = others.map((it) => JSON.stringify(it)).join(', ')
+  return `conversations that the export does not list${names && `, such as ${names}`}`
+}
 
 type Listed = (typeof lists)[number] & { readonly root: string; readonly channel: SlackChannel }
 

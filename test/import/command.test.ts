@@ -25,7 +25,7 @@ const archive = writeFolder(join(folder, 'export'), {
   'channels.json': [],
   'unlisted/2021-01-01.json': [],
 })
-const leftOut = 'left out: 1 conversations that the export does not list\n'
+const leftOut = 'left out: 1 conversations that the export does not list, such as "unlisted"\n'
 
 afterEach(() => vi.restoreAllMocks())
 afterAll(() => rmSync(folder, { recursive: true, force: true }))

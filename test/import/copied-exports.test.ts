@@ -100,3 +100,11 @@ test('a private channel stays private, also in the list of the open ones', async
   await archive.close()
   expect(archive.chats).toMatchObject([{ isOpen: false }, { isOpen: true }])
 })
+
+test('folders of Slack that fit no chat are named', async () => {
+  const unpacked = { '├⌐t├⌐/2024-01-01.json': day(), 'FC:F1:Plan/2024-01-01.json': day() }
+  const path = writeZip(join(folder, 'garbled'), { ...slack('été'), ...unpacked })
+  const archive = await readArchive(path, folder)
+  await archive.close()
+  expect([...archive.unread]).toEqual([[expect.stringMatching(/such as "├⌐t├⌐"$/), 2]])
+})
