@@ -316,7 +316,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
   'bad-validity': {
     status: 400,
     passing: false,
-    says: () => 'a token is valid for 1 second to 30 days. Choose between them',
+    says: () => 'a token is valid for 1 second to 30 days, an invitation for 1 minute to 366 days',
   },
   'backup-not-now': {
     status: 503,
