@@ -173,7 +173,8 @@ export class User implements Entity {
         else account.externalId = externalId
       }
       this.#record.credentials.endResets()
-      if (admin !== undefined) outbox.push(audited(env, admin, 'set password', this.name, login))
+      const detail = login && 'and login name' // not which: no erasure reaches the audit log
+      if (admin !== undefined) outbox.push(audited(env, admin, 'set password', this.name, detail))
       return { ...respond(null, outbox), revoked: revoke(this.name, this.#record, account, by) }
     }
     return respond(null)

@@ -88,3 +88,11 @@ test('no password is given out while the account has not heard of its name', asy
   w.catchUp()
   expect(cardIn(w).login).toBe('other')
 })
+
+test('the audit log, which no erasure reaches, tells of a new login name without naming it', async () => {
+  const w = await annasWorld()
+  await nodeOf(w).operator.resetPassword(anna, 'operator', 'anna.miller')
+  const audit = w.ask(auditName(w.now), { kind: 'audit-list', skip: 0, limit: 9 })
+  expect(JSON.stringify(audit)).not.toContain('miller')
+  expect(audit).toMatchObject([{ what: 'set password', whom: anna, detail: 'and login name' }])
+})
