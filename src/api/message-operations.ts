@@ -11,7 +11,7 @@ import { bodyHash, headText } from '../session/verbs/pub.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
 import { measure, membersOf } from '../wire/json-text.ts'
 import { actAs, isClosed, publishAs } from './acting.ts'
-import type { CommandResult } from './acting.ts'
+import type { ActingUser, CommandResult } from './acting.ts'
 import { cursorAt } from './cursors.ts'
 import { readerOf, rightsIn, topicFactsOf, topicFor, namedTopic } from './named-topics.ts'
 import { anyJson, JsonText, maybe, operation, topicText, userText } from './operation.ts'
@@ -294,27 +294,27 @@ const erase = operation({
   answer: { deleted: { type: 'boolean', description: 'false: it was gone already' } },
   async run(api, { app, by, params, query }) {
     const seq = Number(params['seq'])
-    if (app.as !== undefined) await api.accounts.acting(app, undefined)
+    const bot = app.as === undefined ? null : await api.accounts.acting(app, undefined)
     // A bot has no view but its own.
-    const [topic] = await namedTopic(api, { app, params, query: app.as === undefined ? query : {} })
-    if (app.as !== undefined && !(await isOwn(api, topic, seq, app.as))) return { deleted: false }
+    const [topic] = await namedTopic(api, { app, params, query: bot === null ? query : {} })
+    if (bot !== null && !(await isOwn(api, topic, seq, bot))) return { deleted: false }
     const erased = await api.accounts.order(topic, { kind: 'erase', seq, admin: by })
     return { deleted: erased === true }
   },
 })
 
 /** A bot takes back only what it has written itself. False: the message is gone, so nobody knows whose its edits are. */
-async function isOwn(api: Api, topic: TopicName, seq: number, uid: UserId): Promise<boolean> {
+async function isOwn(api: Api, topic: TopicName, seq: number, bot: ActingUser): Promise<boolean> {
   const page = await api.hub.inspection.messages(topic, seq, seq + 1)
   if ('why' in page) throw new Problem('no-owner')
-  if (page[0]?.[1] === uid) return true
-  if (page[0] === undefined && !(await isOutside(api, topic, uid))) return false
+  if (page[0]?.[1] === bot.uid) return true
+  if (page[0] === undefined && !(await isOutside(api, topic, bot))) return false
   throw new Problem('denied', 'this key takes back messages of its bot only')
 }
 
 /** Whoever is outside a topic must not learn which of its numbers have a message. */
-async function isOutside(api: Api, topic: TopicName, uid: UserId): Promise<boolean> {
-  if (((await rightsIn(api, topic, uid)) & J) !== 0) return false
+async function isOutside(api: Api, topic: TopicName, bot: ActingUser): Promise<boolean> {
+  if (((await rightsIn(api, topic, bot)) & J) !== 0) return false
   return (await api.accounts.order(topic, { kind: 'topic', withoutMembers: true })) !== null
 }
 

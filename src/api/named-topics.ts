@@ -66,7 +66,8 @@ export async function readerOf(api: Api, call: TopicCall): Promise<[TopicName, A
 async function usualReader(api: Api, topic: TopicName): Promise<UserId> {
   const { owner } = await topicFactsOf(api, topic)
   for (const uid of kindOf(topic) === 'p2p' ? p2pUsers(topic) : [owner as UserId]) {
-    if (((await rightsIn(api, topic, uid)) & (J | R)) === (J | R)) return uid
+    const rights = await rightsIn(api, topic, { uid, level: 'auth' }) // owners are no visitors
+    if ((rights & (J | R)) === (J | R)) return uid
   }
   throw new Problem(
     'denied',
@@ -74,9 +75,13 @@ async function usualReader(api: Api, topic: TopicName): Promise<UserId> {
   )
 }
 
-/** What a member or visitor may do there. 0 for all others, and if there is no such topic. */
-export async function rightsIn(api: Api, topic: TopicName, uid: UserId): Promise<AccessMode> {
-  const ask = { kind: 'row', uid, visitsAs: 'auth' } as const
+/** What a member, or a visitor of this level, may do there. 0 for all others, and if there is no such topic. */
+export async function rightsIn(
+  api: Api,
+  topic: TopicName,
+  { uid, level }: Pick<ActingUser, 'uid' | 'level'>,
+): Promise<AccessMode> {
+  const ask = { kind: 'row', uid, visitsAs: level } as const
   const row = (await api.accounts.order(topic, ask)) as MeRow | null
   return row === null ? 0 : effective(row.acs.want, row.acs.given)
 }

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { freePorts } from '../../src/node/free-ports.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { EmbeddedNode } from '../../src/node/start-node.ts'
 import { ApiClient } from '../e2e/api-client.ts'
@@ -9,7 +10,9 @@ let node: EmbeddedNode
 let api: ApiClient
 
 beforeAll(async () => {
-  node = await startNode({ options: { 'anonymous-sign-up': 'yes' } })
+  const [port] = await freePorts(1, '127.0.0.1')
+  const openGroups = { 'goim-listen': [`tcp://127.0.0.1:${port}`] }
+  node = await startNode({ options: { 'anonymous-sign-up': 'yes', ...openGroups } })
   api = new ApiClient(node.api, await node.newAppKey())
 }, 60_000)
 
@@ -41,4 +44,17 @@ test('a bot does not learn who reads its channel; the operator does', async () =
   })
   expect(await learnt(bot)).toEqual({ members: [user], removed: false })
   expect(await learnt(api)).toEqual({ members: [user, ben.uid], removed: true })
+})
+
+test('an anonymous bot that may not visit an open group does not learn which numbers have a message', async () => {
+  const cat = await RawClient.signUp(node.client, 'cat')
+  const { topic } = await cat.must({ sub: { topic: 'live://1' } })
+  await cat.must({ pub: { topic, content: 'hi' } })
+  const guest = await RawClient.connect(node.client)
+  const { params } = await guest.must({ acc: { user: 'new', scheme: 'anonymous', login: true } })
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: String(params?.['user']) }))
+  const messages = `/v1/topics/${topic}/messages`
+  expect((await bot.get(messages)).status).toBe(403)
+  const erase = async (seq: number) => (await bot.call('DELETE', `${messages}/${seq}`)).body
+  expect(await erase(2)).toEqual(await erase(1))
 })
