@@ -1,11 +1,11 @@
 import { LRUCache } from 'lru-cache'
 import type { AccountFacts } from '../chat/admin-views.ts'
-import { normalName } from '../chat/spelling.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { ProtocolServices } from '../session/client-protocol.ts'
 import { isRefusal } from '../session/refusal.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
+import { loginOfKim } from './tokens.ts'
 
 /** Names that are remembered, and how long, ms: a user may take another login name. */
 const maxNames = 16_384
@@ -48,7 +48,7 @@ export class KimAccounts {
   async userOf(name: string): Promise<UserId | null | undefined> {
     const uid = parseUserId(name)
     if (uid !== null) return uid
-    const found = await this.#services.vouching.userOf(normalName(name))
+    const found = await this.#services.vouching.userOf(loginOfKim(name))
     return isRefusal(found) ? undefined : found.uid
   }
 }

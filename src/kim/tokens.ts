@@ -29,7 +29,15 @@ export function readKimTokens(path: string): KimTokens {
 /** KIM's accounts have up to 60 characters. A colon would end the name where people log in with a password. */
 const accountName = /^[^\s:\p{C}]{1,60}$/u
 
-/** The account that the token names, in lower case, as login names are. Null: it is not valid. */
+/**
+ * The login name of an account of KIM, in a token and as a destination. It is not `normalName`, which would let the token
+ * of `İpek` open the account of `ipek`.
+ */
+export function loginOfKim(account: string): string {
+  return account.toLowerCase()
+}
+
+/** The login name of the account that the token names. Null: it is not valid. */
 export async function accountIn(
   token: string,
   { secret, app }: KimTokens,
@@ -42,7 +50,7 @@ export async function accountIn(
     const { acc, app: tenant } = payload
     if (typeof acc !== 'string' || !accountName.test(acc) || (app !== undefined && tenant !== app))
       return null
-    return acc.toLowerCase()
+    return loginOfKim(acc)
   } catch {
     return null // wrong signature, expired, or no token at all: nobody learns which
   }
