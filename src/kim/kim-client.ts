@@ -184,7 +184,8 @@ export class KimClient implements Translator {
     await this.#client.paysForRequest(token.length)
     const account = await accountIn(token, tokens, new Date(clock.now()))
     if (account === null) return statuses.unauthorized
-    const vouched = await vouching.forLogin(account, tokens.makesAccounts === true)
+    const { makesAccounts = false, onlyWithoutPassword } = tokens
+    const vouched = await vouching.forLogin(account, makesAccounts, { onlyWithoutPassword })
     if (isRefusal(vouched)) return loginStatusOf(errors[vouched.error].ctrl)
     this.#client.request('hi', { ver: '0.25', ua: 'kim' })
     const { code, params } = await this.#client.ask('login', {

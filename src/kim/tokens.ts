@@ -8,6 +8,8 @@ export interface KimTokens {
   readonly app?: string
   /** An account that a valid token names is made if there is none. */
   readonly makesAccounts?: boolean
+  /** A token opens only accounts without a password: those that tokens have made. Whoever chooses a login name sets one. */
+  readonly onlyWithoutPassword?: boolean
 }
 
 const schema = {
@@ -18,6 +20,7 @@ const schema = {
     secret: { type: 'string', minLength: 16 },
     app: { type: 'string' },
     makesAccounts: { type: 'boolean' },
+    onlyWithoutPassword: { type: 'boolean' },
   },
 }
 

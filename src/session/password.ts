@@ -58,6 +58,11 @@ export function nobodysPassword(cost: PasswordCost): string {
   return `$scrypt$ln=${costLog2},r=${blockSize},p=${parallel}$${plain(salt)}$${plain(hash)}`
 }
 
+/** True for a text of {@link nobodysPassword}, at whatever cost. */
+export function isNobodysPassword(stored: string): boolean {
+  return stored.endsWith(`$${plain(Buffer.alloc(hashBytes))}`)
+}
+
 const storedPattern =
   /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([A-Za-z0-9+/]{1,64})\$([A-Za-z0-9+/]{1,88})$/
 

@@ -1,3 +1,4 @@
+import type { LoginRecord } from '../chat/ask.ts'
 import type { NewAccount } from '../chat/fact.ts'
 import { newUserDefaults } from '../chat/rights.ts'
 import { uniqueNameKey } from '../ids/routing-key.ts'
@@ -5,7 +6,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { Unanswered } from '../edge/topics.ts'
 import type { UserCard } from '../chat/command.ts'
 import { cardOf, cardSoon, hasOtherLogin, isLoginRecord } from './accounts.ts'
-import { nobodysPassword } from './password.ts'
+import { isNobodysPassword, nobodysPassword } from './password.ts'
 import { isRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import type { SessionDeps } from './session-deps.ts'
@@ -40,10 +41,17 @@ export class Vouching {
   }
 
   /** The same for the user with this login name, in lower case. */
-  async forLogin(login: string, makes: boolean): Promise<{ token: string } | Refusal> {
-    const found = await this.userOf(login)
-    if (isRefusal(found)) return found
-    if (found.uid !== null) return this.#issue(await cardSoon(this.#deps, found.uid), login)
+  async forLogin(
+    login: string,
+    makes: boolean,
+    which: { readonly onlyWithoutPassword?: boolean | undefined } = {},
+  ): Promise<{ token: string } | Refusal> {
+    const found = await this.#recordOf(login)
+    if (found !== null) {
+      if (isRefusal(found)) return found
+      if (which.onlyWithoutPassword && !isNobodysPassword(found.secret)) return refusal('denied')
+      return this.#issue(await cardSoon(this.#deps, found.uid), login)
+    }
     if (!makes) return refusal('user-not-found')
     const made = minted(() => this.#deps.mint.user(), this.#deps.logger)
     if (made === null) return refusal('no-id')
@@ -56,17 +64,22 @@ export class Vouching {
     const order = { kind: 'login-create', account, secret, key: made } as const
     const answer = await this.#deps.topics.order(uniqueNameKey('basic:' + login), order)
     if (answer instanceof Unanswered) return refusal(answer.why)
-    if (answer !== 'ok') return this.forLogin(login, false) // somebody else was faster
+    if (answer !== 'ok') return this.forLogin(login, false, which) // somebody else was faster
     this.#deps.metrics.accounts.add()
     return this.#issue(await cardSoon(this.#deps, made), login)
   }
 
   /** Null: nobody has this login name. */
   async userOf(login: string): Promise<{ uid: UserId | null } | Refusal> {
+    const found = await this.#recordOf(login)
+    return found !== null && isRefusal(found) ? found : { uid: found?.uid ?? null }
+  }
+
+  async #recordOf(login: string): Promise<LoginRecord | null | Refusal> {
     const { topics } = this.#deps
     const found = await topics.ask(uniqueNameKey('basic:' + login), { kind: 'login-find' })
     if (found === undefined) return refusal('no-owner')
-    return { uid: isLoginRecord(found) ? found.uid : null }
+    return isLoginRecord(found) ? found : null
   }
 
   #accountOf(uid: UserId, login: string): NewAccount {

@@ -32,3 +32,14 @@ test('a message goes to the account that its token names, also if login names ar
     await named.holds('the message', () => named.pushes.length === 1)
   }
 })
+
+test('with onlyWithoutPassword a token opens no account whose name somebody has chosen', async () => {
+  const { live, enter } = await nodeWith({ onlyWithoutPassword: true })
+  const eve = await live.client('ann')
+  await expect(enter('ann')).rejects.toThrow('105')
+  const secret = Buffer.from('boss:another1').toString('base64')
+  expect((await eve.request('acc', { scheme: 'basic', secret })).outcome.kind).toBe('ok')
+  await expect(enter('boss')).rejects.toThrow('105')
+  await enter('bob')
+  await enter('bob')
+})
