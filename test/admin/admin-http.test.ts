@@ -1,4 +1,5 @@
 import { EventEmitter, once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
 import { request } from 'node:http'
 import { connect } from 'node:net'
@@ -208,6 +209,15 @@ test.for([
 ] as const)('POST %s %j is not understood', async ([path, body]) => {
   const refused = await call('POST', path, bearer, body)
   expect([refused.code, JSON.parse(refused.body)]).toMatchObject([400, { error: 'bad-request' }])
+})
+
+test('what docs/operating/admin-endpoints.md keeps for the admin token is refused without it, also to this machine', async () => {
+  const page = readFileSync('docs/operating/admin-endpoints.md', 'utf8')
+  const rows = [...page.matchAll(/^\| (.*?) \|.*\| the admin token \|$/gm)]
+  const calls = rows.flatMap((row) => [...row[1]!.matchAll(/`([A-Z]+) (\/v1[\w/-]+)/g)])
+  expect(calls.length).toBeGreaterThan(30)
+  for (const [said, method, path] of calls)
+    expect((await call(method!, path!)).code, said).toBe(401)
 })
 
 test('to join needs a join token only; what is too long or too often is refused', async () => {

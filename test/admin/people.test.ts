@@ -133,3 +133,13 @@ test('a repeated request for an administrator waits for the account of the first
   w.catchUp()
   expect(await create()).toMatchObject({ value: { uid: first, login: 'kim' } })
 })
+
+test.for(['users', 'push'] as const)('the key of a bot cannot have the scope %s', async (scope) => {
+  const w = fourPeople()
+  const order = async (name: string, request: EntityRequest) => w.ask(name, request)
+  const deps = { topics: { order }, clock: { now: () => w.now }, deliveries: {} }
+  const { apps } = new People(deps as unknown as PeopleDeps)
+  const create = (as: string) => apps.create({ note: '', scopes: [scope], as, perSecond: 1 }, 'kim')
+  expect(await create('')).toMatchObject({ ok: true })
+  expect(await create(anna)).toMatchObject({ error: 'bad-request' })
+})

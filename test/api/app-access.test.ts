@@ -29,7 +29,7 @@ async function nodeWith(readMs: number, list: [] | undefined) {
       time.advance(100)
     }
   }
-  return { time, call }
+  return { time, call, access, key }
 }
 
 test('a revoked key is void after 2 s, also if the owner of the list is slow', async () => {
@@ -44,6 +44,14 @@ test('while the list has no owner calls wait for it, and keys count for 10 s fro
   time.advance(2_100)
   expect(await call()).toEqual(['ok', 4_000])
   expect(await call()).toEqual(['no-owner', 4_000])
+})
+
+test('a key opens only with its secret, and only its scopes', async () => {
+  const { access, key } = await nodeWith(0, [])
+  const guessed = appKeyText({ ...newAppKey(), id: key.id })
+  await expect(access.admit(`Bearer ${guessed}`, scope)).rejects.toMatchObject({ status: 401 })
+  const right = `Bearer ${appKeyText(key)}`
+  await expect(access.admit(right, 'users')).rejects.toMatchObject({ status: 403 })
 })
 
 test('who may only send does not read what people have scheduled', () => {

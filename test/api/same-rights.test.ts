@@ -58,3 +58,27 @@ test('an anonymous bot that may not visit an open group does not learn which num
   const erase = async (seq: number) => (await bot.call('DELETE', `${messages}/${seq}`)).body
   expect(await erase(2)).toEqual(await erase(1))
 })
+
+test('a bot neither acts nor reads for somebody else, nor in their chats and groups', async () => {
+  const make = async (externalId: string) => (await api.post('/v1/users', { externalId })).body.user
+  const [own, one, two] = [await make('shop:1'), await make('shop:2'), await make('shop:3')]
+  const bot = new ApiClient(node.api, await node.newAppKey({ as: own }))
+  const sent = await api.post(`/v1/topics/${two}/messages`, { from: one, content: 'x' })
+  const chat = `/v1/topics/${sent.body.topic}/messages`
+  const made = await api.post('/v1/groups', { owner: one, members: [own] })
+  const group = `/v1/groups/${made.body.topic}`
+  for (const [status, method, path, body] of [
+    [403, 'POST', `/v1/topics/${two}/messages`, { from: one, content: 'x' }],
+    [403, 'GET', `${chat}?as=${one}`],
+    [403, 'GET', `/v1/users/${one}/search?text=x`],
+    [403, 'GET', `/v1/users/${one}/scheduled`],
+    [404, 'GET', chat],
+    [403, 'POST', `${chat}/1/reactions`, { reactions: [{ user: two, reaction: '👍' }] }],
+    [403, 'POST', '/v1/groups', { owner: one }],
+    [403, 'GET', group],
+    [403, 'PUT', `${group}/members/${two}`, {}],
+    [403, 'DELETE', group],
+  ] as const) {
+    expect((await bot.call(method, path, body)).status, `${method} ${path}`).toBe(status)
+  }
+})

@@ -26,6 +26,8 @@ import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Person } from '../../src/session/check-secret.ts'
 import type { FormFields } from '../../src/session/http-who.ts'
 import { HttpRoutes } from '../../src/session/http-route.ts'
+import { refusal } from '../../src/session/refusal.ts'
+import type { Refusal } from '../../src/session/refusal.ts'
 import { MemoryStore } from '../../src/store/memory-store.ts'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import { limits as chatLimits } from '../chat/world.ts'
@@ -107,8 +109,9 @@ export class FileWorld {
       const route = new HttpRoutes(files.routes).find(url.pathname)
       const hasKey = (form?: FormFields): boolean =>
         (request.headers['x-tinode-apikey'] ?? form?.get('apikey')) === 'key'
-      const who = (form?: FormFields): Promise<Person | null> => {
+      const who = (form?: FormFields): Promise<Person | Refusal | null> => {
         const said = request.headers['x-tinode-auth'] ?? form?.get('secret')
+        if (said === 'Token void') return Promise.resolve(refusal('auth-failed'))
         const person: Person = { uid: anna, level: 'auth', login: 'anna', serial: 1 }
         return Promise.resolve(said === undefined ? null : person)
       }

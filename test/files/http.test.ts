@@ -13,6 +13,7 @@ beforeAll(async () => {
 afterAll(() => world[Symbol.asyncDispose]())
 
 const signedIn = { 'x-tinode-apikey': 'key', 'x-tinode-auth': 'Token x' }
+const loggedOut = { ...signedIn, 'x-tinode-auth': 'Token void' }
 
 interface Answer {
   readonly status: number
@@ -57,6 +58,7 @@ describe('uploads', () => {
     ['too many fields', [file('x'), ...Array<Field>(20).fill(id)], signedIn, 400],
     ['a field that is too long', [['id', 'x'.repeat(10_000)], file('x')], signedIn, 400],
     ['nobody', [file('x')], keyed, 401],
+    ['a token that is void', [file('x'), avatar], loggedOut, 401],
     ['no key', [file('x')], { 'x-tinode-auth': 'Token x' }, 403],
     ['too large', [file(Buffer.alloc(3_000_001))], signedIn, 413],
     ['too large for a stranger', [file(Buffer.alloc(1_100_000)), avatar], keyed, 413],
@@ -303,11 +305,16 @@ describe('downloads', () => {
     ['a name that is a path', signedIn, '/v0/file/s/..%2F..%2Fetc%2Fpasswd', 404],
     ['no name', signedIn, '/v0/file/s/', 404],
     ['nobody', { 'x-tinode-apikey': 'key' }, '', 401],
+    ['a token that is void', loggedOut, '', 401],
     ['no key', {}, '', 403],
   ])('%s: %s', async ([, headers, path, status]) => {
     const answer = await fetch(world.url(1, path || url), { headers })
     expect(answer.status).toBe(status)
     expect(await answer.json()).toMatchObject({ ctrl: { code: status } })
+  })
+
+  test('no cache of a proxy may keep what needs a login', async () => {
+    expect((await get({}, url, 'HEAD')).headers.get('cache-control')).toMatch(/^private,/)
   })
 
   test('what a public description shows needs no key', async () => {

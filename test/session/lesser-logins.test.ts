@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest'
+import { whoClaims } from '../../src/session/http-who.ts'
+import type { SessionDeps } from '../../src/session/session-deps.ts'
+import { TestClient, TestEdge } from './edge-fixture.ts'
+import { annasWorld, nodeOf, passwordIn } from './login-scene.ts'
+
+/** What is proved with less than the password of an account in good standing opens less. */
+
+async function logIn(edge: TestEdge, secret: string) {
+  const client = await TestClient.open(edge.url)
+  await client.hi()
+  return { client, ...(await client.ask({ login: { scheme: 'token', secret } })) }
+}
+
+test('a token that a program has made for an administrator has no powers of one', async () => {
+  await using edge = await TestEdge.open()
+  const token = edge.token(await edge.user('kim', 'root'), { level: 'auth' })
+  expect((await logIn(edge, token)).params).toMatchObject({ authlvl: 'auth' })
+})
+
+test.for([{ level: 'anon' }, { limit: 1 }])(
+  'a login with %j sets no password and adds no address',
+  async (lesser) => {
+    const w = await annasWorld()
+    const { session, change, codes, mailed } = nodeOf(w)
+    Object.assign(session, lesser)
+    expect(await change(':another one')).toMatchObject({ error: 'denied' })
+    const cred = { meth: 'email', val: 'other@b.com' }
+    expect(await codes.set(session as never, cred, '')).toMatchObject({ error: 'denied' })
+    expect([passwordIn(w, 'anna'), mailed]).toEqual(['first', []])
+  },
+)
+
+test('an administrator whose login is void suspends nobody, also before the node has heard of that', async () => {
+  await using edge = await TestEdge.open()
+  const [kim, user] = [await edge.user('kim', 'root'), await edge.user('ann')]
+  const { client } = await logIn(edge, edge.token(kim, { level: 'root' }))
+  edge.topics.cards.set(kim, { ...edge.topics.cards.get(kim)!, serial: 8 })
+  expect((await client.ask({ acc: { user, status: 'susp' } })).code).toBe(403)
+})
+
+test('another system lets no suspended user in', async () => {
+  await using edge = await TestEdge.open()
+  const uid = await edge.user('ann')
+  const admit = () => edge.edge.admit({ uid, isDisabled: false })
+  expect(await admit()).toHaveProperty('token')
+  edge.topics.cards.set(uid, { ...edge.topics.cards.get(uid)!, state: 'susp' })
+  expect(await admit()).toMatchObject({ error: 'denied' })
+})
+
+test('who has not proved a required address is nobody for requests by HTTP', async () => {
+  await using edge = await TestEdge.open()
+  const uid = await edge.user('ann')
+  edge.topics.cards.set(uid, { ...edge.topics.cards.get(uid)!, unproved: ['email'] })
+  const who = (required: string[]) => {
+    const deps = { topics: edge.topics, tokens: edge.tokens, clock: Date, codes: { required } }
+    const claim = { scheme: 'Token', secret: edge.token(uid) }
+    return whoClaims(deps as unknown as SessionDeps, claim, '')
+  }
+  expect(await who([])).toMatchObject({ uid })
+  expect(await who(['email'])).toMatchObject({ error: 'denied' })
+})
