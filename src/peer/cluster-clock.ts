@@ -97,6 +97,7 @@ export interface ClusterClockDeps {
  * A start cannot tell a wrong clock from a long pause. So a time far from the one that the node last knew is used, but
  * is in doubt for a day, or until an administrator says that it is right. No pause explains an earlier time, so that one
  * stays in doubt until then: messages that carried it would seem old as soon as the clock is right.
+ * A jump that undoes such a leap is accepted within seconds.
  */
 export class ClusterClock implements Clock, TimeExchange {
   readonly #deps: ClusterClockDeps
@@ -286,8 +287,16 @@ export class ClusterClock implements Clock, TimeExchange {
     if (this.#confirmedSince === null) return null
     const { part, leastMs, mostMs } = patience
     const length = Math.abs(machine - this.#offset)
-    const needs = Math.min(Math.max(length * part, leastMs), mostMs)
+    const needs = this.#undoesLeap(machine)
+      ? leastMs
+      : Math.min(Math.max(length * part, leastMs), mostMs)
     return Math.max(0, Math.round(this.#confirmedSince + needs - mono))
+  }
+
+  /** True if the time is in doubt, and the machine has jumped back most of the way to the known one: its clock was set right. */
+  #undoesLeap(machine: number): boolean {
+    const leap = Math.abs(this.#offset - this.#known)
+    return this.isInDoubt && Math.abs(machine - this.#known) < leap / 2
   }
 
   /** True if the machine slept for as long as its clock has jumped, so that the clock is right. */

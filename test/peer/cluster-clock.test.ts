@@ -296,15 +296,41 @@ describe('a start with a clock that is far from the last known time', () => {
     expect([node.clock.isInDoubt, node.restart().isInDoubt]).toEqual([false, false])
   })
 
-  test('if the clock is set right meanwhile, the wrong time is never believed', () => {
+  test.for([[[year]], [[-epoch]], [[year, year, year]], [[-epoch, -year, year]]] as const)(
+    '%j ms off: when the clocks are set right, the nodes follow within seconds',
+    ([offsets]) => {
+      const world = started(offsets)
+      for (const node of world.nodes) {
+        world.run(60 * second)
+        node.offset = 0
+      }
+      world.run(10 * second)
+      expect(within(world.errors, 50)).toBe(true)
+      expect(doubts(world)).not.toContain(true)
+    },
+  )
+
+  test('a clock that is set right after weeks without power is followed, and is in doubt as after any pause', () => {
+    const world = started([-epoch])
+    world.nodes[0]!.offset = 30 * day
+    world.run(10 * second)
+    expect([world.errors, doubts(world)]).toEqual([[30 * day], [true]])
+  })
+
+  test.for([-day, year])('after a pause a jump of %i ms is not followed any sooner', (jump) => {
+    const world = started([30 * day])
+    world.nodes[0]!.offset += jump
+    world.run(hour)
+    expect(world.errors).toEqual([30 * day])
+  })
+
+  test('if the clock is set to another wrong time meanwhile, the first one is never believed', () => {
     const world = started([year])
     const [node] = world.nodes as [Machine]
     world.run(hour)
-    node.offset = 0
+    node.offset = 2 * year
     world.run(day - 5 * second)
     expect([world.errors, doubts(world)]).toEqual([[year], [true]])
-    world.run(10 * second)
-    expect([world.errors, doubts(world)]).toEqual([[0], [false]])
   })
 })
 
