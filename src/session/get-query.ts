@@ -6,29 +6,31 @@ import { existingTopic } from './addressing.ts'
 import { isRefusal, malformed } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import type { GetParts, RangeBody } from './schema.ts'
+import type { Session } from './session.ts'
 
 /**
  * Turns a `{get}` into what the rules expect (protocol.md 5.6): each known word once, times in ms,
  * canonical names. Zero, empty and missing mean the same. A query without a known word is
- * malformed. `withReactions`: the client understands those that come with messages.
+ * malformed.
  */
-export function queryOf(body: GetParts, self: UserId, withReactions = false): GetQuery | Refusal {
+export function queryOf(body: GetParts, self: UserId, session: Session): GetQuery | Refusal {
+  const now = session.deps.clock.now()
   const what = wordsOf(body.what ?? '')
   if (what.length === 0)
     return malformed(`what has words of ${getWords.join(', ')}, with spaces between`)
   const desc = timeOf(body.desc?.ims)
-  const sub = subOf(body.sub, self)
+  const sub = subOf(body.sub, self, now)
   if (desc === null || sub === null)
     return malformed('ims looks like 2026-12-01T00:00:00Z, and user is an id as usr…')
   if (isRefusal(sub)) return sub
   return {
     what,
-    ...(desc === undefined ? {} : { desc: { ims: desc } }),
+    ...(desc === undefined ? {} : { desc: { ims: possibleIms(desc, now) } }),
     ...(isEmpty(sub) ? {} : { sub }),
     ...present('data', pageOf(body.data)),
     ...present('del', pageOf(body.del)),
     ...present('react', pageOf(body.react)),
-    ...(withReactions ? { withReactions } : {}),
+    ...(session.knowsReactions ? { withReactions: true } : {}),
   }
 }
 
@@ -53,20 +55,30 @@ export function timeOf(text: string | null | undefined): number | undefined | nu
 
 const timePattern = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/
 
+/** An `ims` that is further ahead than this comes from a wrong clock, ms. */
+const maxImsAheadMs = 300_000
+
+/** Apps keep the latest time that they have ever seen. One in the future would hide all changes until then, so it counts as 1970. */
+function possibleIms(ims: number, now: number): number {
+  return ims > now + maxImsAheadMs ? 0 : ims
+}
+
 type SubQuery = NonNullable<GetQuery['sub']>
 
-function subOf(body: GetParts['sub'], self: UserId): SubQuery | Refusal | null {
+function subOf(body: GetParts['sub'], self: UserId, now: number): SubQuery | Refusal | null {
   const ims = timeOf(body?.ims)
   if (ims === null) return null
   const user = body?.user ? parseUserId(body.user) : undefined
   if (user === null) return null
   const address = body?.topic ? existingTopic(body.topic, self) : undefined
   if (address !== undefined && isRefusal(address)) return address
+  const page = limitOf(body?.limit)
   return {
-    ...(ims === undefined ? {} : { ims }),
+    // Whoever asks for pages needs `ims` to get on, also past rows that are dated in the future.
+    ...(ims === undefined ? {} : { ims: isEmpty(page) ? possibleIms(ims, now) : ims }),
     ...(user === undefined ? {} : { user }),
     ...(address === undefined ? {} : { topic: address.topic }),
-    ...limitOf(body?.limit),
+    ...page,
   }
 }
 

@@ -16,7 +16,7 @@ export const get: VerbHandler = {
     const address = addressOf(session, body, extra)
     if (isRefusal(address)) return address
     if (body.what === scheduledWord) return listScheduled(session, address, body)
-    const query = queryOf(body, address.from.uid, session.knowsReactions)
+    const query = queryOf(body, address.from.uid, session)
     if (isRefusal(query)) return query
     const found = searchIn(query, extra)
     if (found === null)

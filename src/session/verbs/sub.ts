@@ -7,6 +7,7 @@ import { queryOf } from '../get-query.ts'
 import { isRefusal, malformed, refusal } from '../refusal.ts'
 import type { Refusal } from '../refusal.ts'
 import { getParts, part, setParts, shape, text } from '../schema.ts'
+import type { Session } from '../session.ts'
 import type { GetParts, Maybe, NamedBody, SetParts } from '../schema.ts'
 import { minted } from '../session-deps.ts'
 import type { SessionDeps } from '../session-deps.ts'
@@ -33,7 +34,7 @@ export const sub: VerbHandler = {
     if (open !== undefined && !session.deps.options.openGroups) return refusal('topic-not-found')
     const attachOnly = extra?.attachOnly === true && create === undefined && open === undefined
     const said = open === undefined && !attachOnly ? body : { get: body.get }
-    const command = commandOf(said, from.uid, create, session.knowsReactions)
+    const command = commandOf(said, from.uid, create, session)
     if (isRefusal(command)) return command
     const files = attachmentsOf(extra)
     if (files === null) return tooManyFiles
@@ -56,11 +57,11 @@ function commandOf(
   body: SubBody,
   self: UserId,
   create: 'grp' | 'chn' | undefined,
-  withReactions: boolean,
+  session: Session,
 ): SubCommand | Refusal {
   const { set, get } = body
   if (set?.sub?.user) return malformed('{sub} is for yourself; add others with {set sub}')
-  const query = get ? queryOf(get, self, withReactions) : undefined
+  const query = get ? queryOf(get, self, session) : undefined
   if (query !== undefined && isRefusal(query)) return query
   return {
     kind: 'sub',
