@@ -120,7 +120,7 @@ export class ProvedAddresses {
   create(purpose: CodePurpose, { meth, val }: Proved, hash: string, now: number): CodeCreated {
     const key = keyOf(purpose, meth)
     const before = this.#codes.get(key)
-    const isOld = before === undefined || before.since + windowMs <= now
+    const isOld = before === undefined || areApart(before.since, now, windowMs)
     const [sent, since] = isOld ? [1, now] : [before.sent + 1, before.since]
     if (sent > maxCodes) return 'too-many'
     const expiresAt = now + lifetimeMs[purpose]
@@ -141,7 +141,7 @@ export class ProvedAddresses {
   pending(meth: string, now: number): string | null {
     const code = this.#codes.get(keyOf('proof', meth))
     if (code === undefined || code.hash === '') return null
-    return code.expiresAt - lifetimeMs.proof + resendMs <= now ? code.val : null
+    return areApart(code.expiresAt - lifetimeMs.proof, now, resendMs) ? code.val : null
   }
 
   /** Somebody answers with a code. The right one can be sent again until it is used, but not while another session holds it. */
@@ -231,4 +231,9 @@ export class ProvedAddresses {
 
 function keyOf(purpose: CodePurpose, meth: string): string {
   return `${purpose} ${meth}`
+}
+
+/** Also if `then` is in the future: a clock that was ahead must keep nobody waiting until that day. */
+function areApart(then: number, now: number, ms: number): boolean {
+  return Math.abs(now - then) >= ms
 }

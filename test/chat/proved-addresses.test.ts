@@ -40,6 +40,15 @@ test('five codes in an hour, each good for a day and three wrong answers', () =>
   expect(check(world, 'h7')).toBe('spent')
 })
 
+test('a code that was sent while the clock was ahead uses up nothing afterwards', () => {
+  const addresses = new ProvedAddresses(undefined)
+  const address = { meth: 'email', val: 'd@example.org' }
+  addresses.create('proof', address, 'h', 365 * 24 * hour)
+  expect(addresses.pending('email', hour)).toBe(address.val)
+  const daily = [1, 2, 3, 4, 5].map((n) => addresses.create('proof', address, 'h', n * 24 * hour))
+  expect(daily).not.toContain('too-many')
+})
+
 test('only a proved address sets a new password, within 15 minutes', () => {
   const world = newcomer()
   expect(code(world, 'r1', 'reset')).toBe(null)
