@@ -147,7 +147,7 @@ export class ClusterClock implements Clock, TimeExchange {
       }
       this.decide()
     }
-    return machine.monotonic() + this.#offset
+    return Math.round(machine.monotonic() + this.#offset)
   }
 
   monotonic(): number {

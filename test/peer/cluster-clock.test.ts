@@ -128,6 +128,14 @@ test('a node takes over the time of the others as soon as it hears of it', () =>
   expect([clock.report().source, clock.now()]).toEqual(['majority', later])
 })
 
+test('a time that is taken from others has whole ms, as the times that clients send back', () => {
+  const world = new Machines(3)
+  const { clock } = world.nodes[0]!
+  const later = world.truth + hour
+  for (const node of [2, 3]) clock.heard(node, { agreed: later, machine: later }, 0.5)
+  expect(clock.now()).toBe(later)
+})
+
 describe('all clocks at once', () => {
   const all = (world: Machines, offset: number): void => {
     for (const node of world.nodes) node.offset = offset
