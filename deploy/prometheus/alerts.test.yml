@@ -95,3 +95,29 @@ tests:
             exp_annotations:
               summary: 769 of 1,023 node indexes are used; after the last, no dead node can be replaced
               cure: Each node or edge that joins uses one for ever. Keep the data folders of edges. Before the last is gone, restore a backup into a new cluster (docs/operating/over-the-years.md).
+  - interval: 15s
+    name: one node has started with a clock that is 30 days ahead, and another one is right
+    input_series:
+      - series: flotilla_clock_leap_seconds{node="n1"}
+        values: 2592000+0x40
+      - series: flotilla_clock_timestamp_seconds{node="n1"}
+        values: 2592000+15x40
+      - series: flotilla_clock_leap_seconds{node="n2"}
+        values: 0+0x40
+      - series: flotilla_clock_timestamp_seconds{node="n2"}
+        values: 0+15x40
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: FlotillaClockInDoubt
+        exp_alerts:
+          - exp_labels: { severity: critical, node: n1 }
+            exp_annotations:
+              summary: The time of n1 is days away from the one that it last knew
+              cure: If the clock is wrong, set it today, before the node believes it and deletes by it. If it is right, as after a long pause, say `flotilla clock trust`. docs/operating/wrong-clock.md has more.
+      - eval_time: 6m
+        alertname: FlotillaWrongTime
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: The time of n1 differs by 30d 0h 0m 0s from that of Prometheus
+              cure: Nodes do not notice a time that is wrong on all of them. Compare `flotilla clock` with a clock that you trust. docs/operating/wrong-clock.md has more.

@@ -77,6 +77,20 @@ groups:
         annotations:
           summary: 'The clock of {{ $labels.node }} differs by {{ $value }} s from the others'
           cure: Set its clock by NTP. docs/operating/wrong-clock.md has more.
+      - alert: FlotillaClockInDoubt
+        expr: flotilla_clock_leap_seconds != 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The time of {{ $labels.node }} is days away from the one that it last knew'
+          cure: If the clock is wrong, set it today, before the node believes it and deletes by it. If it is right, as after a long pause, say `flotilla clock trust`. docs/operating/wrong-clock.md has more.
+      - alert: FlotillaWrongTime
+        expr: abs(flotilla_clock_timestamp_seconds - timestamp(flotilla_clock_timestamp_seconds)) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The time of {{ $labels.node }} differs by {{ $value | humanizeDuration }} from that of Prometheus'
+          cure: Nodes do not notice a time that is wrong on all of them. Compare `flotilla clock` with a clock that you trust. docs/operating/wrong-clock.md has more.
       - alert: FlotillaEventLoopLate
         expr: flotilla_nodejs_eventloop_lag_p99_seconds > 0.25
         for: 5m

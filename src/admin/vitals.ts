@@ -34,6 +34,8 @@ export interface Vitals extends Readiness {
   /** Of the disk with the data folder. */
   readonly diskFreeBytes: number
   readonly clockAheadMs: number
+  /** `ClockFacts.leapMs`. 0: the time is not in doubt. Nodes up to 0.3.16 do not say it. */
+  readonly clockLeapMs?: number
   /** The busiest topics that this node owns, while somebody watches. Missing: its version does not say it. */
   readonly busiest?: readonly BusyTopic[]
 }

@@ -132,6 +132,7 @@ export class ClusterQuestions {
       memoryBytes: memoryBytes(),
       diskFreeBytes: metrics.value('disk_free_bytes'),
       clockAheadMs: metrics.value('clock_ahead_seconds') * 1_000,
+      clockLeapMs: metrics.value('clock_leap_seconds') * 1_000,
       busiest: deps.busy.busiest(),
     }
   }

@@ -103,6 +103,8 @@ export class ClusterClock implements Clock, TimeExchange {
   readonly #deps: ClusterClockDeps
   readonly #peers = new Map<NodeIndex, Peer>()
   readonly #ahead: Gauge
+  readonly #leap: Gauge
+  readonly #time: Gauge
   /** The agreed time minus the monotonic time. */
   #offset: number
   /** The same for the last time that was not in doubt. */
@@ -132,6 +134,14 @@ export class ClusterClock implements Clock, TimeExchange {
     this.#ahead = deps.metrics.gauge(
       'clock_ahead_seconds',
       'How far the clock of this machine is ahead of the time that the node gives out',
+    )
+    this.#leap = deps.metrics.gauge(
+      'clock_leap_seconds',
+      'How far the time of this node is ahead of the one that it last knew, while that is in doubt; 0: it is not',
+    )
+    this.#time = deps.metrics.gauge(
+      'clock_timestamp_seconds',
+      'The time that this node gives out, since 1970; it is noted each second',
     )
   }
 
@@ -210,6 +220,7 @@ export class ClusterClock implements Clock, TimeExchange {
       this.#slept = { ms: this.#sleptSoFar(), offset: machine }
     }
     this.#weighLeap(mono)
+    this.#time.set((mono + this.#offset) / 1_000)
   }
 
   /** An administrator says that the clock of this machine is right. */
@@ -248,6 +259,7 @@ export class ClusterClock implements Clock, TimeExchange {
 
   #weighLeap(mono: number): void {
     if (!this.isInDoubt) return this.#know()
+    this.#leap.set((this.#offset - this.#known) / 1_000)
     if (this.#doubtEnds === null) {
       const lastKnown = new Date(mono + this.#known).toISOString()
       this.#deps.logger.error({ lastKnown }, says.inDoubt)
@@ -265,6 +277,7 @@ export class ClusterClock implements Clock, TimeExchange {
     if (this.#doubtEnds !== null) this.#deps.logger.info({}, 'the clock is no longer in doubt')
     this.#doubtEnds = null
     this.#known = this.#offset
+    this.#leap.set(0)
     this.#remember()
   }
 

@@ -187,6 +187,9 @@ test('a node whose admin address is not known here is judged by what others have
     { what: 'versions', grade: 'care', says: 'n1: 1.0.0\nn2: 0.9.0' },
     { what: 'clocks', grade: 'care', says: 'n2: 1 h ahead' },
   ])
+  expect(worse(diagnose([node('n1'), second({ clockLeapMs: -365 * dayMs })], now))).toMatchObject([
+    { what: 'clocks', says: expect.stringContaining('n2: its time is 365 d before') },
+  ])
 })
 
 test('an option that differs is named with what each node has', () => {

@@ -1,7 +1,16 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from 'vitest'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import type { Administration } from '../../src/admin/administration.ts'
@@ -23,6 +32,8 @@ let out: string
 
 /** Nodes that neither a command nor the others reach. */
 const down = new Set<string>()
+/** Of nodes whose time is in doubt, ms. */
+const leaps = new Map<string, number>()
 /** How often nodes were asked for the members. */
 let asked = 0
 /** Whether n1 was removed, and whether it has ended. */
@@ -41,6 +52,7 @@ const vitalsOf = (i: number): Vitals | null => {
     reasons: [],
     version: '0',
     clockAheadMs: 0,
+    clockLeapMs: leaps.get(names[i]!),
     syncs,
     ...admin,
   } as unknown as Vitals
@@ -157,6 +169,12 @@ test('every command that asks all nodes also asks those that joined later', asyn
       ['n3', undefined, 0],
     ])
   }
+})
+
+test('clock tells of a time in doubt at a node that only the others reach', async () => {
+  leaps.set('n3', 30 * 86_400_000)
+  onTestFinished(() => leaps.clear())
+  await expect(json('clock', ...doors()[0]!)).rejects.toThrow('n3: its time is 30 d after')
 })
 
 test.each(['ring', 'clock'])(

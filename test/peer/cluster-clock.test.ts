@@ -48,6 +48,7 @@ class Machine {
   slept = 0
   remembered: number | undefined
   clock: ClusterClock
+  readonly gauges = new Map<string, number>()
   readonly index: number
   readonly #world: Machines
 
@@ -69,7 +70,10 @@ class Machine {
       remembered: this.remembered,
       remember: (time) => (this.remembered = time),
       logger: silentLogger,
-      metrics: noMetrics,
+      metrics: {
+        ...noMetrics,
+        gauge: (name) => ({ set: (value) => void this.gauges.set(name, value) }),
+      },
     })
     return this.clock
   }
@@ -268,6 +272,17 @@ describe('a start with a clock that is far from the last known time', () => {
     expect(doubts(world)).toEqual([true])
     world.run(10 * second)
     expect([...doubts(world), world.nodes[0]!.restart().isInDoubt]).toEqual([false, false])
+  })
+
+  test.for([year, -year])('%i ms off: metrics show it, though all clocks agree', (offset) => {
+    const world = started([offset, offset, offset])
+    const { gauges, clock } = world.nodes[0]!
+    const time = (world.truth + offset) / second
+    expect(gauges.get('clock_ahead_seconds')).toBe(0)
+    expect(gauges.get('clock_timestamp_seconds')).toBeCloseTo(time, -1)
+    expect(gauges.get('clock_leap_seconds')).toBeCloseTo(offset / second, -2)
+    clock.trust()
+    expect(gauges.get('clock_leap_seconds')).toBe(0)
   })
 
   test('the time that was known runs on beside it', () => {

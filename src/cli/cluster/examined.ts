@@ -83,5 +83,6 @@ export function factsOf({ name, role, said, heard }: Examined): Facts[] {
   }
   if (heard === undefined) return []
   const { version, clockAheadMs: aheadMs } = heard
-  return [{ name, role, readiness: heard, version, followsClock: true, aheadMs, vitals: heard }]
+  const clock = { followsClock: true, aheadMs, leapMs: heard.clockLeapMs || undefined }
+  return [{ name, role, readiness: heard, version, ...clock, vitals: heard }]
 }

@@ -32,7 +32,7 @@ const showCommand: CommandModule<object, Asked> = {
       clock === null ? Math.abs(aheadMs) >= oddMs : clock.source !== 'machine',
     )
     if (odd.length === 0) {
-      refuseLeaps(clocks)
+      refuseLeaps(answers)
       return refuseSilent(answers)
     }
     const names = odd.map(({ node }) => node).join(', ')
@@ -65,10 +65,11 @@ export const clockCommand: CommandModule = {
   handler: () => {},
 }
 
-function refuseLeaps(clocks: readonly NodeClock[]): void {
-  const leaps = clocks.flatMap(({ node, clock }) =>
-    clock?.leapMs === undefined ? [] : [`${node}: ${leapText(clock.leapMs)}`],
-  )
+function refuseLeaps(answers: readonly MemberAnswer<ClockFacts>[]): void {
+  const leaps = answers.flatMap(({ name, vitals, answer }) => {
+    const leapMs = 'value' in answer ? answer.value.leapMs : vitals?.clockLeapMs
+    return leapMs ? [`${name}: ${leapText(leapMs)}`] : []
+  })
   if (leaps.length === 0) return
   const cure = 'If the time is right: flotilla clock trust. If not: docs/operating/wrong-clock.md'
   throw new CommandFailed('unhealthy', [...leaps, cure].join('\n'))
