@@ -82,7 +82,7 @@ export class Groups {
     const made = await this.#client.ask('sub', { topic: 'new', set: { desc: { public: shown } } })
     const { code, topic } = made
     if (code >= 300 || topic === undefined) return kimResultOf(code, true)
-    this.#history.attached.add(topic)
+    this.#history.made(topic)
     for (const user of new Set(users)) {
       if (user !== this.#uid) await this.#invite(topic, user as UserId)
     }
@@ -157,7 +157,7 @@ export class Groups {
       return failed(statuses.noDestination, 'there is no such account or group')
     }
     if (user === this.#uid && joins) return kimResultOf(await this.#history.join(topic), true)
-    if (user === this.#uid) this.#history.attached.delete(topic)
+    if (user === this.#uid) this.#history.left(topic)
     else {
       // Only a session that is attached may let others in or out.
       const entered = await this.#history.attach(topic)

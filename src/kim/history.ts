@@ -31,6 +31,20 @@ interface Place {
   readonly seq: number
 }
 
+/** What a connection knows of a topic to which its session is attached, or is about to be. */
+class Stream {
+  /** The code with which the session was attached, or will be: that may be refused. */
+  entered = Promise.resolve(200)
+  /** Behind which message it begins. */
+  begins = 0
+  /** What it brings, but is older than the login or the membership: messages up to a number and before a time, ms. */
+  old: { readonly upTo: number; readonly before: number } | null = null
+  /** The last message that it has brought. */
+  last = 0
+  /** The received mark that this client has set. */
+  received = 0
+}
+
 /** Finds messages by KIM's numbers, in all chats of one user, as the user may read them. */
 export class KimHistory {
   readonly #client: TranslatedClient
@@ -39,17 +53,8 @@ export class KimHistory {
   readonly #known = new Map<bigint, Place>()
   /** The known numbers that no acknowledgement has covered, rising. */
   readonly #unmarked: bigint[] = []
-  /** The received marks that this client has set. */
-  readonly #received = new Map<string, number>()
-  /** Topics to which the session is attached. */
-  readonly attached = new Set<string>()
-  /** Behind which message their streams begin, and when that is known. */
-  readonly #begins = new Map<string, number>()
-  readonly #entered = new Map<string, Promise<number>>()
-  /** What their streams bring, but is older than the login or the membership: messages up to a number and before a time, ms. */
-  readonly #old = new Map<string, { readonly upTo: number; readonly before: number }>()
-  /** The last message that each stream has brought. */
-  readonly #streamed = new Map<string, number>()
+  /** Nothing is kept of other topics: a client may name any number of them. */
+  readonly #streams = new Map<string, Stream>()
   readonly #loggedInAt: number
   #reading: {
     readonly topic: string
@@ -72,9 +77,25 @@ export class KimHistory {
       this.#reading.found.set(seq, data)
       return true
     }
-    this.#streamed.set(topic, seq)
-    const old = this.#old.get(topic)
-    return old !== undefined && seq <= old.upTo && Date.parse(ts) < old.before
+    const stream = this.#streams.get(topic)
+    if (stream === undefined) return false
+    stream.last = seq
+    const { old } = stream
+    return old !== null && seq <= old.upTo && Date.parse(ts) < old.before
+  }
+
+  isAttached(topic: string): boolean {
+    return this.#streams.has(topic)
+  }
+
+  /** The session has made a group, and is attached to it. */
+  made(topic: string): void {
+    this.#streams.set(topic, new Stream())
+  }
+
+  /** The session is no longer attached to the topic. */
+  left(topic: string): void {
+    this.#streams.delete(topic)
   }
 
   knows(id: bigint): boolean {
@@ -109,8 +130,9 @@ export class KimHistory {
       if (seq > (marks.get(topic) ?? 0)) marks.set(topic, seq)
     }
     for (const [topic, seq] of marks) {
-      if (seq <= (this.#received.get(topic) ?? 0)) continue
-      this.#received.set(topic, seq)
+      const stream = this.#streams.get(topic)
+      if (seq <= (stream?.received ?? 0)) continue
+      if (stream !== undefined) stream.received = seq
       this.#client.request('note', { topic, what: 'recv', seq })
     }
   }
@@ -125,14 +147,13 @@ export class KimHistory {
 
   /** The same for what the user asks for: it makes them a member, and lifts their own block. */
   async join(topic: string): Promise<number> {
-    const isIn = this.attached.has(topic) && ((await this.#entering(topic)) ?? 200) < 300
+    const isIn = this.isAttached(topic) && ((await this.#entering(topic)) ?? 200) < 300
     return isIn ? 200 : this.#begin(topic, this.#cursorOf(topic, liveCursor), false)
   }
 
-  /** The code with which the session was attached, or will be: that may be refused. Undefined: it is not. */
+  /** Undefined: the session is not attached, and has not asked for that. */
   #entering(topic: string): Promise<number> | undefined {
-    if (!this.attached.has(topic)) return undefined
-    return this.#entered.get(topic) ?? Promise.resolve(200)
+    return this.#streams.get(topic)?.entered
   }
 
   #begin(
@@ -140,20 +161,20 @@ export class KimHistory {
     asked: Promise<number | undefined> | number,
     attachOnly: boolean,
   ): Promise<number> {
-    this.attached.add(topic)
+    const stream = new Stream()
+    this.#streams.set(topic, stream)
     const enter = async (): Promise<number> => {
       const cursor = await asked
       if (cursor === undefined) return errors['no-owner'].ctrl
       const { code, params } = await this.#enter(topic, cursor, attachOnly)
-      this.#begins.set(topic, Math.min(cursor, Number(params?.['seq'] ?? 0)))
+      stream.begins = Math.min(cursor, Number(params?.['seq'] ?? 0))
       return code
     }
-    const entered = enter().then((code) => {
-      if (code >= 300) this.attached.delete(topic)
+    stream.entered = enter().then((code) => {
+      if (code >= 300 && this.#streams.get(topic) === stream) this.left(topic)
       return code
     })
-    this.#entered.set(topic, entered)
-    return entered
+    return stream.entered
   }
 
   /**
@@ -171,25 +192,27 @@ export class KimHistory {
     const upTo = Math.min(row.seq, latest)
     const before = Math.max(this.#loggedInAt, row.joined ?? 0)
     if (row.touched < before) return upTo
-    this.#old.set(topic, { upTo, before })
+    const stream = this.#streams.get(topic)
+    if (stream !== undefined) stream.old = { upTo, before }
     return Math.min(row.missedAfter ?? upTo, upTo)
   }
 
   /** There was a message in a topic while the session was not attached to it. The stream begins with that, or earlier. */
   async missed(topic: string, seq: number): Promise<void> {
-    if (!this.attached.has(topic)) {
+    const stream = this.#streams.get(topic)
+    if (stream === undefined) {
       if (isPassing(await this.attach(topic, seq - 1))) this.#again(topic, seq)
       return
     }
     // The session may have been about to attach, and then its stream begins too late.
-    await this.#entered.get(topic)
-    if (!this.attached.has(topic)) return this.missed(topic, seq) // that has failed
-    const begins = this.#begins.get(topic) ?? 0
+    await stream.entered
+    if (this.#streams.get(topic) !== stream) return this.missed(topic, seq) // that has failed
+    const { begins } = stream
     if (seq > begins) return
-    this.#begins.set(topic, seq - 1)
+    stream.begins = seq - 1
     const { code } = await this.#enter(topic, seq - 1, true)
     if (!isPassing(code)) return
-    this.#begins.set(topic, begins)
+    stream.begins = begins
     this.#again(topic, seq)
   }
 
@@ -291,7 +314,8 @@ export class KimHistory {
   async #placeIn(topic: string): Promise<number | undefined> {
     const code = await this.#patiently(() => this.attach(topic))
     if (code >= 300) return code >= 500 ? undefined : 0
-    return Math.max(this.#begins.get(topic) ?? 0, this.#streamed.get(topic) ?? 0)
+    const stream = this.#streams.get(topic)
+    return stream === undefined ? 0 : Math.max(stream.begins, stream.last)
   }
 
   /** Messages from `low` to `high` that came at `since` or later, the newest first, in pages until there are `most`. */

@@ -330,7 +330,7 @@ export class KimClient implements Translator {
     } else if (pres?.topic === 'me' && pres.what === 'acs') {
       this.#welcome(pres.src ?? '')
     } else if (ctrl?.code === 205 && ctrl.topic !== undefined) {
-      this.#history?.attached.delete(ctrl.topic)
+      this.#history?.left(ctrl.topic)
     }
   }
 
@@ -341,7 +341,7 @@ export class KimClient implements Translator {
 
   /** The client hears of a new group before it hears what is said there. */
   #welcome(topic: string): void {
-    if (!topic.startsWith('grp') || this.#history?.attached.has(topic) === true) return
+    if (!topic.startsWith('grp') || this.#history?.isAttached(topic) === true) return
     this.#pushes = this.#pushes.then(() => this.#groups?.welcome(topic))
   }
 

@@ -4,6 +4,7 @@ import type { UserId } from '../../src/ids/user-id.ts'
 import { bodies } from '../../src/kim/bodies.ts'
 import { kimProtocol } from '../../src/kim/kim-protocol.ts'
 import { statuses } from '../../src/kim/packets.ts'
+import { liveHeap } from '../session/heap.ts'
 import { LiveWorld } from '../session/live-world.ts'
 import { kimSecret, StockKimClient } from './stock-client.ts'
 
@@ -51,4 +52,18 @@ test('a stranger can neither fill the list of somebody who is online nor leave t
   expect(Object.keys((await row())?.public ?? {})).toEqual(['fn'])
   await stranger.request('del', { what: 'user', hard: true })
   await expect.poll(row, { timeout: 10_000 }).toBeNull()
+})
+
+test('a connection keeps nothing of the groups that it could not enter', async () => {
+  const length = 100_000
+  const heapAfter = async (first: number, count: number): Promise<number> => {
+    for (let n = first; n < first + count; n++) {
+      const groupId = `grp${n}`.padEnd(length, 'x')
+      const { header } = await ann.ask('chat.group.join', '', bodies.groupMember, { groupId })
+      expect(header.status).not.toBe(statuses.ok)
+    }
+    return liveHeap()
+  }
+  const before = await heapAfter(0, 5)
+  expect(((await heapAfter(5, 40)) - before) / 40).toBeLessThan(length / 2)
 })

@@ -29,7 +29,7 @@ test('a member whose invitation got no answer is invited again', async () => {
     timers: time,
     accounts: { userOf: async (name: string) => accounts.get(name) ?? null },
   } as unknown as KimClientDeps
-  const history = { attached: new Set() } as unknown as KimHistory
+  const history = { made() {} } as unknown as KimHistory
   const groups = new Groups(client, deps, history, ann)
   const group = {
     name: 'Lunch',

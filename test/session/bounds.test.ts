@@ -1,12 +1,11 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { describe, expect, test, vi } from 'vitest'
 import { work } from '../../src/edge/work-debts.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { SendQueue, TurnFlusher } from '../../src/session/send-queue.ts'
 import { eventually, group, TestClient, TestEdge } from './edge-fixture.ts'
+import { liveHeap } from './heap.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 const proxy = 'PROXY TCP4 10.0.0.9 10.0.0.1 1000 80\r\n'
@@ -145,16 +144,13 @@ function stalledPipe() {
 
 test('what is cut from a {hi} is not kept', async () => {
   await using edge = await TestEdge.open()
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
   const heapAfter = async (count: number): Promise<number> => {
     for (let n = 0; n < count; n++) {
       const client = await TestClient.open(edge.url)
       const long = String(n).padEnd(30_000, 'x')
       await client.ask({ hi: { ver: '0.25', ua: long, dev: long, lang: long, platf: long } })
     }
-    collect()
-    return process.memoryUsage().heapUsed
+    return liveHeap()
   }
   const before = await heapAfter(10)
   expect(((await heapAfter(100)) - before) / 100).toBeLessThan(30_000)
