@@ -45,6 +45,14 @@ export const limits = {
   maxDeliveryBytes: 512 * 1024,
 } as const
 
+/**
+ * A copy of a text. In V8 a part that was cut from a text keeps all of it in memory. So copy what is kept for long: bounds
+ * count it as short, and the rest may be a password.
+ */
+export function ownText(part: string): string {
+  return JSON.parse(JSON.stringify(part)) as string
+}
+
 /** Memory that many objects of a node use together, up to one bound. Each adds what it takes and gives back. */
 export class MemoryShare {
   readonly maxBytes: number

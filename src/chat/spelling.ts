@@ -1,3 +1,5 @@
+import { ownText } from '../limits.ts'
+
 /** Marks on one letter; Burmese and Tibetan need five. Above: it is no name. */
 const maxMarks = 6
 const tooManyMarks = new RegExp(`\\p{M}{${maxMarks + 1}}`, 'u')
@@ -19,7 +21,7 @@ const odd = [
  * Only what has marks is composed, so the names from up to 0.3.8, which have none, stay as they are.
  */
 export function normalName(said: string): string {
-  const name = said.toLowerCase()
+  const name = ownText(said.toLowerCase())
   // To compose a long run of marks takes seconds.
   if (!/\p{M}/u.test(name) || tooManyMarks.test(name)) return name
   return (

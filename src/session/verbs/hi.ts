@@ -1,3 +1,4 @@
+import { ownText } from '../../limits.ts'
 import { clientProtocol } from '../../wire/versions.ts'
 import { maxTagLength, minTagLength, oldestVersion } from '../session-options.ts'
 import { iceServers } from '../ice-servers.ts'
@@ -79,12 +80,9 @@ function greet(session: Session, body: HiBody, heartbeatS: number | null): Refus
   session.reply(body.id ?? undefined, undefined, greeting, text, params)
 }
 
-/** A copy of the beginning, in whole characters. In V8 a slice would keep all of the text for as long as the session lives. */
+/** The beginning, in whole characters. */
 function cut(said: string, most: number): string {
-  if (said.length <= most) return said
-  return Buffer.from(said.slice(0, most).replace(/\p{Surrogate}$/u, ''), 'utf16le').toString(
-    'utf16le',
-  )
+  return said.length <= most ? said : ownText(said.slice(0, most).replace(/\p{Surrogate}$/u, ''))
 }
 
 /** Grants the heartbeat that the client asks for, within bounds. Polls are signs of life anyway. */
