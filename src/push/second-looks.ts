@@ -60,7 +60,9 @@ export class SecondLooks {
   ): void {
     const known = this.#planned.get(topic)
     const from = Math.min(...news.map(({ seq }) => seq))
-    const readers = new Map(there.map((uid) => [uid, known?.readers.get(uid) ?? from]))
+    // No function in here may name `known`: the timer would keep it, and with it all the looks before.
+    const readers = new Map<UserId, number>()
+    for (const uid of there) readers.set(uid, known?.readers.get(uid) ?? from)
     this.#end(topic)
     if (this.#readers + readers.size > maxReaders) return
     const messages = fewOf([...news, ...(known?.messages ?? [])])

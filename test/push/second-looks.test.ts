@@ -5,6 +5,7 @@ import type { TopicName } from '../../src/ids/topic-name.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { PushReceiver } from '../../src/push/push-receiver.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
+import { liveHeap } from '../session/heap.ts'
 
 const flood = Array.from({ length: 30 }, (_, n) => n + 2).join(',')
 
@@ -55,4 +56,35 @@ test.for([
   }
   await time.advance(180_000)
   expect(heard).toEqual(expected)
+})
+
+test('a topic that is never quiet keeps few of its messages', async () => {
+  const time = new VirtualTime()
+  const receiver = new PushReceiver({
+    settleMs: 0,
+    idleMs: 60_000,
+    owns: () => true,
+    hasContent: false,
+    ask: async () => ({ readers: [{ uid: 'eve', unread: 1 }] }) as never,
+    timers: time,
+    logger: silentLogger,
+    reads: () => true,
+    sender: { send: async () => true, close: () => {} },
+  })
+  const message = async () => ({ from: '', ts: 9, head: null, content: '"hello"' }) as StoredMessage
+  const write = async (seq: number): Promise<WeakRef<object>> => {
+    const event = { kind: 'message', seq, from: '' } as const
+    const delivery = { id: `d${seq}`, entity: 'grpOne' as TopicName, at: 9, event, message }
+    await receiver.take(delivery, { isWanted: true, failed: (why) => expect.fail(why) })
+    return new WeakRef(delivery)
+  }
+  const written: WeakRef<object>[] = []
+  for (let seq = 1; seq <= 200; seq++) {
+    written.push(await write(seq))
+    await time.advance(30_000)
+  }
+  await new Promise((go) => setImmediate(go)) // a WeakRef holds on until the turn is over
+  liveHeap()
+  expect(written.filter((it) => it.deref() !== undefined).length).toBeLessThan(20)
+  receiver.close()
 })
