@@ -170,6 +170,12 @@ const placeChanges = [
   ],
 ]
 
+/** `switching.js` attaches the open chat, and detaches it: `[of the app, ours]`. */
+const switchChanges = [
+  ['e.subscribe(s.build(),i).then(', 'flotilla.attach(e,s.build(),i).then('],
+  ['leave(e){if(!e||', 'leave(e){return;if(!e||'],
+]
+
 /** In a group, "Delete for All" stands at one's own messages as well, whatever one's rights: `[of the app, ours]`. */
 const ownMessageChange = [
   't&&t.isDeleter()){let i=t.isOwner()',
@@ -204,7 +210,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, first, `flotilla.chat=this,${first}`)
     text = replaced(text, ...againChange)
     text = replaced(text, ...scrollChange)
-    for (const [old, by] of placeChanges) text = replaced(text, old, by)
+    for (const change of [...placeChanges, ...switchChanges]) text = replaced(text, ...change)
     text = replaced(text, ...typingChange, 2)
     text = replaced(text, belowMessage, `flotilla.reactions(this.props),${belowMessage}`)
     for (const [old, by] of [...pollChanges, unreadableChange]) text = replaced(text, old, by)

@@ -157,6 +157,7 @@ function collectPage(version) {
     'shapes.js',
     'sign-in.js',
     'spoken.js',
+    'switching.js',
     'timers.js',
     'unreadable.js',
     'uploads.js',

@@ -57,5 +57,5 @@
     for (const [panel, close] of panels) if (panel.matches(':modal, :popover-open')) close()
     if (flotilla.app?.state.contextMenuVisible) flotilla.app.handleHideContextMenu()
   })
-  Object.assign(flotilla, { closesByEscape })
+  Object.assign(flotilla, { chatIn, closesByEscape })
 })()

@@ -40,6 +40,56 @@ function holds({ page }: Visitor, expression: string): Promise<void> {
   return expect.poll(() => page.evaluate(expression), { timeout: 40_000 }).toBe(true)
 }
 
+/** What the page asks during `work` reaches its node only afterwards. Ends when the node has answered all that followed. */
+async function onSlowLine({ page }: Visitor, work: () => Promise<void>): Promise<void> {
+  const line = await page.evaluateHandle(() => {
+    const { tinode } = (globalThis as any).flotilla.app
+    const [{ sendText }, held] = [tinode._connection, [] as string[]]
+    tinode._connection.sendText = (text: string) => held.push(text)
+    return { tinode, sendText, held }
+  })
+  await work()
+  await line.evaluate(async ({ tinode, sendText, held }) => {
+    tinode._connection.sendText = sendText
+    for (const text of held) tinode._connection.sendText(text)
+    do await tinode.getMeta('me', { what: 'desc' })
+    while (Object.keys(tinode._pendingPromises).length > 0)
+  })
+}
+
+/** Opens a chat by its name alone, and waits for its title. */
+async function turnTo({ page }: Visitor, name: string): Promise<void> {
+  await page.locator('.contact-title', { hasText: name }).click()
+  await page.locator('#topic-title', { hasText: name }).waitFor()
+}
+
+/** Begins in the group "Lunch", and goes on with a phone. */
+async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
+  const { page } = ann
+  await holds(ann, 'flotilla.app.tinode.getTopic(flotilla.openChat()).isSubscribed()')
+  await onSlowLine(ann, () => turnTo(ann, 'Ben').then(() => turnTo(ann, 'Lunch')))
+  expect(await page.locator('#topic-title').textContent()).toBe('Lunch')
+  await ben.say('One.')
+  await page.getByRole('img', { name: '1 unread' }).waitFor()
+
+  await page.setViewportSize({ width: 375, height: 667 })
+  await ann.button('Back').click()
+  await turnTo(ann, 'Ben')
+  await ann.sees('One.')
+  await onSlowLine(ann, async () => {
+    await ann.button('Back').click()
+    await turnTo(ann, 'Ben')
+  })
+  await ben.say('Two.')
+  await ann.sees('Two.')
+
+  await holds(ann, 'flotilla.app.tinode.getTopic(flotilla.openChat()).unread === 0')
+  await page.goBack() // as with the button of a phone
+  await holds(ann, 'flotilla.app.state.chatList.every((it) => !it.isSubscribed())')
+  await ben.say('Three.')
+  await page.getByRole('img', { name: '1 unread' }).waitFor()
+}
+
 describe.runIf(hasBrowser)(
   'the chat page while requests fail',
   { retry: 2, timeout: 120_000 },
@@ -130,6 +180,13 @@ describe.runIf(hasBrowser)(
       await ben.sees('Tea?')
       expect(await ben.page.locator('.poll').count()).toBe(1)
     })
+
+    test('who moves between chats keeps their place, their drafts and what is unread', async () => {
+      await using people = await twoPeople()
+      const { ann, ben } = people
+      await ann.makeGroup('Lunch', 'Ben')
+      await meetsLateAnswers(ann, ben)
+    }, 240_000)
 
     test('it does not say that a code was sent when the request was refused', async () => {
       const page = await browser.newPage()

@@ -1,0 +1,51 @@
+// @ts-check
+// Only the open chat is attached, and only it speaks to the view. The app counted on answers that come before the next click. A
+// late one led back to the chat that had asked, or cut off the one that was open again. And on a phone, "Back" left the chat
+// attached to a view that nobody saw, which marked all new messages as read.
+;(() => {
+  'use strict'
+  const { flotilla } = /** @type {any} */ (window)
+  const { chatIn, openChat } = flotilla
+
+  /** What the view sets when it shows a chat. */
+  const listeners = [
+    'onData',
+    'onAllMessagesReceived',
+    'onInfo',
+    'onMetaDesc',
+    'onSubsUpdated',
+    'onPres',
+    'onAuxUpdated',
+  ]
+  /** @param {any} chat */
+  const silence = (chat) => {
+    for (const name of listeners) chat[name] = undefined
+  }
+
+  /** @param {any} chat one that is not open */
+  const detach = async (chat) => {
+    silence(chat)
+    if (!chat.isSubscribed()) return
+    // A connection that breaks meanwhile detaches it, too.
+    await Promise.allSettled([chat.leave(false)])
+    // The panel "Info" puts listeners back when it closes.
+    if (openChat() !== chat.name) silence(chat)
+    else if (flotilla.chat?.state.topic === chat.name) flotilla.chat.subscribe(chat)
+  }
+
+  /** For the view, which hears the answer only if the chat is still open. @param {any} chat @param {any[]} args */
+  const attach = (chat, ...args) => {
+    const { name } = chat // a new group gets another one
+    const answer = chat.subscribe(...args)
+    return new Promise((tell) => {
+      const end = () => (openChat() === name ? tell(answer) : detach(chat))
+      answer.then(end, end)
+    })
+  }
+
+  window.addEventListener('hashchange', ({ oldURL }) => {
+    const chat = flotilla.app?.tinode.cacheGetTopic(chatIn(oldURL))
+    if (chat && chat.name !== openChat()) void detach(chat)
+  })
+  Object.assign(flotilla, { attach })
+})()
