@@ -39,9 +39,18 @@
     return (above ?? shown(dialogs) ?? open[0] ?? shown(views))?.[1]
   }
 
+  // While somebody composes with an input method, Enter chooses letters and Escape drops them. The app sent half a message, or
+  // closed the chat. Safari ends the composition before it tells of the key, which then has this code.
+  const ofInputMethod = 229
+  window.addEventListener(
+    'keydown',
+    (event) => (event.isComposing || event.keyCode === ofInputMethod) && event.stopPropagation(),
+    true,
+  )
+
   // Between the fields of the app, some of which take back what was typed, and its document, where it closes the chat.
   document.documentElement.addEventListener('keydown', (event) => {
-    if (event.key !== 'Escape' || event.isComposing) return
+    if (event.key !== 'Escape') return
     const close = topmost()
     const field = /** @type {Element} */ (event.target).closest('input, textarea')
     if (close === undefined && (field === null || field.id === 'send-message-input')) return

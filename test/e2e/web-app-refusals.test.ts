@@ -63,6 +63,24 @@ async function turnTo({ page }: Visitor, name: string): Promise<void> {
   await page.locator('#topic-title', { hasText: name }).waitFor()
 }
 
+const fieldOf = ({ page }: Visitor) => page.locator('#send-message-input')
+const written = (one: Visitor) => expect.poll(() => fieldOf(one).inputValue(), { timeout: 20_000 })
+
+/** Enter and Escape choose and drop the letters of an input method, and do nothing else. */
+async function composes(ann: Visitor): Promise<void> {
+  const devtools = await ann.page.context().newCDPSession(ann.page)
+  await ann.write('In ')
+  const text = '日本'
+  await devtools.send('Input.imeSetComposition', { text, selectionStart: 2, selectionEnd: 2 })
+  const press = { type: 'rawKeyDown', windowsVirtualKeyCode: 229 } as const
+  for (const key of ['Enter', 'Escape'])
+    await devtools.send('Input.dispatchKeyEvent', { ...press, key })
+  await devtools.send('Input.insertText', { text })
+  await written(ann).toBe('In 日本')
+  await fieldOf(ann).press('Enter')
+  await ann.sees('In 日本')
+}
+
 /** Begins in the group "Lunch", and goes on with a phone. */
 async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   const { page } = ann
@@ -185,6 +203,7 @@ describe.runIf(hasBrowser)(
       await using people = await twoPeople()
       const { ann, ben } = people
       await ann.makeGroup('Lunch', 'Ben')
+      await composes(ann)
       await meetsLateAnswers(ann, ben)
     }, 240_000)
 
