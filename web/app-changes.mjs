@@ -176,6 +176,13 @@ const switchChanges = [
   ['leave(e){if(!e||', 'leave(e){return;if(!e||'],
 ]
 
+/** `drafts.js` keeps what is in the field for messages: `[of the app, ours, how often]`. */
+const draftChanges = [
+  ['quote:null,message:""', 'quote:null,message:flotilla.firstText(e)'],
+  ['this.props.initMessage||""', 'flotilla.firstText(this.props)', 2],
+  ['e.reply!=this.props.reply&&', 'flotilla.keepDraft(this,e),e.reply!=this.props.reply&&'],
+]
+
 /** In a group, "Delete for All" stands at one's own messages as well, whatever one's rights: `[of the app, ours]`. */
 const ownMessageChange = [
   't&&t.isDeleter()){let i=t.isOwner()',
@@ -211,6 +218,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, ...againChange)
     text = replaced(text, ...scrollChange)
     for (const change of [...placeChanges, ...switchChanges]) text = replaced(text, ...change)
+    for (const change of draftChanges) text = replaced(text, ...change)
     text = replaced(text, ...typingChange, 2)
     text = replaced(text, belowMessage, `flotilla.reactions(this.props),${belowMessage}`)
     for (const [old, by] of [...pollChanges, unreadableChange]) text = replaced(text, old, by)

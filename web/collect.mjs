@@ -138,6 +138,7 @@ function collectPage(version) {
     'counted.js',
     'delays.js',
     'deletions.js',
+    'drafts.js',
     'elements.js',
     'escape.js',
     'expiry.js',

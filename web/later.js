@@ -144,6 +144,7 @@
       const [to, text] = [chat, field.state.message.trim()]
       await scheduleMessage(to, written(to, text), at)
       // Whoever has gone on writing meanwhile keeps that.
+      flotilla.dropDraft(flotilla.app.tinode.cacheGetTopic(to), text)
       if (field.props.topicName === to && field.state.message.trim() === text) {
         field.setState({ message: '' })
         flotilla.chat.handleCancelReply()

@@ -81,6 +81,37 @@ async function composes(ann: Visitor): Promise<void> {
   await ann.sees('In 日本')
 }
 
+/** Begins and ends in the group "Lunch". */
+async function keepsDrafts(ann: Visitor, ben: Visitor): Promise<void> {
+  const { page } = ann
+  await turnTo(ann, 'Ben')
+  await ann.write('A draft')
+  await ann.chooseForLast('Edit')
+  await written(ann).toBe('Hello.')
+  await ann.say('Good morning.')
+  await written(ann).toBe('A draft')
+  await ann.chooseFile('package.json', 'file')
+  await page.locator('#image-preview').waitFor()
+  await page.keyboard.press('Escape')
+  await written(ann).toBe('A draft')
+
+  await turnTo(ann, 'Lunch')
+  await written(ann).toBe('')
+  await ann.chooseForLast('Forward')
+  await page.locator('.forward-dialog .contact-title', { hasText: 'Ben' }).click()
+  await page.locator('#topic-title', { hasText: 'Ben' }).waitFor()
+  await ann.button('Send message').click()
+  await ben.sees('In 日本')
+  await written(ann).toBe('A draft')
+
+  await ann.button('Send later').click()
+  await onSlowLine(ann, () => ann.scheduleIn(3_600).then(() => turnTo(ann, 'Lunch')))
+  await page.locator('#later-panel li', { hasText: 'A draft' }).waitFor({ state: 'attached' })
+  await turnTo(ann, 'Ben')
+  await written(ann).toBe('')
+  await turnTo(ann, 'Lunch')
+}
+
 /** Begins in the group "Lunch", and goes on with a phone. */
 async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   const { page } = ann
@@ -204,6 +235,7 @@ describe.runIf(hasBrowser)(
       const { ann, ben } = people
       await ann.makeGroup('Lunch', 'Ben')
       await composes(ann)
+      await keepsDrafts(ann, ben)
       await meetsLateAnswers(ann, ben)
     }, 240_000)
 
