@@ -111,6 +111,21 @@ test('a picture has a sign, and a second line is indented like no line of ours',
   expect(await anna.ended).toBe(undefined)
 })
 
+test('whoever is written to in another topic is told how to read it', async () => {
+  const topic = 'grplunch000000'
+  cluster.topics.set(topic, { messages: [], public: { fn: 'Lunch' } })
+  const seq = cluster.publish(topic, 'usrben', 'Soup?')
+  const anna = new Person('anna')
+  anna.types('secret-a', '/me')
+  await anna.sees('you are')
+  for (const session of nodes.flatMap(({ sessions }) => [...sessions]))
+    session.send({ pres: { topic: 'me', src: topic, what: 'msg', seq } })
+  const [, ...commands] = await anna.sees(/\* message 1 in .* (\/join \w+), then (\/\w+)/)
+  anna.types(...commands, '/quit')
+  await anna.ended
+  expect(anna.text).toContain('Soup?')
+})
+
 test('lines sent while the nodes fail are stored once, in order, and shown once', async () => {
   const file = join(mkdtempSync(join(tmpdir(), 'flotilla-chat-')), 'password')
   writeFileSync(file, 'secret\nmore\n')

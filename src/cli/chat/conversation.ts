@@ -238,7 +238,9 @@ export class TerminalChat {
       else if (what === 'off') this.#say(`* ${who} went offline`)
       else if (what === 'msg' && topic === 'me') {
         const by = act === undefined || act === about ? '' : ` by ${this.#names.of(act)}`
-        this.#say(`* message ${seq ?? ''} in ${who}${by}`)
+        // Topics are opened by their id, which nothing else tells.
+        const way = `/join ${harmless(about)}, then /history`
+        this.#say(`* message ${seq ?? ''} in ${who}${by}. To read it: ${way}`)
       } else if (what === 'gone') this.#say(`* ${who} is gone`)
     })
   }
