@@ -1,4 +1,5 @@
-import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, opendirSync, statSync } from 'node:fs'
+import type { Dir } from 'node:fs'
 import { opendir } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { syncName, syncNameInBackground } from './sync-path.ts'
@@ -46,16 +47,21 @@ function makeOne(path: string): void {
   }
 }
 
-/** False also if the folder cannot be read: a sync too many does no harm. */
+/** It reads one name, for there may be millions. False also if the folder cannot be opened: a sync too many does no harm. */
 function isFilled(path: string): boolean {
+  let folder: Dir
   try {
-    return readdirSync(path).length > 0
+    folder = opendirSync(path, { bufferSize: 1 })
   } catch {
     return false
   }
+  try {
+    return folder.readSync() !== null
+  } finally {
+    folder.closeSync()
+  }
 }
 
-/** As isFilled. It reads one name, for there may be millions. */
 async function isFilledInBackground(path: string): Promise<boolean> {
   const folder = await opendir(path, { bufferSize: 1 }).catch(() => null)
   if (folder === null) return false
