@@ -160,7 +160,7 @@ export interface Revocation {
    */
   readonly closed: boolean
   /** The serial until now. Missing: one less. */
-  readonly before?: number
+  readonly before?: number | undefined
 }
 
 /**

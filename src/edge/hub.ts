@@ -289,7 +289,7 @@ export class Hub implements Topics {
         this.#calls.refused(from, m)
         break
       case topicKinds.revoked: {
-        const [, uid, serial, by, closed, before = serial - 1] = m
+        const [, uid, serial, by, closed, before] = m
         this.#logins.revoked({ uid, serial, by, closed, before })
         break
       }
