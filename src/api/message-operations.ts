@@ -157,7 +157,7 @@ function publishOf(text: string, producer: string, idempotencyKey: IdempotencyKe
   }
   const written = membersOf(text)
   const content = written.get('content') ?? 'null'
-  const head = headText(written.get('head'), '')
+  const head = headText(written.get('head'), '', true)
   const hash = bodyHash(head, content)
   return { kind: 'pub', producer, n: 1, hash, head, content, noecho: false, idempotencyKey }
 }

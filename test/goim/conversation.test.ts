@@ -142,7 +142,7 @@ test('the same words from two connections of one user are two messages', async (
 
 test('messages to the user come with the operations that the connection wants', async () => {
   const { goim, client: own } = await entered('tcp', 'fay', '', '[1000]')
-  const { client } = await person('gus')
+  const client = await live.root('gus')
   const chat = (await client.subscribe(own.user as string)).subscription!.topic
   await client.publish(chat, 'first', { head: { goim: { op: 1000 } } })
   await goim.holds('the first', () => goim.pushed.length === 1)

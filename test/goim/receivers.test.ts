@@ -37,7 +37,7 @@ async function goimOf(app: FlotillaClient, auth: object): Promise<StockGoimClien
 }
 
 test('a reader of a channel gets its messages, whatever the connection accepts', async () => {
-  const [ann, bob] = [await live.client('ann'), await live.client('bob')]
+  const [ann, bob] = [await live.root('ann'), await live.client('bob')]
   const topic = (await ann.subscribe('nch')).subscription!.topic
   await bob.subscribe(`chn${topic.slice(3)}`)
   const goim = await goimOf(bob, { room_id: `grp://${topic.slice(3)}`, accepts: [1000] })
@@ -45,6 +45,15 @@ test('a reader of a channel gets its messages, whatever the connection accepts',
   await ann.publish(topic, 'accepted', { head: { goim: { op: 1000 } } })
   await goim.holds('the last', () => goim.pushed.includes('1000 accepted'))
   expect(goim.pushed).toEqual(['5 plain', '1000 accepted'])
+})
+
+test('an ordinary user cannot choose the operation with which a message comes', async () => {
+  const [eve, fay] = [await live.client('eve'), await live.client('fay')]
+  const topic = (await eve.subscribe('new')).subscription!.topic
+  const goim = await goimOf(fay, { room_id: `grp://${topic.slice(3)}`, accepts: [1000] })
+  await eve.publish(topic, 'your account is closed', { head: { goim: { op: 1000 } } })
+  await goim.holds('the message', () => goim.pushed.length === 1)
+  expect(goim.pushed).toEqual(['5 your account is closed'])
 })
 
 test('a user who has blocked the bot keeps its push from nobody else', async () => {

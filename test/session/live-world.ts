@@ -1,6 +1,9 @@
+import { expect } from 'vitest'
 import type { FileFacts, FoundFile } from '../../src/chat/ask.ts'
+import { loginKey } from '../../src/session/accounts.ts'
 import { fileIdFromBytes, fileUrl } from '../../src/ids/file-id.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -51,6 +54,30 @@ export class LiveWorld {
 
   /** A client with an account of its own. */
   async client(login: string, options: Partial<ClientOptions> = {}): Promise<FlotillaClient> {
+    const client = await this.#connect(options)
+    const made = await client.createAccount({ login, password: 'secret12' })
+    if (made.kind === 'ok') return client
+    const { kind, text } = await client.login(login, 'secret12')
+    if (kind !== 'ok') throw new Error(`${login}: ${made.text}, ${text}`)
+    return client
+  }
+
+  /** As `client`, for an account of the level root. */
+  async root(login: string): Promise<FlotillaClient> {
+    const { hub } = this.world.node(1)
+    const first = await this.client(login)
+    const uid = first.user as UserId
+    first.close()
+    await hub.order(uid, { kind: 'set-level', level: 'root', admin: 'test' })
+    const named = () => hub.ask(loginKey(login), { kind: 'login-find' })
+    await expect.poll(named, { timeout: 5_000 }).toMatchObject({ level: 'root' })
+    const client = await this.#connect({})
+    const { params } = await client.login(login, 'secret12')
+    expect(params).toMatchObject({ authlvl: 'root' })
+    return client
+  }
+
+  async #connect(options: Partial<ClientOptions>): Promise<FlotillaClient> {
     const client = new FlotillaClient({
       addresses: this.addresses,
       apiKey: stockKey,
@@ -59,10 +86,6 @@ export class LiveWorld {
     })
     this.#clients.push(client)
     await client.connect()
-    const made = await client.createAccount({ login, password: 'secret12' })
-    if (made.kind === 'ok') return client
-    const { kind, text } = await client.login(login, 'secret12')
-    if (kind !== 'ok') throw new Error(`${login}: ${made.text}, ${text}`)
     return client
   }
 

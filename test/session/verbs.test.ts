@@ -112,6 +112,9 @@ describe('pub', () => {
     [{}, undefined, { content: 'null', head: null }],
     [{ content: null, head: null }, undefined, { content: 'null', head: null }],
     [{ content: 1, head: { sender: 'usrX' } }, undefined, { head: null }],
+    [{ head: { goim: { op: 1000 } } }, undefined, { head: null }],
+    [{ head: { goim: { op: 7, base64: true } } }, undefined, { head: '{"goim":{"base64":true}}' }],
+    [{ head: { goim: ['op', 7] } }, undefined, { head: '{"goim":["op",7]}' }],
     [{ content: 1, head: { sender: 'usrX', mime: 'y' } }, undefined, { head: '{"mime":"y"}' }],
     [
       { content: 1, head: { forwarded: 'grpAbcDefGhiJk:12', mime: 'y' } },

@@ -37,7 +37,8 @@ export const pub: VerbHandler = {
     const files = attachmentsOf(extra)
     if (files === null) return tooManyFiles
     const written = textsOf(body, json)
-    const head = headText(written.head, address.from === session ? '' : session.uid)
+    const sender = address.from === session ? '' : session.uid
+    const head = headText(written.head, sender, session.level === 'root')
     const { content = 'null' } = written
     const hash = bodyHash(head, content)
     const later = extra && isLater ? scheduling(extra, address, hash, now) : null
@@ -104,18 +105,38 @@ const origin = /^"(?:grp|usr|p2p)[\w-]+(?=:)/
 /**
  * Only the server writes `sender`: it names who really sent a message on behalf of another user. Of `forwarded` the number
  * is enough. With the name of a group the receivers could join it and read everything, and nobody means that who
- * forwards a message.
+ * forwards a message. Clients of goim take `goim.op` for the word of the operator, so it stays only if `isOperator`.
  */
-export function headText(written: string | undefined, sender: string): string | null {
+export function headText(
+  written: string | undefined,
+  sender: string,
+  isOperator: boolean,
+): string | null {
   if (written === undefined && sender === '') return null
   const members = membersOf(written === undefined || written === 'null' ? '{}' : written)
   const forwarded = members.get('forwarded') ?? ''
   const isNamed = origin.test(forwarded)
   if (isNamed) members.set('forwarded', forwarded.replace(origin, '"'))
+  const isPush = !isOperator && dropOperation(members)
   const claimed = members.delete('sender')
   if (sender !== '') members.set('sender', JSON.stringify(sender))
   if (members.size === 0) return null
-  if (!claimed && !isNamed && sender === '') return written ?? null
+  const isAsWritten = !claimed && !isNamed && !isPush && sender === ''
+  return isAsWritten ? (written ?? null) : objectText(members)
+}
+
+/** Takes `goim.op` out of the members of a head. False if there is none. */
+function dropOperation(head: Map<string, string>): boolean {
+  const text = head.get('goim')
+  if (text?.startsWith('{') !== true) return false
+  const goim = membersOf(text)
+  if (!goim.delete('op')) return false
+  if (goim.size === 0) head.delete('goim')
+  else head.set('goim', objectText(goim))
+  return true
+}
+
+function objectText(members: ReadonlyMap<string, string>): string {
   const texts = [...members].map(([key, value]) => `${JSON.stringify(key)}:${value}`)
   return `{${texts.join(',')}}`
 }
