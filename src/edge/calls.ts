@@ -54,7 +54,7 @@ interface Call {
    * unknown.
    */
   everSent: boolean
-  /** The latest attempt was refused, so no more answers to it will come. */
+  /** The latest attempt was refused, by its link or by the owner, so no more answers to it will come. */
   isRefused: boolean
   /** Nobody knows the outcome of an earlier attempt. */
   isDoubtful: boolean
@@ -246,11 +246,24 @@ export class Calls {
   up(node: NodeIndex): GroupId[] {
     const again: GroupId[] = []
     for (const [partition, lane] of this.#lanes.entries()) {
-      if (lane.owner !== 0 || lane.lost !== node) continue
-      this.#setOwner(lane, node, lane.term)
-      again.push(partition)
+      const isAgain = lane.owner === 0 && lane.lost === node
+      // Calls that the link did not take go now, before a new one can overtake them.
+      if (isAgain || lane.owner === node) this.#setOwner(lane, node, lane.term)
+      if (isAgain) again.push(partition)
     }
     return again
+  }
+
+  /**
+   * The link from `node` has come up, so all that it answered before is lost. Calls that wait for it
+   * are sent again. One that may not be done twice waits on, because its answer may still come.
+   */
+  answersLost(node: NodeIndex): void {
+    for (const call of this.#lanes.flatMap((lane) => lane.calls)) {
+      if (!call.isOpen || call.sentTo !== node || call.repeat === 'once') continue
+      this.#holdBack(call)
+      this.#doubt(call)
+    }
   }
 
   #setOwner(lane: Lane, owner: NodeIndex, term: Term): void {
@@ -268,11 +281,12 @@ export class Calls {
   }
 
   #send(call: Call, owner: NodeIndex): void {
-    if (call.everSent) this.#resent.add()
-    sometimes(call.everSent, 'topic: a call was sent again to another owner')
     if (call.sentTo !== 0) call.isDoubtful = true
     if (call.everSent) this.#renumber(call)
-    if (!this.#post(owner, call.make(call.id, call.isDoubtful))) return this.#sweepSoon()
+    call.isRefused = !this.#post(owner, call.make(call.id, call.isDoubtful))
+    if (call.isRefused) return this.#holdBack(call)
+    if (call.everSent) this.#resent.add()
+    sometimes(call.everSent, 'topic: a call was sent again to another owner')
     call.sentTo = owner
     call.everSent = true
   }
@@ -280,7 +294,6 @@ export class Calls {
   #renumber(call: Call): void {
     if (call.repeat === 'keyed' && !call.isRefused) call.earlier.push(call.id)
     else this.#byId.delete(call.id)
-    call.isRefused = false
     call.id = this.#byId.add(call)
   }
 

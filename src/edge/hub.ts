@@ -297,6 +297,7 @@ export class Hub implements Topics {
         this.#pressure.heard(from, { isLate: m[1], isWaitedFor: m[2] }, m[3] ?? true)
         break
       case topicKinds.leads:
+        if (m[2] === true) this.#calls.answersLost(from)
         for (const [partition, term] of m[1]) this.#owner(partition, from, term)
         break
       default:

@@ -161,7 +161,7 @@ export class TopicOwner implements PartitionListener {
   /** The link to a node is up: tells it which partitions this node owns. */
   nodeUp(node: NodeIndex): void {
     const leads = this.led.map((p) => [p.id, p.term] as const)
-    if (leads.length > 0) this.#post(node, [topicKinds.leads, leads])
+    this.#post(node, [topicKinds.leads, leads, true])
   }
 
   nodeDown(node: NodeIndex): void {

@@ -304,8 +304,12 @@ export type RefusedMessage = readonly [
   owner: NodeIndex,
   term: Term,
 ]
-/** To every node, when the sender becomes an owner and when a link comes up. */
-export type Leads = readonly [37, readonly (readonly [partition: GroupId, term: Term])[]]
+/** To every node, when the sender becomes an owner and when its link to that node comes up. Nodes up to 0.3.16 know no `isNewLink`. */
+export type Leads = readonly [
+  37,
+  led: readonly (readonly [partition: GroupId, term: Term])[],
+  isNewLink?: true,
+]
 /** Sent by the owner of a user's partition to every node after the commit of a {@link Revocation}. Nodes up to 0.3.15 know no `before`. */
 export type Revoked = readonly [
   38,

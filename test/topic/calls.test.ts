@@ -314,3 +314,27 @@ test('a call that its link does not take is tried again soon, and not at its dea
   time.advance(25)
   expect(sent).toEqual([{ to: 3, call: 1 }])
 })
+
+test('so is one that was under way to the owner before', () => {
+  const { time, sent, reachable, calls, call } = world()
+  calls.owns(2, 1, 1)
+  call('a', 4_000)
+  reachable.delete(3)
+  calls.owns(2, 3, 2)
+  calls.refused(1, [36, 1, 'not-owner', 3, 2])
+  time.advance(100)
+  reachable.add(3)
+  time.advance(25)
+  expect(sent.map(({ to }) => to)).toEqual([1, 3])
+})
+
+test('calls that waited for the link to their owner go before new ones', () => {
+  const { sent, reachable, calls, call } = world()
+  reachable.delete(3)
+  calls.owns(2, 3, 1)
+  call('a')
+  reachable.add(3)
+  expect(calls.up(3)).toEqual([])
+  call('b')
+  expect(sent.map((each) => each.call)).toEqual([1, 2])
+})

@@ -39,6 +39,24 @@ test('a publish that was stored stays accepted when its sender may not write any
   expect(b.answer(id)).toMatchObject({ code: 202, params: { seq: 1 } })
 })
 
+test('what an owner answered before its link to the edge was up is asked again', async () => {
+  const scene = await Scene.make(spread, 2)
+  const { world } = scene
+  const b = scene.client(1)
+  // The link from the owner breaks. The edge finds at once that its own still holds.
+  world.cut.add('1 3')
+  world.node(1).topics.nodeDown(3)
+  world.node(3).topics.nodeDown(1)
+  world.node(3).topics.nodeUp(1)
+  const id = b.publish(group, 'stored')
+  await world.settle(50)
+  world.cut.clear()
+  world.node(1).topics.nodeUp(3)
+  await world.settle(50)
+  expect(b.answer(id)).toMatchObject({ code: 202, params: { seq: 1 } })
+  expect(scene.client(0).data(group)).toEqual([[1, 'stored']])
+})
+
 test('the link to the owner broke at this end only, and is back: calls go there again', () => {
   const time = new VirtualTime()
   const sent: number[] = []
