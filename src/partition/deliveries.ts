@@ -318,6 +318,26 @@ export interface DeliveriesDeps {
   broken(error: unknown): void
 }
 
+/** For one term of an owner. Null: the partition keeps none. */
+export function deliveriesOf(
+  deps: Pick<DeliveriesDeps, 'timers' | 'clock' | 'logger'> & {
+    readonly id: GroupId
+    readonly deliveries?: DeliveryOptions | null
+  },
+  own: Pick<DeliveriesDeps, 'rows' | 'lost' | 'batchDue' | 'broken'>,
+): Deliveries | null {
+  const { id: partition, deliveries: options = null, timers, clock, logger } = deps
+  if (options === null) return null
+  return new Deliveries({
+    ...own,
+    partition,
+    options,
+    timers,
+    clock,
+    logger: logger.child({ partition }),
+  })
+}
+
 /** The progress of receivers, and the first and last row of the log. No read comes to the rows that were removed before `from`. */
 async function readEnds(rows: PartitionRows) {
   const saved = new Map<number, ReceiverProgress>()

@@ -5,10 +5,10 @@ import type { Entity, EntityResult } from '../chat/entity.ts'
 import type { Outcome, OutboxMessage } from '../chat/outcome.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock } from '../ports.ts'
+import type { Cancel, Clock } from '../ports.ts'
 import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
 import { OpenBatch, refuseAll, releaseOf, takeRows, ReleaseQueue } from './batch.ts'
-import { Deliveries } from './deliveries.ts'
+import { deliveriesOf, type Deliveries } from './deliveries.ts'
 import { encodeEffects } from './effect.ts'
 import { EntityCache, runWaiting, type Slot } from './entity-cache.ts'
 import type { PartitionMemory } from './entity-memory.ts'
@@ -26,6 +26,9 @@ import { PartitionRows } from './partition-rows.ts'
 import { Unreadable } from './stand-in.ts'
 import { readMail } from './stored-mail.ts'
 import { Sweeper } from './sweeper.ts'
+
+/** After a refused proposal the owner waits so long, ms. Most likely it is handing over, and each beginning makes all edges report again. */
+const beginAgainMs = 100
 
 /**
  * A slice of all topics, as a replicated state machine.
@@ -45,6 +48,7 @@ export class Partition {
   readonly #meters: PartitionMeters
   #term: Term = 0
   #owned = false
+  #cancelBegin: Cancel | null = null
   readonly #memory: PartitionMemory
   #entities: EntityCache
   #outbox: Outbox | null = null
@@ -271,7 +275,9 @@ export class Partition {
       // Entities in memory are ahead of the log now. Nothing of this batch was sent anywhere.
       sometimes(true, 'partition: a proposal was refused after evaluation')
       refuseAll(batch.releases, 'not-owner')
-      return this.#again()
+      this.#reset('term-changed')
+      this.#cancelBegin = this.#deps.timers.after(beginAgainMs, () => this.#begin())
+      return
     }
     this.#lastIndex = proposed.index
     this.#deliveries?.proposed(proposed.index)
@@ -339,7 +345,12 @@ export class Partition {
       batchDue: () => this.#batch(),
     })
     this.#outbox = outbox
-    const deliveries = this.#newDeliveries()
+    const deliveries = deliveriesOf(this.#deps, {
+      rows: this.#rows,
+      lost: this.#meters.lost,
+      batchDue: () => void (this.#owned && this.#batch()),
+      broken: (error) => this.#broken(error),
+    })
     this.#rows.whenApplied(this.#lastIndex, () => {
       if (this.#outbox !== outbox) return // the term ended meanwhile
       const mail = readMail(this.#deps, this.#rows, outbox, this.#inbox)
@@ -357,25 +368,11 @@ export class Partition {
     })
   }
 
-  #newDeliveries(): Deliveries | null {
-    const options = this.#deps.deliveries ?? null
-    if (options === null) return null
-    return new Deliveries({
-      ...this.#deps,
-      partition: this.id,
-      rows: this.#rows,
-      options,
-      logger: this.#deps.logger.child({ partition: this.id }),
-      lost: this.#meters.lost,
-      batchDue: () => void (this.#owned && this.#batch()),
-      broken: (error) => this.#broken(error),
-    })
-  }
-
   /** Drops every entity, and refuses everything that was evaluated and not released. */
   #reset(why: OwnerError): void {
     const wasOwned = this.#owned
     this.#owned = false
+    this.#cancelBegin?.()
     this.#sweeper.stop()
     const open = this.#open
     this.#open = null

@@ -74,12 +74,27 @@ test('a proposal refused after evaluation: certainly not done, and the memory is
   it.ask('a', publish(1))
   await it.run()
   expect(it.sent).toEqual(['a not-owner'])
+  expect(it.told.at(-1)).toBe('lost')
+  it.time.advance(100)
+  await it.run()
   expect(it.told.slice(-2)).toEqual(['lost', 'owned 1'])
   it.state.refuse = ''
   it.ask('a', publish(1))
   await it.run()
   await it.commit()
   expect(it.sent.at(-1)).toBe('a 202')
+})
+
+test('an owner whose handover succeeds does not begin anew', async () => {
+  const it = await withGroup()
+  it.state.refuse = 'transferring'
+  it.told.length = 0
+  it.ask('a', publish(1))
+  await it.run()
+  it.partition.follow(2, 9)
+  it.time.advance(1_000)
+  await it.run()
+  expect(it.told).toEqual(['lost'])
 })
 
 test('the same number again gets its first answer and stores nothing, also from a new owner', async () => {
