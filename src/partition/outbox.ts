@@ -28,6 +28,8 @@ const maxMessagesInFlight = 256
 export const longOutbox = 16_384
 /** Pause before a delivery without an answer is repeated, ms. */
 const retryMs = 50
+/** The next owner has mostly delivered what was left after so long, ms. */
+const nextOwnerMs = 300
 
 interface Waiting {
   readonly message: OutboxMessage
@@ -168,13 +170,14 @@ export class Outbox {
     else lane.waiting.push({ counter: receipt.counter, wake: then })
   }
 
-  /**
-   * This node is not the owner any more: send nothing. Waiting callers have deadlines of their own.
-   */
+  /** This node is not the owner any more: send nothing. It will hear of no arrival, so callers wait only for `nextOwnerMs`. */
   close(): void {
     this.#count(-this.#messages)
     this.#closed = true
     this.#retry?.()
+    for (const lane of this.#lanes.values()) {
+      for (const { wake } of lane.waiting.splice(0)) this.#timers.after(nextOwnerMs, wake)
+    }
   }
 
   /** Rows may still be read into an outbox that is closed. */

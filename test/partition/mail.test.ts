@@ -77,6 +77,17 @@ test('no answer: the same messages go again; arrived ones are removed by the nex
   expect(removals).toEqual([{ key: effects[0]!.key, value: null }])
 })
 
+test('who waits for a message when the term ends is told after a moment for the next owner', () => {
+  const { made, tasks } = outbox()
+  made.committed(made.add([item(0)], []))
+  let isTold = false
+  made.whenDelivered({ target, counter: 1 }, () => (isTold = true))
+  made.close()
+  expect(isTold).toBe(false)
+  for (const task of tasks) task()
+  expect(isTold).toBe(true)
+})
+
 test('what is large travels in several deliveries, each in its turn and at least one message long', () => {
   const { made, carried } = outbox()
   const large = (i: number): OutboxItem => {
