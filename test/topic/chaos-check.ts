@@ -1,5 +1,6 @@
 import { J, P, R } from '../../src/chat/access-mode.ts'
 import type { EntityResponse, EntityRequest, MeRow } from '../../src/chat/ask.ts'
+import { rowOf } from '../../src/chat/verbs.ts'
 import { clientTopicName, kindOf, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
@@ -25,6 +26,18 @@ export async function check(run: ChaosRun): Promise<void> {
   checkNews(run)
   checkPresence(run)
   for (const what of run.world.complaints) run.truth.wrong(what)
+}
+
+/** If the answer to what may not be done twice is lost, nobody can ask again: that alone waits for its deadline. */
+export function checkNobodyWaits(run: ChaosRun): void {
+  const now = run.world.time.monotonic()
+  for (const client of run.living) {
+    for (const { id, command, at, done } of client.sent) {
+      const waits = done === 0 && at < now - tolerance && rowOf(command).repeat !== 'once'
+      if (waits) run.truth.wrong(`${id} ${command.kind} still waits`)
+    }
+    for (const topic of run.topics) checkStream(run, client, topic)
+  }
 }
 
 /** I17: all nodes have applied the same, and hold what the log says. */

@@ -4,7 +4,7 @@ import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { actions, arrive } from './chaos-actions.ts'
-import { check } from './chaos-check.ts'
+import { check, checkNobodyWaits } from './chaos-check.ts'
 import { ChaosClient } from './chaos-client.ts'
 import { faults } from './chaos-faults.ts'
 import { Truth } from './chaos-oracle.ts'
@@ -70,6 +70,30 @@ export class ChaosRun {
     await this.#probe()
     await check(this)
     await checkReading(this, dice)
+    return this.truth.wrongs
+  }
+
+  /** Faults come in bursts and show at once. A second after each burst nobody waits for an answer or a message (P9). */
+  async playBursts(): Promise<readonly string[]> {
+    const { world } = this
+    const dice = this.#dice
+    await this.#begin()
+    this.#calm(true)
+    const { kill, cut, reset, elect, stall, transfer } = faults
+    const chosen = [kill, cut, reset, reset, elect, stall, transfer]
+    for (let burst = 0; burst < 6; burst++) {
+      for (let move = 0; move < 20; move++) {
+        this.#act(dice)
+        if (dice.chance(15)) dice.pick(chosen)(this, dice)
+        await world.time.run(dice.below(25))
+      }
+      this.note('end of the burst')
+      await world.endFaults()
+      for (const group of world.groups) world.rescue(group)
+      for (const client of this.living) client.ease()
+      await world.time.run(1_000)
+      checkNobodyWaits(this)
+    }
     return this.truth.wrongs
   }
 

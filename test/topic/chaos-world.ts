@@ -102,13 +102,20 @@ export class ChaosWorld {
     }
   }
 
-  /** All faults end. */
+  /** All faults end, and each group gets a new term. */
   async heal(): Promise<void> {
+    await this.endFaults()
+    await this.time.run(2_100) // whatever broke has shown by then
+    for (const group of this.groups) group.elect(1 + this.#dice.below(this.count))
+  }
+
+  async endFaults(): Promise<void> {
     this.links.cut.clear()
     this.links.calm = true
     for (const group of this.groups) {
       group.stalled = false
       group.calm = true
+      group.commit()
       for (const replica of group.replicas.values()) replica.transferring = false
     }
     for (let i = 1; i <= this.count; i++) if (this.nodes.get(i)?.up !== true) await this.boot(i)
@@ -116,8 +123,6 @@ export class ChaosWorld {
       store.lag = 0
       store.calm = true
     }
-    await this.time.run(2_100) // whatever broke has shown by then
-    for (const group of this.groups) group.elect(1 + this.#dice.below(this.count))
   }
 }
 

@@ -17,3 +17,11 @@ test('chaos: whatever fails, each message is stored once, in one order, and reac
     expect(await run.play(), `seed ${seed}`).toEqual([])
   }
 }, 600_000)
+
+test('a second after a short fault nobody waits for an answer or a message', async () => {
+  for (const seed of seeds()) {
+    const run = new ChaosRun(seed)
+    run.trace = CHAOS_SEED !== undefined
+    expect(await run.playBursts(), `seed ${seed}`).toEqual([])
+  }
+}, 600_000)
