@@ -305,11 +305,7 @@ export type RefusedMessage = readonly [
   term: Term,
 ]
 /** To every node, when the sender becomes an owner and when its link to that node comes up. Nodes up to 0.3.16 know no `isNewLink`. */
-export type Leads = readonly [
-  37,
-  led: readonly (readonly [partition: GroupId, term: Term])[],
-  isNewLink?: true,
-]
+export type Leads = readonly [37, led: readonly (readonly [GroupId, Term])[], isNewLink?: true]
 /** Sent by the owner of a user's partition to every node after the commit of a {@link Revocation}. Nodes up to 0.3.15 know no `before`. */
 export type Revoked = readonly [
   38,

@@ -72,8 +72,7 @@ export class LiveWorld {
     const named = () => hub.ask(loginKey(login), { kind: 'login-find' })
     await expect.poll(named, { timeout: 5_000 }).toMatchObject({ level: 'root' })
     const client = await this.#connect({})
-    const { params } = await client.login(login, 'secret12')
-    expect(params).toMatchObject({ authlvl: 'root' })
+    expect(await client.login(login, 'secret12')).toMatchObject({ params: { authlvl: 'root' } })
     return client
   }
 

@@ -84,7 +84,7 @@ export class ChaosRun {
     for (let burst = 0; burst < 6; burst++) {
       for (let move = 0; move < 20; move++) {
         this.#act(dice)
-        if (dice.chance(15)) dice.pick(chosen)(this, dice)
+        if (dice.chance(15)) dice.pick(chosen)!(this, dice)
         await world.time.run(dice.below(25))
       }
       this.note('end of the burst')
