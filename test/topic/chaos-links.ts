@@ -145,6 +145,7 @@ export class ChaosLinks {
       link.connection = ++this.#connections
       this.#lastOf.set(link, link.connection)
       link.noticed = false
+      this.#down(sender, to) // also if the other node started again before the break showed
       this.#up(sender, to)
     })
   }
