@@ -75,15 +75,15 @@ export class PeerPollRelay implements PollRelay {
     this.#requests.close()
   }
 
-  /** A message for a poll whose node has gone meanwhile waits for the next poll. */
+  /** A message for a poll whose node has gone meanwhile, or is not linked yet, waits for the next poll. */
   async #serve(from: NodeIndex, request: PollRequest, reply: Respond): Promise<void> {
     const downs = this.#downs.get(from)
     const answer = await this.#deps.serve(request)
     if (!Buffer.isBuffer(answer)) return reply(answer)
-    if (this.#downs.get(from) === downs) {
+    if (this.#downs.get(from) === downs && this.#deps.peers.isUp(from)) {
       reply(answer)
       this.#deps.underWay(request.sid, this.#hasCaughtUp(from))
-    } else await this.#deps.serve({ sid: request.sid, message: null, missed: answer })
+    } else reply(await this.#deps.serve({ sid: request.sid, message: null, missed: answer }))
   }
 
   /** A link keeps its order: a node that answers has dealt with all that was sent to it before. */

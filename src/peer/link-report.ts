@@ -30,6 +30,7 @@ export class LinkReport {
   readonly #resets: Counter
   readonly #overflows: Counter
   readonly #oversize: Counter
+  readonly #kept: Counter
   readonly #tlsRefusals: Counter
   readonly #loggedAt = new Map<string, number>()
 
@@ -47,6 +48,10 @@ export class LinkReport {
     this.#overflows = metrics.counter(
       'peer_link_overflow_total',
       'Links reset because more waited for the peer than the bound',
+    )
+    this.#kept = metrics.counter(
+      'peer_responses_kept_total',
+      'Responses that had to wait for the link to the node that asked',
     )
     this.#tlsRefusals = metrics.counter(
       'peer_tls_refused_total',
@@ -87,6 +92,10 @@ export class LinkReport {
   overflow(node: NodeIndex, bytes: number): void {
     this.#overflows.add()
     this.#logger.warn({ node, bytes }, 'peer: queue over its bound, link reset')
+  }
+
+  kept(): void {
+    this.#kept.add()
   }
 
   oversize(node: NodeIndex, kind: number): void {

@@ -19,6 +19,8 @@ export interface PeerSettings {
    * dropped and the link starts anew.
    */
   readonly maxQueueBytes: number
+  /** Responses that wait for the link to one peer. Above: the oldest is dropped. */
+  readonly maxKeptResponses: number
   /** Accepted connections that have not proved who they are. Above: a new one is closed at once. */
   readonly maxUnproven: number
   /** Accepted connections of all kinds. A member needs at most six. Above: closed at once. */
@@ -39,6 +41,7 @@ export const defaultPeerSettings: PeerSettings = {
   backoffMaxMs: 1_000,
   plainForMs: 10_000,
   maxQueueBytes: 64 * 1024 * 1024,
+  maxKeptResponses: 4_096,
   maxUnproven: 64,
   maxConnections: 8_192,
   maxLoopback: 65_536,

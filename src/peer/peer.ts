@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
+import { responseKinds } from '../wire/peer-kinds.ts'
 import type { BootId, PeerAddress, PeerIdentity } from './identity.ts'
 import type { Incoming } from './incoming.ts'
 import { PeerLink, type LinkDeps } from './peer-link.ts'
@@ -27,6 +28,8 @@ export class Peer {
   readonly #deps: LinkDeps
   readonly #events: PeerEvents
   #incoming: Incoming | null = null
+  /** Responses that wait for the node to be up, oldest first. */
+  readonly #kept: PeerMessage[] = []
   #isUp = false
   #isClosed = false
 
@@ -49,6 +52,17 @@ export class Peer {
   /** See PeerLink.post. Also returns false while the node counts as down. */
   post(message: PeerMessage): boolean {
     return this.#isUp && this.link.post(message)
+  }
+
+  /**
+   * The node is down here, but its own link may be up: then it can ask, and will hear of no loss. So a response waits until
+   * the node is up. Returns false for any other message.
+   */
+  keep(message: PeerMessage): boolean {
+    if (this.#incoming === null || !responseKinds.has(message[0])) return false
+    if (this.#kept.push(message) > this.#deps.settings.maxKeptResponses) this.#kept.shift()
+    this.#deps.report.kept()
+    return true
   }
 
   /**
@@ -97,6 +111,7 @@ export class Peer {
   }
 
   #incomingLost(why: string): void {
+    this.#kept.length = 0 // with its link the node has given up its requests
     this.#tellDown(why)
     this.link.ping()
   }
@@ -115,7 +130,9 @@ export class Peer {
     if (this.#isUp || this.#isClosed || identity === null) return
     this.#isUp = true
     this.#deps.report.up(this.node, identity.bootId)
+    for (const response of this.#kept.splice(0)) this.link.post(response)
     this.#events.up(this.node, identity.bootId)
+    this.link.flush()
   }
 
   #tellDown(why: string): void {

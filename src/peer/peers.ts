@@ -226,13 +226,15 @@ export class Peers {
    * Posts a message. Everything that is posted in one turn of the event loop leaves in one write.
    * Returns false if it certainly was not sent: the node is down, too much waits for it, or the
    * message is larger than any may be. A message to this node itself is not encoded and arrives at
-   * the end of the turn, so do not change it afterwards. You may change any other.
+   * the end of the turn, so do not change it afterwards. You may change any other but a response:
+   * that may wait for a node that is down, see Peer.keep.
    * `mayWait`: it is not worth waking the node for. It leaves with the next one that is, or after `lullMs`.
    */
   post(to: NodeIndex, message: PeerMessage, mayWait = false): boolean {
     if (to === this.#self.index) return this.#loopback.post(message)
     const peer = this.#peers.get(to)
-    if (peer === undefined || !peer.isUp) return false
+    if (peer === undefined) return false
+    if (!peer.isUp) return peer.keep(message)
     if (!mayWait) this.#flushSoon(peer)
     else this.#cancelLull ??= afterLull(this.#deps.timers, () => this.#flushAll())
     return peer.post(message)

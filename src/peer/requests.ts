@@ -26,7 +26,7 @@ export interface RequestsOptions {
   readonly timers: Timers
   readonly clock: Clock
   readonly metrics: Metrics
-  /** The kinds of its messages. Default: `request` and `response`. */
+  /** The kinds of its messages. Default: `request` and `response`. List the second in `responseKinds`. */
   readonly kinds?: RequestKinds
   /** Requests that have not ended. Above: `ask` ends at once with `not-sent`. */
   readonly maxOutstanding?: number

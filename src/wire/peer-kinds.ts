@@ -60,5 +60,15 @@ export const peerKinds = {
   load: 84,
 } as const
 
+/** The kinds that answer a request of peer/requests.ts. */
+export const responseKinds: ReadonlySet<number> = new Set([
+  peerKinds.response,
+  peerKinds.fileAnswer,
+  peerKinds.pollResponse,
+  peerKinds.cutResponse,
+  peerKinds.answer,
+  peerKinds.sessionAnswer,
+])
+
 /** Messages of kinds below this end at the links. The rooms above never see them. */
 export const firstRoomKind = peerKinds.request

@@ -1,9 +1,11 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { PeerPollRelay } from '../../src/node/poll-relay.ts'
 import { MessageRouter } from '../../src/peer/message-router.ts'
 import { noMetrics } from '../../src/ports.ts'
 import type { PollAnswer, PollRequest } from '../../src/session/long-polling.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
+import { FaultyProxy } from '../peer/faulty-proxy.ts'
+import { introduce, realClock, realTimers, startNode, until } from '../peer/surroundings.ts'
 
 const poll = { sid: '2-secret', message: null }
 const turn = () => new Promise((resolve) => setImmediate(resolve))
@@ -70,4 +72,43 @@ test.each([true, false])('P4: a session learns whether its message passed: %s', 
   if (passes) served[1]!.answer('gone')
   else far.down(1)
   expect(await Promise.all(underWay)).toEqual([passes])
+})
+
+test('a session goes on whose node is asked before its own link is up', async () => {
+  const waiting = Buffer.from('{"data":{"seq":1}}')
+  const served: PollRequest[] = []
+  const underWay: Promise<boolean>[] = []
+  const start = async (self: number) => {
+    const router = new MessageRouter(noMetrics)
+    const handlers = { message: router.receive.bind(router), up() {}, down() {} }
+    const node = await startNode({ index: self }, { handlers })
+    const relay = new PeerPollRelay({
+      self,
+      bootId: 1,
+      node: { timers: realTimers, clock: realClock, metrics: noMetrics },
+      router,
+      peers: node.peers,
+      serve: (request) => {
+        served.push(request)
+        return Promise.resolve((request.message ?? request.missed) ? null : waiting)
+      },
+      underWay: (_, passed) => void underWay.push(passed),
+    })
+    onTestFinished(() => [relay, node].forEach((it) => it.close()))
+    return { ...node, relay }
+  }
+  const [near, far] = [await start(1), await start(2)]
+  const proxy = await FaultyProxy.to(() => near.peers.port)
+  onTestFinished(() => proxy.close())
+  proxy.refuse = true
+  introduce([near, far], (from) => (from === 2 ? proxy.port : undefined))
+  await until(() => near.peers.isUp(2), 'one direction')
+  const send = { ...poll, message: Buffer.from('{}') }
+  const answers: unknown[] = []
+  for (const it of [poll, send]) void near.relay.ask(2, it).then((answer) => answers.push(answer))
+  await until(() => served.length >= 2, 'both to be served')
+  proxy.refuse = false
+  await until(() => answers.length === 2, 'both answers')
+  expect([answers, underWay]).toEqual([[null, null], []])
+  expect(served).toContainEqual({ ...poll, missed: waiting })
 })

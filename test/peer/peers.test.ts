@@ -1,12 +1,14 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import { defaultPeerSettings } from '../../src/peer/peer-settings.ts'
+import { peerKinds } from '../../src/wire/peer-kinds.ts'
 import { lullMs } from '../../src/ports.ts'
 import { lookupMs } from '../../src/tcp/name-lookups.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import {
   allUp,
   introduce,
+  patientSettings,
   quickSettings,
   realTimers,
   startNode,
@@ -133,6 +135,22 @@ describe('up and down', () => {
     await until(() => one.got.length === 1, 'the direction that is whole')
     proxy.refuse = false
     await until(() => one.peers.isUp(2), 'the other direction to heal')
+  })
+
+  test('responses to a node that can ask wait for the link to it; other messages do not', async () => {
+    const { one, two, proxy } = await proxied({
+      settings: { ...patientSettings, maxKeptResponses: 2 },
+    })
+    proxy.refuse = true
+    proxy.cut()
+    await until(() => two.events.length === 3 && !one.peers.isUp(2), 'one direction only')
+    for (const n of [1, 2, 3]) one.peers.post(2, [peerKinds.response, n])
+    expect(one.peers.post(2, [peerKinds.request, 4])).toBe(false)
+    proxy.refuse = false
+    await until(() => one.peers.isUp(2), 'the other direction to heal')
+    one.peers.post(2, [20, 5])
+    await until(() => numbersOf(two).includes(5), 'a later message')
+    expect(numbersOf(two)).toEqual([2, 3, 5])
   })
 
   test.for(['both', 'from-dialler', 'to-dialler'] as const)(
