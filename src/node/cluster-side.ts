@@ -107,8 +107,8 @@ export class ClusterSide {
     this.#doubting = secrets.onEnd(() => peers.doubtNewcomers())
   }
 
-  up(node: NodeIndex): void {
-    this.handover.up(node)
+  up(node: NodeIndex, bootId: number): void {
+    this.handover.up(node, bootId)
     this.announcer.up(node)
   }
 

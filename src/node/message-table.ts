@@ -33,7 +33,9 @@ export function registerMessages(
     if (heartbeat !== null) to.groups.receiveNodeHeartbeat(from, heartbeat)
   })
   router.register(Files.kinds, (from, m) => to.files.receive(from, m))
-  router.register([draining], (from) => to.cluster.handover.drains(from))
+  router.register([draining], (from, m) =>
+    to.cluster.handover.drains(from, m[1] as number | undefined),
+  )
   router.register([report, orders], (from, m) => to.cluster.placement.receive(from, m))
   router.register([announce], (from, m) => to.cluster.announcer.receive(from, m))
   router.register([secrets], (from, m) => to.cluster.secrets.receive(from, m))

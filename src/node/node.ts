@@ -344,9 +344,9 @@ export class FlotillaNode implements RunningNode {
   #up(node: NodeIndex, bootId: number): void {
     this.#boots.set(node, bootId)
     this.#topics.nodeUp(node)
-    this.#cluster.up(node)
+    this.#cluster.up(node, bootId)
     this.#clients.up(node)
-    if (this.#draining !== null) this.#peers.post(node, [peerKinds.draining])
+    if (this.#draining !== null) this.#peers.post(node, [peerKinds.draining, this.identity.bootId])
   }
 
   #down(node: NodeIndex): void {
@@ -363,7 +363,8 @@ export class FlotillaNode implements RunningNode {
 
   async #drain(transfersEnd: number): Promise<void> {
     this.#clients.leave()
-    for (const node of this.#others()) this.#peers.post(node, [peerKinds.draining])
+    for (const to of this.#others())
+      this.#peers.post(to, [peerKinds.draining, this.identity.bootId])
     const withinMs = this.#config.options['drain-timeout-ms'] / 2
     await this.#replicas.drain()
     await this.#cluster.handover.drain(withinMs)

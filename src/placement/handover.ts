@@ -2,6 +2,7 @@ import type { Group } from '../group/group.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import type { BootId } from '../peer/identity.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
 import type { Table } from '../ring/table.ts'
 import type { MainWriters } from './main-writers.ts'
@@ -56,7 +57,8 @@ export class Handover {
   readonly #logger: Logger
   readonly #begun: Counter
   readonly #upSince = new Map<NodeIndex, number>()
-  readonly #draining = new Set<NodeIndex>()
+  /** Nodes that are about to stop, and which start of each has said so. */
+  readonly #draining = new Map<NodeIndex, BootId | undefined>()
   /** When each partition was lent last, monotonic ms. */
   readonly #lentAt = new Map<GroupId, number>()
   /** Until then leaders are as the table says, monotonic ms. */
@@ -80,20 +82,20 @@ export class Handover {
     this.#looking()
   }
 
-  up(node: NodeIndex): void {
+  /** Only a new start ends a drain. The node may have told of it just before, because its own link was up first. */
+  up(node: NodeIndex, bootId: BootId): void {
     this.#upSince.set(node, this.#clock.monotonic())
     this.#changing(afterChangeMs.node)
-    this.#draining.delete(node)
+    if (this.#draining.get(node) !== bootId) this.#draining.delete(node)
   }
 
   down(node: NodeIndex): void {
     this.#upSince.delete(node)
-    this.#draining.delete(node)
   }
 
-  /** A node has said that it is about to stop. It gets no more leaderships. */
-  drains(node: NodeIndex): void {
-    this.#draining.add(node)
+  /** A node has said that it is about to stop. It gets no more leaderships. Nodes up to 0.3.16 name no `bootId`. */
+  drains(node: NodeIndex, bootId?: BootId): void {
+    this.#draining.set(node, bootId)
   }
 
   isDraining(node: NodeIndex): boolean {
@@ -105,7 +107,7 @@ export class Handover {
    */
   async drain(withinMs: number): Promise<void> {
     this.#looking()
-    this.#draining.add(this.#deps.self)
+    this.drains(this.#deps.self)
     const end = this.#clock.monotonic() + withinMs
     for (;;) {
       const led = [...this.#deps.groups()].filter((group) => group.isLeader)

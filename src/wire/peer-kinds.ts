@@ -29,7 +29,7 @@ export const peerKinds = {
   /** Other forms of two of them, which only links see (compact-messages.ts). */
   compactNote: 48,
   compactEvents: 49,
-  /** The sender is about to stop. Give it nothing more. */
+  /** The sender is about to stop. Give it nothing more. Its boot id follows, but not from nodes up to 0.3.16. */
   draining: 50,
   /**
    * What a node reports to the meta leader, and what the meta leader orders it to do

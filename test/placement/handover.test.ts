@@ -37,7 +37,7 @@ beforeEach(async () => {
       logger: silentLogger,
       metrics: noMetrics,
     })
-    for (const node of nodes) handover.up(node)
+    for (const node of nodes) handover.up(node, 1)
     return handover
   })
   await cluster.time.until(() => leaders().every((id) => id === 1), 'the preferred owner leads')
@@ -92,7 +92,7 @@ test.each([
 
 test('nothing is lent for publishes that have ended', async () => {
   const before = term()
-  for (const handover of handovers) handover.up(3)
+  for (const handover of handovers) handover.up(3, 2)
   await publish({ 2: 500 }, 3_000)
   await publish({}, 20_000)
   expect(term()).toBe(before)
@@ -112,7 +112,7 @@ test('one node that writes everywhere gets two partitions of each other', async 
 test.each([
   ['its disk is full', () => void full.push(2)],
   ['P8: the table changes', () => void (table = { ...table, version: 2 })],
-  ['a node comes', () => handovers.forEach((handover) => handover.up(3))],
+  ['a node comes', () => handovers.forEach((handover) => handover.up(3, 2))],
   [
     'P8: the table takes the partition from it',
     () => void (table = { version: 2, partitions: groups.map(() => ({ replicas: [1, 3, 4] })) }),
@@ -128,21 +128,36 @@ test.each([
 test('a node that stops gives each group to the next in the table that has space', async () => {
   table = { version: 1, partitions: groups.map((id) => ({ replicas: id > 2 ? [1, 3, 2] : nodes })) }
   const drain = (node: number): Promise<void> => {
-    for (const handover of handovers) handover.drains(node)
+    for (const handover of handovers) handover.drains(node, 1)
     return cluster.time.passWhile(handovers[node - 1]!.drain(5_000))
   }
   await drain(1)
   await cluster.time.advance(100)
   expect(leaders()).toEqual([2, 2, 3, 3])
-  for (const handover of handovers) handover.up(1)
+  for (const handover of handovers) handover.up(1, 2)
   full = [1]
   await drain(2)
   await cluster.time.advance(100)
   expect(leaders()).toEqual([3, 3, 3, 3])
 })
 
+test.each([
+  ['gets nothing back when a link to it comes up again', 1, 1, 2],
+  ['leads again after its next start', 1, 2, 1],
+  ['leads again after its next start, also if its version names no start', undefined, 2, 1],
+])('a node that has drained %s', async (_, drained, linked, leader) => {
+  for (const handover of handovers) handover.drains(1, drained)
+  await cluster.time.passWhile(handovers[0]!.drain(5_000))
+  // Its own link is back first, and it says so again.
+  handovers[1]!.down(1)
+  handovers[1]!.drains(1, drained)
+  handovers[1]!.up(1, linked)
+  await cluster.time.advance(5_000)
+  expect(leaders()).toEqual(groups.map(() => leader))
+})
+
 test('when all nodes stop together, none waits for another', async () => {
-  for (const node of [2, 3]) handovers[0]!.drains(node)
+  for (const node of [2, 3]) handovers[0]!.drains(node, 1)
   const began = cluster.time.monotonic()
   await cluster.time.passWhile(handovers[0]!.drain(5_000))
   expect(cluster.time.monotonic() - began).toBeLessThan(100)
