@@ -176,6 +176,12 @@ const switchChanges = [
   ['leave(e){if(!e||', 'leave(e){return;if(!e||'],
 ]
 
+/** On a phone the panel "Info" takes the place of the view, which still hears its chat: `[of the app, ours]`. */
+const unseenChange = [
+  'postReadNotification(e){if(',
+  'postReadNotification(e){if(!this.dndRef?.isConnected||',
+]
+
 /** `drafts.js` keeps what is in the field for messages: `[of the app, ours, how often]`. */
 const draftChanges = [
   ['quote:null,message:""', 'quote:null,message:flotilla.firstText(e)'],
@@ -217,6 +223,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, first, `flotilla.chat=this,${first}`)
     text = replaced(text, ...againChange)
     text = replaced(text, ...scrollChange)
+    text = replaced(text, ...unseenChange)
     for (const change of [...placeChanges, ...switchChanges]) text = replaced(text, ...change)
     for (const change of draftChanges) text = replaced(text, ...change)
     text = replaced(text, ...typingChange, 2)

@@ -132,7 +132,20 @@ async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   await ben.say('Two.')
   await ann.sees('Two.')
 
-  await holds(ann, 'flotilla.app.tinode.getTopic(flotilla.openChat()).unread === 0')
+  const unread = 'flotilla.app.tinode.getTopic(flotilla.openChat()).unread'
+  const hasReadAll = `${unread} === 0 && flotilla.chat.readNotificationQueue.length === 0`
+  await holds(ann, hasReadAll)
+  await ann.choose('Info') // on a phone it takes the place of the chat
+  await page.locator('#info-view').waitFor()
+  await ben.say('Unseen.')
+  await holds(
+    ann,
+    'flotilla.app.tinode.getTopic(flotilla.openChat()).latestMessage().content === "Unseen."',
+  )
+  expect(await page.evaluate(`[${unread}, flotilla.chat.readNotificationQueue]`)).toEqual([1, []])
+  await page.goBack()
+  await holds(ann, hasReadAll)
+
   await page.goBack() // as with the button of a phone
   await holds(ann, 'flotilla.app.state.chatList.every((it) => !it.isSubscribed())')
   await ben.say('Three.')
