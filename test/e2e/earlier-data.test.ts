@@ -32,6 +32,7 @@ const versions = [
   '0.3.14',
   '0.3.15',
   '0.3.16',
+  '0.3.17',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
