@@ -338,3 +338,14 @@ test('calls that waited for the link to their owner go before new ones', () => {
   call('b')
   expect(sent.map((each) => each.call)).toEqual([1, 2])
 })
+
+test('when the link from the owner comes up, what may not be done twice waits on for its answer', () => {
+  const { sent, calls, call, answer, ends } = world()
+  calls.owns(2, 3, 1)
+  call('a', 1_000, 'done', 'once')
+  calls.answersLost(3)
+  calls.owns(2, 3, 1)
+  answer(1)
+  expect(sent).toHaveLength(1)
+  expect(ends).toEqual(['a answered'])
+})
