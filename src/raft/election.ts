@@ -135,9 +135,8 @@ export function onVoteRequest(core: Core, m: Message): void {
   // this member refuse.
   if (granted) answer.term = m.term
   if (isPre) {
-    // Both have lost the leader, and the other one lacks entries: nobody needs its head start.
-    if (!granted && core.leaderSuspect && core.hasteLeft > 0) core.suspectTicks = 1
     core.messages.push(answer)
+    if (!granted && core.leaderSuspect && core.hasteLeft > 0) hurry(core)
     return
   }
   trace(core, { kind: 'vote', term: m.term, to: m.from, granted })
@@ -148,6 +147,18 @@ export function onVoteRequest(core: Core, m: Message): void {
     core.vote = m.from
   }
   core.afterStore.push(answer)
+}
+
+/**
+ * This member and another have lost the leader, and the other one lacks entries: nobody needs its
+ * head start. Of three voters only this one can win now. Among more, all who refuse would campaign
+ * at the same moment and split the votes, so each waits for its next tick.
+ */
+function hurry(core: Core): void {
+  core.suspectTicks = 1
+  const { voters, outgoing } = core.conf
+  const hasNoRival = voters.length <= 3 && outgoing.length === 0
+  if (hasNoRival && core.role === 'follower') campaign(core, 'pre', 'lost-link')
 }
 
 function isUpToDate(core: Core, m: Message): boolean {

@@ -29,8 +29,8 @@ function campaigns({ events }: Member): number {
   return events.filter((event) => event.kind === 'role' && event.role === 'pre-candidate').length
 }
 
-function follower(seed: number): Member {
-  const member = new Member(2, conf, { ...usualConfig, electionTick: 12 }, seeded(seed))
+function follower(seed: number, voters = conf.voters): Member {
+  const member = new Member(2, { ...conf, voters }, { ...usualConfig, electionTick: 12 }, seeded(seed))
   give(member, message('heartbeat', { from: 1, to: 2, term: 1 }))
   return member
 }
@@ -103,15 +103,25 @@ describe.each([1, 2, 3, 4, 5])('haste ends early, seed %i', (seed) => {
 describe.each([1, 2, 3, 4, 5])('a pre-vote of a member that lacks entries, seed %i', (seed) => {
   const behind = message('pre-vote', { from: 3, to: 2, term: 2, index: 0, logTerm: 0 })
 
-  function ahead(): Member {
-    const member = follower(seed)
+  function ahead(voters = conf.voters): Member {
+    const member = follower(seed, voters)
     const entries = [{ index: 1, term: 1, kind: 'normal', data: Buffer.of(1) } as const]
     give(member, message('append', { from: 1, to: 2, term: 1, entries }))
     return member
   }
 
-  test('makes one that has lost the leader, too, ask at the next tick; three times at most', () => {
+  test('makes the last of three voters ask at once, and not again while it waits for the answer', () => {
     const member = ahead()
+    member.raft.linkLost(1)
+    give(member, behind)
+    expect(campaigns(member)).toBe(1)
+    give(member, behind)
+    expect(campaigns(member)).toBe(1)
+    expect(ticksToStand(member)).toBe(1)
+  })
+
+  test('makes one of five that has lost the leader, too, ask at the next tick; three times at most', () => {
+    const member = ahead([1, 2, 3, 4, 5])
     member.raft.linkLost(1)
     const waits = [1, 2, 3, 4].map(() => (give(member, behind), ticksToStand(member)))
     expect(waits.slice(0, 3)).toEqual([1, 1, 1])
