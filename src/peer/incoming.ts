@@ -26,6 +26,8 @@ export interface IncomingEvents {
  */
 export class Incoming {
   peer: PeerIdentity | null = null
+  /** True if a message for the rooms above has come since the `Peer` last reset this. */
+  hasBrought = false
   readonly socket: FrameSocket
   readonly #deps: LinkDeps
   readonly #events: IncomingEvents
@@ -77,8 +79,10 @@ export class Incoming {
   #receive(message: PeerMessage): void {
     if (this.peer === null) this.#prove(message)
     else if (this.purpose === 'bulk') this.#events.message(this, message)
-    else if (message[0] >= firstRoomKind) this.#events.message(this, message)
-    else if (message[0] === peerKinds.ping && typeof message[1] === 'number') {
+    else if (message[0] >= firstRoomKind) {
+      this.hasBrought = true
+      this.#events.message(this, message)
+    } else if (message[0] === peerKinds.ping && typeof message[1] === 'number') {
       this.#beat(message[1], this.#deps.clock.monotonic())
     } else this.socket.close('frame-malformed')
   }

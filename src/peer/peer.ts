@@ -17,7 +17,8 @@ export interface PeerEvents {
  * The node is up when the link to it has passed the handshake. It is down as soon as either link
  * breaks. If only the one from it broke, `down` is called at once, because a killed process shows
  * there first. A ping then asks whether the other link still works, and its answer brings the node
- * up again.
+ * up again. A node that is down can still send on its own link. If it has, `down` is called once
+ * more when that link ends, so that the rooms forget what those messages have begun.
  */
 export class Peer {
   readonly node: NodeIndex
@@ -75,7 +76,7 @@ export class Peer {
     if (before !== null) {
       sometimes(true, 'peer: a new incoming link replaced one that looked alive')
       before.close('replaced by a newer connection')
-      this.#incomingLost('replaced by a newer connection')
+      this.#incomingLost(before, 'replaced by a newer connection')
     }
     this.#fence(identity)
     this.link.hurry()
@@ -85,7 +86,7 @@ export class Peer {
   lost(incoming: Incoming, why: string): void {
     if (this.#incoming !== incoming) return
     this.#incoming = null
-    this.#incomingLost(why)
+    this.#incomingLost(incoming, why)
   }
 
   tick(now: number): void {
@@ -98,8 +99,9 @@ export class Peer {
     this.#isClosed = true
     this.link.close()
     const incoming = this.#incoming
-    this.#incoming = null
-    incoming?.close('closed here')
+    if (incoming === null) return
+    this.lost(incoming, 'closed here')
+    incoming.close('closed here')
   }
 
   #linkUp(identity: PeerIdentity): void {
@@ -110,9 +112,10 @@ export class Peer {
     this.#tellUp()
   }
 
-  #incomingLost(why: string): void {
+  #incomingLost(incoming: Incoming, why: string): void {
     this.#kept.length = 0 // with its link the node has given up its requests
-    this.#tellDown(why)
+    if (this.#isUp) this.#tellDown(why)
+    else if (incoming.hasBrought) this.#events.down(this.node)
     this.link.ping()
   }
 
@@ -138,6 +141,7 @@ export class Peer {
   #tellDown(why: string): void {
     if (!this.#isUp) return
     this.#isUp = false
+    if (this.#incoming !== null) this.#incoming.hasBrought = false
     this.#deps.report.down(this.node, why)
     this.#events.down(this.node)
   }

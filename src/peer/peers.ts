@@ -33,6 +33,7 @@ export interface PeerHandlers {
   message(from: NodeIndex, message: PeerMessage): void
   /** You may post messages to the node. Those posted before may be lost, but none comes twice. */
   up(node: NodeIndex, bootId: BootId): void
+  /** A link to or from the node broke. Follows each `up`, and also the messages of a node that was not up. */
   down(node: NodeIndex): void
   /**
    * A bulk stream begins. Resolve when it was used, or reject to give it up. Without this method

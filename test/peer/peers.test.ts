@@ -137,6 +137,37 @@ describe('up and down', () => {
     await until(() => one.peers.isUp(2), 'the other direction to heal')
   })
 
+  test.for([
+    ['again if it has sent something meanwhile', true],
+    ['only once if it was silent', false],
+  ] as const)('a node that is down and loses its own link goes down %s', async ([, sends]) => {
+    const { one, two, proxy } = await proxied()
+    two.peers.post(1, [20, 1])
+    await until(() => one.got.length === 1, 'a message while it is up')
+    proxy.refuse = true
+    proxy.cut()
+    await until(() => two.events.length === 3 && !one.peers.isUp(2), 'one direction only')
+    if (sends) two.peers.post(1, [20, 2])
+    await until(() => one.got.length === (sends ? 2 : 1), 'its message')
+    const closed = () => one.seen.lines.filter((line) => line.includes('incoming connection closed')).length
+    const before = closed()
+    two.close()
+    await until(() => closed() > before, 'the end of its link')
+    expect(one.events).toEqual(['up 2 boot 1', 'down 2', ...(sends ? ['down 2'] : [])])
+  })
+
+  test('a node that is down, has sent something and is removed goes down again', async () => {
+    const { one, two, proxy } = await proxied()
+    proxy.refuse = true
+    proxy.cut()
+    await until(() => two.events.length === 3 && !one.peers.isUp(2), 'one direction only')
+    two.peers.post(1, [20, 1])
+    await until(() => one.got.length === 1, 'its message')
+    one.members.delete(2)
+    one.peers.refresh()
+    expect(one.events).toEqual(['up 2 boot 1', 'down 2', 'down 2'])
+  })
+
   test('responses to a node that can ask wait for the link to it; other messages do not', async () => {
     const { one, two, proxy } = await proxied({
       settings: { ...patientSettings, maxKeptResponses: 2 },
