@@ -15,6 +15,8 @@ export interface FailoverSettings {
   readonly how: Loss
   readonly trials: number
   readonly size: number
+  /** From one publish to the next, ms. */
+  readonly everyMs: number
   /** Calm before each loss. */
   readonly settleMs: number
 }
@@ -115,7 +117,7 @@ async function oneTrial(of: {
   const publisher = await users.connect((owner + 1) % count)
   const reader = await users.connect((owner + Math.max(1, count - 1)) % count)
   await Promise.all([publisher.attach(topic), reader.attach(topic)])
-  const probe = new Probe({ publisher, reader }, topic, settings.size, codes)
+  const probe = new Probe({ publisher, reader }, topic, settings, codes)
   await watch.look()
   await pause(settings.settleMs)
   const { byTimeout } = await watch.look()

@@ -3,7 +3,6 @@ import { Refused } from '../load/bench-session.ts'
 import { Ledger } from '../load/ledger.ts'
 import { numberIn, payload } from '../load/payload.ts'
 
-const probeMs = 10
 const giveUpMs = 30_000
 /** How long to wait for what is still on its way after the load has ended. */
 const lingerMs = 300
@@ -14,7 +13,7 @@ export interface Recovery {
   readonly liveMs: number
 }
 
-/** One session publishes every 10 ms, whatever the answers do, and another one reads live. */
+/** One session publishes every `everyMs`, whatever the answers do, and another one reads live. */
 export class Probe {
   readonly ledger: Ledger
   /** Live messages that were not the next of the topic. */
@@ -39,7 +38,7 @@ export class Probe {
   constructor(
     sessions: { readonly publisher: BenchSession; readonly reader: BenchSession },
     topic: string,
-    size: number,
+    { size, everyMs }: { readonly size: number; readonly everyMs: number },
     codes: Record<string, number>,
   ) {
     this.#publisher = sessions.publisher
@@ -49,7 +48,7 @@ export class Probe {
     this.#codes = codes
     this.ledger = new Ledger(topic)
     this.#reader.onData = (frame) => this.#live(frame)
-    this.#timer = setInterval(() => this.#one(), probeMs)
+    this.#timer = setInterval(() => this.#one(), everyMs)
   }
 
   /** Waits for the first ack and the first live message of what was sent after `lostAt`. */
