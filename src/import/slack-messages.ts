@@ -13,11 +13,12 @@ interface SlackFile {
   readonly id?: string
   /** `tombstone`: deleted. `hidden_by_limit`: too old for the plan of the workspace. `external`: elsewhere. */
   readonly mode?: string
-  readonly name?: string | null
+  readonly name?: string
   readonly title?: string
   readonly mimetype?: string
   readonly url_private?: string
   readonly url_private_download?: string
+  /** 0: unknown. */
   readonly original_w?: number
   readonly original_h?: number
 }
@@ -130,8 +131,7 @@ export class SlackMessages {
   }
 
   #file(file: SlackFile): OldFile {
-    const { id = '', mode, title, name } = file
-    const mimetype = file.mimetype || 'application/octet-stream' // empty, if Slack did not know it
+    const { id = '', mode, title, name, mimetype = 'application/octet-stream' } = file
     const { original_w: width, original_h: height } = file
     const isCanvas = mimetype.startsWith('application/vnd.slack-')
     const type = isCanvas ? 'text/html' : mimetype
@@ -140,7 +140,7 @@ export class SlackMessages {
     return {
       name: isCanvas ? `${title || name || 'canvas'}.html` : name || title || 'file',
       type,
-      ...(width === undefined || height === undefined ? {} : { width, height }),
+      ...(width && height ? { width, height } : {}),
       open: async () => {
         if (upload !== undefined) return this.#files.open(upload)
         if (mode === 'tombstone') throw new FileMissing('deleted in Slack')

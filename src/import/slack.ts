@@ -153,11 +153,23 @@ async function listedIn(files: ArchiveFiles, roots: readonly string[]): Promise<
   const found: Listed[] = []
   for (const root of roots) {
     for (const list of lists.filter(({ file }) => known.has(root + file))) {
-      const channels = (await readJson(files, root + list.file)) as readonly SlackChannel[]
+      const channels = await listIn<SlackChannel>(files, root + list.file)
       for (const channel of channels) found.push({ ...list, root, channel })
     }
   }
   return found
+}
+
+async function listIn<Item>(files: ArchiveFiles, name: string): Promise<readonly Item[]> {
+  return [withoutBlanks(await readJson(files, name))].flat() as Item[]
+}
+
+/** Where Slack leaves a member out, slackdump writes null or an empty text. */
+function withoutBlanks(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(withoutBlanks)
+  if (typeof json !== 'object' || json === null) return json
+  const members = Object.entries(json).filter(([, it]) => it !== null && it !== '')
+  return Object.fromEntries(members.map(([name, it]) => [name, withoutBlanks(it)]))
 }
 
 /** The files of each folder that has some for days, as 2024-02-29.json. */
@@ -193,7 +205,7 @@ async function sortMessages(
   let count = 0
   for (const [chat, names] of days) {
     for (const name of names) {
-      const found = [await readJson(files, name)].flat() as readonly SlackMessage[]
+      const found = await listIn<SlackMessage>(files, name)
       for (const message of found.filter(isWritten)) {
         await sorter.put(chat, Math.round(Number(message.ts) * 1_000_000), message)
         count++
@@ -211,7 +223,7 @@ async function usersOf(
   const users = new Map<string, SlackUser>()
   const wanted = new Set(roots.flatMap((root) => userLists.map((file) => root + file)))
   for (const name of files.names.filter((it) => wanted.has(it))) {
-    for (const user of (await readJson(files, name)) as readonly SlackUser[]) {
+    for (const user of await listIn<SlackUser>(files, name)) {
       // They may have left one workspace and still be in another.
       if (users.get(user.id)?.deleted !== false) users.set(user.id, user)
     }
