@@ -70,6 +70,9 @@ export interface SlackNames {
 const events =
   /^(channel|group|message|joiner|app_conversation|tabbed_canvas)_|^(un)?pinned_|^bot_(add|remove|enable|disable)|^(tombstone|reminder_add|reply_broadcast|sh_room_shared|ekm_access_denied)$/
 
+/** Some exporters put files in, as `__uploads/F1/plan.pdf` or `lunch/attachments/F1-plan.pdf`. */
+const uploadId = /(?<=(?:^|\/)__uploads\/)[^/]+(?=\/.)|(?<=\/attachments\/)F\w+(?=-)/
+
 export function isWritten({ type, subtype, hidden }: SlackMessage): boolean {
   return (type ?? 'message') === 'message' && hidden !== true && !events.test(subtype ?? '')
 }
@@ -78,13 +81,13 @@ export function isWritten({ type, subtype, hidden }: SlackMessage): boolean {
 export class SlackMessages {
   readonly #names: SlackNames
   readonly #files: ArchiveFiles
-  /** Some exporters put files in, as `__uploads/F1/plan.pdf`. */
+  /** Where the files are, by their ids. */
   readonly #uploads: ReadonlyMap<string, string>
 
   constructor(names: SlackNames, files: ArchiveFiles) {
     this.#names = names
     this.#files = files
-    const found = files.names.map((name) => [/(?:^|\/)__uploads\/([^/]+)\/./.exec(name)?.[1], name])
+    const found = files.names.map((name) => [uploadId.exec(name)?.[0], name])
     this.#uploads = new Map(found.filter((it): it is [string, string] => it[0] !== undefined))
   }
 

@@ -57,3 +57,11 @@ test('an empty address or title of a file, and a size of 0, say nothing', async 
   expect.soft(message!.files[0]).not.toHaveProperty('width')
   expect(await text(await message!.files[0]!.open())).toBe('https://slack.test/a')
 })
+
+test('files are found beside the days of a chat, also of another one', async () => {
+  const files = ['F1', 'F2'].map((id) => ({ id, name: 'a-b?.txt' }))
+  const sent = { 'lunch/attachments/F1-a-b_.txt': 'one', 'D1/attachments/F2-a-b_.txt': 'two' }
+  const [message] = await read([{ files }], sent)
+  const contents = message!.files.map(async (file) => text(await file.open()))
+  expect(await Promise.all(contents)).toEqual(['one', 'two'])
+})
