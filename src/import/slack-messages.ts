@@ -126,7 +126,7 @@ export class SlackMessages {
     const built = bot === undefined && text !== '' ? '' : textOfBlocks(blocks)
     const isHuddle = subtype === 'huddle_thread' && text === ''
     const parts = [isHuddle ? '📞 Huddle' : (comment?.comment ?? (built || text))]
-    for (const attachment of objectsIn(attachments)) parts.push(attachmentText(attachment))
+    for (const attachment of objectsIn(attachments)) parts.push(attachmentText(attachment, text))
     for (const file of files.filter(isElsewhere)) {
       parts.push(`<${file.url_private}|${file.title ?? file.name ?? file.url_private}>`)
     }
@@ -174,9 +174,16 @@ function isElsewhere({ mode, url_private: url }: SlackFile): boolean {
   return mode === 'external' && url !== undefined
 }
 
-function attachmentText(attachment: SlackAttachment): string {
-  const { from_url: url, is_share: isShared, author_name: author, text, blocks = [] } = attachment
-  if (url !== undefined && isShared !== true) return '' // the preview of a link in the text
-  const name = isShared === true && author ? `*${author}*` : author
+/** slackdump drops `is_share`. But what shows a message to which the text, `written`, has no link is no preview. */
+function isPassedOn({ is_share: isShared, from_url: url = '' }: SlackAttachment, written: string) {
+  const [message] = /\.slack\.com\/archives\/\w+\/p\d+/.exec(url) ?? []
+  return isShared === true || (message !== undefined && !written.includes(message))
+}
+
+function attachmentText(attachment: SlackAttachment, written: string): string {
+  const { from_url: url, author_name: author, text, blocks = [] } = attachment
+  const isShared = isPassedOn(attachment, written)
+  if (url !== undefined && !isShared) return '' // the preview of a link in the text
+  const name = isShared && author ? `*${author}*` : author
   return textOfAttachment({ ...attachment, author_name: name, text: text || textOfBlocks(blocks) })
 }

@@ -65,3 +65,15 @@ test('files are found beside the days of a chat, also of another one', async () 
   const contents = message!.files.map(async (file) => text(await file.open()))
   expect(await Promise.all(contents)).toEqual(['one', 'two'])
 })
+
+test('a forwarded message is kept without is_share, and previews of links are not', async () => {
+  const url = 'https://acme.slack.com/archives/C2/p1700000000000100?thread_ts=1.0&cid=C2'
+  const attachments = [{ from_url: url, author_name: 'Ben', text: 'Pizza?', blocks: null }]
+  const messages = await read([
+    { attachments },
+    { text: 'look', attachments },
+    { text: `<${url.replace('&', '&amp;')}|there>`, attachments },
+    { text: 'news', attachments: [{ from_url: 'https://news.test/1', text: 'preview' }] },
+  ])
+  expect(messages.map(said)).toEqual(['Ben\nPizza?', 'look\nBen\nPizza?', 'there', 'news'])
+})
