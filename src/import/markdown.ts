@@ -90,7 +90,7 @@ function inline(token: Token, mentions: Mentions, to: RichTextWriter): void {
     else if (part.type === 'link') link(part as Tokens.Link, to)
     else if (part.type === 'image') {
       const { href, text } = part as Tokens.Image
-      to.link(href, () => to.text(text === '' ? href : text))
+      to.link(decoded(href), () => to.text(decoded(text === '' ? href : text)))
     } else if (part.type === 'br') to.text('\n')
     else if (part.type !== 'checkbox') inside()
   }
@@ -99,11 +99,21 @@ function inline(token: Token, mentions: Mentions, to: RichTextWriter): void {
 /** An address is shown as it is, and no link mentions anybody. */
 function link(token: Tokens.Link, to: RichTextWriter): void {
   const { href, text } = token
-  to.link(href, () => (href.endsWith(text) ? to.text(text) : inline(token, nobody, to)))
+  to.link(decoded(href), () =>
+    href.endsWith(text) ? to.text(decoded(text)) : inline(token, nobody, to),
+  )
 }
 
 function plainOf(token: Token): string {
-  return 'text' in token ? (token.text as string) : token.raw
+  return decoded('text' in token ? (token.text as string) : token.raw)
+}
+
+const entities = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", nbsp: '\u00a0' }
+
+/** marked leaves these to a browser. A server that was filled from Slack has one for each &, < and >. */
+function decoded(text: string): string {
+  const entity = /&(amp|lt|gt|quot|apos|nbsp);/g
+  return text.replaceAll(entity, (_, name: keyof typeof entities) => entities[name])
 }
 
 /** Text with `@ann` and `:tada:` in it. A sentence may end right behind a name. */

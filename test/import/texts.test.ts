@@ -106,6 +106,16 @@ test.for([
 })
 
 test.for([
+  ['R&amp;D: List&lt;T&gt; &quot;x&quot; &amp;lt; \\&amp;', 'R&D: List<T> "x" &lt; &amp;'],
+  ['`&amp;`', '&amp;'],
+] as const)('the entities in %j read as in Mattermost', ([written, shown]) => {
+  expect(fromMarkdown(written, people).plain).toBe(shown)
+})
+
+test.for([
+  ['[Q&amp;A](https://e.x/?a&amp;b)', 'Q&A', 'https://e.x/?a&b'],
+  ['<https://e.x/?a&amp;b>', 'https://e.x/?a&b', 'https://e.x/?a&b'],
+  ['![Q&amp;A](https://e.x/?a&amp;b)', 'Q&A', 'https://e.x/?a&b'],
   ['https://e.x/@ann/:tada:/b', 'https://e.x/@ann/:tada:/b', 'https://e.x/@ann/:tada:/b'],
   ['[@ann :tada:](https://e.x)', '@ann 🎉', 'https://e.x'],
   ['<https://ci.x/1|build #1>', 'build #1', 'https://ci.x/1'],
