@@ -4,12 +4,21 @@ import type { Mentions } from './archive.ts'
 import { withEmojis } from './emoji.ts'
 import { RichTextWriter } from './rich-text.ts'
 
+/** Between the signs of code as GitHub has it: perhaps a language, and then whole lines. */
+const usualFence = /^ *(?:[\w+#.-]+ *)?\r?\n(?:[^]*\n)? *$/
+
 /** Where Mattermost differs from GitHub. False: as there. Undefined: nothing of this kind begins here. */
 const markdown = new Marked({
   gfm: true,
   breaks: true,
   tokenizer: {
     del: (rest) => (rest.startsWith('~~') ? false : undefined),
+    /** Code that came from Slack begins and ends right at the signs. Its first line is no name of a language. */
+    fences(rest) {
+      const [raw, code = ''] = /^```(?!`)((?:(?!```)[^])+)``` *(?=\n|$)/.exec(rest) ?? []
+      if (raw === undefined || usualFence.test(code)) return false
+      return { type: 'code', raw, text: code.replaceAll(/^\n|\n$/g, '') }
+    },
     /** Programs write links as for Slack: `<https://…|shown>`. */
     autolink(rest) {
       const [raw, href = '', text = ''] =

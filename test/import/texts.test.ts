@@ -113,6 +113,19 @@ test.for([
 })
 
 test.for([
+  ['```SELECT a\nFROM b```\nafter', 'SELECT a\nFROM b', '\nafter'],
+  ['```ls\npwd```', 'ls\npwd', ''],
+  ['```\nls```\n\nafter', 'ls', '\n\nafter'],
+  ['```SELECT a\nFROM b\n```', 'SELECT a\nFROM b', ''],
+  ['```c++\nf("```");\n```\nafter', 'f("```");', '\nafter'],
+] as const)('the code in %j has all its lines, and no others', ([written, code, rest]) => {
+  const read = fromMarkdown(written, people)
+  expect(read.plain).toBe(code + rest)
+  const fmt = expect.arrayContaining([{ at: 0, len: code.length, tp: 'CO' }])
+  expect(read.done().content).toMatchObject({ fmt })
+})
+
+test.for([
   ['[Q&amp;A](https://e.x/?a&amp;b)', 'Q&A', 'https://e.x/?a&b'],
   ['<https://e.x/?a&amp;b>', 'https://e.x/?a&b', 'https://e.x/?a&b'],
   ['![Q&amp;A](https://e.x/?a&amp;b)', 'Q&A', 'https://e.x/?a&b'],
