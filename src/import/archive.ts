@@ -88,6 +88,8 @@ export interface OldFile {
   /** In pixels, of pictures whose size is known. */
   readonly width?: number
   readonly height?: number
+  /** Why it can never be had, if the archive itself shows that. */
+  readonly lack?: string
   /** Rejects with FileMissing if it can never be had. */
   open(): Promise<Readable>
 }
@@ -97,3 +99,8 @@ export class ArchiveUnusable extends Error {}
 
 /** A file is not there, and another attempt would not change that. The message says why. */
 export class FileMissing extends Error {}
+
+/** Of a file that can never be had. */
+export function lacking(why: string): Pick<OldFile, 'lack' | 'open'> {
+  return { lack: why, open: () => Promise.reject(new FileMissing(why)) }
+}

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import mime from 'mime'
 import type { ArchiveFiles } from './archive-files.ts'
-import { FileMissing } from './archive.ts'
+import { lacking } from './archive.ts'
 import type { OldMessage } from './archive.ts'
 import { fromMarkdown } from './markdown.ts'
 import { objectsIn, textOfAttachment } from './program-attachment.ts'
@@ -104,10 +104,9 @@ export function messageOf(
       return {
         name: path.slice(path.lastIndexOf('/') + 1),
         type: mime.getType(path) ?? 'application/octet-stream',
-        open: async () => {
-          if (place === undefined) throw new FileMissing('not in the archive')
-          return files.open(place)
-        },
+        ...(place === undefined
+          ? lacking('not in the archive')
+          : { open: () => files.open(place) }),
       }
     }),
   }

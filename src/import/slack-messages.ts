@@ -1,7 +1,7 @@
 import type { ArchiveFiles } from './archive-files.ts'
 import { objectsIn, textOfAttachment } from './program-attachment.ts'
 import type { ProgramAttachment } from './program-attachment.ts'
-import { FileMissing } from './archive.ts'
+import { lacking } from './archive.ts'
 import type { Mentions, OldFile, OldMessage, OldReaction } from './archive.ts'
 import { download } from './download.ts'
 import { fromMrkdwn } from './mrkdwn.ts'
@@ -134,23 +134,25 @@ export class SlackMessages {
   }
 
   #file(file: SlackFile): OldFile {
-    const { id = '', mode, title, name, mimetype = 'application/octet-stream' } = file
+    const { title, name, mimetype = 'application/octet-stream' } = file
     const { original_w: width, original_h: height } = file
     const isCanvas = mimetype.startsWith('application/vnd.slack-')
     const type = isCanvas ? 'text/html' : mimetype
-    const upload = this.#uploads.get(id)
-    const url = file.url_private_download ?? file.url_private
     return {
       name: isCanvas ? `${title || name || 'canvas'}.html` : name || title || 'file',
       type,
       ...(width && height ? { width, height } : {}),
-      open: async () => {
-        if (upload !== undefined) return this.#files.open(upload)
-        if (mode === 'tombstone') throw new FileMissing('deleted in Slack')
-        if (url === undefined) throw new FileMissing('Slack does not give them out')
-        return download(url, type)
-      },
+      ...this.#content(file, type),
     }
+  }
+
+  #content(file: SlackFile, type: string): Pick<OldFile, 'lack' | 'open'> {
+    const upload = this.#uploads.get(file.id ?? '')
+    const url = file.url_private_download ?? file.url_private
+    if (upload !== undefined) return { open: () => this.#files.open(upload) }
+    if (file.mode === 'tombstone') return lacking('deleted in Slack')
+    if (url === undefined) return lacking('Slack does not give them out')
+    return { open: () => download(url, type) }
   }
 }
 

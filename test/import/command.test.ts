@@ -9,7 +9,7 @@ import { makeOwnCertificates } from '../../src/cli/cluster/own-certificates.ts'
 import { importCommand } from '../../src/cli/commands/import.ts'
 import { ApiCalls } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
-import { writeFolder } from './old-exports.ts'
+import { mattermostLines, writeFolder } from './old-exports.ts'
 
 vi.mock('../../src/cli/commands/people-call.ts', () => ({
   jsonOption: {},
@@ -42,6 +42,32 @@ test('a dry run tells what cannot be brought', async () => {
   const { said, done } = run('dry', { 'dry-run': true })
   await done
   expect(said).toContain(leftOut)
+})
+
+test('a dry run tells of files that will stay as their names', async () => {
+  const attachments = ['1/here.txt', '2/gone.txt', '3/gone.txt'].map((path) => ({ path }))
+  const post = { team: 't', channel: 'c', user: 'ann', create_at: 5, attachments }
+  const files = [{ mode: 'tombstone' }, { mode: 'hidden_by_limit' }, { url_private: 'https://x' }]
+  const exports = {
+    mattermost: { ...mattermostLines({ post }), 'data/1/here.txt': 'here' },
+    slack: {
+      'users.json': [],
+      'channels.json': [{ id: 'C1', name: 'c' }],
+      'c/2021-01-01.json': [{ user: 'U1', ts: '1.0', files }],
+    },
+  }
+  const told: string[] = []
+  for (const [name, content] of Object.entries(exports)) {
+    const words = { 'dry-run': true, archive: writeFolder(join(folder, name), content) }
+    const { said, done } = run('dry', words)
+    await done
+    told.push(...said.filter((it) => it.startsWith('left out')))
+  }
+  expect(told).toEqual([
+    'left out: 2 files: not in the archive\n',
+    'left out: 1 files: deleted in Slack\n',
+    'left out: 1 files: Slack does not give them out\n',
+  ])
 })
 
 test('a run that fails tells what it has left out', async () => {

@@ -110,12 +110,16 @@ async function tell(path: string, folder: string, json: boolean): Promise<void> 
   makeFolder(folder)
   try {
     const archive = await readArchive(path, folder)
-    const { system, people, chats, unread } = archive
+    const { system, people, chats } = archive
+    const leftOut = new Map(archive.unread)
     let [messages, reactions, files] = [0, 0, 0]
     for (const chat of chats) {
       for await (const message of archive.messages(chat)) {
         message.text(() => undefined)
         files += message.files.length
+        for (const why of message.files.flatMap(({ lack }) => (lack ? `files: ${lack}` : []))) {
+          leftOut.set(why, (leftOut.get(why) ?? 0) + 1)
+        }
         reactions += message.reactions.length
         if (++messages % 10_000 === 0) line.progress(`${messages} messages`, archive.done(), 1)
       }
@@ -132,11 +136,11 @@ async function tell(path: string, folder: string, json: boolean): Promise<void> 
       reactions,
       files,
     }
-    if (json) return printJson({ ...found, leftOut: Object.fromEntries(unread) })
+    if (json) return printJson({ ...found, leftOut: Object.fromEntries(leftOut) })
     say(
       `${system}: ${found.people} people (${active} still there), ${found.chats} chats, ${messages} messages, ${reactions} reactions, ${files} files`,
     )
-    sayLeftOut(unread)
+    sayLeftOut(leftOut)
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
