@@ -78,6 +78,8 @@ export const adminWords = (): string[] => [
   join(folder, 'node', 'secret'),
 ]
 
+export const apiWords = (): string[] => ['--api', node.api]
+
 export const people = (...ids: string[]): object[] => ids.map((id) => ({ id, name: id }))
 
 /** Lets the user do something in an app. */

@@ -156,11 +156,13 @@ async function bring(said: Bringing): Promise<void> {
   const [
     { readArchive },
     { ApiCalls },
+    { refuseRepetition },
     { Importer },
     { earlierPeople, OtherCluster, OtherSource },
   ] = await Promise.all([
     import('../../import/read-archive.ts'),
     import('../../import/api-calls.ts'),
+    import('../../import/brought-before.ts'),
     import('../../import/importer.ts'),
     import('../../import/imported-people.ts'),
   ])
@@ -173,8 +175,8 @@ async function bring(said: Bringing): Promise<void> {
   const interrupted = await progress.app()
   const app = await keyFor(said, progress)
   const calls = new ApiCalls({ ...place, key: app.key })
-  let showAt = performance.now() + showEveryMs
   try {
+    if (said.progress === undefined) await refuseRepetition({ archive, calls, progress })
     const importer = new Importer({
       archive,
       calls,
@@ -186,12 +188,7 @@ async function bring(said: Bringing): Promise<void> {
         skipFailingFiles: said['skip-failing-files'],
         maxMembers,
       },
-      shown: ({ people, messages, done }) => {
-        if (performance.now() < showAt) return
-        showAt = performance.now() + showEveryMs
-        const parts = `${people} people, ${messages} messages, ${Math.floor(100 * done)}% read`
-        line.progress(parts, done, 1)
-      },
+      shown: showingIn(line),
     })
     const report = await runAndTell(importer, line)
     const logins = await writeLogins(folder, calls, progress)
@@ -214,6 +211,16 @@ async function bring(said: Bringing): Promise<void> {
   } finally {
     calls.close()
     await Promise.all([archive.close(), progress.close()])
+  }
+}
+
+function showingIn(line: ProgressLine): (report: ImportReport) => void {
+  let showAt = performance.now() + showEveryMs
+  return ({ people, messages, done }) => {
+    if (performance.now() < showAt) return
+    showAt = performance.now() + showEveryMs
+    const parts = `${people} people, ${messages} messages, ${Math.floor(100 * done)}% read`
+    line.progress(parts, done, 1)
   }
 }
 

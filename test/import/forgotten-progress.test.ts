@@ -1,0 +1,35 @@
+import { join } from 'node:path'
+import { expect, test, vi } from 'vitest'
+import { program } from '../../src/cli/program.ts'
+import { adminWords, api, apiWords, folder, people, say } from './import-node.ts'
+import { writeFolder } from './old-exports.ts'
+
+/** Runs the command with an export whose channel has messages of these times. */
+async function run(name: string, times: readonly number[], ...more: string[]): Promise<void> {
+  const archive = writeFolder(join(folder, name), {
+    'users.json': people('ann'),
+    'channels.json': [{ id: 'C1', name: 'lunch', members: ['ann'] }],
+    'lunch/2021-01-01.json': times.map((it) => say(it, 'ann')),
+  })
+  await program(['import', archive, ...adminWords(), ...apiWords(), ...more]).parseAsync()
+}
+
+/** How many messages each group has. */
+async function sizes(): Promise<number[]> {
+  const { groups } = (await api.get('/v1/groups')).body
+  return groups.map(({ last }: { last: number }) => last).toSorted()
+}
+
+test('a later export is refused without the progress of the earlier one, unless that is meant', async () => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  await run('may', [1, 2])
+  await run('may', [1, 2])
+  await expect(run('june', [2, 3])).rejects.toThrow(/"lunch".* --progress/)
+  expect(await sizes()).toEqual([2])
+  expect((await api.get('/v1/users')).body.users).toHaveLength(1)
+  await run('june', [2, 3], '--progress', join(folder, 'may.import'))
+  expect(await sizes()).toEqual([3])
+  await run('another-team', [0])
+  await run('june', [2, 3], '--progress', join(folder, 'anew'))
+  expect(await sizes()).toEqual([1, 2, 3])
+})
