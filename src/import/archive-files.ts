@@ -27,7 +27,12 @@ export async function openArchive(path: string): Promise<ArchiveFiles> {
     return statSync(path).isDirectory() ? await folder(path) : await zip(path)
   } catch (error) {
     const says = asError(error).message
-    throw new ArchiveUnusable(`${path} is neither a folder nor a zip that can be read: ${says}`)
+    const cure = path.endsWith('.jsonl')
+      ? '. Put it into a folder of its own, with its attachments in data/, and name that folder'
+      : ''
+    throw new ArchiveUnusable(
+      `${path} is neither a folder nor a zip that can be read: ${says}${cure}`,
+    )
   }
 }
 

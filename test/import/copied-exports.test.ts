@@ -101,6 +101,11 @@ test('a private channel stays private, also in the list of the open ones', async
   expect(archive.chats).toMatchObject([{ isOpen: false }, { isOpen: true }])
 })
 
+test('a file of Mattermost by itself is refused with the cure', async () => {
+  const lines = join(writeFolder(join(folder, 'bare'), mattermostLines({ post })), 'import.jsonl')
+  await expect(readArchive(lines, folder)).rejects.toThrow('name that folder')
+})
+
 test('folders of Slack that fit no chat are named', async () => {
   const unpacked = { '├⌐t├⌐/2024-01-01.json': day(), 'FC:F1:Plan/2024-01-01.json': day() }
   const path = writeZip(join(folder, 'garbled'), { ...slack('été'), ...unpacked })
