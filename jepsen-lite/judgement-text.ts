@@ -14,7 +14,7 @@ export function judgementText({ result, verdicts }: Judgement): string {
 }
 
 function verdictLines(verdict: Verdict): string[] {
-  const { checker, result, anomalies, total, doubts, notChecked } = verdict
+  const { checker, result, anomalies, total, doubts, remarks = [], notChecked } = verdict
   if (notChecked !== undefined) return [`– ${checker}: not checked, ${notChecked}`]
   const shown = anomalies.slice(0, maxLines).map(({ kind, invariant, key, says, ops }) => {
     const where = key === undefined ? '' : ` (${key})`
@@ -27,6 +27,7 @@ function verdictLines(verdict: Verdict): string[] {
     ...(rest > 0 ? [`    and ${rest} more`] : []),
     ...doubts.slice(0, maxLines).map((doubt) => `    unknown: ${doubt}`),
     ...(doubts.length > maxLines ? [`    and ${doubts.length - maxLines} more doubts`] : []),
+    ...remarks.map((remark) => `    note: ${remark}`),
   ]
 }
 

@@ -4,7 +4,8 @@ import type { Checker, CheckOptions } from './checker.ts'
 import { throughputBeforeFaults, warmFrom } from './coverage.ts'
 import { faultBands } from './fault-bands.ts'
 import { isLarge, keyGaps } from './key-gaps.ts'
-import { Findings } from './verdict.ts'
+import { needlessWaits } from './needless-waits.ts'
+import { Findings, maxNamedOps } from './verdict.ts'
 import type { Anomaly } from './verdict.ts'
 
 /**
@@ -31,6 +32,7 @@ export const availability: Checker = {
     )
     const longest = Math.max(0, ...gaps.map(({ from, to }) => to - from))
     findings.count('longest-key-gap-ms', Math.round(longest / 1e6))
+    tellNeedlessWaits(history, findings)
     countOutcomes(history, findings)
     if (options.minAvailability === 0) return findings.verdict()
     // A machine that is too slow for the load is no proof against the server.
@@ -94,6 +96,16 @@ const fewestRefusals = 5
 
 export function isCounted({ invoke }: Operation): boolean {
   return !notCounted.has(invoke.f)
+}
+
+/** No anomaly: a 504 breaks no promise, and a client that reads its answers seconds late would look the same. */
+function tellNeedlessWaits(history: History, findings: Findings): void {
+  const ops = needlessWaits(history).map(({ invoke }) => invoke.index)
+  findings.count('needless-waits', ops.length)
+  if (ops.length === 0) return
+  findings.remark(
+    `needless waits: ${ops.length} of the publishes timed out while their node served later ones to the same topic (operations ${ops.slice(0, maxNamedOps).join(', ')})`,
+  )
 }
 
 /** How operations ended under each fault: whoever has too much must refuse, not fall silent. */

@@ -12,6 +12,8 @@ export interface Verdict {
   readonly counts: Readonly<Record<string, number>>
   /** Why the result is unknown, in sentences. */
   readonly doubts: readonly string[]
+  /** What is worth a look although it does not change the result, in sentences. Missing: nothing. */
+  readonly remarks?: readonly string[]
   /** Why it had nothing to judge. Its `valid` then only says that it does not stand against the run. */
   readonly notChecked?: string
 }
@@ -51,6 +53,7 @@ export class Findings {
   readonly #shown: Anomaly[] = []
   readonly #counts: Record<string, number> = {}
   readonly #doubts: string[] = []
+  readonly #remarks: string[] = []
   #total = 0
 
   constructor(checker: string) {
@@ -78,6 +81,11 @@ export class Findings {
     if (this.#doubts.length < maxShownAnomalies) this.#doubts.push(says)
   }
 
+  /** Is told with the verdict, and leaves it as it is. */
+  remark(says: string): void {
+    if (this.#remarks.length < maxShownAnomalies) this.#remarks.push(says)
+  }
+
   /** For a checker that is not always given something to judge: `why` is told if it has counted and doubted nothing. */
   verdictOrNotChecked(why: string): Verdict {
     const isEmpty = Object.keys(this.#counts).length === 0 && this.#doubts.length === 0
@@ -93,6 +101,7 @@ export class Findings {
       total: this.#total,
       counts: this.#counts,
       doubts: this.#doubts,
+      ...(this.#remarks.length > 0 && { remarks: this.#remarks }),
     }
   }
 }

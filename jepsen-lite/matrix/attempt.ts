@@ -20,6 +20,7 @@ export function attemptOf(run: RunOutput, seconds: number): Attempt {
   const behind = result === 'valid' ? [] : verdicts.filter((verdict) => verdict.result === result)
   const [first] = behind
   const says = result === 'invalid' ? first?.anomalies[0]?.says : first?.doubts[0]
+  const [remark] = verdicts.flatMap(({ remarks = [] }) => remarks)
   const doubts = result === 'unknown' ? behind.flatMap((verdict) => verdict.doubts) : []
   const wasSlow = doubts.some(isAboutThroughput)
   const wasShort = doubts.some((doubt) => doubt.includes(noTurn))
@@ -32,7 +33,7 @@ export function attemptOf(run: RunOutput, seconds: number): Attempt {
     unknown: sum('info'),
     faults: Object.fromEntries(faults),
     checkers: behind.map(({ checker }) => checker),
-    says: says ?? '',
+    says: says ?? remark ?? '',
     ...(wasSlow && { wasSlow }),
     ...(wasShort && { wasShort }),
     folder: run.folder,

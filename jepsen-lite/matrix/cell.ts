@@ -24,7 +24,7 @@ export interface Attempt {
   readonly faults: Readonly<Record<string, number>>
   /** Checkers that said what the result is, unless it is valid. */
   readonly checkers: readonly string[]
-  /** The first anomaly, the first doubt, or why there was no verdict. */
+  /** The first anomaly, the first doubt, the first remark, or why there was no verdict. */
   readonly says: string
   /** It is unknown, and was under the floor of throughput. */
   readonly wasSlow?: true

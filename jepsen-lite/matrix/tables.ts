@@ -25,11 +25,11 @@ export function matrixPage(matrix: Matrix): string {
   ].join('\n\n')
 }
 
-/** For a terminal: the grid, and what is not valid. */
+/** For a terminal: the grid, and what is not valid or has a remark. */
 export function matrixText(matrix: Matrix): string {
   const findings = matrix.cells.flatMap((cell) => {
     const attempt = cell.attempts.at(-1)
-    if (!attempt || attempt.result === 'valid') return []
+    if (!attempt || (attempt.result === 'valid' && attempt.says === '')) return []
     return [`${markOf(cell)} ${nameOf(cell)}: ${findingOf(attempt)} (${attempt.folder})`]
   })
   return [grid(matrix), '', ...findings, tally(matrix), ...cure(matrix)].join('\n')

@@ -31,10 +31,11 @@ export function checkerTable(
 }
 
 function checkerRow(verdict: Verdict, says: string): string {
-  const { checker, result, total, counts, doubts, notChecked } = verdict
+  const { checker, result, total, counts, doubts, remarks = [], notChecked } = verdict
   const [look, word] = notChecked === undefined ? [result, result] : ['idle', 'not checked']
   const figures = Object.entries(counts).map(([name, count]) => `${name} ${count}`)
-  const doubt = doubts.slice(0, 4).map((text) => `<div class="doubt">${escape(text)}</div>`)
+  const told = [...remarks, ...doubts.slice(0, 4)]
+  const doubt = told.map((text) => `<div class="doubt">${escape(text)}</div>`)
   const more = doubts.length > 4 ? `<div class="doubt">and ${doubts.length - 4} more</div>` : ''
   return (
     `<tr><td><span class="pill ${look}">${word}</span></td><td><b>${escape(checker)}</b></td>` +

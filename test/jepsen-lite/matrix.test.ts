@@ -309,6 +309,13 @@ describe('tables', () => {
     expect(lines).toContain('✗ publish × links: order, fifo: a|b\nc (runs/r)'.split('\n')[0])
     expect(lines.at(-1)).toBe('4 cells: 1 valid, 1 invalid, 1 unknown, 1 not run yet.')
   })
+
+  test('and a valid cell only if it has a remark', () => {
+    const textOf = (says: string): string =>
+      matrixText(matrixOf({ ...cell(), attempts: [tried('valid', { says })] }))
+    expect(textOf('needless waits')).toMatch(/^✓ .*: needless waits \(/m)
+    expect(textOf('')).not.toMatch(/^✓ /m)
+  })
 })
 
 describe('the folder', () => {
