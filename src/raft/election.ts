@@ -41,11 +41,12 @@ export function campaign(core: Core, kind: Campaign, cause: CampaignCause): void
 
 /**
  * The leader passed the leadership to this member, which campaigns at once, or as soon as it has
- * applied the changes of members that it knows of.
+ * applied the changes of members that it knows of. Heartbeats go on meanwhile. Only a log that
+ * grows shows that the leader has given up.
  */
 export function takeOver(core: Core): void {
-  core.takesOver = hasUnappliedConfChange(core)
-  if (!core.takesOver) campaign(core, 'transfer', 'transfer')
+  core.takesOverAt = hasUnappliedConfChange(core) ? core.log.lastIndex : null
+  if (core.takesOverAt === null) campaign(core, 'transfer', 'transfer')
 }
 
 function mayCampaign(core: Core): boolean {
@@ -293,7 +294,7 @@ function reset(core: Core, term: Term): void {
   core.electionElapsed = 0
   core.leaderSuspect = false
   core.suspectTicks = 0
-  core.takesOver = false
+  core.takesOverAt = null
   core.sendDue = false
   drawElectionTimeout(core)
 }

@@ -219,7 +219,7 @@ export class Raft {
     const core = this.#core
     core.log.appliedTo(index)
     leaveJointIfDue(core)
-    if (core.takesOver && core.role === 'follower') takeOver(core)
+    if (core.takesOverAt === core.log.lastIndex && core.role === 'follower') takeOver(core)
   }
 
   /** For hosts that store and apply `rd` before they take the next one: reports both as done. */
@@ -321,7 +321,6 @@ export class Raft {
     core.electionElapsed = 0
     core.leaderSuspect = false
     core.suspectTicks = 0
-    core.takesOver = false
     if (core.hasteLeft > 0) {
       core.hasteLeft = 0
       drawElectionTimeout(core)

@@ -110,8 +110,8 @@ export class Core {
   /** Why the newest campaign began. Only `trace` uses it. */
   cause: CampaignCause = 'timeout'
 
-  /** This member is to lead next, and first has to apply a change of members. */
-  takesOver = false
+  /** Where its log ended when it was told to take over, while it has a change of members to apply first. */
+  takesOverAt: Index | null = null
 
   leader: LeaderState | null = null
   /** Candidates: who voted how. Only voters count. */

@@ -137,26 +137,6 @@ test('a handover is taken up when the change of members has been applied', () =>
   expect(group.raft(2).status().role).toBe('candidate')
 })
 
-test('a handover that is still waiting ends when the leader is heard again', () => {
-  const group = led(3)
-  const steps = [{ kind: 'add-learner', id: 4 }] as const
-  group.raft(1).proposeConfChange({ ...leaveJointChange, steps })
-  for (let i = 0; i < 3; i++) {
-    for (const member of group.members) {
-      group.take(member)
-      group.store(member)
-    }
-    for (const m of group.network.splice(0)) group.deliver(m)
-    group.apply(group.member(1))
-  }
-  group.take(group.member(2))
-  group.store(group.member(2))
-  group.deliver(message('timeout-now', { from: 1, to: 2, term: 1 }))
-  group.deliver(message('heartbeat', { from: 1, to: 2, term: 1 }))
-  group.apply(group.member(2))
-  expect(group.raft(2).status().role).toBe('follower')
-})
-
 test('members whose entries must be read first hold their campaign back', () => {
   const group = led(3)
   group.raft(1).propose(text('a'))
