@@ -39,7 +39,7 @@ const routes: readonly (readonly ['GET' | 'POST' | 'DELETE', url: string, run: R
   [
     'POST',
     '/v1/restores/:backup/partitions/:partition',
-    (to, { params, body }) => to.put(Number(params['partition']), body),
+    (to, { params, query, body }) => to.put(Number(params['partition']), body, query['run']),
   ],
   ['POST', '/v1/restores/:backup/files/:file', putFile],
   ['POST', '/v1/restores/:backup/finish', (to) => to.finish()],

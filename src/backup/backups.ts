@@ -118,7 +118,7 @@ export class Backups {
       case 'prepare':
         return restorer.prepare(request[1])
       case 'put':
-        return restorer.put(request[1], request[2])
+        return restorer.put(request[1], request[2], request[3])
       case 'finish':
         return restorer.finish()
     }
@@ -182,20 +182,25 @@ export class Backups {
     const isComplete = states.some(([, , complete]) => complete.length > 0)
     if (!isComplete && states.some(([, occupied]) => occupied.length > 0)) {
       throw new BackupFailed(
-        'the cluster is not empty: a restore would mix two sets of users. Found a new one, with empty data folders. For a single topic or user there are --topic and --user',
+        'the cluster is not empty: a restore would mix two sets of users. If an earlier run of this one has finished, nothing is left to do. Otherwise found a new one, with empty data folders. For a single topic or user there are --topic and --user',
       )
     }
     return { partitions, isComplete }
   }
 
-  async put(partition: GroupId, rows: Uint8Array): Promise<void> {
+  /** `run`: names the command that sends the rows. */
+  async put(partition: GroupId, rows: Uint8Array, run = ''): Promise<void> {
     const members = this.#deps.members()
     const known = this.#leaders.get(partition)
     this.#leaders.delete(partition) // it is put back when it has answered
     const isThere = known !== undefined && members.includes(known)
     let node = isThere ? known : (members[partition % members.length] ?? 0)
     for (let hop = 0; hop < maxHops; hop++) {
-      const result = (await this.#askOne(node, ['put', partition, rows], readAnswerMs)) as PutResult
+      const result = (await this.#askOne(
+        node,
+        ['put', partition, rows, run],
+        readAnswerMs,
+      )) as PutResult
       if (result === true) return void this.#leaders.set(partition, node)
       node = result > 0 ? result : (members[hop % members.length] ?? 0)
     }

@@ -21,8 +21,8 @@ export type CutRequest =
   | readonly ['end', cut: CutId]
   /** Prepare the partitions that the node leads for the rows of a backup. → RestoreState */
   | readonly ['prepare', backup: string]
-  /** Write rows to a partition. → PutResult */
-  | readonly ['put', partition: GroupId, rows: Uint8Array]
+  /** Write rows to a partition. Nodes up to 0.3.17 name no `run`. → PutResult */
+  | readonly ['put', partition: GroupId, rows: Uint8Array, run?: string]
   /** All rows are there: serve the partitions. → GroupId[] that the node serves now */
   | readonly ['finish']
 

@@ -1,6 +1,7 @@
 import { groupPrefix } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { decodeEffects, encodeEffects } from '../partition/effect.ts'
+import type { Effect } from '../partition/effect.ts'
 import type { Partition } from '../partition/partition.ts'
 import { completeSuffix } from '../partition/restore-marks.ts'
 import type { RestoreMarks, UnfinishedRestore } from '../partition/restore-marks.ts'
@@ -32,10 +33,15 @@ export interface RestorerDeps {
 }
 
 /** A copy of the rows, because the frame is used again. Backups leave out what follows from other rows. */
-function withDueRows(rows: Uint8Array): Uint8Array {
-  const effects = decodeEffects(rows, new Uint8Array(0))
+function withDueRows(rows: Uint8Array, effects: readonly Effect[]): Uint8Array {
   const due = effects.flatMap(({ key, value }) => dueRowFor(key, value !== null) ?? [])
   return due.length === 0 ? new Uint8Array(rows) : encodeEffects([...effects, ...due])
+}
+
+/** Null: these rows take the mark away. Undefined: they leave it as it is. */
+function markIn(effects: readonly Effect[]): string | null | undefined {
+  const value = effects.find(({ key }) => Buffer.compare(key, restoringKey) === 0)?.value
+  return value && Buffer.from(value).toString()
 }
 
 /** What the mark of a partition says when it has all rows of the backup. Before that it is the id alone. */
@@ -46,12 +52,19 @@ export function completeMark(backup: string): string {
 /** A commit takes ms; if it takes this long the group has no majority, ms. */
 const commitMs = 8_000
 
+const overtaken =
+  'another restore has taken over, or people use the cluster already. Let that one go on: flotilla status tells while a restore is not finished'
+
 /**
  * Writes the rows of a backup into the partitions that this node leads. While a partition has the mark of a restore nobody owns it, so no
  * client and no background task sees half a topic. If the restore is broken off, it stays closed until that is repeated.
  */
 export class Restorer {
   readonly #deps: RestorerDeps
+  /** The run that has marked a partition last. It counts in that term only: another leader may have seen a later one. */
+  readonly #runs = new Map<GroupId, { readonly run: string; readonly term: Term }>()
+  /** A restore has finished, and none has been prepared since. A partition may be empty all the same. */
+  #isOpened = false
 
   constructor(deps: RestorerDeps) {
     this.#deps = deps
@@ -87,19 +100,34 @@ export class Restorer {
         occupied.push(partition.id)
       }
     }
+    if (occupied.length === 0 && complete.length === 0) this.#isOpened = false
     return [led, occupied, complete]
   }
 
-  async put(id: GroupId, rows: Uint8Array): Promise<PutResult> {
+  /**
+   * `run`: tells two commands apart that restore at the same time. Their leaps differ, so only the later one goes on. Throws for the
+   * other, and for any that would write where all rows are there already, or where people live.
+   */
+  async put(id: GroupId, rows: Uint8Array, run = ''): Promise<PutResult> {
     const found = this.#deps.held().find(({ partition }) => partition.id === id)
     if (found === undefined) return 0
     const { partition, group } = found
     if (!group.isLeader) return group.lead
     const full = this.#deps.full()
     if (full !== null) throw new Error(`${full}. Make room, and run the same restore again`)
+    const effects = decodeEffects(rows, new Uint8Array(0))
+    const entry = withDueRows(rows, effects)
+    const next = markIn(effects)
+    const mark = await this.#markOf(id)
+    // A new leader may not have applied the mark yet.
+    if (mark === null && next === undefined && !partition.isOwner) return 0
+    if (next !== null && !(await this.#mayFollow(id, mark, next))) throw new Error(overtaken)
     const { term } = group
+    const last = this.#runs.get(id)
+    if (next?.endsWith(completeSuffix) === false) this.#runs.set(id, { run, term })
+    else if (next !== null && last?.term === term && last.run !== run) throw new Error(overtaken)
     if (partition.isOwner) partition.follow(term, 0)
-    const proposed = group.propose(withDueRows(rows), term)
+    const proposed = group.propose(entry, term)
     if ('error' in proposed) return 0
     const isThere = await this.#applied(partition, proposed.index)
     this.#deps.marks.note(id, await this.#markRow(id))
@@ -109,6 +137,7 @@ export class Restorer {
 
   /** Takes away the marks of the restore. Returns the partitions that this node serves then. */
   async finish(): Promise<GroupId[]> {
+    this.#isOpened = true
     const unmark = encodeEffects([{ key: restoringKey, value: null }])
     // All at once: one sync of the disk is enough for them.
     const served = this.#deps.held().map(async ({ partition, group }) => {
@@ -120,6 +149,13 @@ export class Restorer {
       return [partition.id]
     })
     return (await Promise.all(served)).flat()
+  }
+
+  /** A partition goes from empty to marked to complete, and takes other rows only while it is marked. */
+  async #mayFollow(id: GroupId, mark: string | null, next: string | undefined): Promise<boolean> {
+    if (mark === null) return next !== undefined && !this.#isOpened && this.#isEmpty(id)
+    if (next === undefined) return !mark.endsWith(completeSuffix)
+    return next === mark || next === completeMark(mark)
   }
 
   #markRow(id: GroupId): Promise<Uint8Array | undefined> {

@@ -111,6 +111,17 @@ async function put(id: number, rows: readonly Effect[]): Promise<void> {
   expect(await settled(restorer.put(id, encodeEffects(rows)))).toBe(true)
 }
 
+/** False: `run` is told that it must end. */
+function isTaken(id: number, rows: readonly Effect[], run = ''): Promise<boolean> {
+  const written = backupsOf(world).put(id, encodeEffects(rows), run)
+  return settled(
+    written.then(
+      () => true,
+      (error: Error) => (expect(error.message).toContain('another restore'), false),
+    ),
+  )
+}
+
 const complete = { key: restoringKey, value: Buffer.from(completeMark('backup 1')) }
 const mark = { key: restoringKey, value: Buffer.from('backup 1') }
 
@@ -167,6 +178,52 @@ describe('a restore', () => {
       const [rows] = await settled(backups.rows(cut.id, id, null, 1e9))
       expect(rowsIn(rows)).toHaveLength(backup.get(id)!.length)
     }
+  })
+
+  test('that runs twice: the slower run writes nothing into the cluster that the other has opened', async () => {
+    const id = partitionOf(room, partitions)
+    for (const it of ids) await put(it, [mark, ...backup.get(it)!])
+    for (const it of ids) await put(it, [complete])
+    const whenComplete = [await isTaken(id, backup.get(id)!), await isTaken(id, [mark])]
+    await settled(restorer.finish())
+    const client = new Client(world, 1, anna, 'tablet')
+    await client.sub(room)
+    const publish = async (text: string) => {
+      const sent = client.publish(room, text, false)
+      await world.settle(5_000)
+      return client.answer(sent)?.params
+    }
+    expect(await publish('four')).toMatchObject({ seq: 1_004 })
+    const whenOpen = []
+    for (const rows of [[mark], backup.get(id)!, [complete]]) whenOpen.push(await isTaken(id, rows))
+    await settled(restorer.finish())
+    expect(await publish('five')).toMatchObject({ seq: 1_005 })
+    expect([...whenComplete, ...whenOpen]).not.toContain(true)
+  })
+
+  test('that runs twice: the later run goes on alone, because their leaps differ', async () => {
+    const id = partitionOf(room, partitions)
+    const rows = backup.get(id)!
+    for (const run of ['first', 'second']) expect(await isTaken(id, [mark], run)).toBe(true)
+    for (const it of [rows, [complete]]) expect(await isTaken(id, it, 'first')).toBe(false)
+    expect(await isTaken(id, rows, 'second')).toBe(true)
+    world.groups[id]!.elect(1) // a third run may have begun under another leader
+    await world.settle()
+    for (const it of [rows, [complete], [complete]])
+      expect(await isTaken(id, it, 'third')).toBe(true)
+  })
+
+  test('that runs twice: the slower run does not close a partition that has stayed empty', async () => {
+    for (const row of [mark, complete]) for (const id of ids) await put(id, [row])
+    await settled(restorer.finish())
+    for (const row of [mark, complete]) expect(await isTaken(1, [row])).toBe(false)
+    expect(await settled(restorer.prepare('backup 1'))).toEqual([ids, [], []]) // one that begins now may
+    expect(await isTaken(1, [mark])).toBe(true)
+  })
+
+  test('of another backup cannot take a partition away', async () => {
+    await put(1, [mark])
+    expect(await isTaken(1, [{ key: restoringKey, value: Buffer.from('backup 2') }])).toBe(false)
   })
 
   test('is refused where somebody lives already', async () => {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { Agent } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
 import { adminRefusals } from '../../admin/admin-refusals.ts'
@@ -126,6 +127,8 @@ export class ClusterCut implements BackupSource {
 /** An empty cluster that takes a backup, through one of its nodes. */
 export class EmptyCluster implements RestoreTarget {
   readonly #parts: ReturnType<typeof partsOf>
+  /** By this the nodes tell two restores apart that run at once. */
+  readonly #run = randomUUID()
   #path = ''
 
   constructor(admin: AdminClient) {
@@ -138,7 +141,7 @@ export class EmptyCluster implements RestoreTarget {
   }
 
   async put(partition: GroupId, rows: Uint8Array): Promise<void> {
-    await this.#parts.call('POST', `${this.#path}/partitions/${partition}`, rows)
+    await this.#parts.call('POST', `${this.#path}/partitions/${partition}?run=${this.#run}`, rows)
   }
 
   async file(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {
