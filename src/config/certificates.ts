@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
+import { readFile, stat } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import { asError } from '../errors.ts'
@@ -7,7 +8,7 @@ import type { TlsCredentials } from '../ports.ts'
 import { splitAddress } from './address.ts'
 import { ConfigRefused } from './cluster-file.ts'
 import type { Complaint } from './cluster-file.ts'
-import { readAnyText } from './edited-file.ts'
+import { anyTextIn, readAnyText } from './edited-file.ts'
 import type { OptionName, Options } from './options.ts'
 import { isReadableByOthers } from './secrets.ts'
 import { tryLink } from './trial-link.ts'
@@ -32,11 +33,51 @@ export const peerCertificate = {
 /** A certificate that ends within this time is worth a word, ms. */
 const soonMs = 14 * 24 * 3_600_000
 
+/** What is in a file and who may read it, or why the machine does not tell. */
+type PemFile = { readonly text: string; readonly mode: number } | Error
+
+function pemFileAt(path: string): PemFile {
+  try {
+    return { text: readAnyText(path), mode: statSync(path).mode }
+  } catch (error) {
+    return asError(error)
+  }
+}
+
+async function pemFileInBackground(path: string): Promise<PemFile> {
+  try {
+    return { text: anyTextIn(await readFile(path)), mode: (await stat(path)).mode }
+  } catch (error) {
+    return asError(error)
+  }
+}
+
 /** Reads and checks the files. Throws ConfigRefused with everything that keeps them from being used. */
 export function readCertificate(options: Options, files: CertificateFiles): TlsCredentials {
+  return certificateIn(options, files, pemFileAt)
+}
+
+/** The same for a node that runs: it goes on while a share does not answer. One file after the other, so that takes one thread. */
+export async function readCertificateInBackground(
+  options: Options,
+  files: CertificateFiles,
+): Promise<TlsCredentials> {
+  const found = new Map<string, PemFile>()
+  for (const name of Object.values(files) as OptionName[]) {
+    const path = String(options[name])
+    found.set(path, await pemFileInBackground(path))
+  }
+  return certificateIn(options, files, (path) => found.get(path) as PemFile)
+}
+
+function certificateIn(
+  options: Options,
+  files: CertificateFiles,
+  fileAt: (path: string) => PemFile,
+): TlsCredentials {
   const complaints: Complaint[] = []
   const read = (kind: keyof CertificateFiles, name: OptionName): string =>
-    readPem(kind, String(options[name]), `options.${name}`, complaints)
+    readPem(kind, String(options[name]), `options.${name}`, complaints, fileAt)
   const cert = read('cert', files.cert)
   const key = read('key', files.key)
   const ca = files.ca === undefined ? undefined : read('ca', files.ca)
@@ -143,13 +184,17 @@ export function isFor(certificate: X509Certificate, host: string): boolean {
 
 /** Without blanks before its lines: TLS silently passes over a certificate that is indented, also in a chain. */
 export function readPemText(path: string): string {
-  return readAnyText(path).replaceAll(/^[ \t]+/gm, '')
+  return unindented(readAnyText(path))
+}
+
+function unindented(text: string): string {
+  return text.replaceAll(/^[ \t]+/gm, '')
 }
 
 /** For commands: reads the file of `--ca` as a node reads that of `peer-tls-ca`. Throws ConfigRefused. */
 export function readAuthorities(path: string): string {
   const complaints: Complaint[] = []
-  const text = readPem('ca', path, '--ca', complaints)
+  const text = readPem('ca', path, '--ca', complaints, pemFileAt)
   if (complaints.length > 0) throw new ConfigRefused('the authority', complaints)
   return text
 }
@@ -159,31 +204,30 @@ function readPem(
   path: string,
   at: string,
   complaints: Complaint[],
+  fileAt: (path: string) => PemFile,
 ): string {
   if (path === '') {
     complaints.push({ at, says: 'no file is named', cure: 'name a file in PEM form' })
     return ''
   }
-  try {
-    if (kind === 'ca') {
-      // Blanks stay: an authority that TLS has passed over must not come to be trusted.
-      const text = readAnyText(path)
-      complaints.push(...unreadAuthorities(text, path, at))
-      return text
-    }
-    const text = readPemText(path)
-    const isKey = kind === 'key' && !text.includes(begin.certificate)
-    if (isKey && isReadableByOthers(statSync(path).mode)) {
-      const says = `everybody on this machine may read the key ${path}, or its group may write it`
-      complaints.push({ at, says, cure: `chmod 640 ${path}` })
-    }
-    return text
-  } catch (error) {
-    const says = asError(error).message
+  const file = fileAt(path)
+  if (file instanceof Error) {
     const cure = 'correct the path; the process of the node must be allowed to read it'
-    complaints.push({ at, says, cure })
+    complaints.push({ at, says: file.message, cure })
     return ''
   }
+  const { text, mode } = file
+  if (kind === 'ca') {
+    // Blanks stay: an authority that TLS has passed over must not come to be trusted.
+    complaints.push(...unreadAuthorities(text, path, at))
+    return text
+  }
+  const isKey = kind === 'key' && !text.includes(begin.certificate)
+  if (isKey && isReadableByOthers(mode)) {
+    const says = `everybody on this machine may read the key ${path}, or its group may write it`
+    complaints.push({ at, says, cure: `chmod 640 ${path}` })
+  }
+  return unindented(text)
 }
 
 /** TLS would pass over these without a word. */

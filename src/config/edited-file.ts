@@ -48,7 +48,11 @@ export function editedTextIn(bytes: Uint8Array): string {
 
 /** As readEditedText, but it refuses no letter: around a certificate there may be names in any encoding. */
 export function readAnyText(path: string): string {
-  const bytes = readFileSync(path)
+  return anyTextIn(readFileSync(path))
+}
+
+/** As readAnyText, for a file that is read already. */
+export function anyTextIn(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes)
 }
 

@@ -6,9 +6,11 @@ import {
   clientCertificate,
   peerCertificate,
   readCertificate,
+  readCertificateInBackground,
 } from '../config/certificates.ts'
 import type { CertificateFiles } from '../config/certificates.ts'
 import { ConfigRefused } from '../config/cluster-file.ts'
+import { notPastExit } from '../config/not-past-exit.ts'
 import type { OptionName, Options } from '../config/options.ts'
 import { tryLink } from '../config/trial-link.ts'
 import type { PeerTls } from '../peer/transport.ts'
@@ -25,6 +27,8 @@ import type {
 
 /** How often the files are looked at, ms. Not told by the system: mounted files are often swapped by a link. */
 const lookMs = 5_000
+/** The log tells of a look that is still under way when so many were due. Nothing can end it. */
+const silentLooks = 3
 
 /** The certificates that the options of a node name. */
 export interface NodeCertificates {
@@ -108,7 +112,8 @@ export class CertificateWatch implements CertificateSource {
   /** The files and the reason of the last refusal, so that it is logged once. */
   #refusal = ''
   #fault: string | undefined
-  #isLooking = false
+  /** Looks that were due since the one that is under way has begun, with that one. */
+  #looks = 0
 
   constructor(options: Options, files: CertificateFiles, deps: CertificateWatchDeps) {
     this.#options = options
@@ -147,21 +152,30 @@ export class CertificateWatch implements CertificateSource {
    * and key are rarely replaced in one step.
    */
   async look(): Promise<void> {
-    if (this.#isLooking) return
-    this.#isLooking = true
+    if (++this.#looks === 1) {
+      await notPastExit(this.#look(), `the file of ${this.#files.cert} or its key`, this.#deps)
+      this.#looks = 0
+    } else if (this.#looks === silentLooks) {
+      this.#deps.logger.error(
+        { file: this.#options[this.#files.cert] },
+        'the files of the certificate do not answer; the old one stays. Look at their share before this node restarts',
+      )
+    }
+  }
+
+  async #look(): Promise<void> {
     const state = await this.#state()
     const isStill = state === this.#seen
     this.#seen = state
     // A refused file may have been replaced by the very one that is in use.
     const isDue = state !== this.#read || this.#fault !== undefined
     if (isStill && isDue) await this.#take(state)
-    this.#isLooking = false
   }
 
   async #take(state: string): Promise<void> {
     let isNew = true
     try {
-      const fresh = readCertificate(this.#options, this.#files)
+      const fresh = await readCertificateInBackground(this.#options, this.#files)
       const { cert, key, ca } = this.#current
       isNew = fresh.cert !== cert || fresh.key !== key || fresh.ca !== ca
       if (isNew) this.#checkDates(fresh)

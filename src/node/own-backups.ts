@@ -4,13 +4,10 @@ import { Seal } from '../backup/seal.ts'
 import { openStorage } from '../backup/storage.ts'
 import { splitAddress } from '../config/address.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { notPastExit } from '../config/not-past-exit.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
-import type { Clock, Logger } from '../ports.ts'
 import { backUpInProcess } from './backup-process.ts'
 import type { NodeDeps } from './running-node.ts'
-
-/** A read of the folder that has taken so long when the process ends counts as hanging, ms. */
-const hangsAfterMs = 2_000
 
 /**
  * The backups that the cluster takes by itself, or null if nobody has configured them. The leader of meta takes them, in a process of its
@@ -33,7 +30,7 @@ export function ownBackups(
   const disks = () => (meta.state()?.members ?? []).map((it) => it.incarnation)
   const log = logger.child({ room: 'backup' })
   const read = <T>(reading: Promise<T>) =>
-    folder === '' ? reading : notPastExit(reading, clock, log)
+    folder === '' ? reading : notPastExit(reading, 'the folder of backups', { clock, logger: log })
   const schedule = new BackupSchedule({
     everyMs: options['backup-every-s'] * 1_000,
     ids: () => read(repository.ids()),
@@ -53,21 +50,6 @@ export function ownBackups(
       ending.abort()
     },
   }
-}
-
-/**
- * At its exit Node waits for every call of the file system, also for a share whose server is gone. The process would keep its
- * ports and its data folder, and nobody would start it again. Only a signal ends it then.
- */
-function notPastExit<T>(reading: Promise<T>, clock: Clock, logger: Logger): Promise<T> {
-  const began = clock.monotonic()
-  const kill = (code: number): void => {
-    if (clock.monotonic() - began < hangsAfterMs) return
-    logger.error({ code }, 'the folder of backups hangs, so this node ends by SIGKILL')
-    process.kill(process.pid, 'SIGKILL')
-  }
-  process.once('exit', kill)
-  return reading.finally(() => process.off('exit', kill))
 }
 
 /** An address to listen on that means every network is reached from here by the loopback. */

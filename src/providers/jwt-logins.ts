@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import type * as jose from 'jose'
 import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose'
 import type { Json } from '../chat/command.ts'
+import { notPastExit } from '../config/not-past-exit.ts'
 import { jsonInFile, readJsonFile } from '../config/settings-file.ts'
 import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
@@ -40,7 +41,7 @@ export class JwtLogins {
   constructor(settings: readonly JwtSettings[], clock: Clock, logger: Logger) {
     this.#clock = clock
     for (const one of settings) {
-      const find = one.keys.includes('://') ? keysAt(one.keys) : keysIn(one.keys, logger)
+      const find = one.keys.includes('://') ? keysAt(one.keys) : keysIn(one.keys, clock, logger)
       this.#issuers.set(one.issuer, { ...one, find })
     }
   }
@@ -162,9 +163,9 @@ function keysAt(url: string): Issuer['find'] {
 }
 
 /** The file is small, and is read for each token. While it is broken no key counts: one may just have been removed. */
-function keysIn(path: string, logger: Logger): Issuer['find'] {
+function keysIn(path: string, clock: Clock, logger: Logger): Issuer['find'] {
   keySetOf(path, readJsonFile(path))
-  const read = readerOf(path)
+  const read = readerOf(path, clock, logger)
   let known: { readonly text: string; readonly find: FindKey } | undefined
   let wasBroken = false
   return async (jose) => {
@@ -184,12 +185,12 @@ function keysIn(path: string, logger: Logger): Issuer['find'] {
 }
 
 /** Callers share the read that is under way. One that hangs cannot be ended, and holds a thread: they all fail until it is over. */
-function readerOf(path: string): () => Promise<Buffer> {
+function readerOf(path: string, clock: Clock, logger: Logger): () => Promise<Buffer> {
   let reading: Promise<Buffer> | undefined
   return () =>
     (reading ??= new Promise((resolve, reject) => {
       const late = setTimeout(() => reject(new Error(`no answer within ${fetchMs} ms`)), fetchMs)
-      readFile(path)
+      notPastExit(readFile(path), `the key set ${path}`, { clock, logger })
         .finally(() => {
           clearTimeout(late)
           reading = undefined

@@ -1,4 +1,6 @@
+import { execFileSync, spawn } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import {
   copyFileSync,
   mkdtempSync,
@@ -16,6 +18,7 @@ import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-ce
 import { clientCertificate, peerCertificate } from '../../src/config/certificates.ts'
 import { defaultOptions } from '../../src/config/options.ts'
 import { certificatesOf, CertificateWatch } from '../../src/node/certificate-watch.ts'
+import { signalsAtExit } from '../config/at-exit.ts'
 import { Seen } from '../peer/surroundings.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'flotilla-watch-'))
@@ -214,4 +217,38 @@ test('files on a share that hangs take one thread of the pool, however often the
   void watch.look()
   await watch.look()
   expect(threads).toBe(1)
+})
+
+test('a file that hangs when it is read holds up neither the node nor its exit, and is told', async () => {
+  const folder = join(dir, 'unread')
+  await makeOwnCertificates(folder, Date.now())
+  const seen = new Seen()
+  let monotonic = 0
+  const watch = new CertificateWatch(
+    { ...defaultOptions(), ...ownTlsOptions(folder) },
+    clientCertificate,
+    {
+      clock: { now: () => Date.now(), monotonic: () => monotonic },
+      timers: { after: () => () => {}, every: () => () => {}, soon: () => {} },
+      logger: seen.logger,
+    },
+  )
+  // Who reads a pipe waits until its writer is done, as on a share whose server is gone.
+  const file = join(folder, 'tls/node.pem')
+  rmSync(file)
+  execFileSync('mkfifo', [file])
+  const writer = spawn('sh', ['-c', 'exec 3> "$0"; echo; exec sleep 10', file])
+  onTestFinished(() => void writer.kill())
+  const exit = signalsAtExit()
+  await watch.look()
+  const looking = watch.look()
+  await once(writer.stdout, 'data') // the file is open
+  rmSync(file)
+  monotonic += 5_000
+  for (let look = 0; look < 3; look++) await watch.look()
+  expect(seen.lines.filter((line) => line.includes('do not answer'))).toHaveLength(1)
+  expect(exit()).toEqual(['SIGKILL'])
+  writer.kill()
+  await looking
+  expect(exit()).toEqual([])
 })

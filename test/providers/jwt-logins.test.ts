@@ -15,6 +15,7 @@ import { JwtLogins, provedBy } from '../../src/providers/jwt-logins.ts'
 import { readProviderSettings } from '../../src/providers/settings.ts'
 import { accountOf } from '../../src/session/external-ids.ts'
 import type { UserProfile } from '../../src/session/external-ids.ts'
+import { signalsAtExit } from '../config/at-exit.ts'
 import { ApiClient } from '../e2e/api-client.ts'
 
 const now = Date.parse('2026-12-23T12:00:00Z')
@@ -167,11 +168,13 @@ test('keys in a file change too; while it is broken nobody gets in, and tokens s
   expect(await changing.check(after)).toHaveProperty('externalId')
 })
 
-test('a file of keys that hangs stops only its logins, and takes one thread', async () => {
+test('a file of keys that hangs stops only its logins, takes one thread, and lets the node end', async () => {
   const keys = join(folder, 'hanging.json')
   const save = () => writeFileSync(keys, JSON.stringify({ keys: [own.jwk] }))
   save()
-  const hanging = new JwtLogins([{ ...shop, keys }], clock, silentLogger)
+  const running = { ...clock, monotonic: () => performance.now() }
+  const hanging = new JwtLogins([{ ...shop, keys }], running, silentLogger)
+  const exit = signalsAtExit()
   const token = await tokenOf({})
   // Who reads a pipe waits until its writer is done, as on a share whose server is gone.
   rmSync(keys)
@@ -181,6 +184,7 @@ test('a file of keys that hangs stops only its logins, and takes one thread', as
     const crowd = await Promise.all(Array.from({ length: 20 }, () => hanging.check(token)))
     for (const answer of crowd) expect(answer).toEqual({ error: 'provider-away' })
     expect(await logins.check(token)).toHaveProperty('externalId')
+    expect(exit()).toEqual(['SIGKILL'])
   } finally {
     rmSync(keys)
     closeSync(writer)
