@@ -171,9 +171,13 @@ export class Bucket {
     let refusal: S3ServiceError | null = null
     for (const root of this.#roots) {
       const { endpoint, folder } = root
-      const client = clientOf({ ...this.#settings, endpoint }, async (input, init) =>
-        onlyList(await this.#fetch(input, init)),
-      )
+      const pages = new Set<string>()
+      const client = clientOf({ ...this.#settings, endpoint }, async (input, init) => {
+        const page = new Request(input).url
+        if (pages.has(page)) throw new Error(pageRepeats)
+        pages.add(page)
+        return onlyList(await this.#fetch(input, init))
+      })
       const objects = await client.listObjects('/', folder + prefix).catch((error: unknown) => {
         if (!(error instanceof S3ServiceError)) throw error
         refusal ??= error
@@ -268,6 +272,7 @@ async function onlyList(answer: Response): Promise<Response> {
 }
 
 const tooLong = 'the answer is too long'
+const pageRepeats = 'a list comes to the same page again'
 const settingsCure = 'in the file that file-s3 or backup-s3 names'
 /** What helps, by the code of the S3 server or of the connection. */
 const cures: readonly (readonly [RegExp, string])[] = [
@@ -282,6 +287,10 @@ const cures: readonly (readonly [RegExp, string])[] = [
     `Correct region ${settingsCure}`,
   ],
   [/^(HTTP status 3\d\d|the answer is too long)$/, `Correct endpoint ${settingsCure}`],
+  [
+    new RegExp(`^${pageRepeats}$`),
+    'The S3 server must know ListObjectsV2, and a proxy or cache before it must pass on the whole query',
+  ],
   [/^RequestTimeTooSkewed$/, 'Correct the clock of this machine'],
   [
     /^(E[A-Z_]+|UND_ERR_.*|silent)$/,

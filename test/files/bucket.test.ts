@@ -327,6 +327,19 @@ test.for([
   expect(await new Bucket(settings).list('1/')).toEqual(['1/a'])
 })
 
+test('a list goes on from page to page, and fails if it comes to one again', async () => {
+  const page = (key: string, next?: string): Answer => {
+    const more = `<IsTruncated>true</IsTruncated><NextContinuationToken>${next}</NextContinuationToken>`
+    const found = `<Contents><Key>${key}</Key></Contents>${next === undefined ? '' : more}`
+    return (_, response) => response.end(`<ListBucketResult>${found}</ListBucketResult>`)
+  }
+  const [first, second, last] = [page('1/a', 'a'), page('1/b', 'b'), page('1/c')]
+  const sound = await bucketOf(first, says(503, 'SlowDown'), second, last)
+  expect(await sound.list('1/')).toEqual(['1/a', '1/b', '1/c'])
+  const repeating = await bucketOf(first, first, last)
+  await expect(repeating.list('1/')).rejects.toThrow('must know ListObjectsV2')
+})
+
 test('the list of all buckets is not taken for an empty one', async () => {
   const bucket = await bucketOf(says(404, 'NoSuchBucket'), (_, response) =>
     response.end('<ListAllMyBucketsResult><Buckets></Buckets></ListAllMyBucketsResult>'),
