@@ -7,6 +7,7 @@ x-node: &node
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile
+  # Docker cannot tell exit codes apart: stop a node that ends with 2, 3, 7 or 8 yourself.
   restart: unless-stopped
   # A node whose folder of backups hangs ends itself by SIGKILL. The first process of a container cannot.
   init: true
