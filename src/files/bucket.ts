@@ -1,8 +1,10 @@
-import { unescape } from 'node:querystring'
 import { Readable } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
-import { S3mini, S3NetworkError, S3ServiceError } from 's3mini'
+import { S3NetworkError, S3ServiceError } from 's3mini'
+import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
+import { clientOf, rootsOf } from './s3-client.ts'
+import type { Root } from './s3-client.ts'
 
 /** Where a bucket is. The files of `file-s3` and `backup-s3` hold this as JSON. */
 export interface S3Settings {
@@ -241,27 +243,6 @@ export class Bucket {
     }
     throw new Error('unreachable')
   }
-}
-
-/** An endpoint, as a bucket and a folder in it. `folder`: empty, or with `/` at its end. */
-interface Root {
-  readonly endpoint: string
-  readonly folder: string
-}
-
-/** The longest first. A URL does not tell which is right: the bucket may be in the name of the host, or behind a path of the server. */
-function rootsOf(endpoint: string): Root[] {
-  const { origin, pathname } = new URL(endpoint)
-  const names = pathname.split('/').filter((name) => name !== '')
-  return Array.from({ length: names.length + 1 }, (_, depth) => {
-    const end = names.length - depth
-    const folder = names.slice(end).map((name) => `${unescape(name)}/`)
-    return { endpoint: [origin, ...names.slice(0, end)].join('/'), folder: folder.join('') }
-  })
-}
-
-function clientOf(settings: S3Settings, its: typeof fetch): S3mini {
-  return new S3mini({ region: 'us-east-1', ...settings, fetch: its })
 }
 
 /** What is no bucket may answer with something else, which the client would take for an empty list. That counts as not found. */

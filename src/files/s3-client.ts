@@ -1,0 +1,24 @@
+import { unescape } from 'node:querystring'
+import { S3mini } from 's3mini'
+import type { S3Config } from 's3mini'
+
+/** An endpoint, as a bucket and a folder in it. `folder`: empty, or with `/` at its end. */
+export interface Root {
+  readonly endpoint: string
+  readonly folder: string
+}
+
+/** The longest first. A URL does not tell which is right: the bucket may be in the name of the host, or behind a path of the server. */
+export function rootsOf(endpoint: string): Root[] {
+  const { origin, pathname } = new URL(endpoint)
+  const names = pathname.split('/').filter((name) => name !== '')
+  return Array.from({ length: names.length + 1 }, (_, depth) => {
+    const end = names.length - depth
+    const folder = names.slice(end).map((name) => `${unescape(name)}/`)
+    return { endpoint: [origin, ...names.slice(0, end)].join('/'), folder: folder.join('') }
+  })
+}
+
+export function clientOf(settings: S3Config, its: typeof fetch): S3mini {
+  return new S3mini({ region: 'us-east-1', ...settings, fetch: its })
+}
