@@ -20,5 +20,17 @@ export function rootsOf(endpoint: string): Root[] {
 }
 
 export function clientOf(settings: S3Config, its: typeof fetch): S3mini {
-  return new S3mini({ region: 'us-east-1', ...settings, fetch: its })
+  const asAmazon: typeof fetch = async (url, init) => {
+    const answer = await its(url, init)
+    return (url as string).endsWith('?uploads=') ? withUsualName(answer) : answer
+  }
+  return new S3mini({ region: 'us-east-1', ...settings, fetch: asAmazon })
+}
+
+/** rclone has a name of its own for the answer that begins an upload in parts (findings/s3mini-rclone-large-files.sh). */
+async function withUsualName(answer: Response): Promise<Response> {
+  if (answer.status !== 200) return answer
+  return new Response(
+    (await answer.text()).replaceAll(/<\/?InitiateMultipartUpload\b/g, '$&Result'),
+  )
 }
