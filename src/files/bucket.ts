@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { S3NetworkError, S3ServiceError } from 's3mini'
 import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
-import { clientOf, rootsOf } from './s3-client.ts'
+import { clientOf, isListable, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
 
 /** Where a bucket is. The files of `file-s3` and `backup-s3` hold this as JSON. */
@@ -32,7 +32,8 @@ export function readS3Settings(path: string): S3Settings {
       `the endpoint in ${path} is ${endpoint}, but must be a URL with the bucket, such as https://s3.example.org/bucket`,
     )
   }
-  return settings
+  if (isListable(endpoint)) return settings
+  throw new Error(`the endpoint in ${path} cannot be listed. Name a folder without ! ' ( ) and *`)
 }
 
 /** The bucket is the path, or the first label of a name such as `bucket.s3.example.org`. */

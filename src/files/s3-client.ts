@@ -10,13 +10,27 @@ export interface Root {
 
 /** The longest first. A URL does not tell which is right: the bucket may be in the name of the host, or behind a path of the server. */
 export function rootsOf(endpoint: string): Root[] {
-  const { origin, pathname } = new URL(endpoint)
-  const names = pathname.split('/').filter((name) => name !== '')
+  const names = namesIn(endpoint)
   return Array.from({ length: names.length + 1 }, (_, depth) => {
     const end = names.length - depth
-    const folder = names.slice(end).map((name) => `${unescape(name)}/`)
-    return { endpoint: [origin, ...names.slice(0, end)].join('/'), folder: folder.join('') }
+    const folder = names.slice(end).map((name) => `${name}/`)
+    return { endpoint: urlOf(endpoint, names.slice(0, end)), folder: folder.join('') }
   })
+}
+
+/** The library signs some characters of a prefix wrongly (findings/s3mini-folder-with-brackets.sh). */
+export function isListable(endpoint: string): boolean {
+  return !namesIn(endpoint).some((name) => /[!'()*]/.test(name))
+}
+
+function namesIn(endpoint: string): string[] {
+  const names = new URL(endpoint).pathname.split('/').filter((name) => name !== '')
+  return names.map((name) => unescape(name))
+}
+
+/** The library signs the path as it is written, and servers check that against its escaped form. */
+function urlOf(endpoint: string, names: readonly string[]): string {
+  return [new URL(endpoint).origin, ...names.map(encodeURIComponent)].join('/')
 }
 
 export function clientOf(settings: S3Config, its: typeof fetch): S3mini {
@@ -24,7 +38,8 @@ export function clientOf(settings: S3Config, its: typeof fetch): S3mini {
     const answer = await its(url, init)
     return (url as string).endsWith('?uploads=') ? withUsualName(answer) : answer
   }
-  return new S3mini({ region: 'us-east-1', ...settings, fetch: asAmazon })
+  const endpoint = urlOf(settings.endpoint, namesIn(settings.endpoint))
+  return new S3mini({ region: 'us-east-1', ...settings, endpoint, fetch: asAmazon })
 }
 
 /** rclone has a name of its own for the answer that begins an upload in parts (findings/s3mini-rclone-large-files.sh). */
