@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { S3NetworkError, S3ServiceError } from 's3mini'
 import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
+import { tlsCureFor } from '../config/tls-cure.ts'
 import { clientOf, isListable, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
 
@@ -215,7 +216,8 @@ export class Bucket {
   }
 
   #failed(code: string, cause?: unknown, key?: string): BucketFailed {
-    const cure = cures.find(([codes]) => codes.test(code))?.[1] ?? 'See the log of the S3 server'
+    const known = tlsCureFor(code) ?? cures.find(([codes]) => codes.test(code))?.[1]
+    const cure = known ?? 'See the log of the S3 server'
     this.failure = `${this.#name} failed${key === undefined ? '' : ` to give ${key}`}: ${code}. ${cure}`
     return new BucketFailed(this.failure, { cause })
   }
@@ -260,9 +262,12 @@ const settingsCure = 'in the file that file-s3 or backup-s3 names'
 const cures: readonly (readonly [RegExp, string])[] = [
   [/^NoSuchKey$/, 'Put that object back, or delete the message or picture that names its file'],
   [/^NoSuchBucket$/, `Make the bucket, or correct endpoint ${settingsCure}`],
+  [/^(InvalidBucketName|HTTP status 404)$/, `Correct endpoint ${settingsCure}`],
+  [/QuotaExceeded$/, 'The bucket is full: raise its quota, or make room'],
+  [/^HTTP status 413$/, 'A proxy before the S3 server limits the size of requests: lift that'],
   [
     /^(AccessDenied|InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken)$|403/,
-    `Correct accessKeyId and secretAccessKey ${settingsCure}, or let this key read, write, list and delete there`,
+    `Correct accessKeyId and secretAccessKey ${settingsCure}, or let this key read, write, list and delete there. A proxy before the S3 server must pass on the header Host as it is`,
   ],
   [
     /^(AuthorizationHeaderMalformed|InvalidRegion|PermanentRedirect|TemporaryRedirect)$/,
@@ -284,6 +289,8 @@ const cures: readonly (readonly [RegExp, string])[] = [
 function codeOf(error: unknown): string {
   if (error instanceof Silent) return 'silent'
   if (error instanceof S3ServiceError) {
+    // Garage has no code for it, and says AccessDenied.
+    if (error.body?.includes('quota is reached')) return 'QuotaExceeded'
     const said = /<Code>(\w+)<\/Code>/.exec(error.body ?? '')?.[1]
     return said ?? `HTTP status ${error.status}`
   }

@@ -1,15 +1,18 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { RequestListener } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { Bucket, readS3Settings } from '../../src/files/bucket.ts'
+import { untrustedCertificate } from '../config/untrusted-certificate.ts'
 
 /** What was seen of MinIO, Garage, SeaweedFS, Ceph and rclone, and of proxies before them. Versions: docs/operating/files.md. */
 const keys = { accessKeyId: 'a', secretAccessKey: 'b' }
+const patience = { answerMs: 5_000, byteMs: 0, pausesMs: [] }
 
 async function originOf(answer: RequestListener): Promise<string> {
   const server = createServer((request, response) => {
@@ -49,4 +52,32 @@ test.for(["ann's", 'chat (old)', 'a%2Ab'])('the folder %s could never be listed'
   const path = join(folder, 's3.json')
   writeFileSync(path, JSON.stringify({ endpoint: `https://s3.example.org/b/${name}`, ...keys }))
   expect(() => readS3Settings(path)).toThrow('Name a folder without')
+})
+
+const error = (code: string, message = ''): string =>
+  `<Error><Code>${code}</Code><Message>${message}</Message></Error>`
+
+test.for([
+  [403, error('AccessDenied', 'Forbidden: Bucket size quota is reached'), 'raise its quota'],
+  [403, error('QuotaExceeded'), 'raise its quota'],
+  [403, error('AccessDenied', 'Forbidden: Invalid signature'), 'pass on the header Host'],
+  [403, error('SignatureDoesNotMatch'), 'pass on the header Host'],
+  [400, error('InvalidBucketName'), 'Correct endpoint'],
+  [404, '404 page not found', 'Correct endpoint'],
+  [413, 'Request Entity Too Large', 'limits the size of requests'],
+] as const)('%i %s: %s', async ([status, body, cure]) => {
+  const origin = await originOf((_, response) => response.writeHead(status).end(body))
+  const bucket = new Bucket({ endpoint: `${origin}/files`, ...keys }, patience)
+  await expect(bucket.put('a', Buffer.from('x'), 'text/plain')).rejects.toThrow(cure)
+})
+
+test('what is wrong with TLS is named with its cure', async () => {
+  const plain = await originOf((_, response) => response.end())
+  await using secure = createSecureServer(await untrustedCertificate())
+  await new Promise<void>((resolve) => secure.listen(0, '127.0.0.1', resolve))
+  const listAt = (origin: string) =>
+    new Bucket({ endpoint: `${origin}/files`, ...keys }, patience).list('1/')
+  await expect(listAt(plain.replace('http', 'https'))).rejects.toThrow('does not begin with TLS')
+  const { port } = secure.address() as AddressInfo
+  await expect(listAt(`https://127.0.0.1:${port}`)).rejects.toThrow('NODE_EXTRA_CA_CERTS')
 })

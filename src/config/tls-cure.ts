@@ -1,0 +1,16 @@
+/** What helps if TLS to a server of the operator fails with this code of Node. Undefined: it is none of these. */
+export function tlsCureFor(code: unknown): string | undefined {
+  return tlsCures.find(([codes]) => codes.test(String(code)))?.[1]
+}
+
+const tlsCures: readonly (readonly [RegExp, string])[] = [
+  [
+    /SELF_SIGNED_CERT|^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)/,
+    'Its certificate is not trusted. Let the server send its intermediate certificates, or name a file with its authority in the environment variable NODE_EXTRA_CA_CERTS and start again',
+  ],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, 'Call the server by a name that is in its certificate'],
+  [
+    /^ERR_SSL_WRONG_VERSION_NUMBER$/,
+    'That port does not begin with TLS. Correct the port, or the scheme of the URL',
+  ],
+]
