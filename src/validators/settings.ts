@@ -61,5 +61,16 @@ const schema = {
 
 /** Throws an Error that names the file and what is wrong with it. */
 export function readCodeSettings(path: string): CodeSettings {
-  return readSettingsFile(path, schema) as CodeSettings
+  const settings = readSettingsFile(path, schema) as CodeSettings
+  if (settings.email === undefined || namesServer(settings.email.smtp)) return settings
+  throw new Error(
+    `${path}: email.smtp must be a URL such as smtps://user:password@mail.example.org. In user and password write / as %2F, ? as %3F, # as %23 and % as %25`,
+  )
+}
+
+/** `/`, `?` or `#` in a password end the name of the host before the `@`. Node would print such a URL, password and all. */
+function namesServer(url: string): boolean {
+  if (!URL.canParse(url)) return false
+  const { hostname, pathname, search, hash } = new URL(url)
+  return hostname !== '' && !`${pathname}${search.split('=')[0]}${hash}`.includes('@')
 }

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { readCodeSettings } from '../../src/validators/settings.ts'
 import { textFor } from '../../src/validators/texts.ts'
 
@@ -28,4 +28,22 @@ test.for([
 test.for(['de-AT', 'de_AT', 'DE-at'])('a text for %s is found, however apps write it', (lang) => {
   const texts = { de_AT: { proof: good } }
   expect(textFor(texts, { lang, purpose: 'proof', code: '7' }).text).toBe('Your code is 7')
+})
+
+test.for([
+  ['smtps://chat:ab/cd@mail.example.org', false],
+  ['smtps://chat:12/cd@mail.example.org', false],
+  ['smtps://chat:12#cd@mail.example.org', false],
+  ['smtps://chat:12?cd@mail.example.org', false],
+  ['smtp://', false],
+  ['smtps://chat@example.org:ab%2Fcd@mail.example.org:465/', true],
+  ['smtp://localhost:25?ignoreTLS=true', true],
+] as const)('the mail server %s is taken: %s', ([smtp, isTaken]) => {
+  const dir = mkdtempSync(join(tmpdir(), 'flotilla-smtp-'))
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const path = join(dir, 'codes.json')
+  writeFileSync(path, JSON.stringify({ email: { smtp, from: 'chat@example.org' } }))
+  if (isTaken) return expect(readCodeSettings(path).email?.smtp).toBe(smtp)
+  expect(() => readCodeSettings(path)).toThrow('%2F')
+  expect(() => readCodeSettings(path)).not.toThrow('cd@')
 })
