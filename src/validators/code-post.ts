@@ -1,3 +1,4 @@
+import { tlsCureFor } from '../config/tls-cure.ts'
 import type { CodeMessage, CodeSender } from '../session/codes.ts'
 import type { Logger, Metrics, Timers } from '../ports.ts'
 import type { CodeSettings } from './settings.ts'
@@ -94,11 +95,12 @@ export class CodePost implements CodeSender {
       way.open--
     } catch (error) {
       this.#count.failed.add()
-      const { responseCode, status, code, cause, name } = error as Failure
+      const { responseCode, status, originalCode, code, cause, name } = error as Failure
       // A number here is a relic of DOMException: `name` says more.
-      const said = typeof code === 'string' ? code : cause?.code
+      const said = originalCode ?? (typeof code === 'string' ? code : cause?.code)
       const why = responseCode ?? status ?? said ?? name
-      this.#logger.warn({ method: message.meth, status: why, tries }, 'a code could not be sent')
+      const facts = { method: message.meth, status: why, tries, cure: tlsCureFor(why) }
+      this.#logger.warn(facts, 'a code could not be sent')
       const pauseMs = pausesMs[tries]
       // From 500 on, a mail server says that it never will take this message.
       if (pauseMs === undefined || Number(responseCode) >= 500) way.open--
@@ -111,6 +113,8 @@ export class CodePost implements CodeSender {
 interface Failure extends Error {
   readonly responseCode?: number
   readonly status?: number
+  /** The code of Node, where `code` is only `ESOCKET`. */
+  readonly originalCode?: string
   readonly code?: string | number
   readonly cause?: { readonly code?: string }
 }

@@ -6,6 +6,7 @@ import type { CodeMessage } from '../../src/session/codes.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { CodePost } from '../../src/validators/code-post.ts'
+import { untrustedCertificate } from '../config/untrusted-certificate.ts'
 import { countingMetrics } from '../session/edge-fixture.ts'
 import { until } from '../e2e/cluster.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -143,4 +144,24 @@ test('mails that the server has not taken in a minute make way for others', asyn
   timers.advance(60_000)
   await until('the next mail', () => asked.includes('4@example.org'), 10_000)
   expect(counts.get('codes_failed_total')).toBe(4)
+})
+
+test('the log tells a mail server with a certificate of its own from one that is away', async () => {
+  const server = new SMTPServer({ authOptional: true, ...(await untrustedCertificate()) })
+  server.on('error', () => {}) // the client hangs up in the handshake
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const smtp = `smtp://127.0.0.1:${(server.server.address() as AddressInfo).port}`
+  const logged = (url: string) =>
+    new Promise<object>((warn) => {
+      const own = { timers: new VirtualTime(), logger: { ...silentLogger, warn } }
+      const email = { smtp: url, from: 'chat@example.org' }
+      new CodePost({ email }, { ...deps(new Map()), ...own }).send(message)
+    })
+  expect(await logged(smtp)).toHaveProperty('cure', expect.stringContaining('NODE_EXTRA_CA_CERTS'))
+  expect(await logged(smtp.replace('smtp', 'smtps'))).toHaveProperty(
+    'cure',
+    expect.stringContaining('does not begin with TLS'),
+  )
+  await new Promise<void>((closed) => server.close(closed))
+  expect(await logged(smtp)).toEqual({ method: 'email', status: 'ECONNREFUSED', tries: 0 })
 })
