@@ -4,6 +4,7 @@ import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } fro
 import type { Json } from '../chat/command.ts'
 import { notPastExit } from '../config/not-past-exit.ts'
 import { jsonInFile, readJsonFile } from '../config/settings-file.ts'
+import { tlsCureFor } from '../config/tls-cure.ts'
 import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { malformed, refusal } from '../session/refusal.ts'
@@ -19,6 +20,8 @@ const defaultSkewS = 30
 const keySetAgeMs = 600_000
 const keySetPauseMs = 10_000
 const fetchMs = 3_000
+/** Anybody can send tokens, so the log says only this often that the keys of one issuer cannot be used, ms. */
+const warnEveryMs = 60_000
 /** Keys that are tried for one token. Further ones that fit it do not count. */
 const maxTriedKeys = 4
 
@@ -35,11 +38,14 @@ interface Issuer extends JwtSettings {
 /** Checks tokens that other systems have signed (RFC 7519), with the keys of each (RFC 7517). */
 export class JwtLogins {
   readonly #issuers = new Map<string, Issuer>()
+  readonly #warnedAt = new Map<Issuer, number>()
   readonly #clock: Clock
+  readonly #logger: Logger
 
   /** Throws an Error if a key set in a file cannot be read. */
   constructor(settings: readonly JwtSettings[], clock: Clock, logger: Logger) {
     this.#clock = clock
+    this.#logger = logger
     for (const one of settings) {
       const find = one.keys.includes('://') ? keysAt(one.keys) : keysIn(one.keys, clock, logger)
       this.#issuers.set(one.issuer, { ...one, find })
@@ -71,8 +77,20 @@ export class JwtLogins {
     } catch (error) {
       // The issuer may have a new key since. A 401 would make the app forget a good token.
       const isUnknownKey = error instanceof library.errors.JWKSNoMatchingKey
-      return isUnknownKey && mayBeNew ? refusal('provider-away') : refusalOf(library, error)
+      if (isUnknownKey && mayBeNew) return refusal('provider-away')
+      const why = refusalOf(library, error)
+      if (why.error === 'provider-away') this.#warn(issuer, error as NodeJS.ErrnoException)
+      return why
     }
+  }
+
+  #warn(issuer: Issuer, { message, code }: NodeJS.ErrnoException): void {
+    const now = this.#clock.monotonic()
+    if (now - (this.#warnedAt.get(issuer) ?? -Infinity) < warnEveryMs) return
+    this.#warnedAt.set(issuer, now)
+    const why = message.replaceAll(issuer.keys, 'keys') // the URL may hold a secret
+    const facts = { source: issuer.source, why, code, cure: tlsCureFor(code) }
+    this.#logger.warn(facts, 'a key set cannot be used: its logins get 503')
   }
 }
 

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,6 +18,7 @@ import { accountOf } from '../../src/session/external-ids.ts'
 import type { UserProfile } from '../../src/session/external-ids.ts'
 import { signalsAtExit } from '../config/at-exit.ts'
 import { ApiClient } from '../e2e/api-client.ts'
+import { untrustedCertificate } from '../config/untrusted-certificate.ts'
 
 const now = Date.parse('2026-12-23T12:00:00Z')
 const seconds = now / 1_000
@@ -145,6 +147,25 @@ test('a server that answers with something else than a key set counts as away, a
   expect(await remote.check(token)).toEqual({ error: 'provider-away' })
   answer = { keys: [own.jwk] }
   expect(await remote.check(token)).toHaveProperty('externalId')
+})
+
+test('the log says why keys cannot be fetched, once a minute however many log in', async () => {
+  await using server = createSecureServer(await untrustedCertificate())
+  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+  const keys = `https://127.0.0.1:${(server.address() as AddressInfo).port}/keys`
+  const warnings: object[] = []
+  const logger = { ...silentLogger, warn: (facts: object) => void warnings.push(facts) }
+  let ms = 0
+  const remote = new JwtLogins([{ ...shop, keys }], { ...clock, monotonic: () => ms }, logger)
+  for (ms of [0, 59_000, 60_000]) {
+    expect(await remote.check(await tokenOf({}))).toEqual({ error: 'provider-away' })
+  }
+  const warning = { source: 'shop', cure: expect.stringContaining('NODE_EXTRA_CA_CERTS') }
+  expect(warnings).toMatchObject([warning, warning])
+  const withPassword = { ...shop, keys: keys.replace('//', '//ann:hidden@') }
+  await new JwtLogins([withPassword], clock, logger).check(await tokenOf({}))
+  expect(warnings).toHaveLength(3)
+  expect(JSON.stringify(warnings)).not.toContain('hidden')
 })
 
 test('keys in a file change too; while it is broken nobody gets in, and tokens stay good', async () => {
