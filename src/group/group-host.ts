@@ -2,7 +2,7 @@ import { assert } from '../assert.ts'
 import { asError } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Clock, Logger, Metrics, Random, Timers } from '../ports.ts'
-import type { ConfState, Index, RaftId } from '../raft/entry.ts'
+import { none, type ConfState, type Index, type RaftId } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import type { NodeHeartbeat } from '../wire/node-heartbeat.ts'
 import type { Log } from '../store/log.ts'
@@ -238,7 +238,7 @@ export class GroupHost {
     this.#guard(() => {
       this.#quiescence.linkDown(id)
       for (const group of this.#groups.values()) {
-        if (group.lead === id || group.isLeader) group.linkLost(id)
+        if (group.lead === id || group.lead === none || group.isLeader) group.linkLost(id)
       }
     })
   }

@@ -25,6 +25,18 @@ const noData = new Uint8Array(0)
 /** Context of a vote request that follows a transfer. */
 const afterTransfer = 1
 
+/** How many quick campaigns may follow a broken connection: about half an election timeout. */
+const hastyCampaigns = 3
+
+/** Followers: probably nobody leads. If that is wrong, the pre-votes that follow do no harm. */
+export function suspect(core: Core): void {
+  if (core.leaderSuspect) return
+  core.leaderSuspect = true
+  if (!core.config.preVote) return
+  core.suspectTicks = 2 + core.config.random.below(2)
+  core.hasteLeft = hastyCampaigns
+}
+
 /** Campaigns, if this member may. */
 export function campaign(core: Core, kind: Campaign, cause: CampaignCause): void {
   if (core.role === 'leader') return
@@ -222,7 +234,8 @@ function learnCommit(core: Core, index: Index, term: Term): boolean {
  */
 export function sticksToLeader(core: Core, m: Message): boolean {
   if (!core.config.checkQuorum || m.context === afterTransfer) return false
-  if (core.lead === none || core.leaderSuspect) return false
+  // A leader that asks for votes itself has stepped down.
+  if (core.lead === none || core.lead === m.from || core.leaderSuspect) return false
   return core.electionElapsed < core.config.electionTick
 }
 

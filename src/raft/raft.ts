@@ -12,6 +12,7 @@ import {
   onVoteResponse,
   refuseVote,
   sticksToLeader,
+  suspect,
 } from './election.ts'
 import { checkInvariants } from './invariants.ts'
 import type { ConfChangeProposeResult, ProposeResult } from './membership.ts'
@@ -52,10 +53,7 @@ import { statusOf } from './status.ts'
 import type { StorageView } from './storage-view.ts'
 import { Unavailable } from './storage-view.ts'
 import { tickFollower, tickLeader } from './tick.ts'
-import { continueTransfer, forwardTransfer, startTransfer } from './transfer.ts'
-
-/** How many quick campaigns may follow a broken connection: about half an election timeout. */
-const hastyCampaigns = 3
+import { abortTransfer, continueTransfer, forwardTransfer, startTransfer } from './transfer.ts'
 
 const noMessages: readonly Message[] = []
 const noEntries: readonly Entry[] = []
@@ -162,16 +160,17 @@ export class Raft {
     peer.probeSent = true
   }
 
-  /** The connection to `id` may have broken. A leader probes again. A follower that loses its leader
-   * votes for others, and campaigns after two or three ticks, unless it is asked to sooner. */
+  /**
+   * The connection to `id` may have broken. A leader probes again, and passes nothing on to it. A
+   * follower that loses its leader votes for others, and campaigns after two or three ticks, unless
+   * it is asked to sooner. So does one without a leader, unless it has voted for another than `id`.
+   */
   linkLost(id: RaftId): void {
     const core = this.#core
     this.reportUnreachable(id)
-    if (core.role !== 'follower' || core.lead !== id || core.leaderSuspect) return
-    core.leaderSuspect = true
-    if (!core.config.preVote) return
-    core.suspectTicks = 2 + core.config.random.below(2)
-    core.hasteLeft = hastyCampaigns
+    if (core.leader?.transferee === id) abortTransfer(core, core.leader)
+    const awaited = core.lead === none ? core.vote : core.lead
+    if (core.role === 'follower' && (awaited === id || awaited === none)) suspect(core)
   }
 
   /** True if `ready()` would return something. */

@@ -86,3 +86,17 @@ test('the host asks for it', async () => {
   await cluster.elected()
   expect(counted()).toEqual({ ...none, all: 1, asked: 1 })
 })
+
+test('when the next leader dies with all votes, nobody waits for a timeout', async () => {
+  cluster = await Cluster.start({ metrics })
+  const old = (await cluster.elected()).id
+  const next = (old % 3) + 1
+  await cluster.write('before')
+  const { timeout } = counted()
+  cluster.group(old).transferLeader(next)
+  while (cluster.group(old).isLeader) await cluster.time.advance(1)
+  cluster.kill(next)
+  await cluster.linkDown(next)
+  await cluster.elected()
+  expect(counted().timeout).toBe(timeout)
+})

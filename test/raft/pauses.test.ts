@@ -1,0 +1,70 @@
+import { expect, test } from 'vitest'
+import type { RaftId } from '../../src/raft/entry.ts'
+import { Group, text } from './world/group.ts'
+import { seeded } from './world/random.ts'
+
+/* How soon a group takes proposals again. An election timeout is 12 to 23 ticks. */
+
+const seeds = [1, 2, 3, 4, 5]
+
+/** Member 1 leads. */
+function led(seed: number, count = 3): Group {
+  const group = Group.of(count, seeded(seed), { electionTick: 12 })
+  group.raft(1).campaign()
+  group.settle()
+  return group
+}
+
+function die(group: Group, id: RaftId): void {
+  group.kill(id)
+  for (const { raft } of group.members) raft.linkLost(id)
+}
+
+function deliverAll(group: Group): void {
+  for (const m of group.network.splice(0)) group.deliver(m)
+}
+
+function ticksToProposal(group: Group): number {
+  for (let ticks = 0; ticks < 100; ticks++) {
+    group.settle()
+    if (group.members.some(({ raft }) => raft.propose(text('a')).error === undefined)) return ticks
+    for (const member of group.members) group.tick(member)
+  }
+  return Infinity
+}
+
+/** Member 2 has been told to take over, and its disk has not stored its own vote yet. */
+function transferring(seed: number): Group {
+  const group = led(seed)
+  group.raft(1).transferLeader(2)
+  group.work(group.member(1))
+  deliverAll(group)
+  group.take(group.member(2))
+  return group
+}
+
+test('a leader goes on at once if the next one dies before it stands', () => {
+  const group = transferring(1)
+  die(group, 2)
+  expect(ticksToProposal(group)).toBe(0)
+})
+
+test.each(seeds)('the next leader dies when only the old one knows its term, seed %i', (seed) => {
+  const group = transferring(seed)
+  group.raft(1).readIndex(1)
+  for (const id of [1, 2]) {
+    group.take(group.member(id))
+    deliverAll(group)
+  }
+  expect([group.leader(), group.raft(3).status().lead]).toEqual([undefined, 1])
+  die(group, 2)
+  expect(ticksToProposal(group)).toBeLessThanOrEqual(3)
+})
+
+test.each(seeds)('the next leader dies when all have voted for it, seed %i', (seed) => {
+  const group = transferring(seed)
+  group.store(group.member(2))
+  deliverAll(group)
+  die(group, 2)
+  expect(ticksToProposal(group)).toBeLessThanOrEqual(11)
+})
