@@ -37,6 +37,16 @@ export function suspect(core: Core): void {
   core.hasteLeft = hastyCampaigns
 }
 
+/** This member has heard a leader, or voted for one. It waits a whole election timeout from now. */
+export function waitAnew(core: Core): void {
+  core.electionElapsed = 0
+  core.leaderSuspect = false
+  core.suspectTicks = 0
+  if (core.hasteLeft === 0) return
+  core.hasteLeft = 0
+  drawElectionTimeout(core)
+}
+
 /** Campaigns, if this member may. */
 export function campaign(core: Core, kind: Campaign, cause: CampaignCause): void {
   if (core.role === 'leader') return
@@ -156,7 +166,7 @@ export function onVoteRequest(core: Core, m: Message): void {
   if (granted) {
     // Only a granted vote starts the timer anew. A candidate that cannot win must not keep others
     // from trying.
-    core.electionElapsed = 0
+    waitAnew(core)
     core.vote = m.from
   }
   core.afterStore.push(answer)

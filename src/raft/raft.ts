@@ -13,6 +13,7 @@ import {
   refuseVote,
   sticksToLeader,
   suspect,
+  waitAnew,
 } from './election.ts'
 import { checkInvariants } from './invariants.ts'
 import type { ConfChangeProposeResult, ProposeResult } from './membership.ts'
@@ -46,7 +47,7 @@ import {
   onStored,
 } from './replication.ts'
 import { onSnapshot } from './snapshot.ts'
-import { Core, drawElectionTimeout, hardStateOf } from './state.ts'
+import { Core, hardStateOf } from './state.ts'
 import type { LeaderState } from './state.ts'
 import type { RaftStatus } from './status.ts'
 import { statusOf } from './status.ts'
@@ -317,13 +318,7 @@ export class Raft {
     })
     if (core.role !== 'follower') becomeFollower(core, m.term, m.from)
     core.lead = m.from
-    core.electionElapsed = 0
-    core.leaderSuspect = false
-    core.suspectTicks = 0
-    if (core.hasteLeft > 0) {
-      core.hasteLeft = 0
-      drawElectionTimeout(core)
-    }
+    waitAnew(core)
     if (m.kind === 'append') onAppend(core, m)
     else if (m.kind === 'heartbeat') onHeartbeat(core, m)
     else onSnapshot(core, m)

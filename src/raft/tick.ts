@@ -11,8 +11,18 @@ export function tickFollower(core: Core): void {
   const isSuspectDue = core.suspectTicks > 0 && --core.suspectTicks === 0
   if (!core.isVoter) return
   if (!isSuspectDue && core.electionElapsed < core.electionTimeout) return
+  if (awaitsVotes(core)) return
   const isLinkLost = isSuspectDue || core.hasteLeft > 0
   campaign(core, core.config.preVote ? 'pre' : 'real', isLinkLost ? 'lost-link' : 'timeout')
+}
+
+/**
+ * Votes take two syncs and a round trip, which can be longer than a hasty timeout. So a candidate
+ * hurries only once somebody has refused it.
+ */
+function awaitsVotes({ role, electionElapsed, config, votes }: Core): boolean {
+  if (role !== 'candidate' || electionElapsed >= config.electionTick) return false
+  return [...votes.values()].every((granted) => granted)
 }
 
 /** A unit of time for the leader. */

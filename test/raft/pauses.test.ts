@@ -68,3 +68,18 @@ test.each(seeds)('the next leader dies when all have voted for it, seed %i', (se
   die(group, 2)
   expect(ticksToProposal(group)).toBeLessThanOrEqual(11)
 })
+
+test.each(seeds)('nobody cuts off an election that slow disks make long, seed %i', (seed) => {
+  const group = led(seed)
+  die(group, 1)
+  group.raft(2).campaign()
+  for (const id of [2, 3, 2]) {
+    group.work(group.member(id))
+    deliverAll(group)
+  }
+  group.take(group.member(3)) // its vote waits for the disk
+  for (const member of group.members) group.tick(member, 11)
+  group.store(group.member(3))
+  group.settle()
+  expect(group.leader()?.raft.status()).toMatchObject({ id: 2, term: 2 })
+})
