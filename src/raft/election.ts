@@ -160,6 +160,7 @@ export function onVoteRequest(core: Core, m: Message): void {
   if (isPre) {
     core.messages.push(answer)
     if (!granted && core.leaderSuspect && core.hasteLeft > 0) hurry(core)
+    if (granted && givesWay(core, m)) becomeFollower(core, core.term, none)
     return
   }
   trace(core, { kind: 'vote', term: m.term, to: m.from, granted })
@@ -182,6 +183,15 @@ function hurry(core: Core): void {
   const { voters, outgoing } = core.conf
   const hasNoRival = voters.length <= 3 && outgoing.length === 0
   if (hasNoRival && core.role === 'follower') campaign(core, 'pre', 'lost-link')
+}
+
+/**
+ * Members that ask for pre-votes at the same moment grant them to each other, and would all stand
+ * and split the votes. So only the one with the newest log goes on, and of equals the lowest id.
+ */
+function givesWay(core: Core, m: Message): boolean {
+  if (core.role !== 'pre-candidate') return false
+  return m.from < core.id || m.index !== core.log.lastIndex || m.logTerm !== core.log.lastTerm
 }
 
 function isUpToDate(core: Core, m: Message): boolean {
