@@ -252,11 +252,13 @@ export class Raft {
     // A pre-vote, and a granted answer to it, are about a term that nobody has entered yet.
     const isHypothetical = m.kind === 'pre-vote' || (m.kind === 'pre-vote-response' && !m.reject)
     if (!isHypothetical) {
-      const { role, electionElapsed } = core
+      const { role, electionElapsed, leader } = core
       becomeFollower(core, m.term, isFromLeader(m) ? m.from : none)
       // Only a granted vote restarts the timer: a refused one must not delay this member's own
       // campaign.
       if (m.kind === 'vote' && role !== 'leader') core.electionElapsed = electionElapsed
+      // A leader that had not handed over may have entries for which its rival cannot win.
+      if (leader?.transferee === none && !isFromLeader(m)) suspect(core)
     }
     this.#stepCurrent(m)
   }

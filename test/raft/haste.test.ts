@@ -88,7 +88,7 @@ describe.each([1, 2, 3, 4, 5])('haste ends early, seed %i', (seed) => {
     give(member, message('pre-vote-response', { from: 3, to: 2, term }))
     give(member, message('vote-response', { from: 3, to: 2, term }))
     expect(member.raft.status().role).toBe('leader')
-    give(member, message('heartbeat-response', { from: 3, to: 2, term: term + 1 }))
+    while (member.raft.status().role === 'leader') member.raft.tick() // it hears no quorum
     expect(ticksToStand(member)).toBeGreaterThanOrEqual(12)
   })
 

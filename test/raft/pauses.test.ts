@@ -103,3 +103,14 @@ test('one with a newer log does not give way to a lower id', () => {
   group.settle()
   expect(group.leader()?.id).toBe(3)
 })
+
+test.each(seeds)('a leader whose rival cannot win soon leads again, seed %i', (seed) => {
+  const group = transferring(seed)
+  group.raft(1).linkLost(2) // only for a moment
+  expect(group.raft(1).propose(text('2 lacks it')).error).toBeUndefined()
+  group.work(group.member(1))
+  deliverAll(group)
+  group.settle()
+  expect(group.leader()).toBeUndefined()
+  expect(ticksToProposal(group)).toBeLessThanOrEqual(3)
+})
