@@ -16,6 +16,7 @@ const againMs = 15
 export interface SuccessionDeps {
   readonly self: NodeIndex
   readonly timers: Timers
+  readonly isUp: (node: NodeIndex) => boolean
   /** The node, which may be this one, is about to stop. */
   readonly isDraining: (node: NodeIndex) => boolean
 }
@@ -23,15 +24,16 @@ export interface SuccessionDeps {
 /**
  * The link to `lost` has broken, and the groups know that. Where `lost` led and this node is the next who should, it campaigns at
  * once. All others wait for two or three ticks, so votes are not split, and the lead need not move again. If `lost` lives and the
- * others still hear it, they do not answer, and no term ends (pre-vote). A node that is about to stop is passed over.
+ * others still hear it, they do not answer, and no term ends (pre-vote). A node that is down or about to stop is passed over.
  */
 export function succeed(
-  { self, timers, isDraining }: SuccessionDeps,
+  { self, timers, isUp, isDraining }: SuccessionDeps,
   lost: NodeIndex,
   groups: Iterable<Group>,
   table: Table | null,
 ): void {
-  const stays = (node: NodeIndex): boolean => node !== lost && !isDraining(node)
+  const stays = (node: NodeIndex): boolean => 
+    node !== lost && (node === self || isUp(node)) && !isDraining(node)
   const isNext = (group: Group): boolean =>
     group.lead === lost && leadOrder(group, table).find(stays) === self
   const next = [...groups].filter(isNext)

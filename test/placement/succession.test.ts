@@ -18,8 +18,10 @@ afterEach(() => {
 
 const leaders = (): (number | undefined)[] => groups.map((group) => cluster.leader(group)?.id)
 
-async function ledByFirst(): Promise<void> {
-  cluster = await Cluster.start({ groups })
+const isUp = (node: number): boolean => cluster.nodes.has(node)
+
+async function ledByFirst(nodes = 3): Promise<void> {
+  cluster = await Cluster.start({ groups, nodes })
   for (const group of groups) cluster.group(1, group).campaign()
   await cluster.time.advance(100)
   expect(leaders()).toEqual([1, 1, 1, 1])
@@ -30,7 +32,7 @@ function loseFirst(self: number, draining: number[] = []): void {
   cluster.nodes.get(self)?.host.linkDown(1)
   const here = groups.map((group) => cluster.group(self, group))
   const isDraining = (node: number): boolean => draining.includes(node)
-  succeed({ self, timers: cluster.time, isDraining }, 1, here, table)
+  succeed({ self, timers: cluster.time, isUp, isDraining }, 1, here, table)
 }
 
 async function killFirst(): Promise<void> {
@@ -83,6 +85,15 @@ test('a node that is about to stop is passed over', async () => {
   expect(leaders()).toEqual([3, 3, 3, 3])
 })
 
+test('so is one that is down', async () => {
+  await ledByFirst(5)
+  for (const node of [2, 1]) cluster.kill(node)
+  await cluster.time.advance(2)
+  for (const self of [3, 4, 5]) loseFirst(self)
+  await cluster.time.advance(20)
+  expect(leaders()).toEqual([3, 3, 3, 3])
+})
+
 test('a leader that the others still hear stays', async () => {
   await ledByFirst()
   const terms = () => groups.map((group) => cluster.group(1, group).term)
@@ -96,6 +107,6 @@ test('a node that stops loses all links, and campaigns nowhere', async () => {
   await ledByFirst()
   const here = groups.map((group) => cluster.group(2, group))
   cluster.node(2).host.stop()
-  succeed({ self: 2, timers: cluster.time, isDraining: () => false }, 1, here, table)
+  succeed({ self: 2, timers: cluster.time, isUp, isDraining: () => false }, 1, here, table)
   expect(new Set(here.map((group) => group.status().role))).toEqual(new Set(['follower']))
 })
