@@ -32,7 +32,7 @@ export function succeed(
   groups: Iterable<Group>,
   table: Table | null,
 ): void {
-  const stays = (node: NodeIndex): boolean => 
+  const stays = (node: NodeIndex): boolean =>
     node !== lost && (node === self || isUp(node)) && !isDraining(node)
   const isNext = (group: Group): boolean =>
     group.lead === lost && leadOrder(group, table).find(stays) === self

@@ -30,7 +30,12 @@ function campaigns({ events }: Member): number {
 }
 
 function follower(seed: number, voters = conf.voters): Member {
-  const member = new Member(2, { ...conf, voters }, { ...usualConfig, electionTick: 12 }, seeded(seed))
+  const member = new Member(
+    2,
+    { ...conf, voters },
+    { ...usualConfig, electionTick: 12 },
+    seeded(seed),
+  )
   give(member, message('heartbeat', { from: 1, to: 2, term: 1 }))
   return member
 }

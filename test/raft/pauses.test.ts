@@ -84,14 +84,17 @@ test.each(seeds)('nobody cuts off an election that slow disks make long, seed %i
   expect(group.leader()?.raft.status()).toMatchObject({ id: 2, term: 2 })
 })
 
-test.each([3, 5])('of %i voters all that are left ask at once, and do not split the votes', (count) => {
-  const group = led(1, count)
-  die(group, 1)
-  for (const { raft } of group.members) raft.campaign()
-  group.settle()
-  expect(group.leader()?.raft.status()).toMatchObject({ id: 2, term: 2 })
-  expect(group.members.map(({ raft }) => raft.status().vote)).toEqual(group.members.map(() => 2))
-})
+test.each([3, 5])(
+  'of %i voters all that are left ask at once, and do not split the votes',
+  (count) => {
+    const group = led(1, count)
+    die(group, 1)
+    for (const { raft } of group.members) raft.campaign()
+    group.settle()
+    expect(group.leader()?.raft.status()).toMatchObject({ id: 2, term: 2 })
+    expect(group.members.map(({ raft }) => raft.status().vote)).toEqual(group.members.map(() => 2))
+  },
+)
 
 test('one with a newer log does not give way to a lower id', () => {
   const group = led(1, 5)
