@@ -10,6 +10,7 @@ import type { CopyLinks } from './copy-links.ts'
 import type { EarlyCopies } from './early-copies.ts'
 import { FileUnavailable } from './file-store.ts'
 import type { FileStore, Upload } from './file-store.ts'
+import { type FetchOrderDeps, fetchOrder } from './fetch-order.ts'
 import { readIntact } from './intact.ts'
 
 /** Downloads that may take the memory for large reads, 3 MiB each, at the same time. The others take a quarter of it. */
@@ -19,7 +20,7 @@ const blocksOfLargeRead = 4
 const readsPerPart = 3
 const maxRepairPauseMs = 3_600_000
 
-export interface ClusterStoreDeps {
+export interface ClusterStoreDeps extends FetchOrderDeps {
   readonly self: NodeIndex
   readonly copies: Copies
   readonly links: CopyLinks
@@ -27,8 +28,6 @@ export interface ClusterStoreDeps {
   /** The nodes that should have copies of a partition's files, by the current table. None: this node knows no table yet. */
   keepersOf(partition: GroupId): readonly NodeIndex[]
   partitionOf(file: FileId): GroupId
-  /** All other members that can be reached. */
-  reachable(): readonly NodeIndex[]
   /** True if a member that may have copies cannot be reached. */
   isAnyAway(): boolean
   ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
@@ -270,11 +269,8 @@ export class ClusterStore implements FileStore {
     return at
   }
 
-  /** The nodes that should have a copy, then all others, because the file may be moving. */
   #others(file: FileId): NodeIndex[] {
-    const reachable = this.#deps.reachable()
-    const keepers = this.#keepersOf(file).filter((node) => reachable.includes(node))
-    return [...keepers, ...reachable.filter((node) => !keepers.includes(node))]
+    return fetchOrder(this.#deps, this.#keepersOf(file))
   }
 
   /** Yields nothing if there is no copy. Throws CopyDamaged. */

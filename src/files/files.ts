@@ -30,7 +30,7 @@ import type { UploadDeps } from './upload.ts'
 export interface FilesDeps
   extends
     FileChecksDeps,
-    Pick<ClusterStoreDeps, 'reachable' | 'isAnyAway' | 'ask'>,
+    Pick<ClusterStoreDeps, 'reachable' | 'rttMs' | 'isAnyAway' | 'ask'>,
     Pick<UploadDeps, 'order' | 'limits' | 'otherKeepers'> {
   readonly copies: Copies
   /** The bucket that keeps the files; null: the nodes do. */

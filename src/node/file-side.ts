@@ -126,6 +126,7 @@ export function filesOf(deps: FileSideDeps): Files {
       return table === undefined ? [] : placed(table, partition).replicas
     },
     reachable: () => deps.others().filter((node) => peers.isUp(node)),
+    rttMs: (node) => peers.rtt(node),
     isAnyAway: () => isAnyAway(deps),
     held: () => replicas.held.filter((group) => group !== metaGroup),
     applied: (partition) => replicas.get(partition)?.appliedIndex,

@@ -51,6 +51,16 @@ test('all keepers get a copy, and a node without one serves it, too', async () =
   expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
 })
 
+test('a node without a copy passes over a keeper with a slow link', async () => {
+  await world.add(4)
+  const bytes = some()
+  const { url } = await upload(bytes)
+  await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 3])
+  for (const [at, ms] of [900, 3, 1].entries()) world.nodes.get(at + 1)!.rttMs = ms
+  expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
+  expect([...world.posted].filter((it) => it.startsWith('4>'))).toEqual(['4>2'])
+})
+
 /** A form that has sent all but the last bytes of its file, when every node has begun a copy. */
 async function halfSent(bytes: Buffer) {
   const head = '--b\r\ncontent-disposition: form-data; name="file"; filename="a"\r\n\r\n'

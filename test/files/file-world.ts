@@ -54,6 +54,8 @@ interface TestNode {
   isUp: boolean
   /** While it is down, it does not even refuse streams, as a machine without power. */
   isSilent?: boolean
+  /** What its links have measured. */
+  rttMs?: number
 }
 
 /**
@@ -73,6 +75,8 @@ export class FileWorld {
   readonly warnings: object[] = []
   /** The latest values, by node and name: `1 files_missing`. */
   readonly gauges = new Map<string, number>()
+  /** Who has sent a message to whom: `4>1`. */
+  readonly posted = new Set<string>()
   /** What clients of HTTP were charged. */
   paidMs = 0
   /** Ahead of the clock, ms. */
@@ -192,6 +196,7 @@ export class FileWorld {
       ownedInTerm: () => (this.keepers[0] === self ? 1 : undefined),
       keepersOf: () => this.keepers,
       reachable: others,
+      rttMs: (node) => this.nodes.get(node)?.rttMs,
       ask: (entity, ask) => (this.isCutOff ? Promise.resolve(undefined) : this.ask(entity, ask)),
       order: (entity, ask) =>
         this.isCutOff ? Promise.resolve(new Unanswered('no-owner')) : this.ask(entity, ask),
@@ -212,6 +217,7 @@ export class FileWorld {
   #post(from: NodeIndex, to: NodeIndex, message: PeerMessage): boolean {
     const node = this.nodes.get(to)
     if (node?.isUp !== true) return false
+    this.posted.add(`${from}>${to}`)
     setImmediate(() => node.files.receive(from, message))
     return true
   }
