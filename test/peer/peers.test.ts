@@ -149,7 +149,8 @@ describe('up and down', () => {
     await until(() => two.events.length === 3 && !one.peers.isUp(2), 'one direction only')
     if (sends) two.peers.post(1, [20, 2])
     await until(() => one.got.length === (sends ? 2 : 1), 'its message')
-    const closed = () => one.seen.lines.filter((line) => line.includes('incoming connection closed')).length
+    const closed = () =>
+      one.seen.lines.filter((line) => line.includes('incoming connection closed')).length
     const before = closed()
     two.close()
     await until(() => closed() > before, 'the end of its link')
