@@ -5,7 +5,7 @@
   'use strict'
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
-  const { subscribe } = Tinode.prototype
+  const { delTopic, leave, subscribe } = Tinode.prototype
   const { openChat, say } = flotilla
 
   const [visit] = /** @type {any[]} */ (performance.getEntriesByType('navigation'))
@@ -32,13 +32,28 @@
     view?.forceUpdate(() => view.state.topic === chat.name && view.subscribe(chat))
   }
 
+  /** Chats that the user ends on this page. Of others that end the page tells them. @type {WeakSet<object>} */
+  const givenUp = new WeakSet()
+  /** @param {string} name @param {boolean} [forGood] */
+  Tinode.prototype.leave = function (name, forGood) {
+    if (forGood) givenUp.add(this.getTopic(name))
+    return leave.call(this, name, forGood)
+  }
+  /** @param {string} name @param {boolean} [hard] */
+  Tinode.prototype.delTopic = function (name, hard) {
+    givenUp.add(this.getTopic(name))
+    return delTopic.call(this, name, hard)
+  }
+
   /** @param {any} tinode @param {any} me */
   const watch = (tinode, me) => {
     const { _routePres, _processMetaSubs } = me
     me._routePres = (/** @type {any} */ pres) => {
-      const chat = pres.what === 'acs' && tinode.cacheGetTopic(pres.src)
-      const wasBanned = chat && !chat._new && !chat.acs.isJoiner('given')
+      const chat = tinode.cacheGetTopic(pres.src)
+      const wasBanned = chat && pres.what === 'acs' && !chat._new && !chat.acs.isJoiner('given')
+      const isTaken = chat && pres.what === 'gone' && openChat() === chat.name && !givenUp.has(chat)
       _routePres.call(me, pres)
+      if (isTaken) flotilla.app.handleError(ended(), 'warn') // the app has closed it
       if (wasBanned && chat.acs.isJoiner()) resume(chat)
     }
     me._processMetaSubs = (/** @type {{ topic: string, deleted?: Date }[]} */ rows) => {

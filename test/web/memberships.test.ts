@@ -21,7 +21,9 @@ async function pageWith(rows: object[], type = 'reload') {
   delete chat._new // the device has it
   await me.subscribe()
   const joined = () => page.sent.filter(({ sub }) => sub?.topic === 'grpA').length
-  return { me, chat, joined, shown: () => shown }
+  // As the app does.
+  me.onContactUpdate = (what: string) => what === 'gone' && flotilla.app.handleTopicSelected(null)
+  return { ...page, me, chat, joined, shown: () => shown }
 }
 
 test('a chat that the user is no longer in is closed, and not joined again', async () => {
@@ -55,4 +57,19 @@ test('the open chat goes on when a ban is lifted, and not before', async () => {
   expect(joined()).toBe(0)
   me._routePres({ what: 'acs', src: 'grpA', dacs: { given: 'JRW' } })
   expect(joined()).toBe(1)
+})
+
+test.for<[string, (page: { me: any; chat: any }) => void]>([
+  ['is deleted', ({ me }) => me._routePres({ what: 'gone', src: 'grpA' })],
+  ['has removed the user', ({ chat }) => chat._gone()], // as the SDK does at "evicted"
+])('the page says why it closes a group that %s', async ([, befall]) => {
+  const page = await pageWith([])
+  befall(page)
+  expect([page.shown(), page.said]).toEqual([null, ['You are no longer in this chat.']])
+})
+
+test.for(['leave', 'delTopic'])('who ends a chat by %s needs no word of it', async (request) => {
+  const { chat, said, shown } = await pageWith([])
+  await chat[request](true)
+  expect([shown(), said]).toEqual([null, []])
 })
