@@ -187,6 +187,7 @@ const draftChanges = [
   ['quote:null,message:""', 'quote:null,message:flotilla.firstText(e)'],
   ['this.props.initMessage||""', 'flotilla.firstText(this.props)', 2],
   ['e.reply!=this.props.reply&&', 'flotilla.keepDraft(this,e),e.reply!=this.props.reply&&'],
+  ['componentSetup(e,t){', 'componentSetup(e,t){flotilla.keepReply(this,e,t);'],
 ]
 
 /** In a group, "Delete for All" stands at one's own messages as well, whatever one's rights: `[of the app, ours]`. */

@@ -26,9 +26,28 @@
     else if (chat) drafts.set(chat, field.state.message)
   }
 
+  /** By chat, the message to which its draft replies, with the quote. @type {WeakMap<object, { seq: number } | null>} */
+  const replies = new WeakMap()
+
+  /** As `chatOf`, by what the app's view of a chat has. @param {any} props @param {any} state */
+  const chatInView = ({ tinode, forwardMessage }, { topic, reply }) =>
+    chatOf({ tinode, topicName: topic, noInput: forwardMessage || reply?.editing })
+
+  /** The view was drawn. @param {any} view @param {any} props those before @param {any} state */
+  const keepReply = (view, props, state) => {
+    const chat = chatInView(view.props, view.state)
+    if (!chat) return
+    const [{ reply }, kept] = [view.state, replies.get(chat)]
+    if (reply?.seq || chat === chatInView(props, state)) return void replies.set(chat, reply)
+    const quoted = kept && chat.findMessage(kept.seq)
+    if (quoted && !quoted._deleted) view.setState({ reply: kept })
+  }
+
   /** This text has gone by another way than the field's own. @param {object} chat @param {string} text */
   const dropDraft = (chat, text) => {
-    if (drafts.get(chat)?.trim() === text) drafts.delete(chat)
+    if (drafts.get(chat)?.trim() !== text) return
+    drafts.delete(chat)
+    replies.delete(chat)
   }
-  Object.assign(flotilla, { firstText, keepDraft, dropDraft })
+  Object.assign(flotilla, { firstText, keepDraft, keepReply, dropDraft })
 })()

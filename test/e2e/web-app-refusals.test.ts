@@ -112,6 +112,18 @@ async function keepsDrafts(ann: Visitor, ben: Visitor): Promise<void> {
   await turnTo(ann, 'Lunch')
 }
 
+/** Begins and ends in the group "Lunch". */
+async function keepsQuote(ann: Visitor): Promise<void> {
+  const quote = ann.page.locator('#reply-quote-preview')
+  await ann.chooseForLast('Reply')
+  await quote.waitFor()
+  await turnTo(ann, 'Ben')
+  await quote.waitFor({ state: 'detached' })
+  await turnTo(ann, 'Lunch')
+  await quote.getByText('In 日本').waitFor({ timeout: 20_000 })
+  await ann.page.keyboard.press('Escape')
+}
+
 /** Begins in the group "Lunch", and goes on with a phone. */
 async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   const { page } = ann
@@ -249,6 +261,7 @@ describe.runIf(hasBrowser)(
       await ann.makeGroup('Lunch', 'Ben')
       await composes(ann)
       await keepsDrafts(ann, ben)
+      await keepsQuote(ann)
       await meetsLateAnswers(ann, ben)
     }, 240_000)
 
