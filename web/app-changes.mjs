@@ -121,8 +121,8 @@ const pollChanges = [
     'children:"attach_file"})})]}):null',
     'children:"attach_file"})}),flotilla.pollButton(),flotilla.laterButton(this)]}):flotilla.laterButton(this)',
   ],
-  // Files wait, too.
-  ...['Image', 'Video', 'File', 'TheCard'].map((kind) => [
+  // Files wait, too, and stay with their chat.
+  ...['Image', 'Video', 'Audio', 'File', 'TheCard'].map((kind) => [
     `this.send${kind}Attachment.bind(this)`,
     `flotilla.sendsFile(this,this.send${kind}Attachment)`,
   ]),

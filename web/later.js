@@ -61,13 +61,12 @@
     return ctrl.params
   }
 
-  /** As the app would send it now, with the message that it replies to. @param {string} name @param {any} what a text, or a file */
-  const written = (name, what) => {
-    const { reply } = flotilla.chat.state
+  /** As the app would send it now, with the message that it replies to. @param {any} view @param {any} what a text, or a file */
+  const written = ({ state: { topic, reply } }, what) => {
     const isReply = reply?.content && !reply.editing
     const parsed = typeof what === 'string' ? Drafty.parse(what) : what
     const quoted = isReply ? Drafty.append(Drafty.sanitizeEntities(reply.content), parsed) : what
-    const { content, head } = flotilla.app.tinode.createMessage(name, quoted, false)
+    const { content, head } = flotilla.app.tinode.createMessage(topic, quoted, false)
     return { content, head: isReply ? { ...head, reply: String(reply.seq) } : head }
   }
 
@@ -142,7 +141,7 @@
     if (file) return sendFileAt(file, at)
     return trying(async () => {
       const [to, text] = [chat, field.state.message.trim()]
-      await scheduleMessage(to, written(to, text), at)
+      await scheduleMessage(to, written(flotilla.chat, text), at)
       // Whoever has gone on writing meanwhile keeps that.
       flotilla.dropDraft(flotilla.app.tinode.cacheGetTopic(to), text)
       if (field.props.topicName === to && field.state.message.trim() === text) {
@@ -175,10 +174,11 @@
     field.handleSend({ preventDefault: () => {} })
   }
 
-  /** How the app sends a file: now, or at its time. @param {any} view the open chat @param {(...args: any[]) => any} send */
+  /** How the app sends a file: now, or at its time. @param {any} shown the open chat @param {(...args: any[]) => any} send */
   const sendsFile =
-    (view, send) =>
+    (shown, send) =>
     (/** @type {any[]} */ ...args) => {
+      const view = flotilla.atSend(shown)
       const at = args.map((it) => times.get(it)).find((it) => it !== undefined)
       if (at === undefined) return send.apply(view, args)
       const { tinode } = view.props
@@ -189,8 +189,7 @@
       }
       const to = view.state.topic
       const sendMessage = (/** @type {any} */ content, /** @type {any} */ upload) => {
-        const message = written(to, content)
-        flotilla.chat.handleCancelReply()
+        const message = written(view, content)
         return trying(async () => {
           try {
             await upload
@@ -202,11 +201,8 @@
           await showWaiting()
         })
       }
-      const later = {
-        props: { value: { ...view.props, tinode: limits } },
-        sendMessage: { value: sendMessage },
-      }
-      return send.apply(Object.create(view, later), args)
+      Object.assign(view, { props: { ...view.props, tinode: limits }, sendMessage })
+      return send.apply(view, args)
     }
 
   /** @param {string} text what is written */

@@ -43,9 +43,31 @@
     })
   }
 
+  /**
+   * The view as it is at "Send". The app first reads or scales a file, and then sent it to whichever chat was open, as a reply to
+   * whatever was quoted there.
+   * @param {any} view
+   */
+  const atSend = (view) => {
+    const { props, state } = view
+    const chat = props.tinode.getTopic(state.topic)
+    /** The app attaches the chat for it. @param {any[]} args */
+    const sendMessage = async (...args) => {
+      await flotilla.app.sendMessageToTopic(chat, ...args)
+      if (openChat() !== chat.name) await detach(chat)
+    }
+    if (state.reply) view.handleCancelReply()
+    return Object.assign(Object.create(view), {
+      state,
+      props: { ...props, sendMessage },
+      sendMessage: Object.getPrototypeOf(view).sendMessage, // the view's own is bound to it
+      handleCancelReply: () => {},
+    })
+  }
+
   window.addEventListener('hashchange', ({ oldURL }) => {
     const chat = flotilla.app?.tinode.cacheGetTopic(chatIn(oldURL))
     if (chat && chat.name !== openChat()) void detach(chat)
   })
-  Object.assign(flotilla, { attach })
+  Object.assign(flotilla, { attach, atSend })
 })()

@@ -124,6 +124,32 @@ async function keepsQuote(ann: Visitor): Promise<void> {
   await ann.page.keyboard.press('Escape')
 }
 
+/** Begins and ends in the group "Lunch". The browser reads the picture only when she replies in another chat. */
+async function leavesPicture(ann: Visitor): Promise<void> {
+  const { page } = ann
+  await ann.chooseForLast('Reply')
+  await page.evaluate(`{
+    const { prototype } = FileReader, { readAsDataURL } = prototype
+    prototype.readAsDataURL = function (file) {
+      prototype.readAsDataURL = readAsDataURL
+      window.readOn = () => this.readAsDataURL(file)
+    }
+  }`)
+  await ann.sendFile('node_modules/tinode-webapp/img/logo96.png', 'picture')
+  await turnTo(ann, 'Ben')
+  await ann.chooseForLast('Reply')
+  await page.evaluate('readOn()')
+  const chats = 'flotilla.app.state.chatList'
+  const last = `(it) => it.latestMessage()?.seq < 99 && it.latestMessage().content.ent?.some((it) => it.tp === 'IM')`
+  await holds(ann, `${chats}.some(${last})`)
+  expect(await page.evaluate(`${chats}.find(${last}).public.fn`)).toBe('Lunch')
+  await holds(ann, `!${chats}.find(${last}).isSubscribed()`)
+  await page.locator('#reply-quote-preview').getByRole('button', { name: 'Close' }).click()
+  await turnTo(ann, 'Lunch')
+  await page.locator('li:has(img[alt="logo96.png"]) .reply-quote', { hasText: '日本' }).waitFor()
+  expect(await page.locator('#reply-quote-preview').count()).toBe(0)
+}
+
 /** Begins in the group "Lunch", and goes on with a phone. */
 async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   const { page } = ann
@@ -262,6 +288,7 @@ describe.runIf(hasBrowser)(
       await composes(ann)
       await keepsDrafts(ann, ben)
       await keepsQuote(ann)
+      await leavesPicture(ann)
       await meetsLateAnswers(ann, ben)
     }, 240_000)
 
