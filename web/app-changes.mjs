@@ -84,6 +84,12 @@ const addressChanges = [
   [`btoa(${codeAndAddress})`, `btoa(String.fromCharCode(...new TextEncoder().encode(${codeAndAddress})))`],
 ]
 
+/** A long password that was set elsewhere did not fit into the field: `[of the app, ours]`. */
+const passwordChanges = [
+  ['placeholder:this.props.placeholder,maxLength:32,', 'placeholder:this.props.placeholder,'],
+  ['this.tinode.loginBasic(', 'flotilla.loginBasic(this.tinode,'],
+]
+
 /** Each element of the app passes `accessibility.js`: `[of the app, ours]`. */
 const elementChange = ['t.jsx=c,t.jsxs=c}', 't.jsx=t.jsxs=(e,t,s)=>c(e,flotilla.usable(e,t),s)}']
 
@@ -213,6 +219,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, `cred:${asked}`, `cred:flotilla.withInvitation(${asked})`)
     for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
+    for (const change of passwordChanges) text = replaced(text, ...change)
     text = replaced(text, ...elementChange)
     text = replaced(text, aboveChats, `flotilla.searchButton(!1),"\\xa0",${aboveChats}`)
   }

@@ -14,6 +14,7 @@
    *   withInvitation(address: object[] | null): object[] | null,
    *   isReturning(panel: { errorLevel: string | null, tinode: { isConnected(): boolean } }): boolean,
    *   keepToken(tinode: { setAuthToken(token: object): void }, given: { token: string, expires: string }): void,
+   *   loginBasic(tinode: any, login: string, password: string, address?: object): Promise<object>,
    *   make(name: string, properties: object, text: string): Element,
    *   whyLoggedOut(): string | null,
    *   app?: { tinode: { isAuthenticated(): boolean } },
@@ -46,6 +47,14 @@
     if (localStorage.getItem(staying) === 'true')
       localStorage.setItem('auth-token', JSON.stringify(kept))
   }
+
+  /** Up to 0.3.17 the fields of the page took so many characters of a password, and dropped the rest unseen. */
+  const onceTaken = 32
+  flotilla.loginBasic = (tinode, login, password, address) =>
+    tinode.loginBasic(login, password, address).catch((/** @type {any} */ error) => {
+      if (error.code !== 401 || password.length <= onceTaken) throw error
+      return tinode.loginBasic(login, password.slice(0, onceTaken), address)
+    })
 
   /** @param {Element} form @param {string} text @param {() => void} go */
   const addButton = (form, text, go) => {

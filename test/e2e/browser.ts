@@ -78,9 +78,9 @@ export class Visitor {
     return tab
   }
 
-  async signIn(login: string): Promise<void> {
+  async signIn(login: string, password = 'secret12'): Promise<void> {
     await this.page.getByPlaceholder('Login').fill(login)
-    await this.page.getByPlaceholder('Password').fill('secret12')
+    await this.page.getByPlaceholder('Password').fill(password)
     await this.button('Sign in').click()
     await this.#newChat.waitFor()
   }

@@ -292,6 +292,19 @@ describe.runIf(hasBrowser)(
       await meetsLateAnswers(ann, ben)
     }, 240_000)
 
+    const long = 'correct horse battery staple, and then some'
+    test.for([
+      ['as it was set elsewhere', long],
+      ['of which the page once took the beginning', long.slice(0, 32)],
+    ] as const)('it takes a long password %s', async ([, password]) => {
+      const cy = await Visitor.signUp(browser, cluster.nodes[0]!.client, `Cy${++pairs}`)
+      await cy.page.evaluate(`flotilla.app.handleUpdatePasswordRequest('${password}')`)
+      await holds(cy, 'Object.keys(flotilla.app.tinode._pendingPromises).length === 0')
+      await cy.logOut()
+      await cy.signIn(cy.login, long)
+      await cy.page.context().close()
+    })
+
     test('it does not say that a code was sent when the request was refused', async () => {
       const page = await browser.newPage()
       const befall = await meddle(page)
