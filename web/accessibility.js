@@ -5,7 +5,7 @@
   'use strict'
   /** @typedef {Record<string, any>} Props */
   const { flotilla, React } = /** @type {any} */ (window)
-  const { say } = flotilla
+  const { focused, say } = flotilla
 
   /** What a button does that shows only this icon. @type {Record<string, string>} */
   const actions = {
@@ -117,39 +117,49 @@
     to.focus()
   }
 
-  /** By the app's own reference to an element, ours. @type {WeakMap<object, (element: any) => void>} */
-  const references = new WeakMap()
-  const dialog = {}
-  /**
-   * A menu or dialog has the focus while it is there; then what had it before. React needs the same function each time.
-   * @param {{ current?: any }} own
-   */
-  const focused = (own) => {
-    const known = references.get(own)
-    if (known !== undefined) return known
-    /** @type {any} */
-    let shown = null
-    /** @type {any} */
-    let before = null
-    const refer = (/** @type {any} */ element) => {
-      if (element === null) {
-        if (shown?.contains(document.activeElement)) before?.focus()
-      } else if (!element.contains(document.activeElement)) {
-        before = document.activeElement
-        element.querySelector('[role=menuitem], input, button')?.focus()
-      }
-      shown = element
-      own.current = element
-    }
-    references.set(own, refer)
-    return refer
+  /** For `focused`, where the app has no reference of its own. */
+  const [ofDialog, ofInfo] = [{}, {}]
+  /** It is called by its title, and says what it asks. @param {Props} props @returns {Props} */
+  const dialog = ({ className, children: [title, content, ...rest] }) => ({
+    role: 'dialog',
+    'aria-modal': true,
+    'aria-labelledby': 'dialog-title',
+    'aria-describedby': className === 'alert' ? 'dialog-text' : undefined,
+    onKeyDown: stayInDialog,
+    ref: focused(ofDialog),
+    children: [
+      React.cloneElement(title, { id: 'dialog-title' }),
+      className === 'alert' ? React.cloneElement(content, { id: 'dialog-text' }) : content,
+      ...rest,
+    ],
+  })
+
+  /** The app's menu opens upwards if it does not fit below, also out of the window. @param {Props} props @returns {Props} */
+  const menu = ({ ref, style }) => ({
+    role: 'menu',
+    onKeyDown: moveInMenu,
+    ref: focused(ref),
+    style: { ...style, top: `max(0px, ${style.top})` },
+  })
+
+  /** For a control that no label points to. @param {any} element */
+  const nameByRow = (element) => {
+    const label = element?.closest('tr, li, .panel-form-row')?.querySelector('td, label')
+    if (label) element.ariaLabel = label.textContent
+  }
+
+  /** @param {Props} props @returns {Props | undefined} */
+  const input = ({ type, tabIndex, className }) => {
+    if (tabIndex > 0) return { tabIndex: 0 } // it would come before all else on the page
+    if (type === 'radio') return { ref: nameByRow }
+    return className?.includes('inputfile') ? { 'aria-label': actions.file_upload } : undefined
   }
 
   /** @param {Props} props @returns {Props} */
   const icon = (props) => {
     const { children, onClick, id } = props
     if (onClick && String(children).includes('check_box')) {
-      const name = id && { 'aria-labelledby': `${id}-label` }
+      const name = id ? { 'aria-labelledby': `${id}-label` } : { ref: nameByRow }
       return { ...button, role: 'checkbox', 'aria-checked': children === 'check_box', ...name }
     }
     if (onClick) return { ...button, 'aria-label': actions[children] }
@@ -160,7 +170,7 @@
 
   /** @param {Props} props @returns {Props} */
   const link = ({ children, onClick, title }) => {
-    const name = iconIn(children)
+    const name = children === '×' ? 'clear' : iconIn(children)
     const label = name !== undefined && !title ? { 'aria-label': actions[name] ?? name } : {}
     if (!name || !menus.has(name)) return { ...button, ...label }
     return { ...button, ...label, 'aria-haspopup': 'menu', onClick: placed(onClick) }
@@ -168,18 +178,20 @@
 
   /** What an element of the app gets besides its own. @param {string} type @param {Props} props @returns {Props | undefined} */
   const added = (type, props) => {
-    const { className, onClick, children, htmlFor } = props
+    const { className, id, onClick, children, htmlFor } = props
     if (type === 'i' && has(props, 'material-icons')) return icon(props)
     if (type === 'a') return onClick && link(props)
     if (type === 'button') return { 'aria-label': actions[iconIn(children) ?? ''] }
     if (type === 'label') return htmlFor && { id: `${htmlFor}-label` }
-    if (type === 'ul' && className === 'menu')
-      return { role: 'menu', onKeyDown: moveInMenu, ref: focused(props.ref) }
+    if (type === 'input') return input(props)
+    if (id === 'send-message-input') return { 'aria-describedby': 'reply-quote-preview' }
+    if (id === 'info-view') return { ref: focused(ofInfo) }
+    if (has(props, 'panel-title')) return { role: 'heading', 'aria-level': 2, tabIndex: -1 }
+    if (type === 'ul' && className === 'menu') return menu(props)
     if (type === 'li' && 'data-id' in props)
       return { role: 'menuitem', tabIndex: -1, onKeyDown: press }
     if (type === 'li') return has(props, 'selected') ? { 'aria-current': true } : undefined
-    if (className === 'alert' || className === 'forward-dialog')
-      return { role: 'dialog', 'aria-modal': true, onKeyDown: stayInDialog, ref: focused(dialog) }
+    if (className === 'alert' || className === 'forward-dialog') return dialog(props)
     if (className === 'text-box' || className === 'action-text') return button // a click reaches the row around it
     if (has(props, 'info-box')) return { role: 'alert' }
     if (has(props, 'lettertile')) return { 'aria-hidden': true }

@@ -93,6 +93,16 @@ const passwordChanges = [
 /** Each element of the app passes `accessibility.js`: `[of the app, ours]`. */
 const elementChange = ['t.jsx=c,t.jsxs=c}', 't.jsx=t.jsxs=(e,t,s)=>c(e,flotilla.usable(e,t),s)}']
 
+/** A message says to screen readers who wrote it. Eyes see that by its side: `[of the app, ours]`. */
+const bubble = 'children:[(0,h.jsxs)("div",{className:"content-meta"'
+const authorChange = [bubble, `role:"group","aria-label":this.props.userName,${bubble}`]
+
+/** While a file or picture was shown, no key but Escape did anything. `escape.js` sees to that one: `[of the app, ours]`. */
+const previewChange = ['document.addEventListener("keydown",this.handleKeyDown)', '']
+
+/** The field in "Forward to" kept Escape to itself, also when it was empty: `[of the app, ours]`. */
+const escapeChange = ['"Escape"===e.key&&(e.stop', '"Escape"===e.key&&this.state.search&&(e.stop']
+
 /** The app means to do so, but asks its styles in a way that browsers no longer answer: `[of the app, ours]`. */
 const typingChange = [
   '"all"==window.getComputedStyle(this.messageEditArea).getPropertyValue("transition-property")',
@@ -221,6 +231,7 @@ export function changedScript(file, original, version) {
       text = replaced(text, old, by)
     for (const change of passwordChanges) text = replaced(text, ...change)
     text = replaced(text, ...elementChange)
+    text = replaced(text, ...escapeChange)
     text = replaced(text, aboveChats, `flotilla.searchButton(!1),"\\xa0",${aboveChats}`)
   }
   // The package has this part a second time, for those who look for mistakes in it. No page loads that.
@@ -232,6 +243,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, ...againChange)
     text = replaced(text, ...scrollChange)
     text = replaced(text, ...unseenChange)
+    text = replaced(text, ...authorChange)
     for (const change of [...placeChanges, ...switchChanges]) text = replaced(text, ...change)
     for (const change of draftChanges) text = replaced(text, ...change)
     text = replaced(text, ...typingChange, 2)
@@ -240,6 +252,7 @@ export function changedScript(file, original, version) {
   }
   if (text.includes(callChanges[0][0]) && !text.includes('jsxDEV'))
     for (const [old, by] of callChanges) text = replaced(text, old, by)
+  if (text.includes('id:"image-preview"')) text = replaced(text, ...previewChange)
   if (file === 'tinode.prod.js')
     for (const [old, by] of sdkChanges) text = replaced(text, old, by)
   if (text.includes('"password-reset-form"'))

@@ -142,6 +142,7 @@ function collectPage(version) {
     'elements.js',
     'escape.js',
     'expiry.js',
+    'focus.js',
     'found.js',
     'later.js',
     'memberships.js',

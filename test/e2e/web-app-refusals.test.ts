@@ -2,6 +2,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasBrowser, openBrowser, Visitor } from './browser.ts'
 import { TestCluster } from './cluster.ts'
+import { stepsWithoutMouse } from './without-mouse.ts'
 
 /** What becomes of a request: it is refused with a code, or the connection breaks before or after the node has it. */
 type Fate = number | 'cut' | 'unheard'
@@ -291,6 +292,11 @@ describe.runIf(hasBrowser)(
       await leavesPicture(ann)
       await meetsLateAnswers(ann, ben)
     }, 240_000)
+
+    test('keys do all that a mouse does, and the page can be heard and read', async () => {
+      await using people = await twoPeople()
+      for (const step of stepsWithoutMouse) await step(people.ann)
+    })
 
     const long = 'correct horse battery staple, and then some'
     test.for([
