@@ -1,5 +1,6 @@
 import { EventEmitter, on } from 'node:events'
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { chromium } from 'playwright-core'
 import type { Browser, Locator, Page, Route } from 'playwright-core'
 
@@ -24,7 +25,10 @@ export const hasBrowser = existsSync(chromiumPath)
 export function openBrowser(): Promise<Browser> {
   // Microphone and camera are those of a test, and nobody has to allow them.
   const devices = ['--use-fake-device-for-media-stream', '--use-fake-ui-for-media-stream']
-  return chromium.launch({ executablePath: chromiumPath, args: ['--no-sandbox', ...devices] })
+  // Otherwise it emulates a graphics card.
+  const drawing = ['--disable-gpu', '--disable-software-rasterizer']
+  const executablePath = join(import.meta.dirname, 'chromium.sh')
+  return chromium.launch({ executablePath, args: ['--no-sandbox', ...devices, ...drawing] })
 }
 
 /** Somebody who uses the chat page, with a profile of their own. */
