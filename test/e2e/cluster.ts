@@ -28,6 +28,7 @@ export async function until<T>(
   what: string,
   check: () => T | Promise<T>,
   ms = 15_000,
+  pauseMs = 15,
 ): Promise<NonNullable<T>> {
   const end = Date.now() + ms
   let last: unknown
@@ -40,8 +41,13 @@ export async function until<T>(
       last = error
     }
     if (Date.now() > end) throw new Error(`no ${what} within ${ms} ms: ${String(last)}`)
-    await new Promise((go) => setTimeout(go, 15))
+    await new Promise((go) => setTimeout(go, pauseMs))
   }
+}
+
+/** For a state that lasts, and of which nodes must be asked: that costs both sides more than to see it a little later. */
+export function untilLasting<T>(what: string, check: () => Promise<T>, ms?: number) {
+  return until(what, check, ms, 100)
 }
 
 export interface TestNode {
@@ -188,7 +194,7 @@ export class TestCluster implements AsyncDisposable {
   /** Every partition is where the table wants it, led by whom it prefers, on exactly these nodes. */
   async settled(names: readonly string[], ms = 60_000): Promise<void> {
     const by = this.nodes.findIndex((node) => node.process !== null)
-    await until(
+    await untilLasting(
       `the cluster settled on ${names.join(', ')}`,
       async () => {
         const { body } = await this.admin(by, '/v1/nodes')
@@ -209,7 +215,7 @@ export class TestCluster implements AsyncDisposable {
   async ready(ms = 30_000): Promise<void> {
     for (const node of this.nodes) {
       if (node.process === null) continue
-      await until(
+      await untilLasting(
         `readiness of ${node.name}; its log ends:\n${this.tail(node)}`,
         async () => {
           if (node.process?.exitCode !== null) throw new Error(`${node.name} exited`)
@@ -275,7 +281,7 @@ export class TestCluster implements AsyncDisposable {
   /** Replicas of every group stand at the same index, and hold the same rows (I17). */
   async digestsAgree(): Promise<void> {
     const up = [...this.nodes.keys()].filter((i) => this.#node(i).process !== null)
-    const reports = await until('equal indexes', async () => {
+    const reports = await untilLasting('equal indexes', async () => {
       const all = await Promise.all(up.map((i) => this.admin(i, '/v1/digest')))
       const found = all.map(({ body }) => body as DigestReport)
       return agreeOnIndexes(found) ? found : undefined

@@ -8,7 +8,7 @@ import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { DiskSpace } from '../../src/store/disk-space.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { NodeVolume } from '../../src/store/volume.ts'
-import { TestCluster, until } from './cluster.ts'
+import { TestCluster, until, untilLasting } from './cluster.ts'
 import { RawClient, history } from './raw-client.ts'
 import { SmallDisk } from './small-disk.ts'
 import { stockApiKey } from './stock-client.ts'
@@ -58,7 +58,7 @@ describe.skipIf(obstacle !== null)(`full disks${obstacle === null ? '' : ` (${ob
   }
 
   const isFull = (i: number, holds: boolean, ms = 120_000): Promise<unknown> =>
-    until(
+    untilLasting(
       `disk of n${i + 1} ${holds ? 'full' : 'free'}`,
       async () => {
         const { code, body } = await cluster.admin(i, '/readyz')

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { TestCluster, until } from './cluster.ts'
+import { TestCluster, until, untilLasting } from './cluster.ts'
 import type { TestNode } from './cluster.ts'
 import { Ledger, publishAll } from './ledger.ts'
 import { history, RawClient } from './raw-client.ts'
@@ -49,7 +49,7 @@ class Talk {
     damage(node)
     const publishing = this.publish(`during-${round}`, 800)
     // It may find the damage only when it reads there. Then it ends, and its supervisor starts it again.
-    await until(
+    await untilLasting(
       `the node is ready and has everything; its log is ${node.logFile}`,
       async () => {
         if (node.process === null || hasEnded(node.process)) cluster.launch(at)
@@ -137,7 +137,9 @@ test('a snapshot of a running node is put back: it makes no majority with a node
 
   cluster.signal(1, 'SIGSTOP')
   const metrics = async () => (await fetch(`http://${cluster.nodes[0]!.admin}/metrics`)).text()
-  await until('n2 counts as down', async () => /^flotilla_peer_up\S* 1$/m.test(await metrics()))
+  await untilLasting('n2 counts as down', async () =>
+    /^flotilla_peer_up\S* 1$/m.test(await metrics()),
+  )
   await talk.publish('without-n2', 100)
   await Promise.all([cluster.stop(0, 'SIGKILL'), cluster.stop(2, 'SIGKILL')])
   rmSync(putBack.data, { recursive: true })
