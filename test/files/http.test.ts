@@ -185,7 +185,9 @@ describe('uploads', () => {
     expect(await statusOf('crowd')).toBe(503)
     expect(await statusOf('elsewhere')).toBe(200)
     for (const client of slow) client.destroy()
-  }, 30_000)
+    // To clear them away takes longer than the next test waits for its upload.
+    await expect.poll(() => own.unfinished(), { timeout: 20_000 }).toEqual([])
+  }, 60_000)
 
   test('a client that goes away leaves nothing', async () => {
     const headers = { ...signedIn, 'content-type': 'multipart/form-data; boundary=b' }
