@@ -10,7 +10,6 @@ import { openEntity } from '../../src/chat/open.ts'
 import type { Outcome, OutboxItem, Write } from '../../src/chat/outcome.ts'
 import { rereadMessages } from '../../src/chat/repeats.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
-import { editedBy } from '../../src/chat/edits.ts'
 import type { FoundInMessages, MessageLookUp } from '../../src/chat/message-look-up.ts'
 import { isIn, joinSpans } from '../../src/chat/seq-ranges.ts'
 import type { Span } from '../../src/chat/seq-ranges.ts'
@@ -134,8 +133,11 @@ export class World {
     this.told.clear()
     this.written = []
     const actor = this.actor(uid, name, more)
-    const asked = this.#withFacts(name, actor, command)
-    const outcome = this.#tell(name, (entity, env) => entity.evaluate(actor, asked, env))
+    const evaluate = (asked: Command): Outcome =>
+      this.#tell(name, (entity, env) => entity.evaluate(actor, asked, env))
+    const first = evaluate(command)
+    const completed = this.#withFacts(name, actor, command, first)
+    const outcome = completed === null ? first : evaluate(completed)
     const place = uid + actor.sid
     if (outcome.attach !== undefined) this.#places(name).add(place)
     if (outcome.detach === true) this.#places(name).delete(place)
@@ -173,14 +175,13 @@ export class World {
     for (const { to, fact } of this.#waiting.splice(0)) this.fact(to, fact)
   }
 
-  /** Asked of a copy: the command itself is evaluated once. */
-  #withFacts(name: string, actor: Actor, command: Command): Command {
-    if (command.kind === 'pub' && !editedBy(command.head)) return command
-    const { needs, lookUp } = this.reopened(name).evaluate(actor, command, this.env(name))
+  /** The command with what its rule has asked for. Null: the rule has asked for nothing. */
+  #withFacts(name: string, actor: Actor, command: Command, asked: Outcome): Command | null {
+    const { needs, lookUp } = asked
     if (lookUp !== undefined && (command.kind === 'del' || command.kind === 'pub')) {
       return { ...command, found: this.#found(name, actor, lookUp) }
     }
-    return needs === undefined ? command : ({ ...command, facts: this.facts(needs) } as Command)
+    return needs === undefined ? null : ({ ...command, facts: this.facts(needs) } as Command)
   }
 
   #found(name: string, { uid }: Actor, { authorOf, ageOf }: MessageLookUp): FoundInMessages {
