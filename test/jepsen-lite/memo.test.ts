@@ -6,10 +6,12 @@ test('a memo is a set of fingerprints', () => {
   const memo = new Memo(new MemoBudget(1 << 20))
   const prng = new Prng(7)
   const seen = new Set<string>()
+  // The first word chooses the slot. If all were small, each search would walk through the whole table.
+  const firsts = [0, 1, ...Array.from({ length: 38 }, (_, i) => 1_601 * (i + 1))]
   let wrong = 0
   for (let i = 0; i < 50_000; i++) {
     // Few different words, so that many fingerprints come again and many share words.
-    const words = [prng.below(40), prng.below(40), prng.below(4), prng.below(4)] as const
+    const words = [firsts[prng.below(40)]!, prng.below(40), prng.below(4), prng.below(4)] as const
     const text = words.join(',')
     const key = text === '0,0,0,0' ? '1,0,0,0' : text
     if (memo.add(...words) === seen.has(key)) wrong++
