@@ -1,4 +1,5 @@
-import { relative } from 'node:path'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { patched } from './jepsen-lite/planted/patch.ts'
 
@@ -13,10 +14,34 @@ const inMemory = [
   // A thread that has lowered its priority cannot raise it again, and a module that is loaded cannot be mocked.
   'test/session/**/!(password-floods|password-starvation).test.ts',
   // Those that are left out here start processes, or replace modules, timers or globals.
-  'test/backup/!(create-faults|failed-reads|format|storage).test.ts',
+  'test/backup/!(create-faults|failed-reads|format|lost-files|storage).test.ts',
   'test/files/!(s3|failing-disk|many-copies).test.ts',
   'test/jepsen-lite/*-{checker,checkers,property}.test.ts',
 ]
+
+/** What shows in the text of a test that it needs a process of its own. */
+const signs = [
+  // It starts processes, which must end with it.
+  /child_process|e2e\/cluster/,
+  // It replaces what others use.
+  /vi\.(mock|doMock|useFakeTimers)\(|syncBuiltinESMExports|process\.env\[.*\] = /,
+  // It counts what its process holds, or what it gets done in real time.
+  /getActiveResourcesInfo|idle-memory|toy-world/,
+]
+/**
+ * Tests of commands, whole nodes, the page and the tools. They share workers, too, unless they show such a sign: to load the whole
+ * program takes longer than most of them.
+ */
+const outerRooms = ['bench', 'cli', 'import', 'jepsen-lite', 'node', 'tcp', 'web']
+  .flatMap((room) =>
+    readdirSync(join(import.meta.dirname, 'test', room)).map((name) => `test/${room}/${name}`),
+  )
+  .concat('test/backup/lost-files.test.ts', 'test/docs.test.ts')
+  .filter((file) => file.endsWith('.test.ts'))
+  .filter((file) => {
+    const text = readFileSync(join(import.meta.dirname, file), 'utf8')
+    return !signs.some((sign) => sign.test(text))
+  })
 
 /** The source as the faulty build has it (jepsen-lite/planted). */
 const patchedSource = {
@@ -39,12 +64,22 @@ export default defineConfig({
         test: {
           name: 'product',
           include: ['test/**/*.test.ts'],
-          exclude: [withMutants, ...inMemory],
+          exclude: [withMutants, ...inMemory, ...outerRooms],
         },
       },
       {
         extends: true,
         test: { name: 'in memory', include: inMemory, exclude: [withMutants], isolate: false },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'outer rooms',
+          include: outerRooms,
+          exclude: [withMutants, ...inMemory],
+          isolate: false,
+          setupFiles: ['test/same-priority.ts'],
+        },
       },
       {
         extends: true,

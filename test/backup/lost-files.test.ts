@@ -9,8 +9,6 @@ import { realClock } from '../../src/node/system.ts'
 
 // From the command line to a node in this process.
 
-vi.mock('../../src/cli/low-priority.ts', () => ({ takeLowPriority() {} }))
-
 async function begin() {
   const data = mkdtempSync(join(tmpdir(), 'flotilla-lost-'))
   const node = await startNode({ data, options: { 'log-level': 'error' } })

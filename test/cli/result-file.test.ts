@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { program } from '../../src/cli/program.ts'
-import { adminWords, api } from '../import/import-node.ts'
+import { adminWords, api, withOwnNode } from '../import/import-node.ts'
+
+withOwnNode()
 
 test.for([
   ['--file', ['profile', '--seconds', '1']],

@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { program } from '../../src/cli/program.ts'
-import { adminWords, api, folder, inApp } from '../import/import-node.ts'
+import { adminWords, api, folder, inApp, withOwnNode } from '../import/import-node.ts'
+
+withOwnNode()
 
 test('an export has the texts that the user wrote, also with the mark of long numbers', async () => {
   const texts = ['a\ufdd0b', '\ufdd0', '\ufdd012', '\ufdd0\ufdd012', '"\ufdd012']

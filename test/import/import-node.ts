@@ -15,7 +15,6 @@ import { ApiClient } from '../e2e/api-client.ts'
 import { writeFolder } from './old-exports.ts'
 import type { ExportFiles } from './old-exports.ts'
 
-// A test file that imports this one has a node of its own to import into.
 let node: EmbeddedNode
 export let api: ApiClient
 let key: string
@@ -24,19 +23,22 @@ let count = 0
 export let report: ImportReport
 /** Of a group. */
 export const maxMembers = 12
-export const folder = mkdtempSync(join(tmpdir(), 'import-rights-'))
+export let folder: string
 
-beforeAll(async () => {
-  const options = { 'max-subscriber-count': maxMembers }
-  node = await startNode({ data: join(folder, 'node'), options })
-  key = await node.newAppKey()
-  api = new ApiClient(node.api, key)
-}, 60_000)
-
-afterAll(async () => {
-  await node?.close()
-  rmSync(folder, { recursive: true, force: true })
-})
+/** Gives the test file that calls it a node of its own to import into. */
+export function withOwnNode(): void {
+  folder = mkdtempSync(join(tmpdir(), 'import-rights-'))
+  beforeAll(async () => {
+    const options = { 'max-subscriber-count': maxMembers }
+    node = await startNode({ data: join(folder, 'node'), options })
+    key = await node.newAppKey()
+    api = new ApiClient(node.api, key)
+  }, 60_000)
+  afterAll(async () => {
+    await node?.close()
+    rmSync(folder, { recursive: true, force: true })
+  })
+}
 
 /** Returns what the people and groups of the archive are called here, by their ids there. */
 export async function bring(

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { program } from '../../src/cli/program.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
 import {
@@ -14,11 +14,11 @@ import {
   reads,
   report,
   say,
+  withOwnNode,
 } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
-// The node is in the same process as the commands.
-vi.mock('../../src/cli/low-priority.ts', () => ({ takeLowPriority: () => undefined }))
+withOwnNode()
 
 const groupOf = async (topic: string | undefined) => (await api.get(`/v1/groups/${topic}`)).body
 

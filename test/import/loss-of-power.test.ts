@@ -1,7 +1,9 @@
 import type * as level from 'level'
 import { expect, test, vi } from 'vitest'
-import { api, bring, changeKey, people, report, say } from './import-node.ts'
+import { api, bring, changeKey, people, report, say, withOwnNode } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
+
+withOwnNode()
 
 interface Written {
   readonly type: 'put' | 'del'

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
-import { api, bring, maxMembers, people, report, say } from './import-node.ts'
+import { api, bring, maxMembers, people, report, say, withOwnNode } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
+
+withOwnNode()
 
 type Meddle = (calls: ApiCalls) => Pick<ApiCalls, 'call'>
 

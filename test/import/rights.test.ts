@@ -2,9 +2,22 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
-import { api, bring, enters, folder, inApp, people, reads, report, say } from './import-node.ts'
+import {
+  api,
+  bring,
+  enters,
+  folder,
+  inApp,
+  people,
+  reads,
+  report,
+  say,
+  withOwnNode,
+} from './import-node.ts'
 import { mattermostLines } from './old-exports.ts'
 import type { ExportFiles } from './old-exports.ts'
+
+withOwnNode()
 
 test('only members get into a private channel, and not who had left it', async () => {
   const here = await bring('private', {
