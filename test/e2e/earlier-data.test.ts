@@ -33,6 +33,7 @@ const versions = [
   '0.3.15',
   '0.3.16',
   '0.3.17',
+  '0.3.18',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
