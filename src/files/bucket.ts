@@ -4,7 +4,7 @@ import { S3NetworkError, S3ServiceError } from 's3mini'
 import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
 import { tlsCureFor } from '../config/tls-cure.ts'
-import { clientOf, isListable, rootsOf } from './s3-client.ts'
+import { clientOf, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
 
 /** Where a bucket is. The files of `file-s3` and `backup-s3` hold this as JSON. */
@@ -33,8 +33,7 @@ export function readS3Settings(path: string): S3Settings {
       `the endpoint in ${path} is ${endpoint}, but must be a URL with the bucket, such as https://s3.example.org/bucket`,
     )
   }
-  if (isListable(endpoint)) return settings
-  throw new Error(`the endpoint in ${path} cannot be listed. Name a folder without ! ' ( ) and *`)
+  return settings
 }
 
 /** The bucket is the path, or the first label of a name such as `bucket.s3.example.org`. */
@@ -189,7 +188,9 @@ export class Bucket {
       })
       if (objects === null) continue
       this.#roots = [root]
-      return objects.map(({ Key }) => Key.slice(folder.length))
+      // Not by its length: the library leaves entities such as &#39; in the name of the folder.
+      const depth = folder.split('/').length - 1
+      return objects.map(({ Key }) => Key.split('/').slice(depth).join('/'))
     }
     if (refusal !== null) throw refusal
     return null

@@ -18,11 +18,6 @@ export function rootsOf(endpoint: string): Root[] {
   })
 }
 
-/** The library signs some characters of a prefix wrongly (findings/s3mini-folder-with-brackets.sh). */
-export function isListable(endpoint: string): boolean {
-  return !namesIn(endpoint).some((name) => /[!'()*]/.test(name))
-}
-
 function namesIn(endpoint: string): string[] {
   const names = new URL(endpoint).pathname.split('/').filter((name) => name !== '')
   return names.map((name) => unescape(name))
@@ -30,7 +25,12 @@ function namesIn(endpoint: string): string[] {
 
 /** The library signs the path as it is written, and servers check that against its escaped form. */
 function urlOf(endpoint: string, names: readonly string[]): string {
-  return [new URL(endpoint).origin, ...names.map(encodeURIComponent)].join('/')
+  return [new URL(endpoint).origin, ...names.map(encodeURIComponent).map(fullyEscaped)].join('/')
+}
+
+/** S3 escapes five characters that `encodeURIComponent` leaves. */
+function fullyEscaped(text: string): string {
+  return text.replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
 }
 
 export function clientOf(settings: S3Config, its: typeof fetch): S3mini {
@@ -39,7 +39,19 @@ export function clientOf(settings: S3Config, its: typeof fetch): S3mini {
     return (url as string).endsWith('?uploads=') ? withUsualName(answer) : answer
   }
   const endpoint = urlOf(settings.endpoint, namesIn(settings.endpoint))
-  return new S3mini({ region: 'us-east-1', ...settings, endpoint, fetch: asAmazon })
+  const client = new S3mini({ region: 'us-east-1', ...settings, endpoint, fetch: asAmazon })
+  escapeQueries(client)
+  return client
+}
+
+/**
+ * The library does not escape a query fully (findings/s3mini-folder-with-brackets.sh).
+ * It has no option for that, so this wraps the private method whose result it both signs and sends.
+ */
+function escapeQueries(client: S3mini): void {
+  const queryOf = client['_buildCanonicalQueryString'] as (query: object) => string
+  client['_buildCanonicalQueryString'] = (query: object) =>
+    fullyEscaped(queryOf.call(client, query))
 }
 
 /** rclone has a name of its own for the answer that begins an upload in parts (findings/s3mini-rclone-large-files.sh). */

@@ -38,6 +38,7 @@ test('rclone takes a file in parts, though it names its first answer otherwise',
 test.for([
   ['/tenant:files', '/tenant%3Afiles/a'],
   ['/files/env=prod/', '/files/env%3Dprod/a'],
+  ['/files/a(1)/b%281%29', '/files/a%281%29/b%281%29/a'],
   ['/files/c++', '/files/c%2B%2B/a'],
   ['/files/my chat/c%2B%2B', '/files/my%20chat/c%2B%2B/a'],
 ])('the path %s is sent, and so signed, in the form that servers check', async ([path, sent]) => {
@@ -46,12 +47,21 @@ test.for([
   expect(String(await bucket.readWhole('a'))).toBe(sent)
 })
 
-test.for(["ann's", 'chat (old)', 'a%2Ab'])('the folder %s could never be listed', (name) => {
+test.for([
+  ["ann's!", 'ann%27s%21'],
+  ['chat (old)', 'chat%20%28old%29'],
+  ['a%2Ab', 'a%2Ab'],
+])('the folder %s is taken, and listed in the form that servers check', async ([name, sent]) => {
+  const origin = await originOf(({ url }, response) => {
+    if (!url!.endsWith(`prefix=${sent}%2F1%2F`)) response.statusCode = 403
+    const key = `${decodeURIComponent(sent!).replace("'", '&#39;')}/1/a` // as MinIO writes it
+    response.end(`<ListBucketResult><Contents><Key>${key}</Key></Contents></ListBucketResult>`)
+  })
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-bucket-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 's3.json')
-  writeFileSync(path, JSON.stringify({ endpoint: `https://s3.example.org/b/${name}`, ...keys }))
-  expect(() => readS3Settings(path)).toThrow('Name a folder without')
+  writeFileSync(path, JSON.stringify({ endpoint: `${origin}/b/${name}`, ...keys }))
+  expect(await new Bucket(readS3Settings(path)).list('1/')).toEqual(['1/a'])
 })
 
 const error = (code: string, message = ''): string =>
