@@ -1,10 +1,11 @@
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { program } from '../../src/cli/program.ts'
 import { adminWords, api, apiWords, folder, people, say, withOwnNode } from './import-node.ts'
 import { writeFolder } from './old-exports.ts'
 
 withOwnNode()
+afterEach(() => void vi.restoreAllMocks())
 
 /** Runs the command with an export whose channel has messages of these times. */
 async function run(name: string, times: readonly number[], ...more: string[]): Promise<void> {
