@@ -25,6 +25,7 @@ const bounds = {
   inflight: [1, 10_000],
   rate: [1, 20_000],
   rates: [0, 20_000],
+  pace: [1, 1_000],
   quiet: [1, 600],
   messages: [1_000, 10_000_000],
   fill: [0, 10_000_000],

@@ -121,14 +121,14 @@ const failoverCommand = measurement(
       })
       .option('trials', number(50, 'times'))
       .option('size', number(200, 'bytes of a body'))
-      .option('every', number(10, 'ms from one publish to the next'))
+      .option('pace', number(10, 'ms from one publish to the next'))
       .option('settle', number(1_000, 'ms of calm before each')),
   async (target, argv) => {
     const settings = {
       how: argv['how'] as Loss,
       trials: value(argv, 'trials'),
       size: value(argv, 'size'),
-      everyMs: value(argv, 'every'),
+      everyMs: value(argv, 'pace'),
       settleMs: value(argv, 'settle'),
     }
     const result = await benchFailover(target, settings, say)
