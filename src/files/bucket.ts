@@ -263,7 +263,6 @@ const settingsCure = 'in the file that file-s3 or backup-s3 names'
 const cures: readonly (readonly [RegExp, string])[] = [
   [/^NoSuchKey$/, 'Put that object back, or delete the message or picture that names its file'],
   [/^NoSuchBucket$/, `Make the bucket, or correct endpoint ${settingsCure}`],
-  [/^(InvalidBucketName|HTTP status 404)$/, `Correct endpoint ${settingsCure}`],
   [/QuotaExceeded$/, 'The bucket is full: raise its quota, or make room'],
   [/^HTTP status 413$/, 'A proxy before the S3 server limits the size of requests: lift that'],
   [
@@ -274,7 +273,10 @@ const cures: readonly (readonly [RegExp, string])[] = [
     /^(AuthorizationHeaderMalformed|InvalidRegion|PermanentRedirect|TemporaryRedirect)$/,
     `Correct region ${settingsCure}`,
   ],
-  [/^(HTTP status 3\d\d|the answer is too long)$/, `Correct endpoint ${settingsCure}`],
+  [
+    /^(InvalidBucketName|HTTP status (3\d\d|404)|the answer is too long)$/,
+    `Correct endpoint ${settingsCure}`,
+  ],
   [
     new RegExp(`^${pageRepeats}$`),
     'The S3 server must know ListObjectsV2, and a proxy or cache before it must pass on the whole query',
