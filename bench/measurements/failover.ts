@@ -121,6 +121,7 @@ async function oneTrial(of: {
   await watch.look()
   await pause(settings.settleMs)
   const { byTimeout } = await watch.look()
+  await probe.caughtUp()
   let recovery: Recovery
   let gapMs: number
   let verdict: LedgerVerdict

@@ -6,6 +6,10 @@ import { numberIn, payload } from '../load/payload.ts'
 const giveUpMs = 30_000
 /** How long to wait for what is still on its way after the load has ended. */
 const lingerMs = 300
+/** The publisher has caught up when an acknowledgement takes no longer than this, ms. */
+const promptMs = 50
+/** On slow disks it never has. So it is waited for no longer than this, ms. */
+const catchUpMs = 5_000
 
 /** From the loss of a node to the first sign of life of what was sent after it, ms; Infinity: none came. */
 export interface Recovery {
@@ -33,6 +37,7 @@ export class Probe {
   #lostAt = Number.POSITIVE_INFINITY
   #firstAck: number | undefined
   #firstLive: number | undefined
+  #onPromptAck: (() => void) | undefined
 
   /** Both sessions must be attached. */
   constructor(
@@ -49,6 +54,17 @@ export class Probe {
     this.ledger = new Ledger(topic)
     this.#reader.onData = (frame) => this.#live(frame)
     this.#timer = setInterval(() => this.#one(), everyMs)
+  }
+
+  /**
+   * Waits until no old publishes are open, which would count as part of the recovery. A fast publisher has many at first: the
+   * cluster holds it back for the sake of the reader (docs/decisions/0024-heavy-work-starts-slowly.md).
+   */
+  caughtUp(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onPromptAck = resolve
+      setTimeout(resolve, catchUpMs).unref()
+    })
   }
 
   /** Waits for the first ack and the first live message of what was sent after `lostAt`. */
@@ -75,7 +91,8 @@ export class Probe {
   }
 
   #one(): void {
-    const n = this.#sentAt.push(performance.now()) - 1
+    const sentAt = performance.now()
+    const n = this.#sentAt.push(sentAt) - 1
     this.ledger.sent(n)
     const done = this.#publisher.publish(this.#topic, payload(n, this.#size)).then(
       (seq) => {
@@ -83,7 +100,8 @@ export class Probe {
         const now = performance.now()
         if (this.#lastAck > 0) this.#longestGap = Math.max(this.#longestGap, now - this.#lastAck)
         this.#lastAck = now
-        if ((this.#sentAt[n] ?? 0) > this.#lostAt) this.#firstAck ??= now
+        if (sentAt > this.#lostAt) this.#firstAck ??= now
+        if (now - sentAt <= promptMs) this.#onPromptAck?.()
       },
       (error: unknown) => {
         const code = error instanceof Refused ? error.code : String(error)
