@@ -6,6 +6,8 @@ import {
   randomBytes,
   timingSafeEqual,
 } from 'node:crypto'
+import { secretId } from '../config/secret-versions.ts'
+import type { ClusterSecrets } from '../config/secret-versions.ts'
 import type { Admission, JoinRequest } from './administration.ts'
 
 /**
@@ -35,7 +37,24 @@ export function isJoinToken(text: string): boolean {
  * cluster id only.
  */
 export function sealSecret(secret: Uint8Array, token: string, clusterId: string): string {
-  const nonce = randomBytes(nonceBytes)
+  return seal(secret, token, clusterId, randomBytes(nonceBytes))
+}
+
+/**
+ * As sealSecret, for a new join token. That seals nothing else, so its nonce need not be random. It is the id of the newest
+ * secret, and the result begins with that.
+ */
+export function sealForToken(secrets: ClusterSecrets, token: string, clusterId: string): string {
+  const nonce = Buffer.from(secretId(secrets.newest), 'base64url')
+  return seal(secrets.bundle(), token, clusterId, nonce)
+}
+
+/** True if the secret has changed since `sealForToken`. False for a token of 0.3.18 or before, whose nonce is random. */
+export function isOfOlderSecret(sealed: string, secrets: ClusterSecrets): boolean {
+  return secrets.versions.slice(1).some((older) => sealed.startsWith(secretId(older)))
+}
+
+function seal(secret: Uint8Array, token: string, clusterId: string, nonce: Buffer): string {
   const cipher = createCipheriv('aes-256-gcm', sealKey(token), nonce)
   cipher.setAAD(Buffer.from(clusterId))
   const body = Buffer.concat([cipher.update(secret), cipher.final()])

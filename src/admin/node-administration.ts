@@ -19,7 +19,7 @@ import type {
   NewToken,
 } from './administration.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { admissionProof, newJoinToken, sealSecret } from './join-seal.ts'
+import { admissionProof, isOfOlderSecret, newJoinToken, sealForToken } from './join-seal.ts'
 import { changedOptions } from '../config/options.ts'
 import type { ClusterSecrets } from '../config/secret-versions.ts'
 import { SecretRotation } from './secret-rotation.ts'
@@ -63,16 +63,15 @@ export class NodeAdministration implements Administration {
     const hash = joinTokenHash(token)
     const nowMs = clock.now()
     const expiresAtMs = nowMs + Math.floor(validForMs)
-    const sealed = sealSecret(secrets.bundle(), token, clusterId)
+    const sealed = sealForToken(secrets, token, clusterId)
     const command = { kind: 'new-token', hash, expiresAtMs, nowMs, sealed } as const
     const value = { id: hash.slice(0, tokenIdDigits), token, expiresAtMs }
     return this.#submit(command, 'the token', () => value)
   }
 
   tokens(): readonly KnownToken[] {
-    const { meta, clock } = this.#deps
-    const now = clock.now()
-    return (meta.state()?.tokens ?? [])
+    const now = this.#deps.clock.now()
+    return this.#currentTokens()
       .filter((it) => it.expiresAtMs > now)
       .map(({ hash, expiresAtMs }) => ({ id: hash.slice(0, tokenIdDigits), expiresAtMs }))
   }
@@ -90,7 +89,7 @@ export class NodeAdministration implements Administration {
   async admit(request: JoinRequest, holdsData = false): Promise<AdminAnswer<Admission>> {
     const { meta, clock } = this.#deps
     const { name, peer, client, zone, bootId, incarnation, tokenHash } = request
-    const token = meta.state()?.tokens.find((it) => it.hash === tokenHash)
+    const token = this.#currentTokens().find((it) => it.hash === tokenHash)
     if (token === undefined) return refusalOf('token-unknown')
     // Not a rule of the group: older versions must come to the same result there.
     const isRepeated = meta.state()?.members.some((it) => it.incarnation === incarnation) === true
@@ -149,6 +148,12 @@ export class NodeAdministration implements Administration {
     const atRisk = new FileKeepers(view.state.table, view.reports).dependOn(found)
     if (atRisk.length > 0 && !loseFiles) return refusalOf('endangers-files', node)
     return this.#submit(command, node, () => null)
+  }
+
+  /** A change of the secret revokes the tokens that it finds. It misses those that are made meanwhile, or by a node that is behind. */
+  #currentTokens(): MetaState['tokens'] {
+    const { meta, secrets } = this.#deps
+    return (meta.state()?.tokens ?? []).filter(({ sealed }) => !isOfOlderSecret(sealed, secrets))
   }
 
   /**

@@ -18,7 +18,7 @@ const secretBytes = 32
  * another would remind it of the secret alone.
  */
 const maxVersions = 16
-/** Digits of the hash that names a secret. */
+/** Digits of the hash that names a secret. admin/join-seal.ts counts on 16. */
 const idDigits = 16
 
 /** One secret of the cluster. The newest counts for everything, older ones as far as they say. */

@@ -1,4 +1,8 @@
-import { beforeEach, describe, expect, test } from 'vitest'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { ClusterSecrets } from '../../src/config/secret-versions.ts'
 import { joinTokenHash } from '../../src/meta/join-token.ts'
 import type { MetaFailure } from '../../src/meta/meta-group.ts'
 import { adminRefusals } from '../../src/admin/admin-refusals.ts'
@@ -61,6 +65,27 @@ describe('tokens', () => {
       { id: one.id, expiresAtMs: now + 60_000 },
       { id: two.id, expiresAtMs: now + 60_000 },
     ])
+  })
+
+  test('end with the secret that they were made with, also those that its change has missed', async () => {
+    const data = mkdtempSync(join(tmpdir(), 'flotilla-tokens-'))
+    onTestFinished(() => rmSync(data, { recursive: true }))
+    const secrets = new ClusterSecrets(secret, data, 'c', () => {})
+    const clock = { now: () => now, monotonic: () => now }
+    const rotating = administrationOf(meta, secret, { secrets, clock, reports: () => new Map() })
+    await token()
+    const rotation = rotating.secret.rotate(1, 0)
+    const meanwhile = await token()
+    expect(await rotation).toMatchObject({ ok: true })
+    const ofNodeBehind = await token()
+    admin = rotating
+    for (const made of [meanwhile, ofNodeBehind]) {
+      const answer = await admin.admit(joiner(joinTokenHash(made.token)))
+      expect(answer).toMatchObject({ error: 'token-unknown' })
+    }
+    const fresh = await token()
+    expect(admin.tokens()).toMatchObject([{ id: fresh.id }])
+    expect(await admin.admit(joiner(joinTokenHash(fresh.token)))).toMatchObject({ ok: true })
   })
 
   test('open the secret, and nothing else does', async () => {
