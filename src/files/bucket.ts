@@ -249,15 +249,22 @@ export class Bucket {
   }
 }
 
-/** What is no bucket may answer with something else, which the client would take for an empty list. That counts as not found. */
+/**
+ * What is no bucket may answer with something else, which the client would take for an empty list. That counts as not found.
+ * It would also take a page that names no next one for the last, even if that says it is not.
+ */
 async function onlyList(answer: Response): Promise<Response> {
   if (answer.status !== 200) return answer
   const body = await answer.text()
+  const hasMore = /<IsTruncated>\s*true/i.test(body)
+  if (hasMore && !/<Next(ContinuationToken|Marker)>\s*[^<\s]/i.test(body))
+    throw new Error(noNextPage)
   return new Response(body, { status: /ListBucketResult/i.test(body) ? 200 : 404 })
 }
 
 const tooLong = 'the answer is too long'
 const pageRepeats = 'a list comes to the same page again'
+const noNextPage = 'a list is not complete, and names no next page'
 const settingsCure = 'in the file that file-s3 or backup-s3 names'
 /** What helps, by the code of the S3 server or of the connection. */
 const cures: readonly (readonly [RegExp, string])[] = [
@@ -278,7 +285,7 @@ const cures: readonly (readonly [RegExp, string])[] = [
     `Correct endpoint ${settingsCure}`,
   ],
   [
-    new RegExp(`^${pageRepeats}$`),
+    new RegExp(`^(${pageRepeats}|${noNextPage})$`),
     'The S3 server must know ListObjectsV2, and a proxy or cache before it must pass on the whole query',
   ],
   [/^RequestTimeTooSkewed$/, 'Correct the clock of this machine'],

@@ -340,6 +340,15 @@ test('a list goes on from page to page, and fails if it comes to one again', asy
   await expect(repeating.list('1/')).rejects.toThrow('must know ListObjectsV2')
 })
 
+test.for(['', '<NextContinuationToken/>', '<NextContinuationToken></NextContinuationToken>'])(
+  'a list fails if it says that there is more, but not where: %j',
+  async (next) => {
+    const page = `<IsTruncated>true</IsTruncated>${next}<Contents><Key>1/a</Key></Contents>`
+    const bucket = await bucketOf((_, to) => to.end(`<ListBucketResult>${page}</ListBucketResult>`))
+    await expect(bucket.list('1/')).rejects.toThrow('must know ListObjectsV2')
+  },
+)
+
 test('the list of all buckets is not taken for an empty one', async () => {
   const bucket = await bucketOf(says(404, 'NoSuchBucket'), (_, response) =>
     response.end('<ListAllMyBucketsResult><Buckets></Buckets></ListAllMyBucketsResult>'),
