@@ -1,19 +1,30 @@
 import { once } from 'node:events'
+import { fstatSync, writeFileSync } from 'node:fs'
 import { stripVTControlCharacters, styleText } from 'node:util'
 import { exitCodes } from './exit-codes.ts'
 import { harmless, harmlessJson } from './harmless.ts'
 
+/** Something was printed of which nothing may be lost. */
+let isAllNeeded = false
+
 /** Prints one JSON value, for `--json`. Otherwise text for people goes to stdout in columns. */
 export function printJson(value: unknown): void {
-  print(harmlessJson(value, process.stdout.isTTY ? 2 : undefined))
+  printNeeded(harmlessJson(value, process.stdout.isTTY ? 2 : undefined))
 }
 
 export function print(line = ''): void {
   process.stdout.write(`${line}\n`)
 }
 
-/** Like print, for very many lines: waits until whoever reads them has taken what is there. */
+/** Like print, for what a program reads or is shown only once. If nobody takes it, the command has failed. */
+export function printNeeded(line: string): void {
+  isAllNeeded = true
+  print(line)
+}
+
+/** Like printNeeded, for very many lines: waits until whoever reads them has taken what is there. */
 export async function printOneOfMany(line: string): Promise<void> {
+  isAllNeeded = true
   if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
 }
 
@@ -23,18 +34,29 @@ export function say(line: string): void {
 }
 
 /**
- * Whoever reads the output may have enough before its end, as in `flotilla status | head -1`. Then a command
- * ends without a complaint, and with the code that it has so far. If the output cannot be written, as on a full disk, it has failed. A server goes on
+ * Whoever reads text for people may have enough before its end, as in `flotilla status | head -1`. Then a command
+ * ends without a complaint, and with the code that it has so far. If output is lost in any other way, as on a full disk, it has failed. A server goes on
  * in both cases. Remarks that nobody takes end nothing: a change would be left half done.
  */
 export function endWithReader(isServer: boolean): void {
   process.stderr.on('error', () => {})
+  if (!isServer && fstatSync(process.stdout.fd).isFile()) process.stdout._write = writeAll
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (isServer) return
-    if (error.code === 'EPIPE') process.exit()
+    if (error.code === 'EPIPE' && !isAllNeeded) process.exit()
     say(`flotilla: the output is not complete: ${error.message}`)
     process.exit(exitCodes.failed.code)
   })
+}
+
+/** If only a part fits into a file, Node's own stdout drops the rest without an error. */
+function writeAll(bytes: Buffer, _: unknown, done: (error?: Error) => void): void {
+  try {
+    writeFileSync(process.stdout.fd, bytes)
+  } catch (error) {
+    return done(error as Error)
+  }
+  done()
 }
 
 export type Cell = string | number | boolean | null | undefined

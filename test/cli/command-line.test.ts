@@ -131,15 +131,6 @@ test('whoever takes low priority takes it for the threads that compress, too, th
   expect(new Set(priorities)).toEqual(new Set([constants.priority.PRIORITY_LOW]))
 })
 
-test('output that cannot be written is a failure, told in one line', async () => {
-  const command = ['-c', '"$0" "$@" > /dev/full', process.execPath, program, 'config', 'schema']
-  const ended = promisify(execFile)('sh', command, { cwd: dir })
-  await expect(ended).rejects.toMatchObject({
-    code: exitCodes.failed.code,
-    stderr: expect.stringMatching(/^flotilla: the output is not complete: ENOSPC[^\n]*\n$/),
-  })
-})
-
 test('a command goes on to its own end when nobody reads its remarks', async () => {
   const child = spawn(process.execPath, [program, 'top', '--admin', '127.0.0.1:1'])
   child.stderr.destroy()

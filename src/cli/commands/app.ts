@@ -3,7 +3,7 @@ import { appScopes } from '../../admin/apps.ts'
 import type { AppRequest, KnownApp, NewApp } from '../../admin/apps.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
-import { print, printJson, printList, say } from '../output.ts'
+import { printJson, printList, printNeeded, say } from '../output.ts'
 import { revokeCommand, unlessEnded } from './revoke.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
@@ -53,7 +53,7 @@ const newCommand: CommandModule<object, NewArguments> = {
     if (json) return printJson(made)
     say(`It may ${made.scopes.join(', ')}; flotilla app revoke ${made.id} ends it.`)
     say('It is shown this once. The program sends it as "Authorization: Bearer …":\n')
-    print(made.key)
+    printNeeded(made.key)
   },
 }
 

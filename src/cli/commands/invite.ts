@@ -6,7 +6,7 @@ import { findCluster, whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { durationText, parseDuration } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { print, printJson, printList, say } from '../output.ts'
+import { printJson, printList, printNeeded, say } from '../output.ts'
 import { revokeCommand, unlessEnded } from './revoke.ts'
 import { wholeNumber } from '../whole-number.ts'
 
@@ -55,7 +55,7 @@ const newCommand: CommandModule<object, Asked & { uses: number; valid: string; n
       `for ${people}, valid for ${durationText(validForMs)}; flotilla invite revoke ${made.id} ends it.`,
     )
     say('It is shown this once. Apps without a field for it take it as e-mail address:\n')
-    print(made.code)
+    printNeeded(made.code)
     say(`\n${made.code}@invite`)
   },
 }

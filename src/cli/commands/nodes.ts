@@ -8,7 +8,7 @@ import type { KnownNode, Whereabouts } from '../cluster/find-cluster.ts'
 import { askForNodes, fullTargets, unledPartitions } from '../cluster/members.ts'
 import { Replacement } from '../cluster/replacement.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { bar, print, printJson, ProgressLine, say, table } from '../output.ts'
+import { bar, print, printJson, printNeeded, ProgressLine, say, table } from '../output.ts'
 import { joinCommand, newToken, validOption } from './token.ts'
 
 type Asked = Whereabouts & { readonly json: boolean }
@@ -107,7 +107,7 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
         say('On the new machine:\n')
         const join = await joinCommand(nodes, token, argv.name)
         if (argv.json) say(join)
-        else print(join)
+        else printNeeded(join)
         say(`\nIf this is interrupted: flotilla nodes replace ${argv.name} --with NEW-NODE\n`)
       }
       const fresh = await (argv.with === undefined

@@ -7,7 +7,7 @@ import { allMembers, askForNodes } from '../cluster/members.ts'
 import { zoneFlag } from '../cluster/zones.ts'
 import { durationText, parseDuration } from '../duration.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { print, printJson, printList, say } from '../output.ts'
+import { printJson, printList, printNeeded, say } from '../output.ts'
 import { revokeCommand, unlessEnded } from './revoke.ts'
 
 type Asked = Whereabouts & { readonly json: boolean }
@@ -38,7 +38,7 @@ const newCommand: CommandModule<object, Asked & { valid: string }> = {
     }
     say(`valid for ${durationText(made.expiresAtMs - Date.now())}, for any number of nodes;`)
     say(`flotilla token revoke ${made.id} ends it. It is shown this once. On the new machine:\n`)
-    print(join)
+    printNeeded(join)
   },
 }
 

@@ -17,7 +17,7 @@ import { eraseCommand } from './erase-user.ts'
 import { askPeople, jsonOption, lookAt } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 import { TopicsUnreadable, visitWrittenIn, writtenBy } from './written-in.ts'
-import { print, printJson, printList, ProgressLine, say } from '../output.ts'
+import { printJson, printList, printNeeded, ProgressLine, say } from '../output.ts'
 import { refuseUnwritable } from '../result-file.ts'
 
 const whoOption = {
@@ -185,7 +185,7 @@ const passwordCommand: CommandModule<object, PeopleArguments & { who: string; lo
 export function showPassword(made: NewPassword, json: boolean): void {
   if (json) return printJson(made)
   say(`${made.login} (${made.uid}) logs in with this password. It is shown this once:\n`)
-  print(made.password)
+  printNeeded(made.password)
 }
 
 /** Writes lines of JSON. The file has its name once it is complete: half an export looks like a whole one. */
