@@ -29,7 +29,7 @@ export class Repository {
   readonly unusable = new Map<string, string>()
   /** Of those, the ones that the place has failed to give, and that may well be whole. */
   readonly notGiven = new Map<string, PlaceFailed>()
-  /** Called whenever the work gets on. Renewing the mark does not count: that goes on beside a call that hangs. */
+  /** Called whenever the work gets on; throws if it is to stop. Renewing the mark does not count: that goes on beside a call that hangs. */
   readonly onStep: () => void
   readonly #seal: Seal
   /** Chunks that are known to be there. */
@@ -38,10 +38,14 @@ export class Repository {
   readonly #saved = new Set<string>()
   /** How the mark of this process ends. Null: outside of `alone`. */
   #ownMark: string | null = null
+  #stop: AbortSignal | undefined
 
   constructor(storage: BackupStorage, seal: Seal, onStep = (): void => {}) {
     this.storage = storage
-    this.onStep = onStep
+    this.onStep = () => {
+      this.#stop?.throwIfAborted()
+      onStep()
+    }
     this.#seal = seal
   }
 
@@ -196,9 +200,13 @@ export class Repository {
 
   /**
    * Runs `write` while no other backup is written here, because one removes what the other counts on. The mark is renewed all the
-   * time, so that of a process that has died stands in nobody's way for long.
+   * time, so that of a process that has died stands in nobody's way for long. After `stop` the next step throws its reason.
    */
-  async alone<T>(clock: Pick<Clock, 'now'>, write: () => Promise<T>): Promise<T> {
+  async alone<T>(
+    clock: Pick<Clock, 'now'>,
+    write: () => Promise<T>,
+    stop?: AbortSignal,
+  ): Promise<T> {
     const mark = await this.storage.read(markPath)
     const seenAt = mark === null ? -Infinity : Number(mark.toString())
     if (Math.abs(clock.now() - seenAt) < deadAfterMs) {
@@ -212,6 +220,7 @@ export class Repository {
     // Two that began at the same moment have both found no mark. The last to write one goes on.
     if (!(await this.#isMarked(own))) throw this.#busy()
     this.#ownMark = own
+    this.#stop = stop
     let renewal = Promise.resolve()
     const renewing = setInterval(() => {
       // If the place cannot be written or is lost, the backup itself fails with the reason.

@@ -32,6 +32,7 @@ export function backUpInProcess(
     const child = spawn(process.execPath, [program, 'backup', 'create', ...words], {
       env,
       signal,
+      killSignal: 'SIGKILL', // it would handle SIGTERM itself, which it cannot while it hangs
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     })
     const awaitStep = (): void => {

@@ -65,7 +65,8 @@ async function scene(isOld = false) {
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
   const restored: string[] = []
   app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))
-  app.delete('/v1/cuts/c', async () => ({}))
+  const cuts = { ended: 0 }
+  app.delete('/v1/cuts/c', async () => (cuts.ended++, {}))
   app.get('/v1/cuts/c/partitions/1', async () => {
     const pages = []
     for await (const page of cutOf(w, 0).rows(1)) pages.push(page)
@@ -87,8 +88,23 @@ async function scene(isOld = false) {
     await create(keep)
     return (await at.ids()).at(-1)!
   }
-  return { w, bucket, create, createAs, where, restored, secret }
+  return { w, bucket, create, createAs, where, restored, secret, cuts }
 }
+
+test('a backup that is interrupted ends its cut, and does not keep the next one away', async () => {
+  const { bucket, create, cuts } = await scene()
+  const others = process.listeners('SIGINT')
+  const own = () => process.listeners('SIGINT').filter((it) => !others.includes(it))
+  bucket.answers = () => (own().forEach((listener) => listener('SIGINT')), true)
+  await expect(create()).rejects.toMatchObject({
+    exit: 'failed',
+    message: expect.stringContaining('interrupted'),
+  })
+  expect([await at.ids(), cuts.ended, own()]).toEqual([[], 1, []])
+  bucket.answers = () => true
+  await create()
+  await run('verify')
+})
 
 test.for([false, true])(
   'a backup that lacks a file is saved, and is not complete (old node: %s)',

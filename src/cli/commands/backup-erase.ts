@@ -2,14 +2,13 @@ import type { CommandModule } from 'yargs'
 import { endingWith } from '../../backup/ending-with.ts'
 import { erasedIn, eraseFromAll } from '../../backup/erase.ts'
 import type { UserId } from '../../ids/user-id.ts'
-import { realClock } from '../../node/system.ts'
 import { ClusterCut } from '../cluster/backup-client.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { takeLowPriority } from '../low-priority.ts'
 import { printJson, say } from '../output.ts'
-import { explained, nodeOf, openRepository, withPlace } from './backup-place.ts'
+import { aloneIn, explained, nodeOf, openRepository, withPlace } from './backup-place.ts'
 import type { PlaceArguments } from './backup-place.ts'
 import { stillThereText } from './backup-texts.ts'
 
@@ -25,7 +24,7 @@ export const backupEraseCommand: CommandModule<object, PlaceArguments & Whereabo
       // A wrong place or key is told before anything is written.
       await at.manifest((await at.ids()).at(-1) ?? 'latest')
       const erased = await erasedUsers(where)
-      const erasedFrom = await at.alone(realClock, async () => {
+      const erasedFrom = await aloneIn(at, async () => {
         const changed = await eraseFromAll(erased, at)
         await at.prune(Infinity)
         return changed

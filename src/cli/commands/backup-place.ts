@@ -5,11 +5,12 @@ import { Repository } from '../../backup/repository.ts'
 import { BackupUnusable, minKeyBytes, Seal } from '../../backup/seal.ts'
 import { openStorage } from '../../backup/storage.ts'
 import { isNoSpace, NewerFormat } from '../../errors.ts'
+import { realClock } from '../../node/system.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
 import { findCluster, reasonOf } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
-import { CommandFailed } from '../exit-codes.ts'
+import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { say } from '../output.ts'
 
 export interface PlaceArguments {
@@ -54,6 +55,33 @@ export function openRepository(
     new Seal(keyFile === undefined ? null : keyIn(keyFile)),
     onStep,
   )
+}
+
+/** After a signal the work has so long to come to its next step and to tidy up, ms. Above: the signal ends the process. */
+const tidyMs = 5_000
+
+/** Runs `write` as the only writer in a place. It takes its mark away after Ctrl-C as well, so that the next one need not wait. */
+export async function aloneIn<T>(place: Repository, write: () => Promise<T>): Promise<T> {
+  const stop = new AbortController()
+  const stopListening = (): void => {
+    for (const signal of endSignals) process.off(signal, interrupt)
+  }
+  let late: NodeJS.Timeout | undefined
+  const interrupt = (signal: NodeJS.Signals): void => {
+    stop.abort(new CommandFailed('failed', 'it was interrupted. Run the command again'))
+    late ??= setTimeout(() => {
+      stopListening()
+      process.kill(process.pid, signal)
+    }, tidyMs)
+  }
+  // Not `once`: npx passes on a Ctrl-C that the terminal has sent here, too.
+  for (const signal of endSignals) process.on(signal, interrupt)
+  try {
+    return await place.alone(realClock, write, stop.signal)
+  } finally {
+    clearTimeout(late)
+    stopListening()
+  }
 }
 
 /** Other programs write a bucket as `s3://bucket`. */

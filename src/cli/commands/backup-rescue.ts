@@ -13,7 +13,7 @@ import { whyNotOneCluster } from '../../placement/one-cluster.ts'
 import type { SoundParts } from '../../placement/sound-parts.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
-import { explained, openRepository, withPlace } from './backup-place.ts'
+import { aloneIn, explained, openRepository, withPlace } from './backup-place.ts'
 import type { PlaceArguments } from './backup-place.ts'
 import { contentOf, counted, firstFaults, shownOn, summaryOf } from './backup-texts.ts'
 
@@ -88,7 +88,7 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
         const to = openRepository(place, keyFile)
         const secretVersion = Math.max(...data.map(knownSecret))
         const about = { version: packageVersion(), secretVersion, clock: realClock }
-        return to.alone(realClock, () => createBackup(rescue, to, about, shownOn(line)))
+        return aloneIn(to, () => createBackup(rescue, to, about, shownOn(line)))
       })
       line.end()
       tellWithoutCopy(manifest.missingFiles, keepers, fileS3)

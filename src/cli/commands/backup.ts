@@ -22,7 +22,7 @@ import { harmlessJson } from '../harmless.ts'
 import { takeLowPriority } from '../low-priority.ts'
 import { printJson, printOneOfMany, printTable, ProgressLine, say } from '../output.ts'
 import { backupEraseCommand } from './backup-erase.ts'
-import { explained, nodeOf, oneOf, openRepository, withPlace } from './backup-place.ts'
+import { aloneIn, explained, nodeOf, oneOf, openRepository, withPlace } from './backup-place.ts'
 import type { OneBackup, PlaceArguments } from './backup-place.ts'
 import { rescueCommand } from './backup-rescue.ts'
 import { drillCommand, restoreCommand } from './backup-restore.ts'
@@ -61,7 +61,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
     const line = new ProgressLine()
     const made = await explained(async () => {
       const to = openRepository(place, keyFile, stepsToNode())
-      return to.alone(realClock, async () => {
+      return aloneIn(to, async () => {
         const admin = await nodeOf(where)
         const cut = await ClusterCut.take(admin)
         const write = async () => {
