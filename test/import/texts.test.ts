@@ -117,6 +117,8 @@ test.for([
   ['```ls\npwd```', 'ls\npwd', ''],
   ['```\nls```\n\nafter', 'ls', '\n\nafter'],
   ['```SELECT a\nFROM b\n```', 'SELECT a\nFROM b', ''],
+  // Nothing tells a language with further words from a first line such as `export A="b"`.
+  ['```js title="a"\nf()\n```', 'js title="a"\nf()', ''],
   ['```c++\nf("```");\n```\nafter', 'f("```");', '\nafter'],
 ] as const)('the code in %j has all its lines, and no others', ([written, code, rest]) => {
   const read = fromMarkdown(written, people)
