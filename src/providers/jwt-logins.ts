@@ -31,8 +31,8 @@ type Jose = typeof jose
 type FindKey = JWTVerifyGetKey & { readonly coolingDown?: boolean }
 
 interface Issuer extends JwtSettings {
-  /** Null: the keys cannot be had now. */
-  find(jose: Jose): Promise<FindKey | null>
+  /** Rejects if the keys cannot be had now. */
+  find(jose: Jose): Promise<FindKey>
 }
 
 /** Checks tokens that other systems have signed (RFC 7519), with the keys of each (RFC 7517). */
@@ -47,7 +47,7 @@ export class JwtLogins {
     this.#clock = clock
     this.#logger = logger
     for (const one of settings) {
-      const find = one.keys.includes('://') ? keysAt(one.keys) : keysIn(one.keys, clock, logger)
+      const find = isUrl(one.keys) ? keysAt(one.keys) : keysIn(one.keys, clock, logger)
       this.#issuers.set(one.issuer, { ...one, find })
     }
   }
@@ -61,10 +61,10 @@ export class JwtLogins {
     const issuer = this.#issuers.get(issuerIn(library, token))
     if (issuer === undefined) return refused('issuer')
     const { audience, algorithms = defaultAlgorithms, clockSkewS = defaultSkewS } = issuer
-    const keys = await issuer.find(library)
-    if (keys === null) return refusal('provider-away')
-    const mayBeNew = keys.coolingDown === true
+    let mayBeNew = false
     try {
+      const keys = await issuer.find(library)
+      mayBeNew = keys.coolingDown === true
       const payload = await verified(library, token, keys, {
         issuer: issuer.issuer,
         audience,
@@ -88,7 +88,8 @@ export class JwtLogins {
     const now = this.#clock.monotonic()
     if (now - (this.#warnedAt.get(issuer) ?? -Infinity) < warnEveryMs) return
     this.#warnedAt.set(issuer, now)
-    const why = message.replaceAll(issuer.keys, 'keys') // the URL may hold a secret
+    // A URL may hold a secret.
+    const why = isUrl(issuer.keys) ? message.replaceAll(issuer.keys, 'keys') : message
     const facts = { source: issuer.source, why, code, cure: tlsCureFor(code) }
     this.#logger.warn(facts, 'a key set cannot be used: its logins get 503')
   }
@@ -169,6 +170,10 @@ function refused(what: string): Refusal {
   return refusal('auth-failed', { what })
 }
 
+function isUrl(keys: string): boolean {
+  return keys.includes('://')
+}
+
 function keysAt(url: string): Issuer['find'] {
   let find: FindKey | undefined
   return async (jose) =>
@@ -185,20 +190,11 @@ function keysIn(path: string, clock: Clock, logger: Logger): Issuer['find'] {
   keySetOf(path, readJsonFile(path))
   const read = readerOf(path, clock, logger)
   let known: { readonly text: string; readonly find: FindKey } | undefined
-  let wasBroken = false
   return async (jose) => {
-    try {
-      const keys = keySetOf(path, jsonInFile(path, await read()))
-      const text = JSON.stringify(keys)
-      if (known?.text !== text) known = { text, find: jose.createLocalJWKSet(keys) }
-      wasBroken = false
-      return known.find
-    } catch (error) {
-      if (!wasBroken)
-        logger.warn({ path, why: String(error) }, 'a key set cannot be read: its logins get 503')
-      wasBroken = true
-      return null
-    }
+    const keys = keySetOf(path, jsonInFile(path, await read()))
+    const text = JSON.stringify(keys)
+    if (known?.text !== text) known = { text, find: jose.createLocalJWKSet(keys) }
+    return known.find
   }
 }
 

@@ -184,7 +184,7 @@ test('keys in a file change too; while it is broken nobody gets in, and tokens s
     writeFileSync(keys, broken)
     expect(await changing.check(after)).toEqual({ error: 'provider-away' })
   }
-  expect(warnings).toMatchObject([{ path: keys }])
+  expect(warnings).toMatchObject([{ source: 'shop', why: expect.stringContaining(keys) }])
   writeFileSync(keys, JSON.stringify({ keys: [next.jwk] }))
   expect(await changing.check(after)).toHaveProperty('externalId')
 })
