@@ -22,9 +22,8 @@ export function printNeeded(line: string): void {
   print(line)
 }
 
-/** Like printNeeded, for very many lines: waits until whoever reads them has taken what is there. */
+/** Like print, for very many lines: waits until whoever reads them has taken what is there. */
 export async function printOneOfMany(line: string): Promise<void> {
-  isAllNeeded = true
   if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
 }
 
