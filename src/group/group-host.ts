@@ -22,7 +22,7 @@ import { GroupLeaving, checkFits, prepareLog } from './opening.ts'
 import { defaultGroupOptions } from './group-options.ts'
 import { isNoLinkMessage, unlessOutdated } from './message-rules.ts'
 import type { PeerPort } from './peer-port.ts'
-import type { BulkPort } from '../peer/bulk-port.ts'
+import type { BulkChunks, BulkPort } from '../peer/bulk-port.ts'
 import { Quiescence } from './quiescence.ts'
 import { SnapshotSink } from './snapshot-sink.ts'
 import { SnapshotSource } from './snapshot-source.ts'
@@ -229,7 +229,7 @@ export class GroupHost {
   }
 
   /** Receives a bulk stream. Rejects if it is not for this node, or if it breaks. */
-  receiveBulk(from: RaftId, header: unknown, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  receiveBulk(from: RaftId, header: unknown, chunks: BulkChunks): Promise<void> {
     return this.#sink.receive(from, header, chunks, (id) => this.#groups.get(id))
   }
 
@@ -302,6 +302,7 @@ export class GroupHost {
       if (this.#beats.tick()) this.#schedule()
       this.#compaction.tick()
       this.#source.tick()
+      this.#sink.tick()
     })
   }
 

@@ -1,8 +1,9 @@
 import { assert, sometimes } from '../assert.ts'
 import { refuseNewer } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import type { BulkChunks } from '../peer/bulk-port.ts'
 import type { Clock, Counter, Logger, Metrics } from '../ports.ts'
-import type { Index, RaftId, SnapshotMeta } from '../raft/entry.ts'
+import type { Index, RaftId, SnapshotMeta, Term } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import { unwatchedSpace } from '../store/free-space.ts'
 import type { Log } from '../store/log.ts'
@@ -39,7 +40,7 @@ export class SnapshotSink {
   readonly #logger: Logger
   readonly #guard: (task: () => void) => void
   readonly #installed: Counter
-  readonly #installing = new Set<Group>()
+  readonly #installing = new Map<Group, { readonly term: Term; readonly chunks: BulkChunks }>()
   /** Snapshots of groups in which this node votes: how many arrive now, and when the last one ended, monotonic ms. */
   readonly #asVoter = { arriving: 0, endedAt: -Infinity }
   /** A snapshot has filled the disk. Its leader will try again and again. */
@@ -81,7 +82,7 @@ export class SnapshotSink {
   async receive(
     from: RaftId,
     header: unknown,
-    chunks: AsyncIterable<Uint8Array>,
+    chunks: BulkChunks,
     find: (id: GroupId) => Group | undefined,
   ): Promise<void> {
     const decoded = Array.isArray(header) ? decodeRaft(header as unknown as PeerMessage) : null
@@ -95,7 +96,7 @@ export class SnapshotSink {
       throw new SnapshotRefused('others are being taken in')
     }
     if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
-    this.#installing.add(group)
+    this.#installing.set(group, { term: m.term, chunks })
     const votes = m.snapshot.meta.conf.voters.includes(this.#node)
     if (votes) this.#asVoter.arriving++
     try {
@@ -107,6 +108,16 @@ export class SnapshotSink {
         this.#asVoter.arriving--
         this.#asVoter.endedAt = this.#clock.monotonic()
       }
+    }
+  }
+
+  /**
+   * Breaks off snapshots whose term has ended. They would be thrown away at their end, and until then keep out those of the
+   * new leader. The next chunk would be too late for that: the term may have ended because the sender fell silent.
+   */
+  tick(): void {
+    for (const [group, { term, chunks }] of this.#installing) {
+      if (term < group.term) chunks.abort('its term has ended')
     }
   }
 
@@ -151,7 +162,7 @@ export class SnapshotSink {
     meta: SnapshotMeta,
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
-    await this.#gather(group, m, chunks)
+    await this.#gather(group, chunks)
     let isStale: boolean
     const release = group.delivery.hold()
     try {
@@ -174,7 +185,7 @@ export class SnapshotSink {
   }
 
   /** If it fails, nothing of it stays on the disk: perhaps no other snapshot ever comes to remove it. */
-  async #gather(group: Group, m: Message, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #gather(group: Group, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await clearStaging(this.#store, group.id)
     let bytes = 0
     try {
@@ -182,8 +193,6 @@ export class SnapshotSink {
         this.#hasLackedSpace ||= this.#space.isFull
         if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
         if (!group.isOpen) throw new SnapshotRefused('the group was closed')
-        // It would be thrown away at its end, and until then keep out that of the new leader.
-        if (m.term < group.term) throw new SnapshotRefused('its term has ended')
         const pairs = decodeChunk(chunk)
         if (pairs === null) throw new SnapshotRefused('a chunk is not what was sent')
         bytes += chunk.length

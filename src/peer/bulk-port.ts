@@ -13,3 +13,9 @@ export interface BulkSink {
   end(): Promise<void>
   abort(): void
 }
+
+/** The chunks of a stream that arrives. They throw if it breaks. */
+export interface BulkChunks extends AsyncIterable<Uint8Array> {
+  /** Breaks the stream, also while you wait for a chunk. One that has arrived whole can still be read. */
+  abort(why: string): void
+}

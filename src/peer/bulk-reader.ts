@@ -1,5 +1,6 @@
 import { peerKinds } from '../wire/peer-kinds.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
+import type { BulkChunks } from './bulk-port.ts'
 import { BulkBroken } from './bulk-writer.ts'
 import type { FrameSocket } from './frame-socket.ts'
 
@@ -7,7 +8,7 @@ import type { FrameSocket } from './frame-socket.ts'
  * The receiving end of a bulk stream. `for await` gives the chunks in order and ends only after the
  * last one. If the stream is cut, it throws BulkBroken. If you read slowly, the sender waits.
  */
-export class BulkReader implements AsyncIterable<Buffer> {
+export class BulkReader implements BulkChunks {
   readonly #socket: FrameSocket
   readonly #maxAheadBytes: number
   #ahead: Buffer[] = []
@@ -55,8 +56,8 @@ export class BulkReader implements AsyncIterable<Buffer> {
   }
 
   /** Gives up. The closed connection tells the sender. */
-  abort(): void {
-    this.#socket.close('aborted')
+  abort(why: string): void {
+    this.#socket.close(why)
   }
 
   /** Takes one message of the stream. Returns false if it does not belong there. */

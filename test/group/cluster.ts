@@ -3,7 +3,7 @@ import { GroupHost } from '../../src/group/group-host.ts'
 import type { GroupOptions } from '../../src/group/group-options.ts'
 import { repairUnproven } from '../../src/group/lost-tail.ts'
 import type { PeerPort } from '../../src/group/peer-port.ts'
-import type { BulkSink } from '../../src/peer/bulk-port.ts'
+import type { BulkChunks, BulkSink } from '../../src/peer/bulk-port.ts'
 import { finishInstalls } from '../../src/group/staging.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Metrics } from '../../src/ports.ts'
@@ -80,6 +80,8 @@ export class Cluster {
   lateTo: RaftId | null = null
   /** Streams to this node take nothing, and break only when it dies. */
   stuckTo: RaftId | null = null
+  /** Streams from this node bring nothing more, not even their end. */
+  silentFrom: RaftId | null = null
   readonly late: (() => Promise<void>)[] = []
   readonly #options: ClusterOptions
   readonly #groups: readonly number[]
@@ -299,7 +301,12 @@ export class Cluster {
     const queue: (Uint8Array | 'end' | 'broken')[] = []
     let wake = (): void => {}
     const push = (item: Uint8Array | 'end' | 'broken'): void => {
+      if (from === this.silentFrom) return
       queue.push(item)
+      wake()
+    }
+    const abort = (): void => {
+      queue.unshift('broken')
       wake()
     }
     async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -316,7 +323,7 @@ export class Cluster {
       target === undefined
         ? Promise.reject(new Error('no such node'))
         : Promise.race([
-            target.host.receiveBulk(from, header, chunks()),
+            target.host.receiveBulk(from, header, Object.assign(chunks(), { abort })),
             new Promise<void>((_, reject) => {
               target.onKill.push(() => reject(new Error('the receiver died')))
             }),
@@ -352,7 +359,8 @@ export class Cluster {
         return Promise.resolve()
       },
       end: () => {
-        this.late.push(() => this.node(to).host.receiveBulk(from, header, chunks()))
+        const whole = (): BulkChunks => Object.assign(chunks(), { abort: () => {} })
+        this.late.push(() => this.node(to).host.receiveBulk(from, header, whole()))
         return Promise.reject(new Error('the stream broke'))
       },
       abort: () => {},

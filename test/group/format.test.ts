@@ -45,7 +45,8 @@ test('a snapshot of a newer format stops the node before a row of it is kept', a
   }
   const header = encodeRaft(1, snapshotOf(dataFormat + 1))
   const group = { id: 1 } as Group
-  await expect(sink.receive(1, header, chunks(), () => group)).rejects.toThrow(
+  const stream = Object.assign(chunks(), { abort: () => {} })
+  await expect(sink.receive(1, header, stream, () => group)).rejects.toThrow(
     `a snapshot was written by a newer Flotilla (format ${dataFormat + 1}, this one reads up to ${dataFormat})`,
   )
   expect(fatal).toMatchObject([{ name: 'NewerFormat' }])

@@ -37,6 +37,18 @@ test('a snapshot whose term has ended is broken off, so that of the new leader c
   await cluster.time.until(() => cluster.group(id).appliedIndex > 160, 'the second one', 14_000)
 })
 
+test('so is one whose sender has fallen silent: the two that are left commit nothing without the next', async () => {
+  await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
+  const { id, left } = await leftBehind()
+  for (let n = 0; n < 20; n++) await cluster.write('x'.repeat(25_000)) // two seconds at that rate
+  const { host } = await cluster.boot(id, left)
+  await cluster.time.until(() => host.isCatchingUpBySnapshots, 'the first one begins')
+  const sender = (await cluster.elected()).id
+  cluster.silentFrom = sender
+  cluster.kill(sender)
+  await cluster.time.until(() => cluster.leader() !== null, 'the next leader commits', 4_000)
+})
+
 test('P8: a voter knows that it is catching up while its snapshot arrives, and a moment longer', async () => {
   await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
   const { id, left } = await leftBehind()

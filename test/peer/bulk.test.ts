@@ -94,7 +94,10 @@ test('a slow receiver holds the sender back; messages pass meanwhile', async () 
 
 test.for([
   ['the receiver fails', async () => Promise.reject(new Error('disk full'))],
-  ['the receiver gives up', async (_f: number, _h: unknown, chunks: BulkReader) => chunks.abort()],
+  [
+    'the receiver gives up',
+    async (_f: number, _h: unknown, chunks: BulkReader) => chunks.abort('no'),
+  ],
   ['the receiver returns too early', async () => {}],
 ] as [string, Bulk][])('when %s, the sender learns it', async ([, bulk]) => {
   const { one } = await pair(bulk)
@@ -142,13 +145,15 @@ test('an end that does not count the chunks that came is refused', () => {
   expect(reader.receive([peerKinds.bulkChunk, Buffer.from('late')])).toBe(false)
 })
 
-test.for(['cut', 'swallow', 'abort', 'close'] as const)(
+test.for(['cut', 'swallow', 'abort', 'close', 'the reader'] as const)(
   'by %s in the middle both ends learn that it is not whole',
   async (how) => {
     let seen = 0
     let failure: unknown
+    let reader: BulkReader | undefined
     const { one, proxy } = await pair(
       async (_from, _header, chunks) => {
+        reader = chunks
         try {
           for await (const chunk of chunks) seen += chunk.length
         } catch (error) {
@@ -165,6 +170,7 @@ test.for(['cut', 'swallow', 'abort', 'close'] as const)(
     if (how === 'swallow') proxy.swallow = 'both'
     if (how === 'abort') stream.abort()
     if (how === 'close') one.close()
+    if (how === 'the reader') reader?.abort('while it waits')
     await expect(stream.end()).rejects.toThrow(BulkBroken)
     await until(() => failure !== undefined, 'the reader to learn it')
     expect(failure).toBeInstanceOf(BulkBroken)
