@@ -1,7 +1,8 @@
 import { sometimes } from '../assert.ts'
-import type { Index } from '../raft/entry.ts'
+import type { Index, RaftId } from '../raft/entry.ts'
 import { none } from '../raft/entry.ts'
 import { message } from '../raft/message.ts'
+import { voteResult } from '../raft/quorum.ts'
 import type { RaftStatus } from '../raft/status.ts'
 import type { Group } from './group.ts'
 import type { GroupDeps } from './group-deps.ts'
@@ -57,7 +58,7 @@ export class CommitWatch {
   #handOver(): void {
     const { id: group } = this.#group
     const status = this.#group.status()
-    const heir = bestHeir(status)
+    const heir = needsSnapshot(status) ? none : bestHeir(status)
     const holdsAll = heir !== none && (status.progress[heir]?.match ?? 0) >= status.commit
     const why = reasonOf(status)
     this.#deps.logger.error(
@@ -69,6 +70,18 @@ export class CommitWatch {
     const order = message('timeout-now', { from: status.id, to: heir, term: status.term })
     this.#deps.post(this.#group, order)
   }
+}
+
+/**
+ * True if those who answer are no majority without a voter that is getting a snapshot. Any other leader would wait for that,
+ * too, and would begin it anew. So one that takes longer than this watch waits would never arrive.
+ */
+function needsSnapshot({ id, config: { voters, outgoing }, progress }: RaftStatus): boolean {
+  const isRefilled = (voter: RaftId): boolean => progress[voter]?.state === 'snapshot'
+  if (![...voters, ...outgoing].some(isRefilled)) return false
+  const helps = (voter: RaftId): boolean =>
+    voter === id || (progress[voter]?.active === true && !isRefilled(voter))
+  return voteResult(voters, outgoing, { get: helps }) !== 'won'
 }
 
 const doing = { probe: 'answers', replicate: 'answers', snapshot: 'being refilled' } as const

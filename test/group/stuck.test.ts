@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { Cluster } from './cluster.ts'
+import { leaveBehind } from './left-behind.ts'
 
 test('a leader whose followers never get its entry says why, and another one leads', async () => {
   const cluster = await Cluster.start()
@@ -39,6 +40,33 @@ test('while nobody else could lead, the leader stays and goes on as soon as it c
   await cluster.time.until(() => group.stuck === null, 'it commits')
   expect(group.term).toBe(term)
   expect(await cluster.machine(id).texts()).toEqual(['first', 'second'])
+  cluster.stop()
+})
+
+test('a leader stays while no majority can do without a long snapshot: the next would begin it anew', async () => {
+  const group = { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 }
+  const cluster = await Cluster.start({ nodes: 5, group })
+  const { id, left } = await leaveBehind(cluster)
+  for (let n = 0; n < 8; n++) await cluster.write('x'.repeat(256 * 1024)) // eight seconds at that rate
+  const leader = await cluster.elected()
+  for (const other of cluster.up.filter((node) => node !== leader).slice(1)) cluster.kill(other.id)
+  await cluster.boot(id, left)
+  await cluster.write('two of five are dead')
+  expect(cluster.bulksOpened).toBe(1)
+  cluster.stop()
+})
+
+test('but it gives way if the others need not wait for the snapshot', async () => {
+  const cluster = await Cluster.start({ group: { compactEvery: 10 } })
+  const { id, left } = await leaveBehind(cluster)
+  const { id: leader } = await cluster.elected()
+  cluster.stuckTo = id
+  await cluster.boot(id, left)
+  await cluster.time.until(() => cluster.bulksOpened === 1, 'the snapshot hangs')
+  cluster.isLost = (from, _to, m) => from === leader && m.entries.length > 0
+  const group = cluster.group(leader)
+  group.propose(Buffer.from('held'), group.term)
+  await cluster.time.until(() => !group.isLeader, 'it gives way', 6_000)
   cluster.stop()
 })
 
