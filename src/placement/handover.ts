@@ -164,13 +164,16 @@ export class Handover {
   }
 
   /** True, and noted, if this node may lend the partition now. */
-  #lends(table: Table, { id }: Group): boolean {
+  #lends(table: Table, group: Group): boolean {
+    const { id } = group
     const now = this.#clock.monotonic()
     if (now - (this.#lentAt.get(id) ?? -Infinity) < lendEveryMs) return false
-    const isAway = (group: Group): boolean =>
-      !group.isLeader || now - (this.#lentAt.get(group.id) ?? -Infinity) < lookEveryMs
+    // Each new leader begins a snapshot anew, so a long one would never arrive.
+    if (Object.values(group.status().progress).some((it) => it.state === 'snapshot')) return false
+    const isAway = (it: Group): boolean =>
+      !it.isLeader || now - (this.#lentAt.get(it.id) ?? -Infinity) < lookEveryMs
     const own = [...this.#deps.groups()].filter(
-      (group) => preferredOwner(table, group.id) === this.#deps.self,
+      (it) => preferredOwner(table, it.id) === this.#deps.self,
     )
     if (own.filter(isAway).length >= maxLent) return false
     this.#lentAt.set(id, now)

@@ -18,7 +18,7 @@ let writers: MainWriters[]
 let handovers: Handover[]
 
 beforeEach(async () => {
-  cluster = await Cluster.start({ groups })
+  cluster = await Cluster.start({ groups, group: { compactEvery: 10 } })
   table = atStart
   full = []
   behind = []
@@ -76,6 +76,17 @@ test('a partition goes to the node that nearly all publishes come through, and s
   expect([leaders(), term()]).toEqual([[2, 1, 1, 1], before + 1])
   await publish({}, 12_000)
   expect(leaders()).toEqual([1, 1, 1, 1])
+})
+
+test('nothing is lent while a replica gets a snapshot: each new leader would begin it anew', async () => {
+  cluster.isolate(3)
+  for (let n = 0; n < 70; n++) cluster.group(1).propose(Buffer.from('missed'), term())
+  await cluster.time.advance(2_000)
+  cluster.stuckTo = 3
+  cluster.heal()
+  await cluster.time.until(() => cluster.bulksOpened === 1, 'the snapshot begins')
+  await publish({ 2: 500 }, 3_000)
+  expect([leaders(), cluster.bulksOpened]).toEqual([[1, 1, 1, 1], 1])
 })
 
 test.each([
