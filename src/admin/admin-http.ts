@@ -15,6 +15,7 @@ import { consoleRoutes } from './console.ts'
 import type { NodeFacts, Readiness } from './facts.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import { compiledLater } from '../session/late-schema.ts'
+import { dropIdleType } from '../session/request-body.ts'
 import { tracedMessages } from './trace.ts'
 import type { People } from './people.ts'
 import { profileRoutes } from './profile.ts'
@@ -88,6 +89,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   app.setErrorHandler((error: { statusCode?: number; message: string }, _request, reply) =>
     reply.code(error.statusCode ?? 500).send({ error: error.message }),
   )
+  app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
   guardLargeBodies(app, options)
   if (options.consoleFolder !== undefined) consoleRoutes(app, options.consoleFolder)
   health(app, options)

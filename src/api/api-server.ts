@@ -9,7 +9,7 @@ import { errors } from '../errors.ts'
 import type { Clock, Counter, Logger } from '../ports.ts'
 import { timeOf } from '../session/get-query.ts'
 import { compiledLater } from '../session/late-schema.ts'
-import { hasBody } from '../session/request-body.ts'
+import { dropIdleType, hasBody } from '../session/request-body.ts'
 import { misfit } from '../session/schema.ts'
 import { minted } from '../session/session-deps.ts'
 import { clientObjectLimits } from '../wire/client-codec.ts'
@@ -108,6 +108,7 @@ export class ApiServer {
       schemaErrorFormatter: (faults, where) =>
         new Error(misfit(places[where] ?? where, faults as Parameters<typeof misfit>[1])),
     })
+    this.#app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
     this.#app.addHook('preClose', () => this.drain(lastAnswersMs))
     this.#app.setValidatorCompiler(({ schema, httpPart }) =>
       compiledLater(httpPart === 'body' ? strict : fromText, schema as object),

@@ -63,3 +63,12 @@ export function cutIfUnread(response: ServerResponse): void {
 export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
 }
+
+/**
+ * Many clients name a type although they send no body: axios and `curl -d ''` that of a form. Others name an empty one. Fastify
+ * would refuse both, so this goes before it looks.
+ */
+export function dropIdleType(request: IncomingMessage): void {
+  const { headers } = request
+  if (!hasBody(request) || headers['content-type'] === '') delete headers['content-type']
+}

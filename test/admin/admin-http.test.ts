@@ -62,6 +62,13 @@ function call(
 }
 const bearer = { authorization: `Bearer ${token}` }
 
+test.for(['application/x-www-form-urlencoded', 'application/json'])(
+  'a request without a body may name the type %s',
+  async (type) => {
+    expect((await call('POST', '/v1/drain', { ...bearer, 'content-type': type })).code).toBe(200)
+  },
+)
+
 test('health: alive always, ready as the node says, with reasons', async () => {
   expect((await call('GET', '/healthz')).code).toBe(200)
   expect(await call('GET', '/readyz')).toMatchObject({

@@ -38,6 +38,16 @@ test('a call without a body is told what is missing, and works if nothing is', a
   expect(list).toMatchObject({ status: 400, body: { detail: 'the body must be object' } })
 })
 
+test('a call without a body may name any type, as axios does', async () => {
+  const headers = {
+    authorization: `Bearer ${key}`,
+    'content-type': 'application/x-www-form-urlencoded',
+  }
+  const call = (body: string) =>
+    fetch(`http://${node.api}/v1/users/shop:7/tokens`, { method: 'POST', headers, body })
+  expect([(await call('')).status, (await call('lifetimeS=5')).status]).toEqual([201, 400])
+})
+
 test('a body that is too long may be sent to its end, after the answer', async () => {
   const [host, port] = node.api.split(':')
   const bytes = 8 * 1024 * 1024

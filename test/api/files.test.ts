@@ -87,6 +87,10 @@ describe('a file that a program sends', () => {
     expect((await download(url)).bytes.toString()).toBe('{"a":1}')
   })
 
+  test('may have an empty type, as browsers give to files that they do not know', async () => {
+    expect((await upload('shop:9', Buffer.from('x'), '')).status).toBe(201)
+  })
+
   test('is refused if nobody sends it, or it is too large', async () => {
     expect((await upload('shop:nobody', Buffer.from('x'))).status).toBe(404)
     const huge = await upload('shop:9', Buffer.alloc(maxFileBytes + 1))
