@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { randomUUID } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
 import { Ajv } from 'ajv'
@@ -266,22 +267,24 @@ export class ApiServer {
     this.#app.removeAllContentTypeParsers()
     this.#app.addContentTypeParser(
       'application/json',
-      { parseAs: 'string' },
-      (request, text, done) => {
-        texts.set(request, text as string)
+      { parseAs: 'buffer' },
+      (request, bytes, done) => {
+        const text = bytes.toString().replace(/^\uFEFF/, '') // .NET writes this mark first
+        texts.set(request, text)
         // For a path that is none, nobody has asked for a key.
         if (text === '' || request.is404) return done(null, undefined)
+        if (!isUtf8(bytes as Buffer)) return done(new Problem('malformed', 'send JSON in UTF-8'))
         let value: unknown
         try {
-          value = JSON.parse(text as string)
+          value = JSON.parse(text)
         } catch (error) {
           return done(new Problem('malformed', `the body is no JSON: ${(error as Error).message}`))
         }
-        if (measure(text as string, bodyLimits) !== null) {
+        if (measure(text, bodyLimits) !== null) {
           const detail = `the values of a body are nested ${bodyLimits.maxDepth - 1} deep at most`
           return done(new Problem('malformed', detail))
         }
-        done(null, requestValues(text as string, value))
+        done(null, requestValues(text, value))
       },
     )
   }

@@ -48,6 +48,17 @@ test('a call without a body may name any type, as axios does', async () => {
   expect([(await call('')).status, (await call('lifetimeS=5')).status]).toEqual([201, 400])
 })
 
+test('a body in another encoding than UTF-8 is refused, and not stored with other letters', async () => {
+  const headers = { authorization: `Bearer ${key}`, 'content-type': 'application/json' }
+  const text = '{"externalId":"shop:j","public":{"fn":"Jürgen"}}'
+  const post = (body: Buffer) =>
+    fetch(`http://${node.api}/v1/users`, { method: 'POST', headers, body })
+  const refusal = await (await post(Buffer.from(text, 'latin1'))).json()
+  expect(refusal).toMatchObject({ status: 400, detail: 'send JSON in UTF-8' })
+  expect((await post(Buffer.from(`\uFEFF${text}`))).status).toBe(201)
+  expect((await api.get('/v1/users/shop:j')).body.public).toEqual({ fn: 'Jürgen' })
+})
+
 test('a body that is too long may be sent to its end, after the answer', async () => {
   const [host, port] = node.api.split(':')
   const bytes = 8 * 1024 * 1024
