@@ -313,10 +313,8 @@ export class ApiServer {
       const { statusCode = 500, message } = error
       if (statusCode === 413) return this.#refuse(takeTheRest(reply), new Problem('too-large'))
       if (statusCode === 415) {
-        return this.#refuse(
-          reply,
-          new Problem('malformed', 'send "Content-Type: application/json"'),
-        )
+        const cure = 'send "Content-Type: application/json"; for a file its type, such as image/png'
+        return this.#refuse(reply, new Problem('malformed', cure))
       }
       if (statusCode < 500) return this.#refuse(reply, new Problem('malformed', message))
       const { method, routeOptions } = request

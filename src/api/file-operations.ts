@@ -20,6 +20,10 @@ const upload = operation({
     },
   },
   async run(api, { app, params, file }) {
+    // The client address takes forms. Here one would be stored with its boundaries.
+    if (/^multipart\/form-data\b/i.test(file.type)) {
+      throw new Problem('malformed', 'send the file itself as the body, not in a form')
+    }
     const user = await api.accounts.acting(app, params['user'], true)
     const kept = await api.takeFile(user, file)
     if (typeof kept === 'string') throw new Problem(kept)

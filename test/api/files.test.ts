@@ -91,6 +91,14 @@ describe('a file that a program sends', () => {
     expect((await upload('shop:9', Buffer.from('x'), '')).status).toBe(201)
   })
 
+  test.for([
+    ['multipart/form-data; boundary=x', 'not in a form'],
+    ['pdf', 'such as image/png'],
+  ] as const)('of the type %s is refused with the cure', async ([type, cure]) => {
+    const answer = await upload('shop:9', Buffer.from('--x\r\n\r\nabc\r\n--x--\r\n'), type)
+    expect(await answer.json()).toMatchObject({ status: 400, detail: expect.stringContaining(cure) })
+  })
+
   test('is refused if nobody sends it, or it is too large', async () => {
     expect((await upload('shop:nobody', Buffer.from('x'))).status).toBe(404)
     const huge = await upload('shop:9', Buffer.alloc(maxFileBytes + 1))
