@@ -26,7 +26,7 @@ import { listOperations } from './list-operations.ts'
 import { messageOperations } from './message-operations.ts'
 import { keyForTopic, keyIn, OnceOnly } from './once.ts'
 import type { StoredUpload } from './once.ts'
-import { answerSchema, bodySchema, openApi } from './open-api.ts'
+import { answerSchema, bodySchema, openApi, withoutNullLists } from './open-api.ts'
 import { JsonText } from './operation.ts'
 import type { Api, ApiCall, Operation } from './operation.ts'
 import { bodyOf, Problem } from './problem.ts'
@@ -211,7 +211,8 @@ export class ApiServer {
   ): Promise<Json | JsonText> {
     const { api } = this.#deps
     const app = apps.get(request) as AppKey
-    const { params, query, body } = request as Pick<ApiCall<unknown>, 'params' | 'query' | 'body'>
+    const { params, query } = request as Pick<ApiCall<unknown>, 'params' | 'query'>
+    const body = withoutNullLists(one, request.body)
     const text = texts.get(request) ?? ''
     const repeated = (): void => void reply.header('idempotent-replayed', 'true')
     const type = request.headers['content-type'] ?? ''

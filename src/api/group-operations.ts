@@ -254,7 +254,7 @@ const close = operation<{ readonly who: 'all' | 'admins' }>({
   scope: 'groups',
   says: 'Lets only admins write in a group, or everybody again who has the right.',
   params: { topic: groupName },
-  body: { required: ['who'], properties: { who: { enum: ['all', onlyAdmins] } } },
+  body: { required: ['who'], properties: { who: { type: 'string', enum: ['all', onlyAdmins] } } },
   answer: { changed: { type: 'boolean', description: 'false: it was so already' } },
   mints: 'session',
   async run(api, call) {

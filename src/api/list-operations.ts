@@ -35,6 +35,7 @@ const listUsers = operation({
     text: { type: 'string', description: 'part of id, login, external id or name' },
     externalId: { type: 'string', description: 'how their external id begins, as `shop:`' },
     state: {
+      type: 'string',
       enum: ['ok', 'susp', 'del'],
       description: 'only such users; missing: all that are not deleted',
     },
@@ -46,7 +47,7 @@ const listUsers = operation({
         type: 'object',
         properties: {
           user: { type: 'string' },
-          state: { enum: ['ok', 'susp', 'del'] },
+          state: { type: 'string', enum: ['ok', 'susp', 'del'] },
           login: maybe({ type: 'string' }),
           externalId: maybe({ type: 'string' }),
           name: { type: 'string', description: 'the `fn` of what others see' },

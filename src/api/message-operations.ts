@@ -74,7 +74,11 @@ const send = operation<SendBody>({
     required: ['content'],
     properties: {
       from: { ...userText, description: 'who sends it; not needed with the key of a bot' },
-      head: { type: 'object', description: 'as in {pub}: mime, reply, forwarded and so on' },
+      head: {
+        type: 'object',
+        additionalProperties: true,
+        description: 'as in {pub}: mime, reply, forwarded and so on',
+      },
       content: { description: 'a text, or a Drafty object with head.mime text/x-drafty' },
       attachments: {
         type: 'array',

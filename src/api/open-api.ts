@@ -5,7 +5,36 @@ import { problemSchema } from './problem.ts'
 /** The schema that checks the body of a call. Null: the operation takes none. */
 export function bodySchema({ body }: Operation): object | null {
   if (body === undefined) return null
-  return { type: 'object', additionalProperties: false, ...body }
+  const { required, properties } = body
+  const fields = Object.entries(properties).map(([name, it]) => [
+    name,
+    required.includes(name) ? it : omissible(it),
+  ])
+  return {
+    type: 'object',
+    additionalProperties: false,
+    required,
+    properties: Object.fromEntries(fields),
+  }
+}
+
+/**
+ * The schema of a field that a call may lack, so that generated clients leave it out. Those for Java would send `[]` for a plain
+ * list, and null for a value without a type. In a PATCH both remove what is there.
+ */
+function omissible(field: Schema): object {
+  if (field.type === 'array') return { ...field, type: ['array', 'null'] }
+  return field.type === undefined ? { ...field, additionalProperties: true } : field
+}
+
+/** A list that is null is not there. `body`: one that fits the `bodySchema`. */
+export function withoutNullLists(one: Operation, body: unknown): unknown {
+  if (one.body === undefined) return body
+  const fields: Readonly<Record<string, Schema>> = one.body.properties
+  const sent = Object.entries(body as object)
+  return Object.fromEntries(
+    sent.filter(([name, it]) => it !== null || fields[name]?.type !== 'array'),
+  )
 }
 
 export function answerSchema({ answer }: Operation): Record<string, unknown> {

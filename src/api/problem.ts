@@ -53,7 +53,7 @@ export const problemSchema = {
     status: { type: 'integer' },
     detail: { type: 'string', description: 'what is wrong with this call' },
     error: { type: 'string', description: 'a row of docs/errors.md' },
-    retry: { enum: ['no', 'later', 'elsewhere', 'same-key'] },
+    retry: { type: 'string', enum: ['no', 'later', 'elsewhere', 'same-key'] },
     user: { type: 'string', description: 'with 409: the user who has that name already' },
     topic: { type: 'string', description: 'with 409: the group that has that alias already' },
   },

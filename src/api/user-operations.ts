@@ -134,7 +134,7 @@ const read = operation({
   params,
   answer: {
     user: { type: 'string' },
-    state: { enum: ['ok', 'susp', 'del'] },
+    state: { type: 'string', enum: ['ok', 'susp', 'del'] },
     login: maybe({ type: 'string' }),
     externalId: maybe({ type: 'string' }),
     created: { type: 'string', format: 'date-time' },

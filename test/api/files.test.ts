@@ -96,7 +96,10 @@ describe('a file that a program sends', () => {
     ['pdf', 'such as image/png'],
   ] as const)('of the type %s is refused with the cure', async ([type, cure]) => {
     const answer = await upload('shop:9', Buffer.from('--x\r\n\r\nabc\r\n--x--\r\n'), type)
-    expect(await answer.json()).toMatchObject({ status: 400, detail: expect.stringContaining(cure) })
+    expect(await answer.json()).toMatchObject({
+      status: 400,
+      detail: expect.stringContaining(cure),
+    })
   })
 
   test('is refused if nobody sends it, or it is too large', async () => {

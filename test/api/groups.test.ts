@@ -263,3 +263,50 @@ test('the description of the API is fit for generators of clients', async () => 
   expect(schema.required).toEqual(['messages', 'next', 'last'])
   expect(schema.properties.messages.items.required).toEqual(['seq', 'ts', 'content'])
 })
+
+/** Each object in the description, with the way to it. */
+function partsOf(value: unknown, at = ''): [at: string, part: any][] {
+  if (typeof value !== 'object' || value === null) return []
+  const inner = Object.entries(value).flatMap(([name, it]) => partsOf(it, `${at}/${name}`))
+  return [[at, value], ...inner]
+}
+
+test('the description gives types to choices, and says which objects are open', async () => {
+  const unclear = partsOf((await api.get('/openapi.json')).body).filter(
+    ([, it]) =>
+      ('enum' in it && it.type !== 'string') ||
+      (it.type === 'object' && !('properties' in it) && it.additionalProperties !== true),
+  )
+  expect(unclear.map(([at]) => at)).toEqual([])
+})
+
+test('the description lets generated clients leave out what their user has not set', async () => {
+  const bodies = partsOf((await api.get('/openapi.json')).body).filter(([at]) =>
+    at.endsWith('/requestBody/content/application/json/schema'),
+  )
+  const optional = bodies.flatMap(([at, { properties, required }]) =>
+    Object.entries<any>(properties)
+      .filter(([name]) => !required.includes(name))
+      .map(([name, it]) => ({ ...it, at: `${at}/${name}` })),
+  )
+  expect(optional).not.toEqual([])
+  const filledIn = optional.filter(
+    (it) => it.type === 'array' || (it.type === undefined && it.additionalProperties !== true),
+  )
+  expect(filledIn.map(({ at }) => at)).toEqual([])
+})
+
+test('a list that is null is not there', async () => {
+  const owner = String((await api.post('/v1/users', { externalId: 'nil:1', tags: null })).body.user)
+  const made = await api.post('/v1/groups', { owner, tags: ['food'], members: null })
+  const { topic } = made.body
+  const path = `/v1/groups/${topic}`
+  const answers = [
+    await api.call('PATCH', path, { byInvitation: true, tags: null }),
+    await api.call('PATCH', path, { tags: null }),
+    await api.post(`/v1/topics/${topic}/messages`, { from: owner, content: 1, attachments: null }),
+    await api.post('/v1/push', { topic, users: null, devices: null, payload: 1 }),
+  ]
+  expect(answers.map(({ status }) => status)).toEqual([200, 400, 201, 202])
+  expect((await api.get(path)).body.tags).toEqual(['food'])
+})
