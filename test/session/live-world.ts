@@ -31,7 +31,7 @@ export class LiveWorld {
   #minted = 1n
 
   private constructor(nodes: number) {
-    this.world = new World(nodes)
+    this.world = new World(nodes, undefined, undefined, Date.now())
   }
 
   /** `protocols`: made anew for each node. */

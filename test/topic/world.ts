@@ -28,7 +28,7 @@ export const partitions = 4
  * links that are arrays, and a log that commits what the leader proposes at the end of the turn.
  */
 export class World {
-  readonly time = new VirtualTime(1_800_000_000_000)
+  readonly time: VirtualTime
   readonly nodes: readonly WorldNode[]
   readonly groups: readonly WorldGroup[]
   /** Messages that are lost on the way, by (from, to). */
@@ -42,7 +42,14 @@ export class World {
   readonly partitions: number
   readonly #joining = new JoiningLinks()
 
-  constructor(count: number, leaseMs = 10_000, partitionCount = partitions) {
+  /** `startMs`: what the clock shows at first. A world beside parts that have the real clock must begin now. */
+  constructor(
+    count: number,
+    leaseMs = 10_000,
+    partitionCount = partitions,
+    startMs = 1_800_000_000_000,
+  ) {
+    this.time = new VirtualTime(startMs)
     this.leaseMs = leaseMs
     this.partitions = partitionCount
     this.groups = Array.from({ length: partitionCount + 1 }, (_, id) => new WorldGroup(id, this))
