@@ -87,6 +87,7 @@ test.runIf(hasBrowser)(
       await (await answered).finished()
       expect(await ben.isVisible()).toBe(true)
       await showsWhatPeopleWrote(page)
+      await showsTheMonthBefore(page)
       await asksForTheTokenAgain(page, out.trim())
       await asksOnceFromElsewhere(page, out.trim())
       expect(complaints).toEqual([])
@@ -130,6 +131,16 @@ async function showsWhatPeopleWrote(page: Page): Promise<void> {
   await openTab(page, 'Groups', { says: 'no majority' }, 503)
   await page.getByText('no majority').waitFor()
   expect.soft(await page.locator('#found tr').count()).toBe(0)
+}
+
+/** The audit log is kept by months, and one has just begun. */
+async function showsTheMonthBefore(page: Page): Promise<void> {
+  const json = [{ at: 0, by: 'last year', what: 'suspend', whom: 'usrX' }]
+  await page.route(/audit\?month=2024-12/, (route) => route.fulfill({ json }))
+  await page.evaluate(`realNow = Date.now; Date.now = () => Date.parse('2025-01-01T00:01Z')`)
+  await page.getByRole('button', { name: 'Who did what' }).click()
+  await page.getByText('last year').waitFor()
+  await page.evaluate('void (Date.now = realNow)')
 }
 
 async function asksForTheTokenAgain(page: Page, token: string): Promise<void> {

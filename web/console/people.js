@@ -71,8 +71,13 @@ const views = {
     return { heads: ['When', 'From', 'Report'], body, remark, endsInText: true }
   },
   async audit() {
-    const month = new Date().toISOString().slice(0, 7)
+    // The log is kept by the months of UTC. The present one may be a minute old.
+    const month = monthOf(Date.now())
     const entries = await api(`audit?month=${month}`)
+    if (entries.length < enough) {
+      const before = await api(`audit?month=${monthOf(Date.parse(month) - 1)}`)
+      entries.push(...before.slice(0, enough - entries.length))
+    }
     const body = entries.map((it) => [
       date(it.at),
       clipped(it.by),
@@ -80,11 +85,16 @@ const views = {
       clipped(it.whom),
       element('bdi', {}, it.detail ?? ''),
     ])
-    const latest = `These are the latest ${entries.length}. "flotilla admin audit" shows all.`
+    const latest = `These are the latest ${entries.length}. "flotilla admin audit" shows all of a month.`
     const older = entries.length >= enough ? latest : ''
-    const remark = entries.length === 0 ? 'Nobody has changed anything this month.' : older
+    const nothing = 'Nobody has changed anything in this month or the one before.'
+    const remark = entries.length === 0 ? nothing : older
     return { heads: ['When', 'Who', 'Did', 'To', ''], body, remark, endsInText: true }
   },
+}
+
+function monthOf(ms) {
+  return new Date(ms).toISOString().slice(0, 7)
 }
 
 function userActions({ uid, login, state: is }) {

@@ -135,7 +135,7 @@ const auditCommand: CommandModule<object, PeopleArguments & { month: string }> =
     printList(
       ['time', 'who', 'did', 'to', 'detail'],
       entries.map((it) => [time(it.at), it.by, it.what, it.whom, it.detail ?? '']),
-      `administrators did nothing in ${month || 'this month'}; for another: --month 2026-11`,
+      `administrators did nothing in ${month || 'this month'} (UTC); for another: --month YYYY-MM`,
     )
   },
 }
