@@ -70,9 +70,10 @@ async function startIn(
 }
 
 function isTaken(ports: readonly number[], error: unknown): boolean {
-  if (!(error instanceof Error)) return false
-  const { code, port = 0 } = error as { code?: string; port?: number }
-  return code === 'EADDRINUSE' ? ports.includes(port) : isTaken(ports, error.cause)
+  // In Jest the errors of Node are no instances of the test's Error.
+  if (typeof error !== 'object' || error === null) return false
+  const { code, port = 0, cause } = error as { code?: string; port?: number; cause?: unknown }
+  return code === 'EADDRINUSE' ? ports.includes(port) : isTaken(ports, cause)
 }
 
 async function startOn(

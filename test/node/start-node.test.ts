@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { runInNewContext } from 'node:vm'
 import { expect, test, vi } from 'vitest'
 import { FlotillaNode } from '../../src/node/node.ts'
 import { NodeRun } from '../../src/node/run-node.ts'
@@ -315,6 +316,20 @@ test.for(['client', 'api', 'admin', 'peer'] as const)(
     await node.close()
   },
 )
+
+test('it finds another port also in Jest, where errors of Node are no instances of Error', async () => {
+  const start = vi.spyOn(NodeRun.prototype, 'start').mockImplementationOnce(async function (
+    this: NodeRun,
+  ) {
+    start.mockRestore()
+    const port = Number(this.config.self.client.split(':')[1])
+    const cause = Object.assign(runInNewContext('new Error()'), { code: 'EADDRINUSE', port })
+    throw new Error('a step failed', { cause })
+  })
+  const node = await startNode()
+  expect((await fetch(`http://${node.client}/route`)).status).toBe(200)
+  await node.close()
+})
 
 test('a port that was asked for is not exchanged for another', async () => {
   const first = await startNode()
