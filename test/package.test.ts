@@ -139,6 +139,14 @@ describe('the rehearsal of the build', () => {
   }, 90_000)
 })
 
+test('TypeScript finds the types also where it does not read `exports`, as for CommonJS', () => {
+  const { exports, types, typesVersions } = JSON.parse(
+    readFileSync(join(folder, 'package/package.json'), 'utf8'),
+  )
+  expect(types).toBe(exports['.'].types)
+  expect(typesVersions).toEqual({ '*': { client: [exports['./client'].types] } })
+})
+
 test('its programs start', () => {
   expect(run('src/cli/flotilla.cjs', '--version')).toMatchObject({ status: 0, stderr: '' })
   expect(run('jepsen-lite/main.js', 'list').stdout).toMatch(/crash-point/)
