@@ -20,8 +20,8 @@ const usuallyKept = 500
 const retryMs = 500
 
 /**
- * The messages of a topic for user interfaces: `useSyncExternalStore(list.subscribe, list.current)` in React. It reads the
- * topic while somebody is subscribed, and goes on where it was when somebody comes back.
+ * The messages of a topic for user interfaces: `useSyncExternalStore(list.subscribe, list.current, list.current)` in React.
+ * It reads the topic while somebody is subscribed, and goes on where it was when somebody comes back.
  */
 export class MessageList {
   readonly #client: FlotillaClient
