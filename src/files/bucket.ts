@@ -251,15 +251,17 @@ export class Bucket {
 
 /**
  * What is no bucket may answer with something else, which the client would take for an empty list. That counts as not found.
- * It would also take a page that names no next one for the last, even if that says it is not.
+ * It would also take a page that names no next one for the last, even if that says it is not, and half a page for a whole one.
  */
 async function onlyList(answer: Response): Promise<Response> {
   if (answer.status !== 200) return answer
   const body = await answer.text()
+  if (!/ListBucketResult/i.test(body)) return new Response(body, { status: 404 })
+  if (!/<\/[\w:]*ListBucketResult/i.test(body)) throw new Error('a list ends early')
   const hasMore = /<IsTruncated>\s*true/i.test(body)
   if (hasMore && !/<Next(ContinuationToken|Marker)>\s*[^<\s]/i.test(body))
     throw new Error(noNextPage)
-  return new Response(body, { status: /ListBucketResult/i.test(body) ? 200 : 404 })
+  return new Response(body)
 }
 
 const tooLong = 'the answer is too long'

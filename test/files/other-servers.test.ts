@@ -91,3 +91,11 @@ test('what is wrong with TLS is named with its cure', async () => {
   const { port } = secure.address() as AddressInfo
   await expect(listAt(`https://127.0.0.1:${port}`)).rejects.toThrow('NODE_EXTRA_CA_CERTS')
 })
+
+test('a list fails if its server breaks off, though a proxy ends the answer in good order', async () => {
+  const half =
+    '<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>1/a</Key></Contents>'
+  const origin = await originOf((_, response) => response.end(half))
+  const bucket = new Bucket({ endpoint: `${origin}/files`, ...keys })
+  await expect(bucket.list('1/')).rejects.toThrow('ends early')
+})
