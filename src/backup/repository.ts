@@ -34,8 +34,11 @@ export class Repository {
   readonly #seal: Seal
   /** Chunks that are known to be there. */
   readonly #known = new Set<string>()
-  /** Backups that this process has saved and not removed. The list of a share or bucket may show them late. */
-  readonly #saved = new Set<string>()
+  /**
+   * Backups that this process has saved, or seen while it was `alone`, and has not removed. The list of a share or bucket may show
+   * them late, and a share that is not mounted for a moment lists none.
+   */
+  readonly #seen = new Set<string>()
   /** How the mark of this process ends. Null: outside of `alone`. */
   #ownMark: string | null = null
   #stop: AbortSignal | undefined
@@ -52,11 +55,13 @@ export class Repository {
   /** The ids of all backups, the oldest first. */
   async ids(): Promise<string[]> {
     const paths = await this.storage.list(manifestFolder)
-    return paths
+    const ids = paths
       .map((path) => path.slice(manifestFolder.length + 1))
       .filter((id) => /^\d[\dTZ.-]*$/.test(id)) // neither unfinished ones, nor what a file manager has left
       .filter((id) => !Number.isNaN(backupTime(id))) // nor a copy with a number behind its name
       .sort()
+    if (this.#ownMark !== null) for (const id of ids) this.#seen.add(id)
+    return ids
   }
 
   /** The backup that a person names: by its id, or as `latest`. Throws BackupUnusable, or NewerFormat. */
@@ -154,7 +159,7 @@ export class Repository {
     const packed = await this.#seal.pack(Buffer.from(JSON.stringify(manifest)))
     await this.#confirm()
     await this.storage.write(`${manifestFolder}/${manifest.id}`, packed)
-    this.#saved.add(manifest.id)
+    this.#seen.add(manifest.id)
   }
 
   /** Notes which cluster has made the last backup. */
@@ -175,7 +180,7 @@ export class Repository {
    * If one is `notGiven`, all stay: nobody knows whose it is, or which has the last copy of a file.
    */
   async prune(keep: number, made?: string, spared: readonly string[] = []): Promise<string[]> {
-    const ids = [...new Set([...(await this.ids()), ...this.#saved])].sort()
+    const ids = [...new Set([...(await this.ids()), ...this.#seen])].sort()
     const counted = ids.filter((id) => id <= (made ?? id) && !spared.includes(id))
     const old = this.notGiven.size > 0 ? [] : counted.slice(0, Math.max(0, counted.length - keep))
     const needed = new Set<string>()
@@ -188,7 +193,7 @@ export class Repository {
     for (const id of old) {
       await this.#remove(`${manifestFolder}/${id}`)
       this.unusable.delete(id)
-      this.#saved.delete(id)
+      this.#seen.delete(id)
     }
     if (!isCertain) return old
     for (const path of await this.storage.list(chunkFolder, this.onStep)) {

@@ -131,6 +131,18 @@ test('a new backup keeps its chunks while the list of the place does not show it
   expect((await verifyBackup(made, opened(), quiet)).faults).toEqual([])
 })
 
+test('an older backup keeps its chunks if the list of the place lacks it for a moment', async () => {
+  const older = await backup(withFile())
+  const to = opened()
+  await to.alone(time, async () => {
+    const made = await backup(people(), to)
+    const list = to.storage.list.bind(to.storage)
+    to.storage.list = async (folder) => (folder === 'backups' ? [] : list(folder))
+    await to.prune(2, made.id)
+  })
+  expect((await verifyBackup(older, opened(), quiet)).faults).toEqual([])
+})
+
 test('a backup is saved also if the list of the place does not show its chunks yet', async () => {
   const to = opened()
   to.storage.list = async () => []
