@@ -65,8 +65,8 @@ async function scene(isOld = false) {
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
   const restored: string[] = []
   app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))
-  const cuts = { ended: 0 }
-  app.delete('/v1/cuts/c', async () => (cuts.ended++, {}))
+  const cuts = { ended: 0, onEnd: (): void => {} }
+  app.delete('/v1/cuts/c', async () => (cuts.ended++, cuts.onEnd(), {}))
   app.get('/v1/cuts/c/partitions/1', async () => {
     const pages = []
     for await (const page of cutOf(w, 0).rows(1)) pages.push(page)
@@ -283,4 +283,13 @@ test('whom a copy erases stays in the backups of the original, until somebody as
   await run('erase', ...where)
   expect((await at.manifest(kept.id)).erased).toEqual([ben])
   await createAs(copy, 2)
+})
+
+test('an erasure fails if the share with the backups goes away while the cluster is read', async () => {
+  const { w, create, where, cuts } = await scene()
+  await create()
+  w.ask(ben, { kind: 'close', admin: 'operator root', forget: true })
+  cuts.onEnd = () => rmSync(join(place, 'backups'), { recursive: true })
+  await expect(run('erase', ...where)).rejects.toThrow('no backups in')
+  expect(await at.storage.list('chunks')).not.toEqual([])
 })

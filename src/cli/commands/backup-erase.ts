@@ -21,10 +21,11 @@ export const backupEraseCommand: CommandModule<object, PlaceArguments & Whereabo
     explained(async () => {
       takeLowPriority()
       const at = openRepository(place, keyFile)
-      // A wrong place or key is told before anything is written.
-      await at.manifest((await at.ids()).at(-1) ?? 'latest')
+      const checkPlace = async () => at.manifest((await at.ids()).at(-1) ?? 'latest')
+      await checkPlace() // a wrong place or key is told before anything is written
       const erased = await erasedUsers(where)
       const erasedFrom = await aloneIn(at, async () => {
+        await checkPlace() // the cluster was read for long, and a share that has gone looks empty
         const changed = await eraseFromAll(erased, at)
         await at.prune(Infinity)
         return changed
