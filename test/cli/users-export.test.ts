@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { refusalOf } from '../../src/admin/admin-refusals.ts'
+import { PrivateNotes } from '../../src/admin/private-notes.ts'
 import { program } from '../../src/cli/program.ts'
 import { adminWords, api, folder, inApp, withOwnNode } from '../import/import-node.ts'
 
@@ -25,4 +27,14 @@ test('an export has the texts that the user wrote, also with the mark of long nu
     { kind: 'private', private: written },
     { kind: 'message', head: { 'x-own': written }, content: written },
   ])
+})
+
+test('an export that lacks the contacts, because they cannot be read, is written and fails', async () => {
+  await api.post('/v1/users', { externalId: 'shop:8' })
+  const read = vi.spyOn(PrivateNotes.prototype, 'read').mockResolvedValue(refusalOf('internal'))
+  onTestFinished(() => read.mockRestore())
+  const out = join(folder, 'without-contacts.gz')
+  const exported = program(['users', 'export', 'shop:8', '--out', out, ...adminWords()])
+  await expect(exported.parseAsync()).rejects.toThrow(/is written, but .*contacts.* cannot be read/)
+  expect(gunzipSync(readFileSync(out)).toString()).toContain('"kind":"account"')
 })

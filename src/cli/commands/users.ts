@@ -8,6 +8,7 @@ import type { Changed, FoundPage, NewPassword } from '../../admin/people.ts'
 import type { PrivateNote } from '../../admin/private-notes.ts'
 import type { AccountFacts, FoundAccount } from '../../chat/admin-views.ts'
 import type { SeenScheduled } from '../../chat/scheduled.ts'
+import { fndTopic } from '../../ids/topic-name.ts'
 import { syncName } from '../../store/sync-path.ts'
 import { writeKeptNumbers } from '../../wire/exact-numbers.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
@@ -235,6 +236,7 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     const file = out ?? `${account.uid}.jsonl.gz`
     let messages = 0
     let unreadable: readonly string[] = []
+    let lacksContacts = false
     await writeZipped(file, async (write) => {
       await write({ kind: 'account', ...account })
       const waiting = await askPeople(where, (admin) =>
@@ -242,8 +244,9 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
       )
       for (const message of waiting) await write(message)
       for (const topic of ['fnd', ...account.topics]) {
-        // A topic that cannot be read is named below.
+        // Any other topic that cannot be read is found again below.
         const note = await lookAt<PrivateNote>(where, ['users', account.uid, 'private', topic])
+        if (topic === 'fnd') lacksContacts = note === null
         if (note !== null && note.private !== null) await write({ kind: 'private', topic, ...note })
       }
       unreadable = await visitWrittenIn(account, where, async (topic) => {
@@ -256,6 +259,11 @@ const exportCommand: CommandModule<object, PeopleArguments & { who: string; out?
     })
     line.end()
     if (unreadable.length > 0) throw new TopicsUnreadable(unreadable, `${file} is written, but `)
+    if (lacksContacts) {
+      const cure = 'The log of its owner says why. Tell the user that they are left out'
+      const says = `${file} is written, but the contacts in ${fndTopic(account.uid)} cannot be read`
+      throw new CommandFailed('failed', `${says}. ${cure}`)
+    }
     if (json) return printJson({ file, user: account.uid, messages })
     say(`${file} has the account of ${account.login || account.uid} and ${messages} messages`)
     say(notExported)
