@@ -1,9 +1,10 @@
 import { createReadStream, statSync } from 'node:fs'
 import { open, readdir } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { TextDecoder } from 'node:util'
+import { crc32 } from 'node:zlib'
 import type { Entry, ZipFile } from 'yauzl'
 import yauzl from 'yauzl'
 import { encodingOf } from '../config/edited-file.ts'
@@ -140,16 +141,26 @@ async function zip(path: string): Promise<ArchiveFiles> {
   })
   return {
     names: namesIn(entries),
-    open: (name) =>
-      new Promise((resolve, reject) => {
-        const entry = entries.get(name)
-        if (entry === undefined) return reject(new Error(`${path} has no ${name}`))
-        opened.openReadStream(entry, (error, stream) => {
-          if (error === null) resolve(stream)
-          else reject(error)
-        })
-      }),
+    async open(name) {
+      const entry = entries.get(name)
+      if (entry === undefined) throw new Error(`${path} has no ${name}`)
+      return Readable.from(checkedBytes(opened, entry, name), { objectMode: false })
+    },
     sizeOf: (name) => entries.get(name)?.uncompressedSize ?? 0,
     close: () => opened.close(),
   }
+}
+
+/** Throws ArchiveUnusable behind the last bytes if their checksum is wrong: yauzl only counts them. */
+async function* checkedBytes(from: ZipFile, entry: Entry, name: string): AsyncIterable<Buffer> {
+  const stream = await new Promise<Readable>((resolve, reject) => {
+    from.openReadStream(entry, (error, found) => (error === null ? resolve(found) : reject(error)))
+  })
+  let sum = 0
+  for await (const bytes of stream as AsyncIterable<Buffer>) {
+    sum = crc32(bytes, sum)
+    yield bytes
+  }
+  if (sum === entry.crc32) return
+  throw new ArchiveUnusable(`${name} is damaged in the zip. Download or copy the zip again`)
 }

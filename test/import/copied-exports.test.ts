@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -17,8 +17,11 @@ let count = 0
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 /** The text of each message, and the content of its files. */
-async function contentOf(files: ExportFiles, form: (typeof forms)[number] = 'zip') {
-  const path = packings[form](join(folder, String(count++)), files)
+function contentOf(files: ExportFiles, form: (typeof forms)[number] = 'zip') {
+  return contentAt(packings[form](join(folder, String(count++)), files))
+}
+
+async function contentAt(path: string) {
   const archive = await readArchive(path, `${path}.import`)
   const found: string[] = []
   try {
@@ -112,4 +115,19 @@ test('folders of Slack that fit no chat are named', async () => {
   const archive = await readArchive(path, folder)
   await archive.close()
   expect([...archive.unread]).toEqual([[expect.stringMatching(/such as "├⌐t├⌐"$/), 2]])
+})
+
+const withUpload = {
+  ...slack('c'),
+  'c/2024-01-01.json': day({ text: 'pay 100', files: [{ id: 'F1' }] }),
+  '__uploads/F1/plan.txt': 'the whole plan',
+}
+
+test.for([
+  ['c/2024-01-01.json', 'pay 100', 'pay 900'],
+  ['__uploads/F1/plan.txt', 'whole plan', 'whole\0\0\0\0\0'],
+] as const)('%s is refused if it is damaged in the zip', async ([name, right, wrong]) => {
+  const path = writeZip(join(folder, String(count++)), withUpload)
+  writeFileSync(path, readFileSync(path, 'latin1').replace(right, wrong), 'latin1')
+  await expect(contentAt(path)).rejects.toThrow(`${name} is damaged`)
 })
