@@ -27,6 +27,7 @@ export async function openArchive(path: string): Promise<ArchiveFiles> {
   try {
     return statSync(path).isDirectory() ? await folder(path) : await zip(path)
   } catch (error) {
+    if (error instanceof ArchiveUnusable) throw error
     const says = asError(error).message
     const cure = path.endsWith('.jsonl')
       ? '. Put it into a folder of its own, with its attachments in data/, and name that folder'
@@ -78,6 +79,13 @@ async function* textIn(files: ArchiveFiles, name: string): AsyncIterable<string>
 
 async function folder(path: string): Promise<ArchiveFiles> {
   const found = await readdir(path, { recursive: true, withFileTypes: true })
+  // What is behind a link would count as missing. To follow it could bring any file of this machine into a chat.
+  const link = found.find((entry) => entry.isSymbolicLink())
+  if (link !== undefined) {
+    throw new ArchiveUnusable(
+      `${join(link.parentPath, link.name)} is a symbolic link, and the import follows none. Put what it leads to in its place, or remove it`,
+    )
+  }
   const places = new Map<string, string>()
   for (const { parentPath, name } of found.filter((entry) => entry.isFile())) {
     const place = join(parentPath, name)

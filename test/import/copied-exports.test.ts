@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -130,4 +130,11 @@ test.for([
   const path = writeZip(join(folder, String(count++)), withUpload)
   writeFileSync(path, readFileSync(path, 'latin1').replace(right, wrong), 'latin1')
   await expect(contentAt(path)).rejects.toThrow(`${name} is damaged`)
+})
+
+test.for(['c', 'c/2024-01-01.json'])('a link in the place of %s is refused', async (name) => {
+  const path = writeFolder(join(folder, String(count++)), withUpload)
+  renameSync(join(path, name), `${path}.elsewhere`)
+  symlinkSync(`${path}.elsewhere`, join(path, name))
+  await expect(contentAt(path)).rejects.toThrow(`${name} is a symbolic link`)
 })
