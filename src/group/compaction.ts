@@ -207,7 +207,7 @@ export class Compaction {
     let needed = Math.min(group.appliedIndex, applied)
     for (const [key, peer] of Object.entries(progress)) {
       if (Number(key) === id) continue
-      const refilled = this.#refilledTo(group, Number(key), peer)
+      const refilled = this.#refilledTo(group, Number(key), peer, atLeast)
       // A follower that is probed may have all that is before `next`: the last leader that died, or one whose snapshot has just arrived.
       const holds = peer.state === 'probe' ? peer.next - 1 : peer.match
       const isCut = holds < group.log.marker.index
@@ -222,9 +222,11 @@ export class Compaction {
   /**
    * How far a follower is that gets a snapshot, or catches up behind one. Null: it does neither.
    * What was written while the snapshot was on its way does not count against it. Otherwise it
-   * would need the next one at once, and so on for ever.
+   * would need the next one at once, and so on for ever. For the same reason it has not caught up
+   * before it has reached `atLeast`, however few entries it lacks.
    */
-  #refilledTo(group: Group, id: RaftId, { state, match, next }: PeerStatus): Index | null {
+  #refilledTo(group: Group, id: RaftId, peer: PeerStatus, atLeast: Index): Index | null {
+    const { state, match, next } = peer
     let refills = this.#refills.get(group)
     if (state === 'snapshot') {
       if (refills === undefined) this.#refills.set(group, (refills = new Map()))
@@ -245,7 +247,7 @@ export class Compaction {
     // In a quiet group the lag of a follower that is down does not grow.
     const isStalled = now - refill.movedAt > stalledMs
     const isGivenUp = isStalled || holds < refill.index || lag > refill.lag + patience * this.#every
-    const hasCaughtUp = match >= refill.index && lag <= this.#every
+    const hasCaughtUp = match >= Math.max(refill.index, atLeast) && lag <= this.#every
     if (!isGivenUp && !hasCaughtUp) return holds
     refills?.delete(id)
     return null

@@ -47,6 +47,37 @@ test('a follower catches up although much was written while its snapshot was on 
   expect(leader.appliedIndex - leader.log.firstIndex()).toBeLessThan(40)
 })
 
+test('so it does if other groups have filled the log meanwhile, and its own has few entries', async () => {
+  const options = { compactEvery: 1_000, maxSizePerMsg: 100, maxInflightMsgs: 1 }
+  cluster = await Cluster.start({ group: options, syncMs: 50 })
+  await cluster.write('first')
+  const node = await cluster.elected()
+  const leader = cluster.group(node.id)
+  const stats = node.log.stats()
+  node.log.stats = () => ({ ...stats, segments: 1_000 })
+  node.log.pinned = () => new Map([[1, leader.appliedIndex - 5]])
+  const write = async (ms: number): Promise<void> => {
+    for (let at = 0; at < ms; at += 200) {
+      leader.propose(Buffer.alloc(100, 'x'), leader.term)
+      await cluster.time.advance(200)
+    }
+  }
+  const id = node.id === 1 ? 2 : 1
+  const left = cluster.kill(id)
+  await write(3_000)
+  await cluster.boot(id, left)
+  const machine = cluster.machine(id)
+  const restored = machine.restored.bind(machine)
+  machine.restored = async () => {
+    await new Promise<void>((resolve) => cluster.time.after(10_000, resolve))
+    await restored()
+  }
+  await write(60_000)
+  expect(cluster.bulksOpened).toBe(1)
+  expect(leader.appliedIndex - machine.applied()).toBeLessThan(5)
+  expect(leader.appliedIndex - leader.log.firstIndex()).toBeLessThan(15)
+})
+
 test('the store is not synced for a log that a follower keeps from being cut', async () => {
   cluster = await Cluster.start({ group: { compactEvery: 20 } })
   await cluster.write('first')
