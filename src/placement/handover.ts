@@ -136,7 +136,7 @@ export class Handover {
       if (begun >= maxTransfersPerLook) return
       if (group.id === metaGroup || !group.isLeader) continue
       const to = this.#betterOwner(table, group)
-      if (to === undefined) continue
+      if (to === undefined || this.#staysForSnapshot(table, group)) continue
       begun++
       this.#transfer(group, to)
     }
@@ -159,6 +159,13 @@ export class Handover {
     return isFull(self) ? group.status().config.voters.find(isFit) : undefined
   }
 
+  /** A preferred owner may come and go every minute. But a leader that must go does not wait, because the stream may hang. */
+  #staysForSnapshot(table: Table, group: Group): boolean {
+    const { self } = this.#deps
+    const isReplica = table.partitions[group.id - 1]?.replicas.includes(self) === true
+    return isReplica && !this.#deps.isFull(self) && sendsSnapshot(group)
+  }
+
   #changing(forMs: number): void {
     this.#changingUntil = Math.max(this.#changingUntil, this.#clock.monotonic() + forMs)
   }
@@ -168,8 +175,7 @@ export class Handover {
     const { id } = group
     const now = this.#clock.monotonic()
     if (now - (this.#lentAt.get(id) ?? -Infinity) < lendEveryMs) return false
-    // Each new leader begins a snapshot anew, so a long one would never arrive.
-    if (Object.values(group.status().progress).some((it) => it.state === 'snapshot')) return false
+    if (sendsSnapshot(group)) return false
     const isAway = (it: Group): boolean =>
       !it.isLeader || now - (this.#lentAt.get(it.id) ?? -Infinity) < lookEveryMs
     const own = [...this.#deps.groups()].filter(
@@ -216,6 +222,11 @@ export class Handover {
     this.#begun.add()
     group.transferLeader(to)
   }
+}
+
+/** Each new leader begins a snapshot anew, so a long one would never arrive. */
+function sendsSnapshot(group: Group): boolean {
+  return Object.values(group.status().progress).some((it) => it.state === 'snapshot')
 }
 
 export function preferredOwner(table: Table, partition: GroupId): NodeIndex | undefined {

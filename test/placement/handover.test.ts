@@ -78,15 +78,49 @@ test('a partition goes to the node that nearly all publishes come through, and s
   expect(leaders()).toEqual([1, 1, 1, 1])
 })
 
-test('nothing is lent while a replica gets a snapshot: each new leader would begin it anew', async () => {
+/** Node 3 gets a snapshot of partition 1 that does not end. */
+async function refillSlowly(): Promise<void> {
+  const leader = cluster.group(cluster.leader()!.id)
   cluster.isolate(3)
-  for (let n = 0; n < 70; n++) cluster.group(1).propose(Buffer.from('missed'), term())
+  for (let n = 0; n < 70; n++) leader.propose(Buffer.from('missed'), leader.term)
   await cluster.time.advance(2_000)
   cluster.stuckTo = 3
   cluster.heal()
   await cluster.time.until(() => cluster.bulksOpened === 1, 'the snapshot begins')
+}
+
+test('nothing is lent while a replica gets a snapshot: each new leader would begin it anew', async () => {
+  await refillSlowly()
   await publish({ 2: 500 }, 3_000)
   expect([leaders(), cluster.bulksOpened]).toEqual([[1, 1, 1, 1], 1])
+})
+
+/** The preferred owner is back after node 2 has begun the snapshot. */
+async function returnDuringSnapshot(): Promise<void> {
+  behind = [1]
+  for (const id of groups) cluster.group(1, id).transferLeader(2)
+  await cluster.time.advance(1_000)
+  await refillSlowly()
+  behind = []
+  await cluster.time.advance(3_000)
+}
+
+test('nor does a preferred owner get that partition back: it may come and go every minute', async () => {
+  await returnDuringSnapshot()
+  expect([leaders(), cluster.bulksOpened]).toEqual([[2, 1, 1, 1], 1])
+})
+
+test.each([
+  ['has a full disk', () => void full.push(2)],
+  [
+    'is to give the partition up',
+    () => void (table = { version: 2, partitions: groups.map(() => ({ replicas: [1, 3, 4] })) }),
+  ],
+])('a leader that %s does not wait for its snapshot, which may hang', async (_, change) => {
+  await returnDuringSnapshot()
+  change()
+  await cluster.time.advance(1_000)
+  expect(leaders()[0]).toBe(1)
 })
 
 test.each([
