@@ -15,6 +15,8 @@ import type { BackupPace } from './pace.ts'
 const maxCuts = 4
 /** A cut from which nobody has read for so long is given up, ms. */
 const idleMs = 120_000
+/** The page that begins at this key is empty. To read it only keeps the cut. */
+export const behindLastRow = backupRange.lt
 
 export interface NodeCutsDeps {
   readonly store: Store

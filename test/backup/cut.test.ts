@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { Backups } from '../../src/backup/backups.ts'
 import { CutCheck } from '../../src/backup/check.ts'
@@ -6,6 +6,8 @@ import type { CutRequest } from '../../src/backup/cut-messages.ts'
 import { NodeCuts } from '../../src/backup/node-cuts.ts'
 import { Restorer } from '../../src/backup/restorer.ts'
 import { rowsIn } from '../../src/backup/row-facts.ts'
+import type { AdminClient } from '../../src/cli/cluster/admin-client.ts'
+import { ClusterCut } from '../../src/cli/cluster/backup-client.ts'
 import type { StoredFiles } from '../../src/files/stored-files.ts'
 import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
@@ -117,4 +119,34 @@ test('a node keeps its view while the partitions of others are read, and no long
   expect([await read(2), await read(3)]).toEqual(['read', 'read'])
   world.time.advance(121_000)
   expect(await read(2)).toContain('does not have the backup any more')
+})
+
+test('a command keeps its cut while it lists a large place for minutes, until it ends it', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const { world, backups } = await worldWith(new Prng(1), 'holds')
+  await world.settle(100)
+  const taking = backups.cut()
+  await world.settle(1_000)
+  const made = await taking
+  const pages: Uint8Array[] = []
+  const part = async (method: string, path: string) => {
+    if (method !== 'GET') return { body: made }
+    const [, partition, after] = /partitions\/(\d+)(?:\?after=(.*))?/.exec(path)!
+    const from = after === undefined ? null : Buffer.from(after, 'base64url')
+    const [bytes] = await backups.rows(made.id, Number(partition), from, 1e9)
+    pages.push(bytes)
+    return { bytes, next: null }
+  }
+  const cut = await ClusterCut.take({ part } as unknown as AdminClient)
+  for (let s = 0; s < 180; s += 10) {
+    vi.advanceTimersByTime(10_000)
+    await world.settle(10_000)
+  }
+  expect(pages.flatMap((page) => rowsIn(page))).toEqual([])
+  const reading = Promise.allSettled([1, 2, 3].map((partition) => cut.rows(partition).next()))
+  await world.settle(50)
+  expect((await reading).filter(({ status }) => status === 'rejected')).toEqual([])
+  await cut.end()
+  expect(vi.getTimerCount()).toBe(0)
 })

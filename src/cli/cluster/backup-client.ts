@@ -5,6 +5,7 @@ import { adminRefusals } from '../../admin/admin-refusals.ts'
 import type { NewCut, PreparedRestore } from '../../backup/backups.ts'
 import type { BackupSource } from '../../backup/create.ts'
 import type { StoredFile } from '../../backup/manifest.ts'
+import { behindLastRow } from '../../backup/node-cuts.ts'
 import type { RestoreTarget } from '../../backup/restore.ts'
 import { rowsIn } from '../../backup/row-facts.ts'
 import type { FileFacts } from '../../chat/ask.ts'
@@ -20,6 +21,8 @@ const patienceMs = 15_000
 const retryMs = 200
 /** Between two tries of the files that could not be read, ms. */
 const filePauseMs = 3_000
+/** Nodes give up a cut that nobody reads for two minutes, and a place may take longer to list or to write. So it is touched this often, ms. */
+const touchEveryMs = 20_000
 
 /** The first call is sent twice, without and with the admin token; later ones know that they need it. */
 export function partsOf(admin: AdminClient) {
@@ -52,6 +55,7 @@ export class ClusterCut implements BackupSource {
   readonly fileProblems = new Map<FileId, string>()
   readonly #path: string
   readonly #parts: ReturnType<typeof partsOf>
+  readonly #touching: NodeJS.Timeout
 
   private constructor(cut: NewCut, parts: ReturnType<typeof partsOf>) {
     this.at = cut.at
@@ -59,6 +63,7 @@ export class ClusterCut implements BackupSource {
     this.partitions = cut.partitions
     this.#path = `/v1/cuts/${cut.id}`
     this.#parts = parts
+    this.#touching = setInterval(() => this.#touch(), touchEveryMs).unref()
   }
 
   static async take(admin: AdminClient): Promise<ClusterCut> {
@@ -119,8 +124,15 @@ export class ClusterCut implements BackupSource {
   }
 
   async end(): Promise<void> {
+    clearInterval(this.#touching)
     await this.#parts.call('DELETE', this.#path)
     this.#parts.close()
+  }
+
+  /** Reads the empty page behind the last row. If the cut is lost, the next read of rows says so. */
+  #touch(): void {
+    const after = Buffer.from(behindLastRow).toString('base64url')
+    this.#parts.call('GET', `${this.#path}/partitions/1?after=${after}`).catch(() => undefined)
   }
 }
 
