@@ -16,6 +16,8 @@ import { AdminRefused, AdminUnclear } from './admin-client.ts'
 
 /** A part is there within ms, or after an election. ms */
 const partTimeoutMs = 40_000
+/** The last part of a file is answered when its keepers have all of it. That may take this much more for each byte, ms: 50 kB/s. */
+const keepByteMs = 0.02
 /** Longer than any election, ms. */
 const patienceMs = 15_000
 const retryMs = 200
@@ -29,12 +31,17 @@ export function partsOf(admin: AdminClient) {
   const agent = new Agent({ keepAlive: true })
   return {
     /** Repeats what may succeed in a moment, such as during an election. */
-    call: async (method: 'GET' | 'POST' | 'DELETE', path: string, body?: Uint8Array) => {
+    call: async (
+      method: 'GET' | 'POST' | 'DELETE',
+      path: string,
+      body?: Uint8Array,
+      timeoutMs = partTimeoutMs,
+    ) => {
       const until = performance.now() + patienceMs
       for (;;) {
         try {
           const more = body === undefined ? {} : { body }
-          return await admin.part(method, path, { agent, timeoutMs: partTimeoutMs, ...more })
+          return await admin.part(method, path, { agent, timeoutMs, ...more })
         } catch (error) {
           const isPassing = error instanceof AdminRefused && adminRefusals[error.code].passing
           if (!isPassing || performance.now() > until) throw error
@@ -179,13 +186,13 @@ export async function sendFile(
   file: StoredFile,
   parts: AsyncIterable<Buffer>,
 ): Promise<void> {
-  const send = (at: number, part: Uint8Array, more = '') =>
-    to.call('POST', `${path}/files/${fileText(file.id)}?at=${at}${more}`, part)
+  const whole = `${path}/files/${fileText(file.id)}`
   let at = 0
   for await (const part of parts) {
-    await send(at, part)
+    await to.call('POST', `${whole}?at=${at}`, part)
     at += part.length
   }
   const end = new URLSearchParams({ hash: file.hash, type: file.type }).toString()
-  await send(at, new Uint8Array(0), `&${end}`)
+  const timeoutMs = partTimeoutMs + Math.ceil(file.size * keepByteMs)
+  await to.call('POST', `${whole}?at=${at}&${end}`, new Uint8Array(0), timeoutMs)
 }
