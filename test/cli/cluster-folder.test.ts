@@ -12,7 +12,7 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { busyPorts, openClusterFolder } from '../../src/cli/cluster/cluster-folder.ts'
 import type { FolderOptions } from '../../src/cli/cluster/cluster-folder.ts'
 import { LocalCluster } from '../../src/cli/cluster/local-cluster.ts'
@@ -169,5 +169,29 @@ test.for([
   async ([environment, edges]) => {
     const listener = { nodeReady: () => undefined, nodeDied: () => undefined }
     expect((await LocalCluster.open(wish({ environment }), listener, 16)).edges).toBe(edges)
+  },
+)
+
+test.for([
+  [['starting'], 'ready'],
+  [['starting', 'the disk is full'], 'Error: n1 is not ready'],
+  [['a minority'], 'Error: n1 is not ready'],
+] as const)(
+  'when time is up, only a node that still opens its data is waited for: %j',
+  async ([reasons, outcome]) => {
+    const cluster = await LocalCluster.open(wish(), { nodeReady() {}, nodeDied() {} })
+    Object.assign(cluster.folder, { nodes: [] }) // so no port needs to be free
+    vi.spyOn(cluster, 'startNode').mockReturnValue()
+    for (const node of cluster.nodes) {
+      const isLast = node === cluster.nodes.at(-1)
+      vi.spyOn(node, 'alive', 'get').mockReturnValue(true)
+      vi.spyOn(node, 'ready').mockResolvedValue()
+      vi.spyOn(node.admin, 'ready').mockResolvedValue({
+        ready: false,
+        reasons: isLast ? reasons : [],
+      })
+    }
+    vi.mocked(cluster.nodes[0]!).ready.mockRejectedValueOnce(new Error('n1 is not ready'))
+    expect(await cluster.start().then(() => 'ready', String)).toBe(outcome)
   },
 )

@@ -66,7 +66,7 @@ export class LocalCluster {
     await Promise.all(
       this.nodes.map(async (node) => {
         try {
-          await node.ready(readyTimeoutMs)
+          await this.#ready(node)
         } catch (error) {
           // This node was removed from the cluster. The others go on.
           if (!node.alive && (await node.exit).code === exitCodes.expelled.code) return
@@ -75,6 +75,23 @@ export class LocalCluster {
         this.#listener.nodeReady(node, performance.now() - began)
       }),
     )
+  }
+
+  /** A node may have to read a large store first, and its next start would take as long. The others may need it for a majority. */
+  async #ready(node: NodeProcess): Promise<void> {
+    for (;;) {
+      try {
+        return await node.ready(readyTimeoutMs)
+      } catch (error) {
+        if (!node.alive || !(await this.#isAnyOpening())) throw error
+      }
+    }
+  }
+
+  /** One that waits for space names that as a second reason. */
+  async #isAnyOpening(): Promise<boolean> {
+    const answers = await Promise.allSettled(this.nodes.map(({ admin }) => admin.ready()))
+    return answers.some((it) => it.status === 'fulfilled' && it.value.reasons.join() === 'starting')
   }
 
   startNode(node: NodeProcess): void {
