@@ -121,7 +121,7 @@ test('a node keeps its view while the partitions of others are read, and no long
   expect(await read(2)).toContain('does not have the backup any more')
 })
 
-test('a command keeps its cut while it lists a large place for minutes, until it ends it', async () => {
+test('a command keeps its cut while it lists a large place for minutes, but not for ever', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   onTestFinished(() => void vi.useRealTimers())
   const { world, backups } = await worldWith(new Prng(1), 'holds')
@@ -147,6 +147,10 @@ test('a command keeps its cut while it lists a large place for minutes, until it
   const reading = Promise.allSettled([1, 2, 3].map((partition) => cut.rows(partition).next()))
   await world.settle(50)
   expect((await reading).filter(({ status }) => status === 'rejected')).toEqual([])
+  pages.length = 0
+  vi.advanceTimersByTime(3_600_000)
+  await world.settle(50)
+  expect(pages).toHaveLength(90)
   await cut.end()
   expect(vi.getTimerCount()).toBe(0)
 })

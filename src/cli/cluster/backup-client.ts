@@ -25,6 +25,8 @@ const retryMs = 200
 const filePauseMs = 3_000
 /** Nodes give up a cut that nobody reads for two minutes, and a place may take longer to list or to write. So it is touched this often, ms. */
 const touchEveryMs = 20_000
+/** So often in a row, for half an hour. Above: a command that hangs must not keep the stores from freeing space. */
+const maxTouches = 90
 
 /** The first call is sent twice, without and with the admin token; later ones know that they need it. */
 export function partsOf(admin: AdminClient) {
@@ -63,6 +65,8 @@ export class ClusterCut implements BackupSource {
   readonly #path: string
   readonly #parts: ReturnType<typeof partsOf>
   readonly #touching: NodeJS.Timeout
+  /** Since rows were last read. */
+  #touches = 0
 
   private constructor(cut: NewCut, parts: ReturnType<typeof partsOf>) {
     this.at = cut.at
@@ -84,6 +88,7 @@ export class ClusterCut implements BackupSource {
     for (;;) {
       const path = `${this.#path}/partitions/${partition}${after}`
       const { bytes, next } = await this.#parts.call('GET', path)
+      this.#touches = 0
       yield rowsIn(bytes)
       if (next === null) return
       after = `?after=${next}`
@@ -138,6 +143,7 @@ export class ClusterCut implements BackupSource {
 
   /** Reads the empty page behind the last row. If the cut is lost, the next read of rows says so. */
   #touch(): void {
+    if (++this.#touches > maxTouches) return
     const after = Buffer.from(behindLastRow).toString('base64url')
     this.#parts.call('GET', `${this.#path}/partitions/1?after=${after}`).catch(() => undefined)
   }
