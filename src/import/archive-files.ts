@@ -159,16 +159,23 @@ async function zip(path: string): Promise<ArchiveFiles> {
   }
 }
 
-/** Throws ArchiveUnusable behind the last bytes if their checksum is wrong: yauzl only counts them. */
+/** Throws ArchiveUnusable. A wrong checksum shows only behind the last bytes; yauzl does not look at it. */
 async function* checkedBytes(from: ZipFile, entry: Entry, name: string): AsyncIterable<Buffer> {
-  const stream = await new Promise<Readable>((resolve, reject) => {
-    from.openReadStream(entry, (error, found) => (error === null ? resolve(found) : reject(error)))
-  })
+  const unreadable = (why: string): ArchiveUnusable =>
+    new ArchiveUnusable(
+      `${name} cannot be read from the zip: ${why}. Download or copy the zip again. If other tools can unpack it, name the folder`,
+    )
   let sum = 0
-  for await (const bytes of stream as AsyncIterable<Buffer>) {
-    sum = crc32(bytes, sum)
-    yield bytes
+  try {
+    const stream = await new Promise<Readable>((resolve, reject) => {
+      from.openReadStream(entry, (error, it) => (error === null ? resolve(it) : reject(error)))
+    })
+    for await (const bytes of stream as AsyncIterable<Buffer>) {
+      sum = crc32(bytes, sum)
+      yield bytes
+    }
+  } catch (error) {
+    throw unreadable(asError(error).message)
   }
-  if (sum === entry.crc32) return
-  throw new ArchiveUnusable(`${name} is damaged in the zip. Download or copy the zip again`)
+  if (sum !== entry.crc32) throw unreadable('its checksum is wrong')
 }

@@ -4,7 +4,7 @@ import { imageSize } from 'image-size'
 import type { Json } from '../chat/command.ts'
 import { ApiRefused } from './api-calls.ts'
 import type { ApiBody, ApiCalls } from './api-calls.ts'
-import { FileMissing } from './archive.ts'
+import { ArchiveUnusable, FileMissing } from './archive.ts'
 import type { OldFile } from './archive.ts'
 import type { ImportProgress, KnownFile, KnownPerson } from './import-progress.ts'
 import type { RichTextWriter } from './rich-text.ts'
@@ -65,7 +65,8 @@ export class ImportedFiles {
       const isFinal = error instanceof FileMissing || (error instanceof ApiRefused && !isFull)
       if (isFinal || this.#deps.options.skipFailingFiles === true) return missing(why)
       const first = isFull ? 'Raise file-quota-per-user or file-quota' : 'Try again later'
-      const cure = `${first}, or go on without such files: --skip-failing-files`
+      const or = error instanceof ArchiveUnusable ? 'Or' : `${first}, or` // that one names its cure
+      const cure = `${or} go on without such files: --skip-failing-files`
       throw new Error(`the file ${JSON.stringify(name)} did not come: ${why}. ${cure}`, {
         cause: error,
       })

@@ -129,7 +129,30 @@ test.for([
 ] as const)('%s is refused if it is damaged in the zip', async ([name, right, wrong]) => {
   const path = writeZip(join(folder, String(count++)), withUpload)
   writeFileSync(path, readFileSync(path, 'latin1').replace(right, wrong), 'latin1')
-  await expect(contentAt(path)).rejects.toThrow(`${name} is damaged`)
+  await expect(contentAt(path)).rejects.toThrow(
+    `${name} cannot be read from the zip: its checksum is wrong`,
+  )
+})
+
+// Real exports are deflated, and most holes are noticed before the checksum is.
+test.for([
+  [
+    'its header is gone',
+    (zip: Buffer, name: string) => zip.fill(0, zip.indexOf(name) - 30, zip.indexOf(name)),
+  ],
+  [
+    'it does not inflate',
+    (zip: Buffer, name: string) => zip.writeUInt16LE(8, zip.lastIndexOf(name) - 36),
+  ],
+] as const)('a file in a zip is named if %s', async ([, damage]) => {
+  const name = '__uploads/F1/plan.txt'
+  const path = writeZip(join(folder, String(count++)), withUpload)
+  const zip = readFileSync(path)
+  damage(zip, name)
+  writeFileSync(path, zip)
+  const failure: unknown = await contentAt(path).catch((error: unknown) => error)
+  expect(String(failure)).toContain(`${name} cannot be read from the zip`)
+  expect(failure).not.toHaveProperty('code') // an upload would take it for a fault of the network
 })
 
 test.for(['c', 'c/2024-01-01.json'])('a link in the place of %s is refused', async (name) => {

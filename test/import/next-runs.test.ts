@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { ApiRefused } from '../../src/import/api-calls.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
+import { ArchiveUnusable } from '../../src/import/archive.ts'
 import { api, bring, maxMembers, people, report, say, withOwnNode } from './import-node.ts'
 import type { ExportFiles } from './old-exports.ts'
 
@@ -94,6 +95,17 @@ test('a quota that is used up ends the import, so that the file can come later',
   const others = exported('skip', 'channels.json', say(0, 'skip1', withFile))
   await bring('skip', others, { skipFailingFiles: true }, full)
   expect(report).toMatchObject({ messages: 1, files: 0 })
+})
+
+test('nobody is told to wait for a file that is damaged in the archive', async () => {
+  const damaged: Meddle = (calls) => ({
+    async call(method, path, body) {
+      if (path.endsWith('/files')) throw new ArchiveUnusable('copy it again')
+      return calls.call(method, path, body)
+    },
+  })
+  const files = exported('hole', 'channels.json', say(0, 'hole1', withFile))
+  await expect(bring('hole', files, {}, damaged)).rejects.toThrow('copy it again. Or go on without')
 })
 
 test('a group that is full ends the import, so that nobody loses their messages', async () => {
