@@ -215,7 +215,7 @@ export class ApiServer {
     const body = withoutNullLists(one, request.body)
     const text = texts.get(request) ?? ''
     const repeated = (): void => void reply.header('idempotent-replayed', 'true')
-    const type = request.headers['content-type'] ?? ''
+    const type = request.raw.headersDistinct['content-type']?.[0] ?? '' // as sent: an empty file has one, too
     const size = Number(request.headers['content-length'] ?? 0)
     const file = { body: request.raw, size, address: request.ip, type }
     const call = { app, by: `app ${app.id}`, params, query, body, text, repeated, file }

@@ -91,6 +91,11 @@ describe('a file that a program sends', () => {
     expect((await upload('shop:9', Buffer.from('x'), '')).status).toBe(201)
   })
 
+  test('keeps its type if it has no bytes', async () => {
+    const answer = await upload('shop:9', Buffer.alloc(0), 'text/plain')
+    expect(await answer.json()).toMatchObject({ url: expect.stringMatching(/\.txt$/) })
+  })
+
   test.for([
     ['multipart/form-data; boundary=x', 'not in a form'],
     ['pdf', 'such as image/png'],
