@@ -137,7 +137,7 @@ export const errors = {
     ctrl: 422,
     text: 'idempotency key of another request',
     ...final,
-    says: 'this Idempotency-Key came with another request before; use a new key for each, and repeat one byte for byte',
+    says: 'this Idempotency-Key came with another request before; use a new key for each, and the same bytes when you repeat one',
   },
   'bad-range': {
     ctrl: 416,
