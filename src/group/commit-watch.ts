@@ -63,7 +63,7 @@ export class CommitWatch {
     const why = reasonOf(status)
     this.#deps.logger.error(
       { group, term: status.term, why, heir: holdsAll ? heir : none },
-      'this leader cannot commit: another member campaigns',
+      `this leader cannot commit: ${holdsAll ? 'another member campaigns' : 'no other would do better'}`,
     )
     sometimes(holdsAll, 'group: a leader that could not commit had another stand')
     if (!holdsAll) return
