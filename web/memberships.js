@@ -25,11 +25,20 @@
     flotilla.app.handleError(ended(), 'warn')
   }
 
-  /** The server has detached the chat at a ban, and does not attach it when that is lifted. @param {any} chat */
+  /** Attaches the chat if it is open. The server does not, as when it lifts a ban. @param {any} chat */
   const resume = (chat) => {
     const view = flotilla.chat
     // First the view has to see the new rights: it asks for messages only if it may read.
     view?.forceUpdate(() => view.state.topic === chat.name && view.subscribe(chat))
+  }
+
+  /**
+   * Somebody else has invited the user, or has written first. The SDK asks only about chats of which it has never heard, but the
+   * app may have named this one before. @param {any} me @param {any} chat
+   */
+  const meet = async (me, chat) => {
+    await me.getMeta(me.startMetaQuery().withOneSub(undefined, chat.name).build())
+    if (!chat._new && chat.acs.isJoiner()) resume(chat)
   }
 
   /** Chats that the user ends on this page. Of others that end the page tells them. @type {WeakSet<object>} */
@@ -55,6 +64,7 @@
       _routePres.call(me, pres)
       if (isTaken) flotilla.app.handleError(ended(), 'warn') // the app has closed it
       if (wasBanned && chat.acs.isJoiner()) resume(chat)
+      if (chat?._new && !pres.tgt && ['acs', 'msg'].includes(pres.what)) void meet(me, chat)
     }
     me._processMetaSubs = (/** @type {{ topic: string, deleted?: Date }[]} */ rows) => {
       const valid = []

@@ -154,6 +154,12 @@ const deletionChanges = [
   ['>0&&this.onData&&this.onData()}_all', '>0&&flotilla.showRemoval(this)}_all'],
 ]
 
+/**
+ * The SDK makes a chat of each name that it is asked for, as of a group that was just left. Without any rights, that counted as a
+ * blocked contact: `[of the SDK, ours]`.
+ */
+const blockedChange = ['!i.isCommType()||t&&', '!i.isCommType()||i._new&&!i.acs.isJoiner()||t&&']
+
 export const sdkChanges = [
   ...contactChanges,
   ...writtenChanges,
@@ -166,6 +172,7 @@ export const sdkChanges = [
   lettersChange,
   mergeChange,
   goneChange,
+  blockedChange,
   patienceChange,
   returnSoonChange,
   rangeChange,

@@ -73,3 +73,28 @@ test.for(['leave', 'delTopic'])('who ends a chat by %s needs no word of it', asy
   await chat[request](true)
   expect([shown(), said]).toEqual([null, []])
 })
+
+test('a chat that the app has only asked its SDK for is no contact, so no blocked one', async () => {
+  const { me, chat, tinode } = await pageWith([])
+  chat.setAccessMode({ want: 'N', given: 'JRW' })
+  tinode.getTopic('new123') // as after a group was made
+  tinode.getTopic('usrBen').setAccessMode({ want: 'JRW', given: 'JRW' }) // nobody has written yet
+  const names: string[] = []
+  me.contacts((it: any) => names.push(it.name))
+  expect(names).toEqual(['grpA', 'usrBen'])
+})
+
+test('a group that somebody has left comes back with its name when they are invited', async () => {
+  const { me, tinode } = await pageWith([{ topic: 'grpB', public: { fn: 'Lunch' } }])
+  const left = tinode.getTopic('grpB') // the app asks for it once more
+  me._routePres({ what: 'acs', src: 'grpB', dacs: { want: 'JRW', given: 'JRW' } })
+  expect(left.public).toEqual({ fn: 'Lunch' })
+})
+
+test('who has opened a new chat sees it begin when the other side writes first', async () => {
+  const { me, chat, joined } = await pageWith([{ topic: 'grpA' }])
+  chat._new = true
+  chat.setAccessMode({ want: 'JRW', given: 'JRW' })
+  me._routePres({ what: 'msg', src: 'grpA', seq: 1 })
+  await expect.poll(joined).toBe(1)
+})

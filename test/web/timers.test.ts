@@ -14,6 +14,7 @@ function chatWith(messages: readonly (readonly [content: string, replace?: strin
   tinode._db.addMessage = ({ seq }: { seq: number }) => stored.add(seq)
   tinode._db.remMessages = (_: string, seq: number) => stored.delete(seq)
   const chat = tinode.getTopic('grpA')
+  delete chat._new // the list of chats has it
   chat._processMetaAux({ keep: 60, keeping: { from: 2, since: 0 } })
   messages.forEach(([content, replace], i) => {
     const seq = i + 1
