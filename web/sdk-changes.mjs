@@ -160,6 +160,15 @@ const deletionChanges = [
  */
 const blockedChange = ['!i.isCommType()||t&&', '!i.isCommType()||i._new&&!i.acs.isJoiner()||t&&']
 
+/** The SDK counted members who come, and none who go. Who had left stayed in the list, as if banned: `[of the SDK, ours]`. */
+const memberChanges = [
+  ['.then(t=>(delete this._users[e],', '.then(t=>(this._users[e]&&this.subcnt--,delete this._users[e],'],
+  [
+    'updated:new Date,acs:t.acs}',
+    'updated:new Date,acs:t.acs,deleted:this.isGroupType()&&"N"==e.dacs?.want&&"N"==e.dacs.given||void 0}',
+  ],
+]
+
 export const sdkChanges = [
   ...contactChanges,
   ...writtenChanges,
@@ -169,6 +178,7 @@ export const sdkChanges = [
   ...tokenChanges,
   ...shapeChanges,
   ...deletionChanges,
+  ...memberChanges,
   lettersChange,
   mergeChange,
   goneChange,

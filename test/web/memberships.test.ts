@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { loggedInPage } from './page-sdk.ts'
 
 const removed = [{ topic: 'grpA', deleted: new Date(2) }]
+const rightsOfBen = (dacs: object) => ({ what: 'acs', src: 'usrBen', dacs })
 
 /** A page that has logged in, with `grpA` open. The list of chats will have `rows`, and has not come yet. */
 async function pageWith(rows: object[], type = 'reload') {
@@ -97,4 +98,18 @@ test('who has opened a new chat sees it begin when the other side writes first',
   chat.setAccessMode({ want: 'JRW', given: 'JRW' })
   me._routePres({ what: 'msg', src: 'grpA', seq: 1 })
   await expect.poll(joined).toBe(1)
+})
+
+test.for<[string, string[], (chat: any) => unknown]>([
+  ['is removed', ['usrAnn'], (chat) => chat.delSubscription('usrBen')],
+  ['leaves', ['usrAnn'], (chat) => chat._routePres(rightsOfBen({ want: 'N', given: 'N' }))],
+  ['is banned', ['usrAnn', 'usrBen'], (chat) => chat._routePres(rightsOfBen({ given: 'N' }))],
+])('a group lists and counts its members after one %s', async ([, members, befall]) => {
+  const { chat } = await pageWith([{ topic: 'grpA' }])
+  await chat.subscribe()
+  const acs = chat.setAccessMode({ want: 'JRW', given: 'JRW' })
+  chat.subcnt = 0
+  chat._processMetaSubs(['usrAnn', 'usrBen'].map((user) => ({ user, acs, updated: new Date() })))
+  await befall(chat)
+  expect([Object.keys(chat._users), chat.subcnt]).toEqual([members, members.length])
 })
