@@ -192,6 +192,12 @@ const switchChanges = [
   ['leave(e){if(!e||', 'leave(e){return;if(!e||'],
 ]
 
+/** The app scales a picture before it shows it, and showed it in whichever chat was open by then: `[of the app, ours]`. */
+const choiceChanges = [
+  ['handleAttachImageOrVideo(e){', 'handleAttachImageOrVideo(e){const chosenIn=this.state.topic;'],
+  ['this.setState({imagePreview:{', 'chosenIn==this.state.topic&&this.setState({imagePreview:{'],
+]
+
 /** On a phone the panel "Info" takes the place of the view, which still hears its chat: `[of the app, ours]`. */
 const unseenChange = [
   'postReadNotification(e){if(',
@@ -244,7 +250,8 @@ export function changedScript(file, original, version) {
     text = replaced(text, ...scrollChange)
     text = replaced(text, ...unseenChange)
     text = replaced(text, ...authorChange)
-    for (const change of [...placeChanges, ...switchChanges]) text = replaced(text, ...change)
+    for (const change of [...placeChanges, ...switchChanges, ...choiceChanges])
+      text = replaced(text, ...change)
     for (const change of draftChanges) text = replaced(text, ...change)
     text = replaced(text, ...typingChange, 2)
     text = replaced(text, belowMessage, `flotilla.reactions(this.props),${belowMessage}`)

@@ -151,6 +151,25 @@ async function leavesPicture(ann: Visitor): Promise<void> {
   expect(await page.locator('#reply-quote-preview').count()).toBe(0)
 }
 
+/** Begins and ends in the group "Lunch". The browser has opened the picture that she chose only when she is in another chat. */
+async function leavesChoice(ann: Visitor): Promise<void> {
+  const { page } = ann
+  await page.evaluate(`{
+    const { prototype } = HTMLCanvasElement, { toBlob } = prototype
+    prototype.toBlob = function (take, ...rest) {
+      prototype.toBlob = toBlob
+      this.toBlob((blob) => (window.scaleOn = () => take(blob)), ...rest)
+    }
+  }`)
+  await ann.chooseFile('node_modules/tinode-webapp/img/logo96.png', 'picture')
+  await turnTo(ann, 'Ben')
+  await holds(ann, `'scaleOn' in window`)
+  await page.evaluate('scaleOn()')
+  const drawn = 'new Promise((drawn) => flotilla.chat.forceUpdate(drawn))'
+  expect(await page.evaluate(`${drawn}.then(() => flotilla.chat.state.imagePreview)`)).toBeNull()
+  await turnTo(ann, 'Lunch')
+}
+
 /** Begins in the group "Lunch", and goes on with a phone. */
 async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   const { page } = ann
@@ -290,6 +309,7 @@ describe.runIf(hasBrowser)(
       await keepsDrafts(ann, ben)
       await keepsQuote(ann)
       await leavesPicture(ann)
+      await leavesChoice(ann)
       await meetsLateAnswers(ann, ben)
     }, 240_000)
 
