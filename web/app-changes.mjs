@@ -218,6 +218,13 @@ const ownMessageChange = [
   't&&(t.isDeleter()||i.isGroupType()&&e.userFrom==this.props.myUserId)){let i=t.isOwner()',
 ]
 
+/** Pictures and films kept the size for the window in which they were first drawn: `[of the app, ours, how often]`. */
+const pictureChange = [
+  'height:i.dstHeight+"px",minWidth:i.dstWidth+"px",minHeight:i.dstHeight+"px"',
+  'maxWidth:"100%",aspectRatio:i.dstWidth+"/"+i.dstHeight,display:"inline-block"',
+  2,
+]
+
 /** A script of the app, as this page needs it. */
 export function changedScript(file, original, version) {
   let text = original
@@ -238,6 +245,7 @@ export function changedScript(file, original, version) {
     for (const change of passwordChanges) text = replaced(text, ...change)
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)
+    text = replaced(text, ...pictureChange)
     text = replaced(text, aboveChats, `flotilla.searchButton(!1),"\\xa0",${aboveChats}`)
   }
   // The package has this part a second time, for those who look for mistakes in it. No page loads that.

@@ -86,6 +86,20 @@ async function zooms(ann: Visitor): Promise<void> {
   expect([y >= 0, y + height <= 240]).toEqual([true, true])
 }
 
+/** A picture fits into a window that gets narrower. */
+async function narrows(ann: Visitor): Promise<void> {
+  const { page } = ann
+  const usual = page.viewportSize()!
+  await ann.sendFile('node_modules/tinode-webapp/img/og-logo.jpeg', 'picture')
+  const picture = page.locator('#messages-panel li:not(:has([aria-label=Sending])) .inline-image')
+  await picture.waitFor()
+  await page.setViewportSize({ width: 660, height: 620 }) // the list of chats is still there
+  const { x, width, height } = (await picture.boundingBox())!
+  expect(x + width).toBeLessThan(660)
+  expect(width / height).toBeCloseTo(750 / 500, 1)
+  await page.setViewportSize(usual)
+}
+
 /** Of a colour as browsers tell it, by WCAG 2. */
 function luminance(colour: string): number {
   const parts = colour.match(/\d+/g)!.map((it) => Number(it) / 255)
@@ -124,5 +138,6 @@ export const stepsWithoutMouse = [
   walksThroughPanels,
   fillsInGroup,
   zooms,
+  narrows,
   reads,
 ]
