@@ -148,10 +148,17 @@
     if (label) element.ariaLabel = label.textContent
   }
 
+  /** For the sliders of the settings. @param {any} element */
+  const nameByRowAbove = (element) => {
+    if (element) element.ariaLabel = element.parentElement.previousElementSibling?.textContent
+  }
+
   /** @param {Props} props @returns {Props | undefined} */
   const input = ({ type, tabIndex, className }) => {
     if (tabIndex > 0) return { tabIndex: 0 } // it would come before all else on the page
     if (type === 'radio') return { ref: nameByRow }
+    if (className === 'zoomer') return { 'aria-label': say('Zoom') }
+    if (type === 'range') return { ref: nameByRowAbove }
     return className?.includes('inputfile') ? { 'aria-label': actions.file_upload } : undefined
   }
 

@@ -107,7 +107,7 @@ function luminance(colour: string): number {
   return 0.2126 * r! + 0.7152 * g! + 0.0722 * b!
 }
 
-/** Notices and titles, by day and by night. */
+/** Notices, titles, links and buttons, by day and by night. */
 async function reads({ page }: Visitor): Promise<void> {
   const faint: string[] = []
   const look = async (text: string, ground: string) => {
@@ -118,10 +118,14 @@ async function reads({ page }: Visitor): Promise<void> {
     const [dark, light] = colours.map(luminance).toSorted((a, b) => a - b)
     if ((light! + 0.05) / (dark! + 0.05) < 4.5) faint.push(`${text}: ${colours.join(' on ')}`)
   }
+  await page.getByRole('button', { name: 'New chat' }).press('Enter')
+  await page.getByRole('button', { name: 'new group' }).press('Enter')
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme })
     await look('#sidepanel-title', '#side-caption-panel')
     await look('#topic-last-seen', '#topic-caption-panel')
+    await look('#sidepanel button.primary', '#sidepanel button.primary')
+    await look('.tabbar .active a', '.tabbar')
     for (const level of ['info', 'warn', 'err']) {
       await page.evaluate(`flotilla.app.handleError('A notice', '${level}')`)
       await page.locator(`.info-box[class*=" ${level}"]`).waitFor()

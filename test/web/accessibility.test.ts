@@ -51,3 +51,11 @@ test('what a mouse can press, keys can, and links and fields stay as they are', 
   const props = { onClick }
   expect(usable(component, props)).toBe(props)
 })
+
+test('sliders have names', () => {
+  expect(usable('input', { type: 'range', className: 'zoomer' })['aria-label']).toBe('Zoom')
+  const slider = { parentElement: { previousElementSibling: { textContent: 'Text size:' } } }
+  const { ref } = usable('input', { type: 'range' }) as { ref: (element: object) => void }
+  ref(slider)
+  expect(slider).toHaveProperty('ariaLabel', 'Text size:')
+})
