@@ -199,9 +199,10 @@ const choiceChanges = [
 ]
 
 /** On a phone the panel "Info" takes the place of the view, which still hears its chat: `[of the app, ours]`. */
-const unseenChange = [
-  'postReadNotification(e){if(',
-  'postReadNotification(e){if(!this.dndRef?.isConnected||',
+const unseenChanges = [
+  ['postReadNotification(e){if(', 'postReadNotification(e){if(!this.dndRef?.isConnected||'],
+  // The view that comes back marked what it shows as read only if something had it drawn a second time.
+  ['this.componentSetup({},{})', 'this.componentSetup({},{}),this.postReadNotification(0)'],
 ]
 
 /** `drafts.js` keeps what is in the field for messages: `[of the app, ours, how often]`. */
@@ -256,9 +257,8 @@ export function changedScript(file, original, version) {
     text = replaced(text, first, `flotilla.chat=this,${first}`)
     text = replaced(text, ...againChange)
     text = replaced(text, ...scrollChange)
-    text = replaced(text, ...unseenChange)
     text = replaced(text, ...authorChange)
-    for (const change of [...placeChanges, ...switchChanges, ...choiceChanges])
+    for (const change of [...placeChanges, ...switchChanges, ...choiceChanges, ...unseenChanges])
       text = replaced(text, ...change)
     for (const change of draftChanges) text = replaced(text, ...change)
     text = replaced(text, ...typingChange, 2)

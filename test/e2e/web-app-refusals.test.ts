@@ -179,7 +179,7 @@ async function meetsLateAnswers(ann: Visitor, ben: Visitor): Promise<void> {
   await ben.say('One.')
   await page.getByRole('img', { name: '1 unread' }).waitFor()
 
-  await page.setViewportSize({ width: 375, height: 667 })
+  await page.setViewportSize({ width: 375, height: 1_000 }) // nothing scrolls, which would draw the view again
   await ann.button('Back').click()
   await turnTo(ann, 'Ben')
   await ann.sees('One.')
