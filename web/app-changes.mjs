@@ -226,6 +226,9 @@ const pictureChange = [
   2,
 ]
 
+/** Of a long name that runs from right to left, the dots stood before the beginning: `[of the app, ours]`. */
+const dotsChange = ['"…"+e.slice(0,t-1)', 'e.slice(0,t-1)+"…"']
+
 /** A script of the app, as this page needs it. */
 export function changedScript(file, original, version) {
   let text = original
@@ -247,6 +250,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)
     text = replaced(text, ...pictureChange)
+    text = replaced(text, ...dotsChange)
     text = replaced(text, aboveChats, `flotilla.searchButton(!1),"\\xa0",${aboveChats}`)
   }
   // The package has this part a second time, for those who look for mistakes in it. No page loads that.

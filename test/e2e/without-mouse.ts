@@ -100,6 +100,26 @@ async function narrows(ann: Visitor): Promise<void> {
   await page.setViewportSize(usual)
 }
 
+/** A long name that runs from right to left is cut at its end, and the search for its messages fits into its panel. */
+async function bearsLongName(ann: Visitor): Promise<void> {
+  const { page } = ann
+  const fn = 'عبد الرحمن بن محمد بن خلدون الحضرمي الإشبيلي التونسي '.repeat(2)
+  await page.evaluate(`{
+    const chat = flotilla.app.tinode.getTopic(flotilla.openChat())
+    chat._updateCachedUser(chat.name, { public: { fn: '${fn}' } })
+    chat._processMetaDesc({ public: { fn: '${fn}' } })
+  }`)
+  const title = page.locator('.contact-title', { hasText: 'عبد' })
+  expect(await title.textContent()).toMatch(/^عبد.*…$/)
+  await page.locator('#topic-caption-panel').getByText('search', { exact: true }).click()
+  const panel = page.locator('#message-search')
+  await panel.getByRole('option', { name: 'عبد' }).waitFor({ state: 'attached' })
+  const widths = [panel, panel.getByRole('combobox')].map(async (it) => (await it.boundingBox())!.width)
+  const [room, taken] = await Promise.all(widths)
+  expect(taken).toBeLessThan(room!)
+  await page.keyboard.press('Escape')
+}
+
 /** Of a colour as browsers tell it, by WCAG 2. */
 function luminance(colour: string): number {
   const parts = colour.match(/\d+/g)!.map((it) => Number(it) / 255)
@@ -143,5 +163,6 @@ export const stepsWithoutMouse = [
   fillsInGroup,
   zooms,
   narrows,
+  bearsLongName,
   reads,
 ]
