@@ -23,13 +23,16 @@
   /** In another tab this page's user has logged out, or somebody else has logged in. */
   const isOutdated = () => user !== null && user !== keptFor()
 
+  // An upload is no reason to stay then. Chromium calls these listeners in the order of their scripts, also those that capture.
+  let isLeaving = false
+  window.addEventListener('beforeunload', (event) => isLeaving && event.stopImmediatePropagation())
+
   /** Only a new page has nothing of its last user. It changes nothing that is stored. @param {Promise<unknown>} [work] */
   const startAgain = async (work) => {
     flotilla.app?.tinode.disconnect()
     document.body.replaceChildren()
     await work
-    // An upload is no reason to stay.
-    window.addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true)
+    isLeaving = true
     history.replaceState(null, '', location.pathname + location.search)
     location.reload()
   }
