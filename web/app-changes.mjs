@@ -71,6 +71,9 @@ const loginChanges = [
   ['"login_prompt":"تسجيل الدخول"', '"login_prompt":"اسم المستخدم"'],
 ]
 
+/** In nearly all languages, also in English, "Last seen" has no place for the time: `[of the app, ours]`. */
+const seenChange = [/("last_seen_timestamp":"[^"{]*)"/, '$1: {timestamp}"']
+
 /** The form said that a code was sent as soon as its request had ended, also with an error: `[of the app, ours]`. */
 const resetChange = [
   'requestResetAuthSecret("basic",e,t)).catch(e=>{this.handleError(e.message,"err")})',
@@ -280,5 +283,5 @@ export function changedScript(file, original, version) {
   for (const [old, by] of loginChanges) if (text.includes(old)) text = replaced(text, old, by)
   if (text.includes(textChanges[0][0]))
     for (const [old, by] of textChanges) text = replaced(text, old, by)
-  return text
+  return text.replace(...seenChange)
 }

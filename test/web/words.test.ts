@@ -41,3 +41,12 @@ test('people are named and times are said in their language', () => {
   expect(reacted.people(people, 'me', () => 'Ann')).toBe('1 Person, Ann und du')
   expect(pagePart<Parts>('expiry.js', 'de', wordsOf('de.json')).expiry.said(604_800)).toBe('7 Tage')
 })
+
+test('in each language of the app, "Last seen" says when', () => {
+  const parts = join(root, 'dist/web/umd')
+  const texts = readdirSync(parts)
+    .filter((name) => name.endsWith('.prod.js'))
+    .flatMap((name) => readFileSync(join(parts, name), 'utf8').match(/"last_seen_timestamp":".*?"/) ?? [])
+  expect(texts).toContain('"last_seen_timestamp":"Last seen: {timestamp}"')
+  expect(texts.filter((text) => text.split('{timestamp}').length !== 2)).toEqual([])
+})
