@@ -74,6 +74,11 @@ const loginChanges = [
 /** In nearly all languages, also in English, "Last seen" has no place for the time: `[of the app, ours]`. */
 const seenChange = [/("last_seen_timestamp":"[^"{]*)"/, '$1: {timestamp}"']
 
+/** Many languages say by what a code was sent, and two forms gave them nothing for "{method}": `[of the app, ours]`. */
+const codePrompt = 'description:"Request to enter confirmation code"'
+const byWhat = '"tel"==(this.props.reqCredMethod??this.props.method)?"SMS":"e-mail"'
+const promptChange = [`${codePrompt}})`, `${codePrompt},values:{method:${byWhat}}})`]
+
 /** The form said that a code was sent as soon as its request had ended, also with an error: `[of the app, ours]`. */
 const resetChange = [
   'requestResetAuthSecret("basic",e,t)).catch(e=>{this.handleError(e.message,"err")})',
@@ -280,7 +285,8 @@ export function changedScript(file, original, version) {
   if (text.includes('"password-reset-form"'))
     for (const [old, by] of addressChanges) text = replaced(text, old, by)
   if (text.includes('"message_delete_hard")')) text = replaced(text, ...ownMessageChange)
-  for (const [old, by] of loginChanges) if (text.includes(old)) text = replaced(text, old, by)
+  for (const [old, by] of [...loginChanges, promptChange])
+    if (text.includes(old)) text = replaced(text, old, by)
   if (text.includes(textChanges[0][0]))
     for (const [old, by] of textChanges) text = replaced(text, old, by)
   return text.replace(...seenChange)

@@ -344,13 +344,14 @@ describe.runIf(hasBrowser)(
       await page.getByText('code has been sent').waitFor()
     })
 
-    test('the form for a new password takes an address with any letters', async () => {
-      const page = await browser.newPage()
+    test('the form for a new password speaks German, and takes an address with any letters', async () => {
+      const page = await browser.newPage({ locale: 'de' })
       const befall = await meddle(page)
       await page.goto(`http://${cluster.nodes[0]!.client}/`)
-      await page.getByText('Forgot password?').click()
+      await page.getByText('vergessen').click()
       await page.locator('#inputEmail').fill('jörg@example.org')
-      await page.getByRole('button', { name: 'Send request' }).click()
+      await page.keyboard.press('Enter')
+      await page.getByText('der per e-mail geschickt wurde').waitFor()
       await page.locator('#enter-confirmation-code').fill('123456')
       await page.locator('#password-reset-form [type=password]').fill('a new password')
       let sent = ''
