@@ -114,7 +114,9 @@ async function bearsLongName(ann: Visitor): Promise<void> {
   await page.locator('#topic-caption-panel').getByText('search', { exact: true }).click()
   const panel = page.locator('#message-search')
   await panel.getByRole('option', { name: 'عبد' }).waitFor({ state: 'attached' })
-  const widths = [panel, panel.getByRole('combobox')].map(async (it) => (await it.boundingBox())!.width)
+  const widths = [panel, panel.getByRole('combobox')].map(
+    async (it) => (await it.boundingBox())!.width,
+  )
   const [room, taken] = await Promise.all(widths)
   expect(taken).toBeLessThan(room!)
   await page.keyboard.press('Escape')

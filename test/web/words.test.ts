@@ -46,7 +46,9 @@ test('in each language of the app, "Last seen" says when', () => {
   const parts = join(root, 'dist/web/umd')
   const texts = readdirSync(parts)
     .filter((name) => name.endsWith('.prod.js'))
-    .flatMap((name) => readFileSync(join(parts, name), 'utf8').match(/"last_seen_timestamp":".*?"/) ?? [])
+    .flatMap(
+      (name) => readFileSync(join(parts, name), 'utf8').match(/"last_seen_timestamp":".*?"/) ?? [],
+    )
   expect(texts).toContain('"last_seen_timestamp":"Last seen: {timestamp}"')
   expect(texts.filter((text) => text.split('{timestamp}').length !== 2)).toEqual([])
 })
