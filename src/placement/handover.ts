@@ -4,6 +4,7 @@ import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { BootId } from '../peer/identity.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Timers } from '../ports.ts'
+import type { Term } from '../raft/entry.ts'
 import type { Table } from '../ring/table.ts'
 import type { MainWriters } from './main-writers.ts'
 import { leadOrder } from './succession.ts'
@@ -12,6 +13,11 @@ import { leadOrder } from './succession.ts'
 const lookEveryMs = 500
 /** Leaderships to pass on at a time. More would make many partitions pause at once. */
 const maxTransfersPerLook = 4
+/**
+ * A transfer may fail for good, as to a node whose disk hangs, and meanwhile its partition takes no writes. So the next one to that
+ * node waits, each time twice as long, ms.
+ */
+const retryMs = { first: 2_000, most: 60_000 } as const
 /** A node gets leaderships only after it has been linked for this long, ms. */
 const settleMs = 1_500
 /** The preferred owner may lack this many entries and still get the leadership. */
@@ -24,6 +30,14 @@ const maxLent = 2
 const lendEveryMs = 60_000
 /** Nothing is lent for so long after the table has changed, or a node has come, ms. So a change ends as the table says. */
 const afterChangeMs = { table: 60_000, node: 10_000 } as const
+
+/** A transfer that was begun. If this node goes on leading in that term, it has failed. */
+interface Transfer {
+  readonly term: Term
+  /** Monotonic ms. */
+  readonly at: number
+  readonly pauseMs: number
+}
 
 export interface HandoverDeps {
   readonly self: NodeIndex
@@ -61,6 +75,8 @@ export class Handover {
   readonly #draining = new Map<NodeIndex, BootId | undefined>()
   /** When each partition was lent last, monotonic ms. */
   readonly #lentAt = new Map<GroupId, number>()
+  /** The last transfer of each group to each node that is linked. */
+  readonly #transfers = new Map<NodeIndex, Map<GroupId, Transfer>>()
   /** Until then leaders are as the table says, monotonic ms. */
   #changingUntil = 0
   #tableVersion: number | undefined
@@ -91,6 +107,7 @@ export class Handover {
 
   down(node: NodeIndex): void {
     this.#upSince.delete(node)
+    this.#transfers.delete(node)
   }
 
   /** A node has said that it is about to stop. It gets no more leaderships. Nodes up to 0.3.16 name no `bootId`. */
@@ -190,13 +207,16 @@ export class Handover {
     return true
   }
 
-  /** To the next in the table that has space and is not behind. Returns false if no other voter can lead. */
+  /** To the next in the table that has not failed to take over, has space and is not behind. Returns false if no other voter can lead. */
   #giveAway(group: Group): boolean {
-    const { voters } = group.status().config
+    const { config, transferee } = group.status()
+    const { voters } = config
     const stays = (node: NodeIndex): boolean =>
       voters.includes(node) && this.#deps.isUp(node) && !this.#draining.has(node)
     const others = [...new Set([...leadOrder(group, this.#deps.table()), ...voters])].filter(stays)
-    const heirs = others.filter((node) => this.#isCaughtUp(group, node))
+    const able = others.filter((node) => this.#isCaughtUp(group, node))
+    const hopeful = able.filter((node) => node === transferee || !this.#lastTransfer(group, node))
+    const heirs = hopeful.length > 0 ? hopeful : able
     const roomy = heirs.filter((node) => !this.#deps.isFull(node))
     const to = roomy.find((node) => !this.#deps.isBehind(node)) ?? roomy[0] ?? heirs[0]
     if (to !== undefined) this.#transfer(group, to)
@@ -207,6 +227,9 @@ export class Handover {
     const since = this.#upSince.get(node)
     if (since === undefined || this.#clock.monotonic() - since < settleMs) return false
     if (this.#deps.isBehind(node) && !this.#deps.isFull(this.#deps.self)) return false
+    const last = this.#lastTransfer(group, node)
+    const isPaused = last !== undefined && this.#clock.monotonic() - last.at < last.pauseMs
+    if (isPaused && group.status().transferee !== node) return false
     return this.#isCaughtUp(group, node)
   }
 
@@ -218,7 +241,19 @@ export class Handover {
     return progress.match + maxLagEntries >= status.commit
   }
 
+  /** Undefined: there was none in this term. */
+  #lastTransfer(group: Group, to: NodeIndex): Transfer | undefined {
+    const last = this.#transfers.get(to)?.get(group.id)
+    return last?.term === group.term ? last : undefined
+  }
+
   #transfer(group: Group, to: NodeIndex): void {
+    if (group.status().transferee === to) return
+    const last = this.#lastTransfer(group, to)
+    const pauseMs = last === undefined ? retryMs.first : Math.min(2 * last.pauseMs, retryMs.most)
+    const transfers = this.#transfers.get(to) ?? new Map<GroupId, Transfer>()
+    transfers.set(group.id, { term: group.term, at: this.#clock.monotonic(), pauseMs })
+    this.#transfers.set(to, transfers)
     this.#begun.add()
     group.transferLeader(to)
   }

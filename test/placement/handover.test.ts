@@ -3,10 +3,12 @@ import { Handover } from '../../src/placement/handover.ts'
 import { MainWriters } from '../../src/placement/main-writers.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Table } from '../../src/ring/table.ts'
+import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { Cluster } from '../group/cluster.ts'
 
 const nodes = [1, 2, 3]
 const groups = [1, 2, 3, 4]
+const fifth = 5
 /** Node 1 should lead all. */
 const atStart: Table = { version: 1, partitions: groups.map(() => ({ replicas: nodes })) }
 
@@ -26,7 +28,7 @@ beforeEach(async () => {
   handovers = nodes.map((self) => {
     const handover = new Handover({
       self,
-      groups: () => groups.map((id) => cluster.group(self, id)),
+      groups: () => [...groups, fifth].flatMap((id) => cluster.node(self).host.get(id) ?? []),
       table: () => table,
       isUp: () => true,
       isFull: (node) => full.includes(node),
@@ -226,4 +228,59 @@ test('a node that is behind leads rather than one with a full disk', async () =>
   full = [1]
   await cluster.time.advance(1_000)
   expect(leaders()).toEqual([2, 2, 2, 2])
+})
+
+/** Node 2 still answers, and lacks only one entry of each group. But it never gets that. */
+function hangDiskOfSecond(): void {
+  const log = cluster.node(2).log as MemoryLog
+  log.stall(true)
+  for (const group of groups.map((id) => cluster.group(1, id)))
+    group.propose(Buffer.from('lacking'), group.term)
+}
+
+test('transfers that fail again and again hold up neither their partitions nor other transfers', async () => {
+  for (const node of cluster.up) await cluster.open(node, fifth)
+  cluster.group(1, fifth).campaign()
+  await cluster.time.advance(100)
+  hangDiskOfSecond()
+  const partitions = [...groups.map(() => ({ replicas: [2, 1, 3] })), { replicas: [3, 1, 2] }]
+  table = { version: 2, partitions }
+  let pausedMs = 0
+  for (let ms = 0; ms < 20_000; ms += 100) {
+    await cluster.time.advance(100)
+    if (cluster.group(1).status().transferee !== 0) pausedMs += 100
+  }
+  expect.soft(cluster.leader(fifth)?.id).toBe(3)
+  expect(pausedMs).toBeLessThan(3_000)
+})
+
+test('a transfer that has failed is tried again, and at once when the node has been away', async () => {
+  table = { version: 2, partitions: groups.map(() => ({ replicas: [2, 1, 3] })) }
+  cluster.isLost = (_from, _to, m) => m.kind === 'timeout-now' && m.to === 2
+  await cluster.time.advance(1_500)
+  cluster.isLost = (_from, _to, m) => m.kind === 'timeout-now' && m.to === 1
+  await cluster.time.advance(2_000)
+  expect(leaders()).toEqual([2, 2, 2, 2])
+  table = atStart
+  await cluster.time.advance(16_000)
+  cluster.isLost = () => false
+  handovers[1]!.down(1)
+  handovers[1]!.up(1, 2)
+  await cluster.time.advance(2_500)
+  expect(leaders()).toEqual([1, 1, 1, 1])
+})
+
+function drainFirst(): Promise<void> {
+  for (const handover of handovers) handover.drains(1, 1)
+  return cluster.time.passWhile(handovers[0]!.drain(2_000))
+}
+
+test.each([
+  ['stops', drainFirst],
+  ['has a full disk', () => void full.push(1)],
+])('a leader that %s turns to the next node if the first does not take over', async (_, go) => {
+  hangDiskOfSecond()
+  await go()
+  await cluster.time.advance(2_000)
+  expect(leaders()).toEqual([3, 3, 3, 3])
 })
