@@ -50,6 +50,8 @@ interface Looked {
   readonly files: ReadonlySet<FileId>
   /** Those of them that the bucket did not list. */
   readonly lost: readonly FileId[]
+  /** Objects that may have no manifest, and are still to be removed. */
+  readonly strays: Set<FileId>
 }
 
 /** Keeps files in a bucket of an S3 server: an object for each, `PARTITION/ID`. */
@@ -159,17 +161,29 @@ export class S3Store implements FileStore {
     const isDue =
       before === undefined || now - before.at > listEveryMs || (await this.#isBack(before.lost[0]))
     const suspects = isDue ? await this.#list(partition) : before.files
-    for (const file of new Set([...suspects, ...swept])) {
-      if (known.has(file)) continue
-      const found = await this.#deps.ask(file, { kind: 'file-find' })
-      if (found === null) await this.#bucket.remove(this.#keyOf(file))
-    }
+    const earlier = before?.strays ?? new Set()
+    const fresh = [...suspects, ...swept].filter((file) => !known.has(file) && !earlier.has(file))
+    const strays = new Set([...fresh, ...earlier])
     // An object is stored before its manifest is committed. Nobody asks the bucket for an empty file.
     const absent = isDue ? [...known.keys()].filter((file) => !suspects.has(file)) : before.lost
     const lost = absent.filter((file) => (known.get(file)?.size ?? 0) > 0)
-    this.#looked.set(partition, { at: isDue ? now : before.at, files: new Set(known.keys()), lost })
+    const at = isDue ? now : before.at
+    this.#looked.set(partition, { at, files: new Set(known.keys()), lost, strays })
     if (isDue && lost.length > 0) {
       this.#deps.logger.warn({ partition, files: lost.slice(0, maxLogged) }, this.#loss)
+    }
+    await this.#removeAll(strays)
+  }
+
+  /** Ends at the first failure, because the bucket may be down. That object goes last next time: it may be locked for good. */
+  async #removeAll(strays: Set<FileId>): Promise<void> {
+    for (const file of strays) {
+      strays.delete(file)
+      if ((await this.#deps.ask(file, { kind: 'file-find' })) !== null) continue
+      await this.#bucket.remove(this.#keyOf(file)).catch((error: unknown) => {
+        strays.add(file)
+        throw error
+      })
     }
   }
 

@@ -1,8 +1,6 @@
 import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
@@ -14,60 +12,26 @@ import type { S3Settings } from '../../src/files/bucket.ts'
 import { S3Store } from '../../src/files/s3-store.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { closeServers, emptyOf, listening, says, serverOf, takes } from './bucket-server.ts'
+import type { Answer } from './bucket-server.ts'
 import { FileWorld } from './file-world.ts'
 
 /** Answers of S3 servers that have a bad day. What they do on a good one: s3.test.ts. */
-type Answer = (request: IncomingMessage, response: ServerResponse) => void
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-bucket-'))
-const closing: (() => void)[] = []
-afterEach(() => closing.splice(0).forEach((close) => close()))
+afterEach(closeServers)
 afterAll(() => rmSync(folder, { recursive: true }))
-
-/** The last answer is for all further requests. */
-async function serverOf(...answers: readonly Answer[]): Promise<string> {
-  let count = 0
-  const server = createServer((request, response) => {
-    const answer = answers[Math.min(count++, answers.length - 1)]!
-    request.resume().on('end', () => answer(request, response))
-  })
-  return listening(server)
-}
-
-async function listening(server: Server): Promise<string> {
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  closing.push(() => {
-    server.closeAllConnections()
-    server.close()
-  })
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/files`
-}
 
 async function bucketOf(...answers: readonly Answer[]): Promise<Bucket> {
   const settings = { endpoint: await serverOf(...answers), accessKeyId: 'a', secretAccessKey: 'b' }
   return new Bucket(settings, { answerMs: 300, byteMs: 0, pausesMs: [1, 1] })
 }
 
-const says =
-  (status: number, code: string): Answer =>
-  (_, response) =>
-    response
-      .writeHead(status, { 'content-type': 'application/xml' })
-      .end(`<?xml version="1.0"?><Error><Code>${code}</Code><Message>no</Message></Error>`)
-const takes: Answer = (_, response) => response.writeHead(200, { etag: '"e"' }).end()
 const begins: Answer = (_, response) =>
   response.end(
     '<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>',
   )
 
-/** An empty bucket of the cluster `owner`. */
-const emptyOf =
-  (owner: () => string): Answer =>
-  ({ url }, response) =>
-    response
-      .setHeader('etag', '"e"')
-      .end(url!.includes('list-type') ? '<ListBucketResult></ListBucketResult>' : owner())
-
-function storeOf(settings: S3Settings, disks = ['us']): S3Store {
+function storeOf(settings: S3Settings, disks = ['us'], logger = silentLogger): S3Store {
   return new S3Store({
     settings,
     clusterId: 'us',
@@ -75,7 +39,7 @@ function storeOf(settings: S3Settings, disks = ['us']): S3Store {
     partitionOf: () => 1,
     ask: async () => null,
     clock: { now: Date.now, monotonic: () => 1 },
-    logger: silentLogger,
+    logger,
     metrics: noMetrics,
   })
 }
@@ -276,6 +240,36 @@ test('a file that came and went between two looks at the bucket is removed there
 const file = fileIdFromBytes(Buffer.alloc(16))
 const key = '1/AAAAAAAAAAAAAAAAAAAAAA'
 const facts = { size: 2, type: '', hash: createHash('sha256').update('ab').digest('hex'), at: 1 }
+
+test('an object that cannot be removed keeps no other, hides no loss, and costs no further list', async () => {
+  const [locked, other] = ['1/AQEBAQEBAQEBAQEBAQEBAQ', '1/AgICAgICAgICAgICAgICAg']
+  const objects = new Set([locked, other])
+  let isLocked = true
+  let lists = 0
+  const endpoint = await serverOf((request, response) => {
+    const asked = new URL(request.url!, 'http://a').pathname.slice('/files/'.length)
+    if (asked === key) return says(404, 'NoSuchKey')(request, response)
+    if (asked === locked && isLocked) return says(403, 'AccessDenied')(request, response)
+    if (request.method === 'DELETE') objects.delete(asked)
+    if (!request.url!.includes('list-type')) return response.end('us')
+    lists++
+    const found = [...objects].map((it) => `<Contents><Key>${it}</Key></Contents>`)
+    response.end(`<ListBucketResult>${found.join('')}</ListBucketResult>`)
+  })
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (_: object, line: string) => void warnings.push(line) }
+  const store = storeOf({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' }, ['us'], logger)
+  const tend = () => store.tend(1, new Map([[file, facts]]), true, [])
+  for (let round = 0; round < 3; round++) await expect(tend()).rejects.toThrow('AccessDenied')
+  expect({ objects, lists, warnings }).toEqual({
+    objects: new Set([locked]),
+    lists: 1,
+    warnings: [expect.stringContaining('lacks files: 1')],
+  })
+  isLocked = false
+  await tend()
+  expect(objects.size).toBe(0)
+})
 
 test.for(['xy', 'a', 'abc'])(
   'an object that has become %s is not read to its end',
