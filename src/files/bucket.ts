@@ -4,6 +4,7 @@ import { S3NetworkError, S3ServiceError } from 's3mini'
 import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
 import { tlsCureFor } from '../config/tls-cure.ts'
+import { boundsOf, sentInSteps, unlessSilent, Silent, tooLong, watched } from './bucket-pace.ts'
 import { clientOf, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
 
@@ -52,7 +53,7 @@ export class BucketFailed extends Error {
 export interface BucketPatience {
   /** Until it begins to answer, and then for each `stepBytes` of the answer. */
   readonly answerMs: number
-  /** More for each byte that it is sent. */
+  /** More for each byte that it is sent. That time begins anew whenever the line takes a piece. */
   readonly byteMs: number
   /** Servers refuse requests now and then, and restart: each is sent again after these pauses. */
   readonly pausesMs: readonly number[]
@@ -60,12 +61,6 @@ export interface BucketPatience {
 
 const patience: BucketPatience = { answerMs: 20_000, byteMs: 0.01, pausesMs: [300, 1_500] }
 
-/** An answer that brings less than this in `answerMs` drips, bytes. It counts as silent. */
-const stepBytes = 16 * 1024
-/** S3 sends blanks for minutes while it puts parts together. So a POST may drip for so many times `answerMs`. */
-const postSteps = 30
-/** Largest answer that is no object, such as a page of a list or an error, bytes. Above: the request has failed. */
-const maxTextBytes = 16 * 1024 * 1024
 /** Largest object that is read into memory, bytes. No part of a backup is larger. Above: likewise. */
 const maxWholeBytes = 1024 ** 3
 
@@ -233,8 +228,11 @@ export class Bucket {
     for (const pauseMs of [...pausesMs, null]) {
       const given = new AbortController()
       try {
-        const answering = fetch(input, { ...init, redirect: 'manual', signal: given.signal })
-        const answer = await inTime(answering, answerMs + bytes * byteMs)
+        const whole = { ...init, redirect: 'manual', signal: given.signal } as const
+        const answer = await unlessSilent(
+          (moved) => fetch(input, sentInSteps(whole, moved)),
+          answerMs + bytes * byteMs,
+        )
         if (answer.status < 500 || pauseMs === null) {
           return watched(answer, boundsOf(answer, init, answerMs), given)
         }
@@ -264,7 +262,6 @@ async function onlyList(answer: Response): Promise<Response> {
   return new Response(body)
 }
 
-const tooLong = 'the answer is too long'
 const pageRepeats = 'a list comes to the same page again'
 const noNextPage = 'a list is not complete, and names no next page'
 const settingsCure = 'in the file that file-s3 or backup-s3 names'
@@ -309,67 +306,4 @@ function codeOf(error: unknown): string {
   if (error instanceof S3NetworkError) return error.code ?? error.message
   const { cause, message } = error as Error
   return (cause as NodeJS.ErrnoException | undefined)?.code ?? message
-}
-
-class Silent extends Error {
-  override readonly name = 'Silent'
-}
-
-interface BodyBounds {
-  /** For any piece, and for `stepBytes`, ms. */
-  readonly pieceMs: number
-  readonly stepMs: number
-  readonly maxBytes: number
-}
-
-/** Whoever asks for an object knows how long that may be. */
-function boundsOf({ ok, url }: Response, { method }: RequestInit, answerMs: number): BodyBounds {
-  const isObject = ok && method === 'GET' && new URL(url).search === ''
-  return {
-    pieceMs: answerMs,
-    stepMs: method === 'POST' ? postSteps * answerMs : answerMs,
-    maxBytes: isObject ? Infinity : maxTextBytes,
-  }
-}
-
-/**
- * The same answer, whose body fails if it stalls, drips or is too long, whoever reads it. The time runs only while somebody
- * waits for a piece, so a slow reader does no harm.
- */
-function watched(answer: Response, bounds: BodyBounds, request: AbortController): Response {
-  if (answer.body === null) return answer
-  const pieces: ReadableStreamDefaultReader<Uint8Array> = answer.body.getReader()
-  let bytes = 0
-  let step = { endsAt: stepBytes, leftMs: bounds.stepMs }
-  const pull = async (body: ReadableStreamDefaultController): Promise<void> => {
-    try {
-      if (step.leftMs <= 0) throw new Silent('the answer drips')
-      const began = performance.now()
-      const { done, value } = await inTime(pieces.read(), bounds.pieceMs)
-      if (done) return body.close()
-      if ((bytes += value.length) > bounds.maxBytes) throw new Error(tooLong)
-      if (bytes < step.endsAt) step.leftMs -= performance.now() - began
-      else step = { endsAt: bytes + stepBytes, leftMs: bounds.stepMs }
-      body.enqueue(value)
-    } catch (error) {
-      request.abort()
-      throw error
-    }
-  }
-  const body = new ReadableStream({ pull, cancel: () => request.abort() }, { highWaterMark: 0 })
-  return new Response(body, { status: answer.status, headers: answer.headers })
-}
-
-async function inTime<T>(work: Promise<T>, ms: number): Promise<T> {
-  const late = new AbortController()
-  try {
-    return await Promise.race([
-      work,
-      pause(ms, undefined, { signal: late.signal }).then(() => {
-        throw new Silent(`no answer within ${ms} ms`)
-      }),
-    ])
-  } finally {
-    late.abort()
-  }
 }
