@@ -54,6 +54,9 @@ const probeAnswer = '0'
 /** Why a connection ends when its upgrade was answered by 403, as far as the platform tells that. */
 export const keyRefused = 'the server does not accept this API key'
 
+/** Why a connection ends that was silent for too long. */
+export const nothingHeard = 'nothing heard'
+
 /** One WebSocket to one node, from the upgrade to the end. It does not reconnect. */
 export class Connection {
   readonly #options: ConnectionOptions
@@ -101,7 +104,7 @@ export class Connection {
       longest,
       maxMs,
       ask: () => this.#socket.send(probe),
-      dead: () => this.close('nothing heard'),
+      dead: () => this.close(nothingHeard),
     })
   }
 
@@ -149,7 +152,7 @@ export class Connection {
     if (!this.#isOpen) return
     const now = this.#deps.clock.monotonic()
     if (this.#hasAsked && now - this.#heardAt > this.#options.silenceMs) {
-      this.close('nothing heard')
+      this.close(nothingHeard)
     } else {
       this.#hasAsked = true
       this.#socket.send(probe)

@@ -1,7 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { Cancel } from '../ports.ts'
 import { clientProtocol } from '../wire/versions.ts'
-import { Connection, keyRefused } from './connection.ts'
+import { Connection, keyRefused, nothingHeard } from './connection.ts'
 import { askForBest, type Discovery } from './discovery.ts'
 import { LongestPause } from './long-pauses.ts'
 import { isFinal, notSent, type CallOutcome } from './outcome.ts'
@@ -32,10 +32,10 @@ export interface LiveSessionOptions {
   readonly userAgent?: string
   /** Of the person, such as `de-CH`. Default: that of the browser. */
   readonly language?: string
-  /** Default deadline of a request, ms. */
+  /** Default deadline of a request, ms. One that is sent gets 1 s more for each 5 kB. */
   readonly requestTimeoutMs?: number
   readonly connectTimeoutMs?: number
-  /** A connection on which nothing arrives for this long is given up, ms. */
+  /** A connection on which nothing arrives for this long is given up, ms. The next one gets twice as long. */
   readonly silenceMs?: number
   /**
    * For phones: be silent for as long as the network and the server allow, up to minutes, instead of 5 s. So a
@@ -227,6 +227,8 @@ export class LiveSession {
   #open(address: string): void {
     const { connectTimeoutMs = 5_000, silenceMs = 15_000 } = this.#options
     const options = { ...this.#options, address, connectTimeoutMs, silenceMs }
+    // A large message on a slow line looks like silence, and would end this connection, too.
+    if (this.#whyLost.includes(nothingHeard)) options.silenceMs *= 2
     try {
       this.#connection = new Connection(options, this.#deps, {
         open: () => this.#hi(),
@@ -309,7 +311,7 @@ export class LiveSession {
   }
 
   #transmit(id: string, text: string): void {
-    this.#requests.sent(id)
+    this.#requests.sent(id, text.length)
     this.#connection?.send(text)
   }
 

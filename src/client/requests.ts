@@ -13,7 +13,7 @@ export type AnswerDone = (answer: RequestAnswer) => void
 
 interface Pending {
   readonly id: string
-  readonly dueAt: number
+  dueAt: number
   /** Answers that are still to come. A `{get}` of three words gets three. */
   left: number
   readonly metas: Meta[]
@@ -51,10 +51,12 @@ export class ClientRequests {
     return this.#pending.has(id)
   }
 
-  /** From now on only the server knows whether it happens. */
-  sent(id: string): void {
+  /** From now on only the server knows whether it happens. It gets the time that its `bytes` need on a slow line. */
+  sent(id: string, bytes = 0): void {
     const pending = this.#pending.get(id)
-    if (pending !== undefined) pending.isSent = true
+    if (pending === undefined) return
+    pending.isSent = true
+    pending.dueAt += bytes / slowBytesPerMs
   }
 
   /** True if a request that was sent still waits for its answer. */
@@ -118,6 +120,9 @@ export class ClientRequests {
     }
   }
 }
+
+/** The slowest line on which the largest message gets through: 5 kB/s. */
+const slowBytesPerMs = 5
 
 /** How late a passed deadline may be noticed, ms. */
 const sweepMs = 25
