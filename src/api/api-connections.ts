@@ -2,7 +2,7 @@ import { createServer } from 'node:http'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { CertificateSource, Metrics, Timers } from '../ports.ts'
-import { cutIfUnread } from '../session/request-body.ts'
+import { watchTransfer } from '../session/request-body.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
 import { tlsServer } from '../session/tls-server.ts'
 
@@ -10,15 +10,13 @@ import { tlsServer } from '../session/tls-server.ts'
 const handshakeMs = 5_000
 /** How long the headers of a call may take, ms. */
 const headersTimeoutMs = 30_000
-/** How long headers and body may take, ms: the body may be a large file. */
-const requestTimeoutMs = 600_000
 /** An idle connection is kept for the next call, ms: longer than the proxies before it usually do. */
 const keepAliveMs = 65_000
 
 export interface ApiConnectionsDeps {
   /** Above: closed at once. */
   readonly maxConnections: number
-  /** How long a program may take nothing of its answer, ms. Above: cut. */
+  /** How long a program may take nothing of its answer, or send next to nothing of its body, ms. Above: cut. */
   readonly stallMs: number
   /** If given, the API is served by TLS only. */
   readonly certificate?: CertificateSource | undefined
@@ -37,7 +35,7 @@ export class ApiConnections {
   }
 
   serverFor(handler: (request: IncomingMessage, response: ServerResponse) => void): Server {
-    const { certificate, maxConnections, stallMs, metrics } = this.#deps
+    const { certificate, maxConnections, stallMs, timers, metrics } = this.#deps
     const crowded = metrics.counter(
       'api_crowded_connections_total',
       'Connections to the API cut because too many calls waited on them for their turn',
@@ -46,14 +44,14 @@ export class ApiConnections {
       (request, response) => {
         this.#underWay.add(response)
         response.once('close', () => this.#underWay.delete(response))
-        cutIfUnread(response)
+        watchTransfer(request, response, timers, stallMs, () => request.socket.destroy())
         handler(request, response)
       },
       () => crowded.add(),
     )
     const common = {
       headersTimeout: headersTimeoutMs,
-      requestTimeout: requestTimeoutMs,
+      requestTimeout: 0, // the body may be a large file: only its pace is limited
       keepAliveTimeout: keepAliveMs,
     }
     const server =

@@ -54,7 +54,7 @@ export function watchTransfer(
 }
 
 /** The `timeout` of the server cuts a client that takes nothing of this response, but not one that waits for it. */
-export function cutIfUnread(response: ServerResponse): void {
+function cutIfUnread(response: ServerResponse): void {
   response.on('timeout', () => {
     if (response.writableLength > 0) response.req.socket.destroy()
   })

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { ApiServer } from '../../src/api/api-server.ts'
 import type { ApiFamily } from '../../src/api/api-server.ts'
 import type { Api } from '../../src/api/operation.ts'
@@ -77,4 +78,31 @@ test('a program that takes nothing of its answer is cut, but not while it waits 
   expect(hasWaited).toBe(true)
   socket.destroy()
   await server.close()
+})
+
+test('a body may take as long as it likes, but not drip', async () => {
+  let sending: IncomingMessage | undefined
+  const { server, due, port } = await apiWith((app) =>
+    app.post(
+      '/call',
+      { onRequest: ({ raw }) => new Promise(() => (sending = raw.resume())) },
+      () => '',
+    ),
+  )
+  onTestFinished(() => server.close())
+  const program = await RawClient.open(port)
+  program.socket.write('POST /call HTTP/1.1\r\nHost: x\r\nContent-Length: 999999\r\n\r\n')
+  await eventually(() => sending !== undefined)
+  const { socket } = sending!
+  expect(socket).toHaveProperty('server.requestTimeout', 0) // Node's own clock cannot be set
+  for (const [bytes, isCut] of [
+    [70_000, false],
+    [10, true],
+  ] as const) {
+    const all = socket.bytesRead + bytes
+    program.socket.write(Buffer.alloc(bytes))
+    await eventually(() => socket.bytesRead === all)
+    due.shift()!()
+    expect(socket.destroyed).toBe(isCut)
+  }
 })
