@@ -17,7 +17,7 @@ export interface AdminCall {
   readonly operator?: string | undefined
   /** The same again is a repetition of this call. */
   readonly key?: string | undefined
-  /** Begins when the name has been looked up. */
+  /** Begins when the name has been looked up, and anew with each `stepBytes` of the reply. */
   readonly timeoutMs: number
 }
 
@@ -41,6 +41,8 @@ const bytesType = 'application/octet-stream'
 
 /** The longest reply that is read. No node sends a longer one. */
 const maxReplyBytes = 16 * 1024 * 1024
+/** A reply that brings so much within the time of the call is on its way, bytes. */
+const stepBytes = 16 * 1024
 
 /** Resolves with any reply, whatever its status. Rejects when none comes in time. */
 export function adminCall(address: string, call: AdminCall): Promise<AdminReply> {
@@ -55,12 +57,14 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
     ...(body === undefined ? {} : { 'content-type': isBytes ? bytesType : 'application/json' }),
   }
   return new Promise((resolve, reject) => {
+    let beginAnew: () => void
     const sent = request(
       { host, port, path, method, headers, agent: call.agent ?? false, lookup: sharedLookup },
       (answer) => {
         const parts: Buffer[] = []
         let bytes = 0
         answer.on('data', (part: Buffer) => {
+          if ((bytes % stepBytes) + part.length >= stepBytes) beginAnew()
           bytes += part.length
           if (bytes > maxReplyBytes) sent.destroy(new Error(`${address} answers without end`))
           else parts.push(part)
@@ -80,11 +84,17 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
       },
     )
     sent.once('socket', (socket) => {
-      const cancel = afterLookup({ socket, host }, machineTimers, timeoutMs, (why) => {
-        const says = why === 'deadline' ? `${address} did not answer in ${timeoutMs} ms` : why
-        sent.destroy(new Error(says))
-      })
-      sent.on('close', cancel)
+      const begin = () =>
+        afterLookup({ socket, host }, machineTimers, timeoutMs, (why) => {
+          const says = why === 'deadline' ? `${address} did not answer in ${timeoutMs} ms` : why
+          sent.destroy(new Error(says))
+        })
+      let cancel = begin()
+      beginAnew = () => {
+        cancel()
+        if (!sent.destroyed) cancel = begin()
+      }
+      sent.on('close', () => cancel())
     })
     sent.on('error', (error: NodeJS.ErrnoException) => {
       // The node had closed a connection that nobody used, so it has not seen the request.

@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Counter } from '../ports.ts'
+import { hasBody } from '../session/request-body.ts'
 
 /** Connections to the admin address. Above: the one that has been idle for longest is closed. */
 export const maxAdminConnections = 32
@@ -39,5 +40,18 @@ export function boundConnections(
       open.delete(socket)
       open.set(socket, null)
     })
+  })
+}
+
+/** Cuts a body that takes longer than `withinMs`, unless it has the admin token: a restore sends megabytes, perhaps over a slow line. */
+export function hurryStrangers(
+  server: Server,
+  hasToken: (request: IncomingMessage) => boolean,
+  withinMs: number,
+): void {
+  server.on('request', (request) => {
+    if (!hasBody(request) || hasToken(request)) return
+    const late = setTimeout(() => request.complete || request.socket.destroy(), withinMs).unref()
+    request.once('close', () => clearTimeout(late))
   })
 }

@@ -8,7 +8,7 @@ import { splitAddress } from '../config/address.ts'
 import type { Backups } from '../backup/backups.ts'
 import { backupRoutes } from './backup-routes.ts'
 import { changeRoutes } from './admin-changes.ts'
-import { boundConnections } from './admin-connections.ts'
+import { boundConnections, hurryStrangers } from './admin-connections.ts'
 import { adminRefusals } from './admin-refusals.ts'
 import type { Administration } from './administration.ts'
 import { consoleRoutes } from './console.ts'
@@ -61,6 +61,7 @@ export interface AdminOptions {
 
 const maxBodyBytes = 4 * 1024
 const maxTopicLength = 256
+/** For the headers, and then for a body without the admin token, ms. Above: closed. */
 const requestTimeoutMs = 10_000
 /** A connection on which nothing moves for so long is closed, ms: longer than a part of a restore takes on a slow disk. */
 const silenceMs = 60_000
@@ -77,7 +78,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   const app = fastify({
     logger: false,
     bodyLimit: maxBodyBytes,
-    requestTimeout: requestTimeoutMs,
+    http: { headersTimeout: requestTimeoutMs },
     connectionTimeout: silenceMs,
     forceCloseConnections: true,
     routerOptions: { maxParamLength: 16_384 }, // a path may list 500 messages; the default is 100 characters
@@ -100,6 +101,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
     'Connections to the admin address that were closed because too many were open',
   )
   boundConnections(app.server, (request) => hasToken(request, options), refused)
+  hurryStrangers(app.server, (request) => hasToken(request, options), requestTimeoutMs)
   const { host, port } = splitAddress(options.listen)
   await app.listen({ host, port, exclusive: true })
   const at = app.server.address() as AddressInfo

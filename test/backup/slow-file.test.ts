@@ -1,11 +1,16 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
-import type { Socket } from 'node:net'
+import { createServer, request } from 'node:http'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { AddressInfo, Socket } from 'node:net'
 import fastify from 'fastify'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import { backupRoutes } from '../../src/admin/backup-routes.ts'
+import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { Backups } from '../../src/backup/backups.ts'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
-import { EmptyCluster } from '../../src/cli/cluster/backup-client.ts'
+import { EmptyCluster, partsOf } from '../../src/cli/cluster/backup-client.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 
 const id = fileIdFromBytes(new Uint8Array(16).fill(1))
@@ -50,3 +55,75 @@ test('the node does not close that connection for its silence', async () => {
   await sent
   expect(socket.timeout).toBeGreaterThan(0)
 })
+
+/** A command has made a call, and the test plays the line to the node. */
+async function onLine(method: 'GET' | 'POST', body?: Uint8Array) {
+  const server = createServer()
+  onTestFinished(() => (vi.useRealTimers(), server.closeAllConnections(), void server.close()))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const parts = partsOf(new AdminClient(`127.0.0.1:${(server.address() as AddressInfo).port}`))
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const ended = parts.call(method, '/', body).then(() => 'done', String)
+  const [asked, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse]
+  asked.resume()
+  return { ended, response }
+}
+
+test('a part of a restore may have a quarter of a line of 30 kB/s', async () => {
+  const { ended, response } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
+  vi.advanceTimersByTime((4 * 1024 * 1024) / 7.5)
+  response.end('{}')
+  expect(await ended).toBe('done')
+})
+
+test.for([
+  ['may keep coming', 20_000, 'done'],
+  ['must not drip', 10, 'did not answer'],
+] as const)('a part of a backup %s', async ([, bytes, outcome]) => {
+  const { ended, response } = await onLine('GET')
+  const begun = published<{ response: IncomingMessage }>('http.client.response.finish')
+  response.flushHeaders()
+  const answer = (await begun).response
+  for (let step = 0; step < 2; step++) {
+    response.write(Buffer.alloc(bytes))
+    await once(answer, 'data')
+    vi.advanceTimersByTime(30_000)
+  }
+  response.end()
+  expect(await ended).toContain(outcome)
+})
+
+test.for([
+  ['with the admin token may take long', 'x', false],
+  ['without it has 10 s', 'y', true],
+] as const)('a body %s', async ([, token, isCut]) => {
+  const admin = await openAdminHttp({
+    listen: '127.0.0.1:0',
+    token: () => 'x',
+    clusterName: 'c',
+    facts: () => undefined,
+    administration: () => undefined,
+    people: () => undefined,
+    backups: () => undefined,
+    metrics: new MetricRegistry({}),
+  })
+  onTestFinished(() => (vi.useRealTimers(), admin.close()))
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const begun = published<{ socket: Socket; server: Server }>('http.server.request.start')
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/octet-stream' }
+  request(`http://${admin.address}/v1/restores/b/partitions/1`, { method: 'POST', headers })
+    .on('error', () => {}) // it is never ended
+    .write('rows')
+  const { socket, server } = await begun
+  vi.advanceTimersByTime(10_000)
+  expect(socket.destroyed).toBe(isCut)
+  expect(server).toMatchObject({ requestTimeout: 0, headersTimeout: 10_000 }) // Node's own clock cannot be set
+})
+
+/** What Node tells next on this channel. */
+function published<T>(channel: string): Promise<T> {
+  return new Promise((resolve) => {
+    const hear = (message: unknown) => (unsubscribe(channel, hear), resolve(message as T))
+    subscribe(channel, hear)
+  })
+}

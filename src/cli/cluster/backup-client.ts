@@ -16,6 +16,8 @@ import { AdminRefused, AdminUnclear } from './admin-client.ts'
 
 /** A part is there within ms, or after an election. ms */
 const partTimeoutMs = 40_000
+/** More for each byte that is sent, ms: 5 kB/s, because four parts share the line. */
+const sendByteMs = 0.2
 /** The last part of a file is answered when its keepers have all of it. That may take this much more for each byte, ms: 50 kB/s. */
 const keepByteMs = 0.02
 /** Longer than any election, ms. */
@@ -37,7 +39,7 @@ export function partsOf(admin: AdminClient) {
       method: 'GET' | 'POST' | 'DELETE',
       path: string,
       body?: Uint8Array,
-      timeoutMs = partTimeoutMs,
+      timeoutMs = partTimeoutMs + Math.ceil((body?.length ?? 0) * sendByteMs),
     ) => {
       const until = performance.now() + patienceMs
       for (;;) {
