@@ -34,6 +34,7 @@ const versions = [
   '0.3.16',
   '0.3.17',
   '0.3.18',
+  '0.3.19',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
