@@ -297,7 +297,7 @@ test('a user is erased here and in older backups', async () => {
     expect(await show(id)).not.toContain('we are back')
     expect((await runProgram('backup', 'verify', place, id)).code).toBe(0)
   }
-})
+}, 180_000) // backups take a low priority, so beside other tests this needs many times its 8 s
 
 test('a cluster backs itself up', async () => {
   const folder = join(place, 'own')
