@@ -12,6 +12,7 @@ import {
   forgetStart,
   noteStart,
   refuseDamaged,
+  refuseMergedDamage,
   refuseNonsense,
   setAside,
   wasStartCutShort,
@@ -19,6 +20,7 @@ import {
 } from '../store/damage.ts'
 import { storeFolder } from '../store/folders.ts'
 import { closeAll } from '../store/close-all.ts'
+import { keepTables } from '../store/kept-tables.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import { damagedTable } from '../store/table-file.ts'
@@ -62,6 +64,13 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
       if (wasStartCutShort(store))
         deps.logger.info({}, 'the last start was cut short: all tables are verified first')
       await refuseDamaged(store)
+      await refuseMergedDamage(store)
+      await keepTables(store).catch((error: unknown) => {
+        deps.logger.warn(
+          { error: String(error) },
+          'damage in a table may be missed if it is merged',
+        )
+      })
       await noteStart(store)
       const opened = await openBoth(config, deps)
       opened.store.scrub?.(deps.timers, deps.logger)

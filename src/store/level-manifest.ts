@@ -7,10 +7,12 @@ import { Varints } from './varints.ts'
  * checksum, length (2 bytes), place in the record (1: all of it, 2: its beginning, 3: its middle, 4: its end).
  * LevelDB documents it as its log format.
  */
-const blockBytes = 32 * 1024
+export const recordBlockBytes = 32 * 1024
 const headBytes = 7
 const [whole, beginning, , end] = [1, 2, 3, 4]
-const [oldestWalTag, newTableTag] = [2, 7]
+const [oldestWalTag, removedTableTag, newTableTag] = [2, 6, 7]
+/** Behind each of our keys LevelDB stores the number and the kind of its write. */
+export const keyTrailerBytes = 8
 
 /** What LevelDB will go by when it is opened next. */
 export interface LevelManifest {
@@ -21,14 +23,26 @@ export interface LevelManifest {
   readonly wals: readonly number[]
   /** The numbers of all table files that it has ever named. Each was synced before. */
   readonly tables: ReadonlySet<number>
+  /** Those of them that LevelDB has not merged into others. */
+  readonly inUse: ReadonlySet<number>
+}
+
+/** The first and the last key of a table, with one character for each byte. */
+export type TableKeys = readonly [first: string, last: string]
+
+/** One record of a manifest. A table that moves to another level is removed, and then added. */
+export interface ManifestEdit {
+  oldestWal: number | null
+  readonly removed: number[]
+  readonly added: [table: number, keys: TableKeys][]
 }
 
 /** Null: the store is new, or its manifest is missing or makes no sense, which LevelDB says itself. */
 export async function readManifest(dir: string): Promise<LevelManifest | null> {
   const names = await readdir(dir)
   if (!names.includes('CURRENT')) return null
-  const name = (await readFile(join(dir, 'CURRENT'), 'utf8')).trim()
-  const said = names.includes(name) ? editsIn(await readFile(join(dir, name))) : null
+  const name = await manifestName(dir)
+  const said = names.includes(name) ? sumOf(await readFile(join(dir, name))) : null
   if (said === null) return null
   const logs = names.flatMap((it) => /^(\d+)\.log$/.exec(it)?.[1] ?? []).map(Number)
   return {
@@ -38,34 +52,59 @@ export async function readManifest(dir: string): Promise<LevelManifest | null> {
   }
 }
 
-function editsIn(manifest: Buffer): Pick<LevelManifest, 'oldestWal' | 'tables'> | null {
-  let oldestWal: number | null = null
-  const tables = new Set<number>()
-  try {
-    for (const edit of recordsOf(manifest)) {
-      const reader = new Varints(edit)
-      while (reader.at < edit.length) {
-        const tag = reader.next()
-        const pass = fieldsOf[tag]
-        if (tag === oldestWalTag) oldestWal = reader.next()
-        else if (tag === newTableTag) tables.add(newTable(reader))
-        else if (pass === undefined) return null
-        else pass(reader)
-      }
-    }
-  } catch (error) {
-    if (error instanceof RangeError) return null // a record ends in the middle of a number
-    throw error
-  }
-  return oldestWal === null ? null : { oldestWal, tables }
+/** LevelDB begins a new manifest with each opening. */
+export async function manifestName(dir: string): Promise<string> {
+  return (await readFile(join(dir, 'CURRENT'), 'utf8')).trim()
 }
 
-/** Reads level, number, size, first and last key, and returns the number. */
-function newTable(reader: Varints): number {
+export function tableName(table: number): string {
+  return `${String(table).padStart(6, '0')}.ldb`
+}
+
+function sumOf(manifest: Buffer): Omit<LevelManifest, 'name' | 'wals'> | null {
+  let oldestWal: number | null = null
+  const [tables, inUse] = [new Set<number>(), new Set<number>()]
+  try {
+    for (const [record] of recordsOf(manifest)) {
+      const edit = editOf(record)
+      oldestWal = edit.oldestWal ?? oldestWal
+      for (const table of edit.removed) inUse.delete(table)
+      for (const [table] of edit.added) for (const set of [tables, inUse]) set.add(table)
+    }
+  } catch (error) {
+    if (error instanceof RangeError) return null
+    throw error
+  }
+  return oldestWal === null ? null : { oldestWal, tables, inUse }
+}
+
+/** Throws RangeError if the record makes no sense. */
+export function editOf(record: Buffer): ManifestEdit {
+  const edit: ManifestEdit = { oldestWal: null, removed: [], added: [] }
+  const reader = new Varints(record)
+  const key = (): string => {
+    const length = reader.next()
+    reader.at += length
+    return record.toString('latin1', reader.at - length, reader.at - keyTrailerBytes)
+  }
+  while (reader.at < record.length) {
+    const tag = reader.next()
+    const pass = fieldsOf[tag]
+    if (tag === oldestWalTag) edit.oldestWal = reader.next()
+    else if (tag === removedTableTag) edit.removed.push(tableBehindLevel(reader))
+    else if (tag === newTableTag) {
+      const table = tableBehindLevel(reader)
+      number(reader) // its size
+      edit.added.push([table, [key(), key()]])
+    } else if (pass === undefined) throw new RangeError(`the manifest has the unknown tag ${tag}`)
+    else pass(reader)
+  }
+  return edit
+}
+
+function tableBehindLevel(reader: Varints): number {
   number(reader)
-  const table = reader.next()
-  for (const pass of [number, bytes, bytes]) pass(reader)
-  return table
+  return reader.next()
 }
 
 const number = (reader: Varints): void => void reader.next()
@@ -80,15 +119,17 @@ const fieldsOf: Readonly<Record<number, (reader: Varints) => void>> = {
   3: number, // next file
   4: number, // last sequence
   5: (it) => (number(it), bytes(it)), // level and key where a compaction goes on
-  6: (it) => (number(it), number(it)), // level and number of a removed file
   9: number, // previous log
 }
 
-/** Ends with the last whole record. What is damaged before, LevelDB finds itself. */
-export function* recordsOf(file: Buffer): Generator<Buffer> {
+/**
+ * Yields each record from the byte `from` on, and where it ends. `file` begins with a block. Ends with the last whole record. What
+ * is damaged before, LevelDB finds itself.
+ */
+export function* recordsOf(file: Buffer, from = 0): Generator<[record: Buffer, end: number]> {
   let pieces: Buffer[] = []
-  for (let at = 0; at + headBytes <= file.length;) {
-    const left = blockBytes - (at % blockBytes)
+  for (let at = from; at + headBytes <= file.length;) {
+    const left = recordBlockBytes - (at % recordBlockBytes)
     const length = file.readUInt16LE(at + 4)
     const kind = file[at + 6] ?? 0
     if (left < headBytes || kind === 0) {
@@ -100,6 +141,6 @@ export function* recordsOf(file: Buffer): Generator<Buffer> {
     at += headBytes + length
     if (kind === whole || kind === beginning) pieces = []
     pieces.push(piece)
-    if (kind === whole || kind === end) yield Buffer.concat(pieces)
+    if (kind === whole || kind === end) yield [Buffer.concat(pieces), at]
   }
 }

@@ -23,7 +23,7 @@ export async function hasLostWrites(dir: string): Promise<boolean> {
   let next: number | null = null
   for (const number of wals) {
     const wal = await readFile(join(dir, `${String(number).padStart(6, '0')}.log`))
-    for (const batch of recordsOf(wal)) {
+    for (const [batch] of recordsOf(wal)) {
       const first = Number(batch.readBigUInt64LE(0))
       if (next !== null && first !== next) return true
       next = first + batch.readUInt32LE(8)

@@ -1,3 +1,4 @@
+import { keyAfter } from './keys.ts'
 import { LevelRows } from './level-rows.ts'
 import { RowCursor } from './message-blocks.ts'
 import type { PlainLevel } from './plain-level.ts'
@@ -46,16 +47,26 @@ export async function readRange(db: Db, query: RangeQuery): Promise<Pair[]> {
   return found
 }
 
+export interface LevelSnapshotDeps {
+  /** LevelDB has been closed since, to be opened anew. */
+  readonly isLost: () => boolean
+  readonly unreadable: (cause: unknown) => never
+  /** Rejects if a file that holds rows of the range is damaged. */
+  readonly verify: (range: KeyRange) => Promise<void>
+}
+
+/** Its rows go to other nodes and into backups, where damage would get a right checksum. So their files are verified first. */
 export class LevelSnapshot implements StoreSnapshot {
   readonly #db: Db
   readonly #view: View
   readonly #isLost: () => boolean
   readonly #unreadable: (cause: unknown) => never
+  readonly #verify: LevelSnapshotDeps['verify']
   #closing: Promise<void> | null = null
 
-  /** `isLost`: LevelDB has been closed since, to be opened anew. */
-  constructor(db: Db, isLost: () => boolean, unreadable: (cause: unknown) => never) {
+  constructor(db: Db, { isLost, unreadable, verify }: LevelSnapshotDeps) {
     this.#db = db
+    this.#verify = verify
     this.#isLost = isLost
     this.#unreadable = (cause) => {
       if (isLost()) throw new ViewLost({ cause })
@@ -74,12 +85,17 @@ export class LevelSnapshot implements StoreSnapshot {
     if (this.#isLost()) throw new ViewLost()
     if (this.#closing !== null) throw new Error('the view is closed')
     const { iterator, cursor } = cursorOn(this.#db, this.#view, { gte, lt }, chunkBytes)
+    let from = gte
     try {
       for (;;) {
         // Ends by number of pairs, or in LevelDB's binding when enough bytes have gathered.
         const pairs = await cursor.next(maxPairsPerChunk).catch(this.#unreadable)
-        if (pairs === null) return
-        if (pairs.length > 0 && !(await chunk(pairs))) break
+        if (pairs === null) return await this.#verify({ gte: from, lt })
+        const last = pairs.at(-1)?.[0]
+        if (last === undefined) continue
+        await this.#verify({ gte: from, lt: keyAfter(last) })
+        from = last
+        if (!(await chunk(pairs))) break
       }
       await iterator.confirm().catch(this.#unreadable)
     } finally {

@@ -3,7 +3,7 @@ import type { Logger, Metrics, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
-import { hasStore, isRefused, noteDamage } from './damage.ts'
+import { hasStore, isRefused, noteDamage, refuseMergedDamage } from './damage.ts'
 import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { readManifest } from './level-manifest.ts'
 import { keyAfter } from './keys.ts'
@@ -67,13 +67,14 @@ const maxDoubledBytes = 8 * 1024 * 1024
 /** Rows of a range that are removed at once. All other writes wait meanwhile. */
 const maxClearedRows = 1_024
 
-/** The store on LevelDB. It relies on LevelDB's own checksums; see docs/internals/store.md. */
+/** The store on LevelDB; see docs/internals/store.md. */
 export class LevelStore implements Store {
   /** As `storeFormat`, or older. */
   readonly format: number
   #doubtful: boolean
   readonly #dir: string
   readonly #db: Db
+  readonly #metrics: Metrics
   readonly #lasting: LastingLevel
   readonly #queue: WriteQueue
   readonly #space: Space
@@ -94,6 +95,7 @@ export class LevelStore implements Store {
     this.format = format
     this.#dir = dir
     this.#db = db
+    this.#metrics = options.metrics
     this.#doubtful = doubtful
     this.#free = options.space ?? unwatchedSpace
     const lasting = new LastingLevel(db, this.#free)
@@ -106,16 +108,21 @@ export class LevelStore implements Store {
       },
       options,
     )
+    // Merged tables take their space until they are verified.
+    const sweep = () => this.#scrub?.sweep()
     this.#space = new Space(
       {
         size: ({ gte, lt }) => lasting.read(() => db.sizeOf(gte, lt)),
-        compact: ({ gte, lt }) => lasting.read(() => db.compact(gte, lt)),
+        compact: ({ gte, lt }) => lasting.read(() => db.compact(gte, lt)).then(sweep),
       },
       options.metrics,
     )
     this.#removed = new RemovedRanges((range) => this.reclaim(range, Infinity))
     this.#doubled = new RemovedRanges(({ gte, lt }) =>
-      lasting.write(() => db.compact(gte, lt)).then(() => true),
+      lasting
+        .write(() => db.compact(gte, lt))
+        .then(sweep)
+        .then(() => true),
     )
   }
 
@@ -236,9 +243,11 @@ export class LevelStore implements Store {
   }
 
   scrub(timers: Timers, logger: Logger): void {
+    if (this.#closing !== null) return
     this.#scrub ??= new Scrub({
       dir: this.#dir,
       timers,
+      metrics: this.#metrics,
       damaged: (fault) => {
         const cause = Object.assign(new Error(fault), { code: 'LEVEL_CORRUPTION' })
         logger.error(
@@ -252,8 +261,13 @@ export class LevelStore implements Store {
     })
   }
 
-  async verify(range: KeyRange): Promise<void> {
-    await this.#scrub?.checkNow(await this.#lasting.read(async () => this.#db.tablesOf(range)))
+  verify(range: KeyRange): Promise<void> {
+    return this.#unlessEnded(this.#scrub?.checkNow(range))
+  }
+
+  /** A check that finds damage ends the store, and one that the end cuts short proves nothing. */
+  async #unlessEnded(check: Promise<void> | undefined): Promise<void> {
+    await check
     if (this.#queue.broken || this.#closing !== null) throw new StoreBroken('the store has ended')
   }
 
@@ -265,7 +279,11 @@ export class LevelStore implements Store {
     if (this.#closing !== null) throw new StoreBroken('the store is closed')
     if (this.#lasting.isOpening) throw new ViewLost()
     const { openings } = this.#lasting
-    return new LevelSnapshot(this.#db, () => this.#lasting.openings !== openings, this.#unreadable)
+    return new LevelSnapshot(this.#db, {
+      isLost: () => this.#lasting.openings !== openings,
+      unreadable: this.#unreadable,
+      verify: (range) => this.#unlessEnded(this.#scrub?.checkOnce(range)),
+    })
   }
 
   close(): Promise<void> {
@@ -293,7 +311,7 @@ export class LevelStore implements Store {
 
   async #close(): Promise<void> {
     this.#space.end()
-    this.#scrub?.close()
+    await this.#scrub?.close()
     let flushed = !this.#queue.broken
     if (flushed) {
       await this.#queue.flush().catch((error: unknown) => {
@@ -304,6 +322,7 @@ export class LevelStore implements Store {
     await this.#queue.end()
     await this.#db.close()
     if (flushed && !this.#doubtful) await writeLife(this.#dir, 'closed')
+    if (flushed) await refuseMergedDamage(this.#dir)
   }
 }
 

@@ -1,5 +1,5 @@
 import { Level } from 'level'
-import type { KeyRange, Op } from './store.ts'
+import type { Op } from './store.ts'
 
 export const viewsOnly = { keyEncoding: 'view', valueEncoding: 'view' } as const
 /** Keys behind all others, because no group has this number. */
@@ -29,16 +29,6 @@ interface Underneath {
   _chainedBatch(): NativeBatch
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>
-  getProperty(name: string): string
-}
-
-/** A line of LevelDB's list of table files: the number, the first key and the last one. */
-const tableLine = /^ (\d+):\d+\['(.*)' @ \d+ : \d \.\. '(.*)' @ \d+ : \d\]$/gm
-
-/** In that list bytes that cannot be printed stand as `\x00`. */
-function listedKey(text: string): Buffer {
-  const byte = (_: string, hex: string): string => String.fromCharCode(parseInt(hex, 16))
-  return Buffer.from(text.replace(/\\x([0-9a-f]{2})/g, byte), 'latin1')
 }
 
 /**
@@ -98,16 +88,5 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
   /** Bytes that [start, end) takes in table files. */
   sizeOf(start: Uint8Array, end: Uint8Array): Promise<number> {
     return (this as unknown as Underneath).approximateSize(start, end)
-  }
-
-  /** The names of the table files that may hold rows of a range. */
-  tablesOf({ gte, lt }: KeyRange): string[] {
-    const list = (this as unknown as Underneath).getProperty('leveldb.sstables')
-    const names: string[] = []
-    for (const [, number = '', first = '', last = ''] of list.matchAll(tableLine)) {
-      const isOutside = listedKey(first).compare(lt) >= 0 || listedKey(last).compare(gte) < 0
-      if (!isOutside) names.push(`${number.padStart(6, '0')}.ldb`)
-    }
-    return names
   }
 }

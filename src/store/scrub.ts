@@ -1,121 +1,203 @@
 import { randomInt } from 'node:crypto'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Cancel, Timers } from '../ports.ts'
+import { setImmediate } from 'node:timers/promises'
+import type { Cancel, Gauge, Metrics, Timers } from '../ports.ts'
+import { keepTable, keptName, keptTables } from './kept-tables.ts'
+import { tableName } from './level-manifest.ts'
+import type { KeyRange } from './store.ts'
 import { checkTable } from './table-file.ts'
+import { TableList } from './table-list.ts'
 
-/** Between two files, ms. A file has some 2 MB, and its check takes some 10 ms of a core: a hundredth. */
+/** Between two files of a round, ms. A file has some 2 MB, and its check takes some 10 ms of a core: a hundredth. */
 const fileEveryMs = 1_000
 /** Between two rounds over all files, ms: at least, and for each file. So a store of any size takes a thousandth of a core on average. */
 const restMs = 3_600_000
 const restPerFileMs = 9_000
 /** But no file waits much longer than this, ms. */
 const maxRestMs = 14 * 86_400_000
-/** Blocks that are checked before everything else has its turn, 4 KiB each. */
+/** Between two looks for merged tables, ms. So long they may take their space. */
+export const sweepEveryMs = 5_000
+/**
+ * After so many of those new tables are kept, and verified ones count as such no longer. Most tables of a busy store are merged
+ * sooner, and from the memory of the system: to verify them all would cost much, and say nothing about the disk.
+ */
+export const sweepsToKeep = 12
+/** Blocks that are checked before everything else has its turn, 16 KiB each. */
 const blocksAtOnce = 32
 
 export interface ScrubDeps {
   /** The folder of LevelDB. */
   readonly dir: string
   readonly timers: Timers
+  readonly metrics: Metrics
   /** `fault` names file and block. */
   damaged(fault: string): void
-  /** The folder cannot be read. The scrub goes on later. */
+  /** The folder cannot be read, or takes no hard links. The scrub goes on later. Not called again for the same code of error. */
   failed(error: unknown): void
 }
 
-/** Reads all table files again and again, a little at a time, and verifies them. So damage is found before it is needed. */
+/**
+ * Verifies table files: all of them again and again, a little at a time, so that damage is found before it is needed; those that
+ * LevelDB has merged (kept-tables.ts); and those of a range, on demand.
+ */
 export class Scrub {
   readonly #deps: ScrubDeps
-  #cancel: Cancel = () => undefined
+  readonly #tables: TableList
+  readonly #waiting: Gauge
+  #kept = new Set<number>()
+  /** Tables that were verified on demand a moment ago. */
+  readonly #verified = new Set<number>()
+  readonly #toldErrors = new Set<unknown>()
+  #cancelRound: Cancel = () => undefined
+  #cancelSweep: Cancel = () => undefined
   #isClosed = false
-  #restMs = restMs
-  /** The last check that was asked for out of turn. */
-  #urgent: Promise<void> = Promise.resolve()
+  /** The last task in the queue. Each begins when the one before has ended. Only the round goes on beside them. */
+  #last: Promise<void> = Promise.resolve()
 
   constructor(deps: ScrubDeps) {
     this.#deps = deps
-    this.#round()
+    this.#tables = new TableList(deps.dir)
+    this.#waiting = deps.metrics.gauge(
+      'store_merged_tables',
+      'Table files that LevelDB has merged, and that take their space until they are verified',
+    )
+    void this.#inTurn(async () => {
+      this.#kept = new Set(await keptTables(deps.dir))
+    })
+    this.#sweepLater(1)
+    void this.#round()
   }
 
-  close(): void {
+  /** Resolves when it changes nothing in the folder any more. */
+  close(): Promise<void> {
     this.#isClosed = true
-    this.#cancel()
+    this.#cancelRound()
+    this.#cancelSweep()
+    return this.#last
   }
 
-  /** Verifies these files without rests, one caller after the other. Resolves when it has told what it found. */
-  checkNow(names: readonly string[]): Promise<void> {
-    const checked = this.#urgent.then(() => this.#firstFault(names, () => this.#yield()))
-    this.#urgent = checked.then(
-      (fault) => {
-        if (fault !== null && !this.#isClosed) this.#deps.damaged(fault)
-      },
-      (error: unknown) => this.#deps.failed(error),
-    )
-    return this.#urgent
+  /** Verifies the merged tables, and gives their space back. */
+  sweep(): Promise<void> {
+    return this.#inTurn(() => this.#sweep())
   }
 
-  #round(): void {
-    this.#checkAll().then(
-      (fault) => {
-        if (this.#isClosed) return
-        if (fault !== null) this.#deps.damaged(fault)
-        else this.#cancel = this.#deps.timers.after(this.#restMs, () => this.#round())
-      },
-      (error: unknown) => {
-        if (this.#isClosed) return
-        this.#deps.failed(error)
-        this.#cancel = this.#deps.timers.after(restMs, () => this.#round())
-      },
-    )
+  /** Verifies all tables from which the rows of a range come. Resolves when it has told what it found. */
+  checkNow(range: KeyRange): Promise<void> {
+    this.#verified.clear()
+    return this.checkOnce(range)
   }
 
-  async #checkAll(): Promise<string | null> {
-    const names = (await readdir(this.#deps.dir)).filter((name) => name.endsWith('.ldb'))
-    this.#restMs = Math.min(Math.max(restMs, names.length * restPerFileMs), maxRestMs)
-    // Otherwise a node that never runs for a whole round would never come to the last ones.
-    const first = names.splice(randomInt(names.length + 1))
-    return this.#firstFault([...first, ...names], () => this.#pause(fileEveryMs))
+  /** The same, but it leaves out those that it has verified within the last minute. */
+  checkOnce(range: KeyRange): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#sweep()
+      for (const table of this.#tables.within(range)) {
+        if (!this.#verified.has(table) && (await this.#isSound(table))) this.#verified.add(table)
+      }
+    })
   }
 
-  async #firstFault(names: readonly string[], rest: () => Promise<void>): Promise<string | null> {
-    for (const name of names) {
-      await rest()
-      if (this.#isClosed) return null
-      if ((await this.#check(name)) === null) continue
-      // Look twice: this ends the node.
-      await rest()
-      const fault = await this.#check(name)
-      if (fault !== null) return `${name}: ${fault}`
+  #inTurn(task: () => Promise<void>): Promise<void> {
+    this.#last = this.#last.then(() => (this.#isClosed ? undefined : task())).catch(this.#failed)
+    return this.#last
+  }
+
+  readonly #failed = (error: unknown): void => {
+    const { code } = error as NodeJS.ErrnoException
+    if (this.#isClosed || this.#toldErrors.has(code)) return
+    this.#toldErrors.add(code)
+    this.#deps.failed(error)
+  }
+
+  #sweepLater(count: number): void {
+    if (this.#isClosed) return
+    this.#cancelSweep = this.#deps.timers.after(sweepEveryMs, () => {
+      void this.#inTurn(async () => {
+        await this.#sweep()
+        if (count % sweepsToKeep !== 0) return
+        this.#verified.clear()
+        await this.#keepNewTables()
+      }).then(() => this.#sweepLater(count + 1))
+    })
+  }
+
+  async #sweep(): Promise<void> {
+    await this.#tables.update()
+    const merged = [...this.#kept].filter((table) => !this.#tables.has(table))
+    let waiting = merged.length
+    this.#waiting.set(waiting)
+    for (const table of merged) {
+      if (!(await this.#isSound(table))) continue
+      await rm(join(this.#deps.dir, keptName(table)), { force: true })
+      this.#kept.delete(table)
+      this.#waiting.set(--waiting)
     }
-    return null
   }
 
-  /** Null: the file is whole, or LevelDB has removed it meanwhile. */
-  async #check(name: string): Promise<string | null> {
-    const file = await readFile(join(this.#deps.dir, name)).catch(
-      (error: NodeJS.ErrnoException) => {
-        if (error.code === 'ENOENT') return null
-        throw error
-      },
-    )
+  async #keepNewTables(): Promise<void> {
+    for (const table of this.#tables.all()) {
+      if (this.#kept.has(table) || this.#isClosed) continue
+      if (await keepTable(this.#deps.dir, table)) this.#kept.add(table)
+    }
+  }
+
+  async #round(): Promise<void> {
+    for (;;) {
+      this.#toldErrors.clear()
+      const all = await readdir(this.#deps.dir).catch((error: unknown) => {
+        this.#failed(error)
+        return []
+      })
+      const tables = all.filter((name) => name.endsWith('.ldb')).map((name) => parseInt(name, 10))
+      // Otherwise a node that never runs for a whole round would never come to the last ones.
+      const first = randomInt(tables.length + 1)
+      for (const table of [...tables.slice(first), ...tables.slice(0, first)]) {
+        await this.#pause(fileEveryMs)
+        await this.#isSound(table)
+      }
+      await this.#pause(Math.min(Math.max(restMs, tables.length * restPerFileMs), maxRestMs))
+    }
+  }
+
+  /** False: it is damaged or cannot be read, which has been told; or the scrub has ended. */
+  async #isSound(table: number): Promise<boolean> {
+    if (this.#isClosed) return false
+    try {
+      // Look twice: this ends the node.
+      const fault = (await this.#faultIn(table)) && (await this.#faultIn(table))
+      if (fault === null) return true
+      if (!this.#isClosed) this.#deps.damaged(`${tableName(table)}: ${fault}`)
+      void this.close()
+    } catch (error) {
+      this.#failed(error)
+    }
+    return false
+  }
+
+  /** Null: the file is whole, or LevelDB has deleted it before it was kept. */
+  async #faultIn(table: number): Promise<string | null> {
+    const file = (await this.#read(tableName(table))) ?? (await this.#read(keptName(table)))
     if (file === null) return null
     let blocks = 0
     for (const fault of checkTable(file)) {
       if (fault !== null) return fault
-      if (++blocks % blocksAtOnce === 0) await this.#yield()
+      if (++blocks % blocksAtOnce === 0) await setImmediate()
     }
     return null
   }
 
-  /** Too short to be worth cancelling. */
-  #yield(): Promise<void> {
-    return new Promise((resolve) => void this.#deps.timers.after(1, resolve))
+  #read(name: string): Promise<Buffer | null> {
+    return readFile(join(this.#deps.dir, name)).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return null
+      throw error
+    })
   }
 
+  /** Never resolves after the end. */
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#cancel = this.#deps.timers.after(ms, resolve)
+      if (!this.#isClosed) this.#cancelRound = this.#deps.timers.after(ms, resolve)
     })
   }
 }

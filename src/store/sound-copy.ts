@@ -13,7 +13,9 @@ import { join, resolve } from 'node:path'
 import type { GroupId } from '../ids/group-id.ts'
 import { StoreDamaged } from './damage.ts'
 import { storeFolder } from './folders.ts'
-import { damagedTable, emptyDamagedBlocks, finishedTables } from './table-file.ts'
+import { mergedTables } from './kept-tables.ts'
+import { damagedTable, emptyDamagedBlocks, finishedTables, spoiledByMerge } from './table-file.ts'
+import type { KeyBounds } from './table-file.ts'
 
 /** A store without the blocks whose checksums are wrong. The rows of all groups but `damaged` are as they were written. */
 export interface SoundCopy {
@@ -21,7 +23,7 @@ export interface SoundCopy {
   readonly data: string
   /** What is wrong with the first damaged table. */
   readonly fault: string
-  /** Groups that may have had rows in those blocks. Older rows may show in their place. */
+  /** Groups that may have had rows in those blocks. Older or wrong rows may show in their place. */
   readonly damaged: readonly GroupId[]
   /** Removes the copy. */
   close(): Promise<void>
@@ -54,7 +56,7 @@ export async function soundCopyOf(data: string): Promise<SoundCopy | null> {
 /** Sound tables are only linked: LevelDB never changes one. Resolves with the damaged groups. Null: any may be. */
 async function copySound(from: string, to: string): Promise<GroupId[] | null> {
   await mkdir(to)
-  const damaged = new Set<GroupId>()
+  const spoiled: KeyBounds[] = []
   for (const name of await readdir(from)) {
     if (otherFiles.test(name)) await copyFile(join(from, name), join(to, name))
   }
@@ -62,13 +64,26 @@ async function copySound(from: string, to: string): Promise<GroupId[] | null> {
     const [source, target] = [join(from, name), join(to, name)]
     const table = await readFile(source)
     const holes = emptyDamagedBlocks(table)
-    if (holes === null || holes.some(({ last }) => groupOf(last) >= notesPrefix)) return null
-    for (const { first, last } of holes) {
-      for (let id = groupOf(first); id <= groupOf(last); id++) damaged.add(id)
-    }
+    if (holes === null) return null
+    spoiled.push(...holes)
     await (holes.length === 0 ? symlink(source, target) : writeFile(target, table))
   }
-  return [...damaged]
+  for (const name of await mergedTables(from)) {
+    const wrong = spoiledByMerge(await readFile(join(from, name)))
+    if (wrong === null) return null
+    spoiled.push(...wrong)
+  }
+  return groupsWithin(spoiled)
+}
+
+/** Null: notes about any group may be among them. */
+function groupsWithin(spoiled: readonly KeyBounds[]): GroupId[] | null {
+  const groups = new Set<GroupId>()
+  for (const { first, last } of spoiled) {
+    if (groupOf(last) >= notesPrefix) return null
+    for (let id = groupOf(first); id <= groupOf(last); id++) groups.add(id)
+  }
+  return [...groups]
 }
 
 /** The index of a table shortens its keys, even to one byte. */

@@ -102,7 +102,7 @@ export interface Store {
   emptied?(range: KeyRange): void
   /**
    * Verifies all files in the background from now on. Damage ends the node like any other, and the next start sets the files aside.
-   * Only for a node that others can refill. A store without this method has no files.
+   * Only for a node that others can refill. You may call it twice. A store without this method has no files.
    */
   scrub?(timers: Timers, logger: Logger): void
   /**
@@ -117,7 +117,7 @@ export interface Store {
    * Throws ViewLost while there can be none.
    */
   snapshot(): StoreSnapshot
-  /** Finishes the writes under way, and syncs. You may call it twice. */
+  /** Finishes the writes under way, and syncs. Rejects if it finds damage then. You may call it twice. */
   close(): Promise<void>
 }
 
@@ -125,7 +125,7 @@ export interface StoreSnapshot {
   /**
    * Hands over the pairs of `range` in the order of keys, in chunks of about `chunkBytes`. The next
    * chunk is read when the promise of `chunk` has resolved. Return false to end early. Only when this
-   * resolves is it certain that the chunks lack nothing.
+   * resolves is it certain that the chunks lack nothing. A store with a scrub verifies the files of each chunk first.
    */
   iterate(
     range: KeyRange,

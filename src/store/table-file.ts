@@ -1,7 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import crc32c from 'crc-32/crc32c.js'
-import { readManifest } from './level-manifest.ts'
+import { mergedTables } from './kept-tables.ts'
+import { keyTrailerBytes, readManifest } from './level-manifest.ts'
 import { Varints } from './varints.ts'
 
 /**
@@ -16,8 +17,6 @@ const magic = Buffer.from('57fb808b247547db', 'hex')
 const snappy = 1
 /** LevelDB stores checksums rotated, and with this added. */
 const maskDelta = 0xa282ead8
-/** Behind each of our keys LevelDB stores the number and the kind of its write. */
-const keyTrailerBytes = 8
 
 interface Place {
   readonly offset: number
@@ -48,22 +47,46 @@ export function* checkTable(file: Buffer): Generator<string | null> {
  * Null: an index or a filter is damaged, so any row of the file may be hidden.
  */
 export function emptyDamagedBlocks(file: Buffer): KeyBounds[] | null {
+  const blocks = damagedBlocks(file)
+  for (const { offset, size } of blocks ?? []) file.fill(0, offset, offset + size + 1)
+  return blocks
+}
+
+/**
+ * Says which rows may be wrong because LevelDB has merged this table: those that its damaged blocks held, and those among which
+ * their keys now belong. Null: any may be.
+ */
+export function spoiledByMerge(file: Buffer): KeyBounds[] | null {
+  const widened = (block: Place & KeyBounds): KeyBounds => {
+    let { first, last } = block
+    for (const { key } of entriesIn(contentOf(file, block))) {
+      if (key.compare(first) < 0) first = key
+      if (key.compare(last) > 0) last = key
+    }
+    return { first, last }
+  }
+  try {
+    return damagedBlocks(file)?.map(widened) ?? null
+  } catch (error) {
+    if (error instanceof RangeError) return null // nobody knows what LevelDB has made of it
+    throw error
+  }
+}
+
+/** Null: an index or a filter is damaged. */
+function damagedBlocks(file: Buffer): (Place & KeyBounds)[] | null {
   const [filters, rows] = indexesOf(file)
   if (filters === undefined || rows === undefined) return []
   const isDamaged = (place: Place): boolean => faultIn(file, place) !== null
   if (isDamaged(filters) || isDamaged(rows)) return null
   if ([...blocksIn(contentOf(file, filters))].some(isDamaged)) return null
-  const holes: KeyBounds[] = []
+  const found: (Place & KeyBounds)[] = []
   let first: Uint8Array = new Uint8Array(0)
   for (const block of blocksIn(contentOf(file, rows))) {
-    const last = block.key.subarray(0, -keyTrailerBytes)
-    if (isDamaged(block)) {
-      file.fill(0, block.offset, block.offset + block.size + 1)
-      holes.push({ first, last })
-    }
-    first = last
+    if (isDamaged(block)) found.push({ ...block, first })
+    first = block.last
   }
-  return holes
+  return found
 }
 
 /**
@@ -76,9 +99,17 @@ export async function finishedTables(dir: string): Promise<string[]> {
   return all.filter((name) => named?.has(parseInt(name, 10)) ?? true)
 }
 
-/** Reads all finished tables of a folder, and says what is wrong with the first that is not as it was written. Null: all are. */
+/**
+ * Reads all finished tables of a folder, and the merged ones that are still kept. Says what is wrong with the first that is not as
+ * it was written. Null: all are.
+ */
 export async function damagedTable(dir: string): Promise<string | null> {
-  for (const name of await finishedTables(dir)) {
+  return firstDamaged(dir, [...(await finishedTables(dir)), ...(await mergedTables(dir))])
+}
+
+/** The same for these files in `dir`. */
+export async function firstDamaged(dir: string, names: readonly string[]): Promise<string | null> {
+  for (const name of names) {
     for (const fault of checkTable(await readFile(join(dir, name)))) {
       if (fault !== null) return `${name}: ${fault}`
     }
@@ -113,21 +144,25 @@ function contentOf(file: Buffer, { offset, size }: Place): Buffer {
   return file[offset + size] === snappy ? unsnap(bytes) : bytes
 }
 
+/** The entries of an index. Each `last` lies between the rows of its block and those of the next. */
+function* blocksIn(index: Buffer): Generator<Place & { readonly last: Buffer }> {
+  for (const { key, value } of entriesIn(index)) yield { last: key, ...placeAt(new Varints(value)) }
+}
+
 /**
- * An index block: entries of `0, length of the key, length of the value, key, value`, then their offsets, and how many. Each key
- * lies between the rows of its block and those of the next.
+ * A block is entries of `bytes shared with the key before, bytes of the rest, length of the value, rest of the key, value`, then the
+ * offsets of those that share nothing, and how many.
  */
-function* blocksIn(block: Buffer): Generator<Place & { readonly key: Buffer }> {
+function* entriesIn(block: Buffer): Generator<{ readonly key: Buffer; readonly value: Buffer }> {
   const restarts = block.readUInt32LE(block.length - 4)
   const end = block.length - 4 - 4 * restarts
   const reader = new Varints(block)
+  const take = (bytes: number): Buffer => block.subarray(reader.at, (reader.at += bytes))
+  let key = Buffer.alloc(0)
   while (reader.at < end) {
-    reader.next()
-    const keyBytes = reader.next()
-    reader.next()
-    const key = block.subarray(reader.at, reader.at + keyBytes)
-    reader.at += keyBytes
-    yield { key, ...placeAt(reader) }
+    const [shared, keyBytes, valueBytes] = [reader.next(), reader.next(), reader.next()]
+    key = Buffer.concat([key.subarray(0, shared), take(keyBytes)])
+    yield { key: key.subarray(0, -keyTrailerBytes), value: take(valueBytes) }
   }
 }
 

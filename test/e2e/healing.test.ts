@@ -114,9 +114,15 @@ describe('a founder of three', () => {
 
 test('a node that founded the cluster alone is refilled by those that joined', async () => {
   await using cluster = await TestCluster.start(1, options, 4, 3)
+  const hasScrub = async () =>
+    (await (await fetch(`http://${cluster.nodes[0]!.admin}/metrics`)).text()).includes(
+      'merged_tables',
+    )
+  expect(await hasScrub()).toBe(false)
   await cluster.join()
   await cluster.join()
   await cluster.settled(['n1', 'n2', 'n3'])
+  expect(await hasScrub()).toBe(true)
   const talk = await new Talk(cluster, 1).begin()
   await talk.survives(0, 'lost store', (node) => rmSync(files(node, 'data', /^CURRENT$/)[0]!))
   await talk.survives(0, 'lost log', (node) =>

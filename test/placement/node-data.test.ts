@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import {
   existsSync,
   mkdirSync,
@@ -17,7 +18,7 @@ import { groupPrefix } from '../../src/ids/group-id.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { appliedKey } from '../../src/partition/rows.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
-import type { NodeData } from '../../src/placement/node-data.ts'
+import type { NodeData, NodeDataDeps } from '../../src/placement/node-data.ts'
 import {
   isDamage,
   openStoppedLog,
@@ -25,10 +26,13 @@ import {
   openStoppedStore,
 } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
-import { maxAsides } from '../../src/store/damage.ts'
+import { forgetStart, maxAsides } from '../../src/store/damage.ts'
+import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
+import { firstDamaged } from '../../src/store/table-file.ts'
 import { realSystem } from '../../src/node/system.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 
 let dir = ''
 beforeEach(() => (dir = mkdtempSync(join(tmpdir(), 'flotilla-node-data-'))))
@@ -40,7 +44,7 @@ const fatal = (error: unknown): never => {
 }
 
 /** The data of one node of `count`. */
-function open(count = 3): Promise<NodeData> {
+function open(count = 3, deps: Partial<NodeDataDeps> = {}): Promise<NodeData> {
   const { clock, timers } = realSystem(fatal)
   const nodes = Array.from({ length: count }, () => ({}))
   const config = { self: { data: dir }, joined: null, nodes } as unknown as NodeConfig
@@ -53,6 +57,7 @@ function open(count = 3): Promise<NodeData> {
     openLog: (onFatal) =>
       SegmentedLog.open(join(dir, 'log'), { onFatal, metrics: noMetrics, segmentBytes: 65_536 }),
     openStore: (onFatal) => LevelStore.open(join(dir, 'data'), { onFatal, metrics: noMetrics }),
+    ...deps,
   })
 }
 
@@ -95,6 +100,39 @@ test('a flipped bit in the applied index is damage, and does not keep the node f
   await log.close()
   expect(asides()).toHaveLength(1)
   expect(existsSync(join(dir, asides()[0]!, 'data'))).toBe(true)
+})
+
+test('a flipped bit is found although LevelDB has merged its table right after the start', async () => {
+  const keyOf = (n: number): Buffer => Buffer.concat([groupPrefix(partition), Buffer.of(255, n)])
+  const tables = (): string[] =>
+    readdirSync(join(dir, 'data')).flatMap((it) =>
+      it.endsWith('.ldb') ? join(dir, 'data', it) : [],
+    )
+  await write(1)
+  const first = await open()
+  const value = Buffer.concat([randomBytes(5_000), Buffer.from('pay 100'), randomBytes(5_000)])
+  await first.store.write([{ key: keyOf(2), value }])
+  await closeNodeData(first)
+  await forgetStart(join(dir, 'data'))
+  const path = tables().find((it) => readFileSync(it).includes('pay 100'))!
+  const bytes = readFileSync(path)
+  bytes.write('9', bytes.indexOf('pay 100') + 4)
+  writeFileSync(path, bytes)
+
+  const second = await open(3, { timers: new VirtualTime(), fatal: () => {} })
+  await second.store.write([1, 3].map((n) => ({ key: keyOf(n), value: Buffer.of(n) })))
+  await second.store.reclaim?.(groupRange(partition), Infinity)
+  await closeNodeData(second)
+  expect(await firstDamaged('/', tables())).toBe(null)
+  expect(tables().some((it) => readFileSync(it).includes('pay 900'))).toBe(true)
+  // As if the node had been killed before it noticed.
+  rmSync(join(dir, 'data', 'DAMAGED'))
+  await forgetStart(join(dir, 'data'))
+
+  const third = await open()
+  expect(await third.store.get(keyOf(2))).toBeUndefined()
+  await closeNodeData(third)
+  expect(asides()).toHaveLength(1)
 })
 
 test('a log that is older than the rows is refused: nobody knows what was promised since', async () => {

@@ -105,7 +105,13 @@ test('the scrub finds it in a store that runs', async () => {
   )
   const faults: string[] = []
   const failed = (error: unknown): void => void faults.push(String(error))
-  const scrub = new Scrub({ dir, timers: time, damaged: (it) => void faults.push(it), failed })
+  const scrub = new Scrub({
+    dir,
+    timers: time,
+    metrics: noMetrics,
+    damaged: (it) => void faults.push(it),
+    failed,
+  })
   const passes = (what: string, isOver: () => boolean): Promise<unknown> =>
     until(what, () => {
       time.advance(100_000)
@@ -118,7 +124,7 @@ test('the scrub finds it in a store that runs', async () => {
   writeFileSync(path, bytes)
   await passes('the fault', () => faults.length > 0)
   expect(faults).toEqual([expect.stringMatching(/\.ldb: the checksum of the block at 0 is wrong/)])
-  scrub.close()
+  await scrub.close()
 })
 
 test('the files of a range are verified on demand, and only those', async () => {
@@ -130,14 +136,7 @@ test('the files of a range are verified on demand, and only those', async () => 
   try {
     await store.write([{ key: Buffer.of(0, 1, 0x9c, 0x0a), value: Buffer.alloc(8) }])
     await store.sync()
-    // Only the short pauses end, so the usual round does not begin.
-    const timers = Object.assign(new VirtualTime(), {
-      after: (ms: number, then: () => void) => {
-        if (ms === 1) setImmediate(then)
-        return () => {}
-      },
-    })
-    store.scrub(timers, silentLogger)
+    store.scrub(new VirtualTime(), silentLogger) // it stands still, so no round begins
     await store.verify(rangeOf(0x9c))
     for (const name of readdirSync(folder).filter((it) => it.endsWith('.ldb'))) {
       const bytes = readFileSync(join(folder, name))

@@ -1,0 +1,60 @@
+import { existsSync, linkSync, mkdirSync } from 'node:fs'
+import { link, mkdir, readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { readManifest, tableName } from './level-manifest.ts'
+
+/*
+ * LevelDB merges table files without verifying them, and deletes them afterwards. A flipped bit then stands in a new table, with a
+ * right checksum. So while a node runs, its tables have a second name in the folder `kept`: a hard link, which takes no space. That
+ * keeps a merged table until it is verified.
+ *
+ * No link is synced: LevelDB syncs its manifest before it deletes a table, and a file system with a journal has the link by then.
+ */
+const folderName = 'kept'
+
+/** Where a table is kept, from the folder of the store. */
+export function keptName(table: number): string {
+  return join(folderName, String(table))
+}
+
+/** Keeps all tables of a store that is not open, and keeps none yet. Call it before an opening, which may merge some at once. */
+export async function keepTables(dir: string): Promise<void> {
+  const inUse = existsSync(dir) ? (await readManifest(dir))?.inUse : undefined
+  if (inUse === undefined) return
+  mkdirSync(join(dir, folderName))
+  // Synchronous, because there may be 50,000. LevelDB tells of one that is missing.
+  for (const table of inUse) {
+    const path = join(dir, tableName(table))
+    if (existsSync(path)) linkSync(path, join(dir, keptName(table)))
+  }
+}
+
+/** Keeps a table of an open store. False: LevelDB has deleted it meanwhile. */
+export async function keepTable(dir: string, table: number): Promise<boolean> {
+  await mkdir(join(dir, folderName), { recursive: true })
+  try {
+    await link(join(dir, tableName(table)), join(dir, keptName(table)))
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
+    throw error
+  }
+}
+
+export async function keptTables(dir: string): Promise<number[]> {
+  const folder = join(dir, folderName)
+  const names = existsSync(folder) ? await readdir(folder) : []
+  return names.filter((name) => /^\d+$/.test(name)).map(Number)
+}
+
+/** The kept files of a store that is not open whose tables LevelDB has merged into others, as {@link keptName} has them. */
+export async function mergedTables(dir: string): Promise<string[]> {
+  const kept = await keptTables(dir)
+  const inUse = kept.length === 0 ? undefined : (await readManifest(dir))?.inUse
+  return kept.filter((table) => inUse?.has(table) !== true).map(keptName)
+}
+
+/** Keeps no table any more. */
+export async function releaseTables(dir: string): Promise<void> {
+  await rm(join(dir, folderName), { recursive: true, force: true })
+}
