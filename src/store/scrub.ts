@@ -48,7 +48,7 @@ export class Scrub {
   #kept = new Set<number>()
   /** Tables that were verified on demand a moment ago. */
   readonly #verified = new Set<number>()
-  readonly #toldErrors = new Set<unknown>()
+  readonly #reportedErrors = new Set<unknown>()
   #cancelRound: Cancel = () => undefined
   #cancelSweep: Cancel = () => undefined
   #isClosed = false
@@ -82,7 +82,7 @@ export class Scrub {
     return this.#inTurn(() => this.#sweep())
   }
 
-  /** Verifies all tables from which the rows of a range come. Resolves when it has told what it found. */
+  /** Verifies all tables from which the rows of a range come. Resolves when it has reported what it found. */
   checkNow(range: KeyRange): Promise<void> {
     this.#verified.clear()
     return this.checkOnce(range)
@@ -105,8 +105,8 @@ export class Scrub {
 
   readonly #failed = (error: unknown): void => {
     const { code } = error as NodeJS.ErrnoException
-    if (this.#isClosed || this.#toldErrors.has(code)) return
-    this.#toldErrors.add(code)
+    if (this.#isClosed || this.#reportedErrors.has(code)) return
+    this.#reportedErrors.add(code)
     this.#deps.failed(error)
   }
 
@@ -144,7 +144,7 @@ export class Scrub {
 
   async #round(): Promise<void> {
     for (;;) {
-      this.#toldErrors.clear()
+      this.#reportedErrors.clear()
       const all = await readdir(this.#deps.dir).catch((error: unknown) => {
         this.#failed(error)
         return []
@@ -160,7 +160,7 @@ export class Scrub {
     }
   }
 
-  /** False: it is damaged or cannot be read, which has been told; or the scrub has ended. */
+  /** False: it is damaged or cannot be read, which has been reported; or the scrub has ended. */
   async #isSound(table: number): Promise<boolean> {
     if (this.#isClosed) return false
     try {
