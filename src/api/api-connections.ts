@@ -12,6 +12,8 @@ const handshakeMs = 5_000
 const headersTimeoutMs = 30_000
 /** An idle connection is kept for the next call, ms: longer than the proxies before it usually do. */
 const keepAliveMs = 65_000
+/** Many programs read an answer only when they have sent all. So the rest of a file that was refused may come for so long. Above: cut. */
+const linger = { ms: 600_000, bytes: Infinity }
 
 export interface ApiConnectionsDeps {
   /** Above: closed at once. */
@@ -44,7 +46,7 @@ export class ApiConnections {
       (request, response) => {
         this.#underWay.add(response)
         response.once('close', () => this.#underWay.delete(response))
-        watchTransfer(request, response, timers, stallMs, () => request.socket.destroy())
+        watchTransfer(request, response, timers, stallMs, () => request.socket.destroy(), linger)
         handler(request, response)
       },
       () => crowded.add(),

@@ -3,10 +3,8 @@ import type { Cancel, Timers } from '../ports.ts'
 
 /** A request body must bring this many bytes in each window of `stallMs`. Below: HTTP 408. */
 const minBodyBytes = 64 * 1024
-/** After the answer, the rest of a body is read and dropped for this long, ms. Above: cut. */
-const lingerMs = 10_000
-/** So much of it is read, bytes. Then the client waits for that end. */
-const lingerBytes = 64 * 1024 * 1024
+/** After the answer, the rest of a body is read and dropped: so many bytes, for so long. Then the connection is cut. */
+const shortLinger = { ms: 10_000, bytes: 64 * 1024 * 1024 }
 
 /**
  * Limits how slow a body or a response may be, not how long it takes. Only the pace of the client
@@ -19,6 +17,7 @@ export function watchTransfer(
   timers: Timers,
   stallMs: number,
   tooSlow: () => void,
+  linger = shortLinger,
 ): void {
   const { socket } = request
   cutIfUnread(response)
@@ -35,7 +34,7 @@ export function watchTransfer(
   request.once('close', () => cancel())
   response.once('prefinish', () => {
     if (request.complete) return
-    const end = socket.bytesRead + lingerBytes
+    const end = socket.bytesRead + linger.bytes
     request.on('data', () => {
       if (socket.bytesRead > end) request.pause()
     })
@@ -45,7 +44,7 @@ export function watchTransfer(
   response.once('finish', () => {
     cancel()
     if (request.complete) return
-    cancel = timers.after(lingerMs, () => socket.destroy())
+    cancel = timers.after(linger.ms, () => socket.destroy())
     // Node forgets a request that has its answer. A handler that still reads it would wait for ever.
     const breakOff = (): void => void request.destroy()
     socket.once('close', breakOff)

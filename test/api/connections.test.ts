@@ -106,3 +106,16 @@ test('a body may take as long as it likes, but not drip', async () => {
     expect(socket.destroyed).toBe(isCut)
   }
 })
+
+test('a program that reads only when it has sent all gets the refusal of a large file', async () => {
+  const { server, port } = await apiWith(() => {})
+  onTestFinished(() => server.close())
+  const program = await RawClient.open(port)
+  const [piece, pieces] = [Buffer.alloc(1024 * 1024), 101] // more than a file may have by default
+  program.socket.write(
+    `POST /none HTTP/1.1\r\nHost: x\r\nContent-Length: ${pieces * piece.length}\r\n\r\n`,
+  )
+  for (let n = 0; n < pieces; n++) program.socket.write(piece)
+  await once(program.socket, 'drain')
+  expect(await program.status()).toBe(404)
+})
