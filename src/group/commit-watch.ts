@@ -13,6 +13,10 @@ import { bestHeir, isHeirDue } from './heir.ts'
  * timeouts.
  */
 const patience = 4
+/** It waits for a snapshot that gets no further for so many election timeouts. Above: the snapshot may hang only from here. */
+const snapshotPatience = 120
+
+const nowhere = { chunks: 0, ticks: 0 }
 
 /**
  * Notices a leader that everybody hears and that commits nothing. Its followers answer heartbeats,
@@ -26,6 +30,8 @@ export class CommitWatch {
   readonly #limit: number
   #commit: Index = 0
   #ticks = 0
+  /** How far its snapshots have come at most since the last commit, and at which of these ticks. */
+  #furthest = nowhere
 
   constructor(group: Group, deps: GroupDeps, electionTick: number) {
     this.#group = group
@@ -45,6 +51,7 @@ export class CommitWatch {
     if (!isLeader || commit !== this.#commit || commit === log.lastIndex()) {
       this.#commit = commit
       this.#ticks = 0
+      this.#furthest = nowhere
       return
     }
     this.#ticks++
@@ -58,7 +65,7 @@ export class CommitWatch {
   #handOver(): void {
     const { id: group } = this.#group
     const status = this.#group.status()
-    const heir = needsSnapshot(status) ? none : bestHeir(status)
+    const heir = this.#snapshotsMove() && needsSnapshot(status) ? none : bestHeir(status)
     const holdsAll = heir !== none && (status.progress[heir]?.match ?? 0) >= status.commit
     const why = reasonOf(status)
     this.#deps.logger.error(
@@ -69,6 +76,13 @@ export class CommitWatch {
     if (!holdsAll) return
     const order = message('timeout-now', { from: status.id, to: heir, term: status.term })
     this.#deps.post(this.#group, order)
+  }
+
+  /** One that breaks and begins anew moves only when it comes further than before. */
+  #snapshotsMove(): boolean {
+    const chunks = this.#deps.snapshots.chunksSent(this.#group)
+    if (chunks > this.#furthest.chunks) this.#furthest = { chunks, ticks: this.#ticks }
+    return this.#ticks - this.#furthest.ticks < (this.#limit / patience) * snapshotPatience
   }
 }
 

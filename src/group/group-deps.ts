@@ -4,12 +4,14 @@ import type { RaftId } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import type { Log } from '../store/log.ts'
 import type { Group } from './group.ts'
+import type { SnapshotSource } from './snapshot-source.ts'
 
 /** What a group needs of its host. */
 export interface GroupDeps {
   readonly node: RaftId
   readonly log: Log
   readonly logger: Logger
+  readonly snapshots: Pick<SnapshotSource, 'make' | 'send' | 'chunksSent'>
   /** The group has been refilled after a loss, and votes again. */
   refilled(id: GroupId): void
   /** `isSpare`: the last entries were committed without the receiver. */
@@ -19,10 +21,6 @@ export interface GroupDeps {
    * a quiescent group need not wake.
    */
   dirty(group: Group, isRead?: boolean): void
-  /** Sends a message of kind `snapshot`, together with the rows. */
-  sendSnapshot(group: Group, message: Message): void
-  /** Raft wants a snapshot to send. */
-  makeSnapshot(group: Group): void
   /** Runs `task`, which comes from outside a turn. If it throws, the node stops. */
   guard(task: () => void): void
   /** The machine has applied more entries, so it may be time to cut the log. */

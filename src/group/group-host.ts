@@ -362,14 +362,13 @@ export class GroupHost {
       node,
       log,
       logger,
+      snapshots: this.#source,
       refilled: (id) => this.#refilled(id),
       post: (group, m, isSpare = false) => {
         if (m.kind === 'append') this.#appends.post(group.id, m, isSpare)
         else if (!this.#beats.take(group.id, m)) peers.post(m.to, group.id, m)
       },
       dirty: (group, isRead) => this.#mark(group, isRead),
-      sendSnapshot: (group, m) => this.#source.send(group, m),
-      makeSnapshot: (group) => this.#source.make(group),
       guard: (task) => this.#guard(task),
       advanced: (group) => this.#compaction.consider(group),
       nextReadContext: () => ++this.#readContext,

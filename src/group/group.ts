@@ -327,7 +327,7 @@ export class Group {
 
   #send(m: Message): void {
     if (m.to === this.#deps.node) this.#raft.step(m)
-    else if (m.kind === 'snapshot') this.#deps.sendSnapshot(this, m)
+    else if (m.kind === 'snapshot') this.#deps.snapshots.send(this, m)
     else this.#deps.post(this, m, this.#raft.isSpare(m.to))
   }
 
@@ -383,7 +383,7 @@ export class Group {
   }
 
   #serveMissing(): void {
-    if (this.#log.takeSnapshotWanted()) this.#deps.makeSnapshot(this)
+    if (this.#log.takeSnapshotWanted()) this.#deps.snapshots.make(this)
     const missing = this.#log.takeMissing()
     if (missing === null || this.#isReading) return
     this.#isReading = true

@@ -50,8 +50,8 @@ export class SnapshotSource {
     readonly bytes: Counter
     readonly held: Gauge
   }
-  /** The messages at the heads of the streams under way. */
-  readonly #streams = new Set<Message>()
+  /** The streams under way, by the messages at their heads. */
+  readonly #streams = new Map<Message, { readonly group: Group; chunks: number }>()
 
   constructor(deps: {
     store: Store
@@ -118,14 +118,21 @@ export class SnapshotSource {
       return
     }
     offer.users++
-    this.#streams.add(m)
-    this.#stream(group, offer, m).then(
+    const stream = { group, chunks: 0 }
+    this.#streams.set(m, stream)
+    this.#stream(group, offer, m, () => stream.chunks++).then(
       (ok) => this.#sent(group, offer, m, ok),
       (error: unknown) => {
         this.#logger.warn({ group: group.id, to: m.to, error: String(error) }, 'snapshot not sent')
         this.#sent(group, offer, m, false)
       },
     )
+  }
+
+  /** How far the streams of this group that are under way have come, together. */
+  chunksSent(group: Group): number {
+    const own = [...this.#streams.values()].filter((stream) => stream.group === group)
+    return own.reduce((sum, { chunks }) => sum + chunks, 0)
   }
 
   tick(): void {
@@ -165,7 +172,9 @@ export class SnapshotSource {
   }
 
   #hasRoomFor(node: RaftId): boolean {
-    return this.#streams.size < maxStreams || ![...this.#streams].some(({ to }) => to === node)
+    return (
+      this.#streams.size < maxStreams || ![...this.#streams.keys()].some(({ to }) => to === node)
+    )
   }
 
   async #capture(group: Group): Promise<void> {
@@ -183,13 +192,14 @@ export class SnapshotSource {
     if (isMade === true) this.#guard(() => group.askAgain())
   }
 
-  async #stream(group: Group, { view }: Offer, m: Message): Promise<boolean> {
+  async #stream(group: Group, { view }: Offer, m: Message, moved: () => void): Promise<boolean> {
     const sink = (this.#bulk as BulkPort).openBulk(m.to, encodeRaft(group.id, m))
     try {
       await view.iterate(groupRange(group.id), chunkBytes, async (pairs) => {
         const chunk = encodeChunk(pairs)
         await this.#pass(chunk.length)
         if (group.isOpen) await sink.write(chunk)
+        moved()
         return group.isOpen
       })
       if (group.isOpen) await sink.end()

@@ -43,20 +43,35 @@ test('while nobody else could lead, the leader stays and goes on as soon as it c
   cluster.stop()
 })
 
-test('a leader stays while no majority can do without a long snapshot: the next would begin it anew', async () => {
-  const group = { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 }
+/** Of five voters two are dead, and a third needs a snapshot of eight chunks. Returns how many were begun until the next commit. */
+async function snapshotsUntilCommit(bytesPerSecond: number, firstHangs = false): Promise<number> {
+  const group = { compactEvery: 10, snapshotBytesPerSecond: bytesPerSecond }
   const cluster = await Cluster.start({ nodes: 5, group })
   const { id, left } = await leaveBehind(cluster)
-  for (let n = 0; n < 8; n++) await cluster.write('x'.repeat(256 * 1024)) // eight seconds at that rate
+  for (let n = 0; n < 8; n++) await cluster.write('x'.repeat(256 * 1024))
   const leader = await cluster.elected()
   for (const other of cluster.up.filter((node) => node !== leader).slice(1)) cluster.kill(other.id)
+  if (firstHangs) cluster.stuckTo = id
   await cluster.boot(id, left)
-  await cluster.write('two of five are dead')
-  expect(cluster.bulksOpened).toBe(1)
+  await cluster.time.until(() => cluster.bulksOpened === 1, 'the snapshot begins')
+  cluster.stuckTo = null
+  const led = cluster.group(leader.id)
+  const { commit } = led.log
+  led.propose(Buffer.from('two of five are dead'), led.term)
+  await cluster.time.until(() => led.log.commit > commit, 'the group commits', 200_000)
   cluster.stop()
+  return cluster.bulksOpened
+}
+
+test('a leader stays while no majority can do without a long snapshot: the next would begin it anew', async () => {
+  expect(await snapshotsUntilCommit(12 * 1024)).toBe(1) // nearly three minutes
 })
 
-test('but it gives way if the others need not wait for the snapshot', async () => {
+test('but not for ever if that snapshot hangs: the one of the next leader may arrive', async () => {
+  expect(await snapshotsUntilCommit(64 * 1024 * 1024, true)).toBe(2)
+})
+
+test('it also gives way if the others need not wait for the snapshot', async () => {
   const cluster = await Cluster.start({ group: { compactEvery: 10 } })
   const { id, left } = await leaveBehind(cluster)
   const { id: leader } = await cluster.elected()
