@@ -1,5 +1,5 @@
 import { request } from 'node:http'
-import type { Agent } from 'node:http'
+import type { Agent, ClientRequest } from 'node:http'
 import { splitAddress } from '../config/address.ts'
 import { afterLookup, machineTimers, sharedLookup } from '../tcp/name-lookups.ts'
 import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
@@ -43,6 +43,8 @@ const bytesType = 'application/octet-stream'
 const maxReplyBytes = 16 * 1024 * 1024
 /** A reply that brings so much within the time of the call is on its way, bytes. */
 const stepBytes = 16 * 1024
+/** A call may have many minutes, for a slow line. So often it asks whether the node lives, and so long it waits for that, ms. */
+const lifeMs = { every: 100_000, within: 90_000 } as const
 
 /** Resolves with any reply, whatever its status. Rejects when none comes in time. */
 export function adminCall(address: string, call: AdminCall): Promise<AdminReply> {
@@ -96,6 +98,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
       }
       sent.on('close', () => cancel())
     })
+    endIfFrozen(address, sent)
     sent.on('error', (error: NodeJS.ErrnoException) => {
       // The node had closed a connection that nobody used, so it has not seen the request.
       const isUnseen = sent.reusedSocket && error.code === 'ECONNRESET'
@@ -104,6 +107,16 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
     })
     sent.end(body)
   })
+}
+
+/** The buffers on the way take megabytes, so the request itself does not show whether anybody reads it. Any reply is a sign of life. */
+function endIfFrozen(address: string, sent: ClientRequest): void {
+  const asking = setInterval(() => {
+    adminCall(address, { method: 'GET', path: '/healthz', timeoutMs: lifeMs.within }).catch(
+      (error: unknown) => sent.destroy(new Error(whyUnanswered(error))),
+    )
+  }, lifeMs.every)
+  sent.on('close', () => clearInterval(asking))
 }
 
 const unanswered: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { ClientRequest, IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import fastify from 'fastify'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -62,18 +62,32 @@ async function onLine(method: 'GET' | 'POST', body?: Uint8Array) {
   onTestFinished(() => (vi.useRealTimers(), server.closeAllConnections(), void server.close()))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const parts = partsOf(new AdminClient(`127.0.0.1:${(server.address() as AddressInfo).port}`))
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] })
   const ended = parts.call(method, '/', body).then(() => 'done', String)
   const [asked, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse]
   asked.resume()
-  return { ended, response }
+  return { ended, response, server }
 }
 
 test('a part of a restore may have a quarter of a line of 30 kB/s', async () => {
-  const { ended, response } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
-  vi.advanceTimersByTime((4 * 1024 * 1024) / 7.5)
+  const { ended, response, server } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
+  server.on('request', (_asked, alive: ServerResponse) => alive.end())
+  for (let ms = 0; ms < (4 * 1024 * 1024) / 7.5; ms += 100_000) {
+    const answered = published<{ request: ClientRequest }>('http.client.response.finish')
+    vi.advanceTimersByTime(100_000)
+    await once((await answered).request, 'close')
+  }
   response.end('{}')
   expect(await ended).toBe('done')
+})
+
+test('but a node that has frozen is given up after about three minutes', async () => {
+  const { ended, response, server } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
+  vi.advanceTimersByTime(100_000)
+  await once(server, 'request')
+  vi.advanceTimersByTime(90_000)
+  await once(response, 'close')
+  expect(await ended).toContain('did not answer')
 })
 
 test.for([
