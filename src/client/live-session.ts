@@ -311,7 +311,7 @@ export class LiveSession {
   }
 
   #transmit(id: string, text: string): void {
-    this.#requests.sent(id, text.length)
+    this.#requests.sent(id, new TextEncoder().encode(text).length)
     this.#connection?.send(text)
   }
 

@@ -25,7 +25,7 @@ const line = vi.hoisted(() => {
     }
 
     #carry(way: 'up' | 'down', text: string, arrived: () => void): void {
-      this.#freeAt[way] = Math.max(this.#freeAt[way], Date.now()) + text.length / 5
+      this.#freeAt[way] = Math.max(this.#freeAt[way], Date.now()) + Buffer.byteLength(text) / 5
       setTimeout(() => this.#isCut || arrived(), this.#freeAt[way] + 1_000 - Date.now())
     }
   }
@@ -50,22 +50,24 @@ beforeEach(() => {
 })
 afterEach(() => void vi.useRealTimers())
 
-async function published(bytes: number): Promise<string> {
+async function published(content: string): Promise<string> {
   const client = new FlotillaClient({ addresses: ['node:1'] })
   onTestFinished(() => client.close())
-  const outcome = client
-    .connect()
-    .then(() => new Publisher(client).publish('slf', 'x'.repeat(bytes)))
+  const outcome = client.connect().then(() => new Publisher(client).publish('slf', content))
   await vi.advanceTimersByTimeAsync(120_000)
   return (await outcome).kind
 }
 
 test('a picture that needs longer than an answer may is sent once, and known to be stored', async () => {
-  expect([await published(40_000), line.copies]).toEqual(['ok', 1])
+  expect([await published('x'.repeat(40_000)), line.copies]).toEqual(['ok', 1])
+})
+
+test('so is a text whose letters have three bytes each', async () => {
+  expect([await published('語'.repeat(13_000)), line.copies]).toEqual(['ok', 1])
 })
 
 test('the largest message gets out', async () => {
-  expect(await published(131_000)).toBe('ok')
+  expect(await published('x'.repeat(131_000))).toBe('ok')
 })
 
 test('the largest message comes in, if each new connection asks for it', async () => {
