@@ -4,20 +4,15 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { majority } from '../majority.ts'
 import type { Clock, Counter, Gauge, Logger, Metrics } from '../ports.ts'
+import { ClusterReads } from './cluster-reads.ts'
 import type { Copies } from './copies.ts'
-import { blockBytes, CopyDamaged } from './copy-format.ts'
+import { CopyDamaged } from './copy-format.ts'
 import type { CopyLinks } from './copy-links.ts'
 import type { EarlyCopies } from './early-copies.ts'
-import { FileUnavailable } from './file-store.ts'
 import type { FileStore, Upload } from './file-store.ts'
 import { type FetchOrderDeps, fetchOrder } from './fetch-order.ts'
 import { readIntact } from './intact.ts'
 
-/** Downloads that may take the memory for large reads, 3 MiB each, at the same time. The others take a quarter of it. */
-const maxLargeReads = 16
-const blocksOfLargeRead = 4
-/** What is fetched from another node at once: as much as a reader of this disk holds (copy-reader.ts). */
-const readsPerPart = 3
 const maxRepairPauseMs = 3_600_000
 
 export interface ClusterStoreDeps extends FetchOrderDeps {
@@ -34,14 +29,6 @@ export interface ClusterStoreDeps extends FetchOrderDeps {
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: Metrics
-}
-
-/** Content [from, to) of a file, and in what steps it is read. */
-interface ContentRange {
-  readonly file: FileId
-  readonly from: number
-  readonly to: number
-  readonly blocksAtOnce: number
 }
 
 /** The copies of a partition that this node should have and lacks. */
@@ -63,6 +50,7 @@ interface Damage {
  */
 export class ClusterStore implements FileStore {
   readonly #deps: ClusterStoreDeps
+  readonly #reads: ClusterReads
   readonly #fetched: Counter
   readonly #damaged: Counter
   readonly #lacking: Gauge
@@ -71,11 +59,15 @@ export class ClusterStore implements FileStore {
   readonly #toReplace = new Map<FileId, Damage>()
   /** Copies that would be given up, if a keeper had an intact one. */
   readonly #lastResorts = new Map<FileId, Damage>()
-  #largeReads = 0
 
   constructor(deps: ClusterStoreDeps) {
     const { metrics } = deps
     this.#deps = deps
+    this.#reads = new ClusterReads({
+      ...deps,
+      others: (file) => this.#others(file),
+      onDamaged: (file, damage) => this.replace(file, damage),
+    })
     this.#fetched = metrics.counter(
       'files_fetched_total',
       'Copies that this node lacked and has fetched',
@@ -136,25 +128,8 @@ export class ClusterStore implements FileStore {
     return isKept
   }
 
-  async *read(
-    file: FileId,
-    { size }: FileFacts,
-    from: number,
-    to: number,
-  ): AsyncGenerator<Uint8Array> {
-    const isLarge = to - from > blockBytes && this.#largeReads < maxLargeReads
-    const blocksAtOnce = isLarge ? blocksOfLargeRead : 1
-    if (isLarge) this.#largeReads++
-    try {
-      // A node that has failed at one place may have what follows.
-      for (let at = from; at < to;) {
-        const reached = yield* this.#readFromEach({ file, from: at, to, blocksAtOnce })
-        if (reached === at) throw new FileUnavailable(`no node has bytes ${at} to ${to} of ${size}`)
-        at = reached
-      }
-    } finally {
-      if (isLarge) this.#largeReads--
-    }
+  read(file: FileId, facts: FileFacts, from: number, to: number): AsyncGenerator<Uint8Array> {
+    return this.#reads.read(file, facts, from, to)
   }
 
   /** Fetches a good copy for one of this node that is damaged. If there is none now, later calls and `tend` try again. */
@@ -248,57 +223,8 @@ export class ClusterStore implements FileStore {
     return this.#deps.keepersOf(this.#deps.partitionOf(file))
   }
 
-  /** Each node continues where the one before has ended, this one first. Returns how far they came. */
-  async *#readFromEach(range: ContentRange): AsyncGenerator<Uint8Array, number> {
-    const { self, logger } = this.#deps
-    let at = range.from
-    for (const node of [self, ...this.#others(range.file)]) {
-      const rest = { ...range, from: at }
-      const chunks = node === self ? this.#readHere(rest) : this.#readAt(node, rest)
-      try {
-        for await (const chunk of chunks) {
-          at += chunk.length
-          yield chunk
-        }
-      } catch (error) {
-        if (error instanceof CopyDamaged) this.replace(range.file, error)
-        logger.info({ error: String(error), at }, 'another node continues to send a file')
-      }
-      if (at === range.to) break
-    }
-    return at
-  }
-
   #others(file: FileId): NodeIndex[] {
     return fetchOrder(this.#deps, this.#keepersOf(file))
-  }
-
-  /** Yields nothing if there is no copy. Throws CopyDamaged. */
-  async *#readHere({ file, from, to, blocksAtOnce }: ContentRange): AsyncGenerator<Uint8Array> {
-    const reader = await this.#deps.copies.reader(file)
-    if (reader === null) return
-    try {
-      yield* reader.read(from, to, { reusesMemory: true, blocksAtOnce })
-    } finally {
-      await reader.close()
-    }
-  }
-
-  /** Takes each part whole before it yields any of it, so that a slow client holds nothing at `node`. Ends early if that gives no more. */
-  async *#readAt(node: NodeIndex, range: ContentRange): AsyncGenerator<Uint8Array> {
-    const partBytes = readsPerPart * range.blocksAtOnce * blockBytes
-    for (let at = range.from; at < range.to;) {
-      const end = Math.min(range.to, at - (at % blockBytes) + partBytes)
-      const chunks = await this.#deps.links.fetch(node, range.file, at, end)
-      const part: Uint8Array[] = []
-      try {
-        for await (const chunk of chunks ?? []) part.push(chunk)
-      } finally {
-        yield* part // also what came before an error
-      }
-      at += part.reduce((bytes, chunk) => bytes + chunk.length, 0)
-      if (at < end) return
-    }
   }
 
   /** Returns true if the copy is here now. */
@@ -348,10 +274,9 @@ export class ClusterStore implements FileStore {
     const { clock, logger } = this.#deps
     const damage = this.#lastResorts.get(file) ?? { since: clock.monotonic(), nextTry: -Infinity }
     if (clock.monotonic() < damage.nextTry) return false
-    const whole = { file, from: 0, to: facts.size, blocksAtOnce: blocksOfLargeRead }
     for (const node of this.#keepersOf(file)) {
       try {
-        if (await readIntact(this.#readAt(node, whole), facts)) return true
+        if (await readIntact(this.#reads.copyAt(node, file, facts), facts)) return true
       } catch (error) {
         logger.info({ node, file, error: String(error) }, 'a keeper could not send its copy')
       }
