@@ -1,10 +1,7 @@
-import { read, write } from 'node:fs'
+import { write } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
-import { promisify } from 'node:util'
 import { assert } from '../assert.ts'
 import type { DiskFile, Done } from './disk.ts'
-
-const readAt = promisify(read)
 
 /** Direct reads and writes begin and end at multiples of this, in the file and in memory, bytes. */
 export const directBlockBytes = 4_096
@@ -75,8 +72,14 @@ export class DirectFile implements DiskFile {
   async read(position: number, length: number): Promise<Buffer> {
     const start = floor(position)
     const memory = alignedBytes(ceiling(position + length) - start)
-    const { bytesRead } = await readAt(this.#handle.fd, memory, 0, memory.length, start)
-    return memory.subarray(position - start, Math.min(bytesRead, position - start + length))
+    let at = 0
+    // The file consists of whole blocks. So it has ended if a read gives nothing, or a part of one.
+    while (at < memory.length && at === floor(at)) {
+      const { bytesRead } = await this.#handle.read(memory, at, memory.length - at, start + at)
+      if (bytesRead === 0) break
+      at += bytesRead
+    }
+    return memory.subarray(position - start, Math.min(at, position - start + length))
   }
 
   async close(): Promise<void> {

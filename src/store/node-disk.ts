@@ -1,8 +1,8 @@
-import { constants, fdatasync, read, write } from 'node:fs'
+import { constants, fdatasync, write } from 'node:fs'
 import { open, readFile, readdir, rename, rm } from 'node:fs/promises'
+import type { FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import { Level } from 'level'
 import type { Metrics } from '../ports.ts'
 import { alignedBytes, directBlockBytes, DirectFile, WriteMemory } from './direct-file.ts'
@@ -10,8 +10,6 @@ import type { Disk, DiskFile, Done } from './disk.ts'
 import { LogDamaged } from './log.ts'
 import { makeFolder } from './make-folder.ts'
 import { syncPathInBackground } from './sync-path.ts'
-
-const readAt = promisify(read)
 
 /**
  * Zeroes that are written at once while a file is allocated, bytes. Few, because others wait for
@@ -169,20 +167,17 @@ async function restAfter(tookMs: number, hurry: AbortSignal): Promise<void> {
 }
 
 /**
- * Uses callbacks on the bare descriptor. Every write goes through here, and a promise would cost as
+ * Writes with callbacks on the bare descriptor. Every write goes through here, and a promise would cost as
  * much as the sync.
  */
 class NodeFile implements DiskFile {
-  readonly #handle: { readonly fd: number; close(): Promise<void> }
+  readonly #handle: FileHandle
   readonly #synced: (began: number) => void
   /** The disk may lack something of this file. At first this is what an earlier process has written. */
   #isUnsynced = true
   #closed = false
 
-  constructor(
-    handle: { readonly fd: number; close(): Promise<void> },
-    synced: (began: number) => void,
-  ) {
+  constructor(handle: FileHandle, synced: (began: number) => void) {
     this.#handle = handle
     this.#synced = synced
   }
@@ -210,14 +205,15 @@ class NodeFile implements DiskFile {
   }
 
   async read(position: number, length: number): Promise<Buffer> {
-    const { bytesRead, buffer } = await readAt(
-      this.#handle.fd,
-      Buffer.allocUnsafe(length),
-      0,
-      length,
-      position,
-    )
-    return buffer.subarray(0, bytesRead)
+    const bytes = Buffer.allocUnsafe(length)
+    let at = 0
+    // Only a read that gives nothing is the end of the file.
+    while (at < length) {
+      const { bytesRead } = await this.#handle.read(bytes, at, length - at, position + at)
+      if (bytesRead === 0) break
+      at += bytesRead
+    }
+    return bytes.subarray(0, at)
   }
 
   async close(): Promise<void> {
