@@ -53,7 +53,12 @@ export class ClusterReads {
     try {
       // A node that has failed at one place may have what follows.
       for (let at = from; at < to;) {
-        const reached = yield* this.#readFromEach({ file, from: at, to, blocksAtOnce })
+        let reached = yield* this.#readFromEach({ file, from: at, to, blocksAtOnce })
+        // A damaged block takes good ones before it along, if they are read or sent together.
+        const blockEnd = at - (at % blockBytes) + blockBytes
+        if (reached === at && blockEnd < to) {
+          reached = yield* this.#readFromEach({ file, from: at, to: blockEnd, blocksAtOnce: 1 })
+        }
         if (reached === at) throw new FileUnavailable(`no node has bytes ${at} to ${to} of ${size}`)
         at = reached
       }

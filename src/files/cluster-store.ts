@@ -227,31 +227,48 @@ export class ClusterStore implements FileStore {
     return fetchOrder(this.#deps, this.#keepersOf(file))
   }
 
-  /** Returns true if the copy is here now. */
+  /** Returns true if the copy is here now. If no other node has a whole one, it is put together from the good blocks of all. */
   async #fetch(file: FileId, facts: FileFacts): Promise<boolean> {
-    const { copies, links, logger, space } = this.#deps
+    const { links, space } = this.#deps
     if (space.isFull) return false
+    let isAnyBroken = false
     for (const node of this.#others(file)) {
-      const writer = await copies.begin()
-      try {
-        const chunks = await links.fetch(node, file, 0, facts.size)
-        if (chunks === null) {
-          await writer.abort()
-          continue
-        }
-        for await (const chunk of chunks) await writer.write(chunk)
-        const { hash } = await writer.finish()
-        if (hash !== facts.hash) throw new CopyDamaged('its content is another')
-        await copies.place(writer.path, file)
-        this.#toReplace.delete(file)
-        this.#fetched.add()
-        return true
-      } catch (error) {
-        logger.warn({ node, file, error: String(error) }, 'a copy could not be fetched')
-        await writer.abort()
-      }
+      const got = await this.#copy(file, facts, node, () => links.fetch(node, file, 0, facts.size))
+      if (got === 'whole') return true
+      isAnyBroken ||= got === 'broken'
     }
-    return false
+    if (!isAnyBroken) return false
+    const blocks = async () => lasting(this.read(file, facts, 0, facts.size))
+    return (await this.#copy(file, facts, 'all', blocks)) === 'whole'
+  }
+
+  /** Makes the copy of this node. `open` gives null if `node` has none. */
+  async #copy(
+    file: FileId,
+    facts: FileFacts,
+    node: NodeIndex | 'all',
+    open: () => Promise<AsyncIterable<Uint8Array> | null>,
+  ): Promise<'whole' | 'broken' | 'none'> {
+    const { copies, logger } = this.#deps
+    const writer = await copies.begin()
+    try {
+      const chunks = await open()
+      if (chunks === null) {
+        await writer.abort()
+        return 'none'
+      }
+      for await (const chunk of chunks) await writer.write(chunk)
+      const { hash } = await writer.finish()
+      if (hash !== facts.hash) throw new CopyDamaged('its content is another')
+      await copies.place(writer.path, file)
+      this.#toReplace.delete(file)
+      this.#fetched.add()
+      return 'whole'
+    } catch (error) {
+      logger.warn({ node, file, error: String(error) }, 'a copy could not be fetched')
+      await writer.abort()
+      return 'broken'
+    }
   }
 
   /**
@@ -289,6 +306,11 @@ export class ClusterStore implements FileStore {
     this.#lastResorts.set(file, damage)
     return false
   }
+}
+
+/** A read uses the memory of its chunks again, and a writer keeps them for a while. */
+async function* lasting(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) yield Buffer.from(chunk)
 }
 
 /** Pauses between tries double, because there may never be a good copy. */

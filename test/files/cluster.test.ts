@@ -191,6 +191,24 @@ test('a file is served as long as each block is good somewhere', async () => {
   expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
 })
 
+test('a keeper serves a file whose copies are damaged in neighbouring blocks, and all are mended', async () => {
+  const { bytes, url } = await keptByOthers(700_000)
+  const repaired = [damage(1, url, 300_000), damage(2, url, 0), damage(3, url, 0)]
+  expect((await bytesFrom(1, url)).equals(bytes)).toBe(true)
+  for (const { files } of world.nodes.values()) files.start()
+  await expect.poll(() => repaired.map((is) => is()), soon).toEqual([true, true, true])
+})
+
+test('a new keeper gets a file of which no copy is whole', async () => {
+  const { bytes, url } = await keptByOthers(700_000)
+  damage(1, url, 0)
+  for (const node of [2, 3]) damage(node, url, 600_000)
+  world.keepers = [4]
+  for (const { files } of world.nodes.values()) files.start()
+  await expect.poll(() => world.holders(url), soon).toEqual([4])
+  expect((await bytesFrom(4, url)).equals(bytes)).toBe(true)
+})
+
 test('P10: downloads that stand still hold nothing at the keepers', async () => {
   const { bytes, url } = await keptByOthers(2_000_000)
   const found = await world.nodes.get(4)!.files.downloads.find(url)
