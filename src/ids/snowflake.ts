@@ -107,7 +107,7 @@ export class Snowflake {
 }
 
 /** The first ms that does not fit into an id. */
-const epochEndMs = epochMs + 2 ** timeBits
+export const epochEndMs = epochMs + 2 ** timeBits
 
 /** A clock outside the epoch, or without a number, has no effect. */
 function usable(nowMs: number): number {

@@ -3,7 +3,7 @@ import { isDiskFailure } from '../errors.ts'
 import { IdCipher } from '../ids/cipher.ts'
 import { IdMint, isMintRefusal } from '../ids/id-mint.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import { reserveMarginMs, Snowflake } from '../ids/snowflake.ts'
+import { epochEndMs, reserveMarginMs, Snowflake } from '../ids/snowflake.ts'
 import { id64ToBigInt } from '../ids/snowflake.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
@@ -14,6 +14,10 @@ import {
   readIfThere,
   writeDurably,
 } from '../config/durable-file.ts'
+import { damagedFile } from '../config/stored-json.ts'
+
+const lostCure =
+  'remove it if the clock of this machine is right and has never been ahead. Otherwise ids could repeat: remove the member (flotilla nodes remove NAME --dead) and join with an empty folder'
 
 export interface MintDeps {
   readonly clock: Clock
@@ -53,7 +57,10 @@ export class Mint {
     const saved = readIfThere(this.#path)
     // As long as a ceiling will be, so that there is space for one when the disk is full.
     if (saved === undefined) writeDurably(this.#path, '0'.repeat(String(clock.now()).length))
-    this.#snowflake = new Snowflake(machine, Number(saved ?? 0))
+    const ceiling = Number(saved ?? 0)
+    // Behind the epoch the node would be ready, and never make an id again.
+    if (!Number.isInteger(ceiling) || ceiling >= epochEndMs) throw damagedFile(this.#path, lostCure)
+    this.#snowflake = new Snowflake(machine, ceiling)
     // Reserve nothing before the first id is needed: by then other nodes have reported the time.
     this.#ids = new IdMint({ next: (nowMs) => this.#next(nowMs) }, new IdCipher(idKey))
   }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -69,3 +69,11 @@ test('P7: ids go on while no ceiling can be saved, and a restart repeats none of
   now = began
   expect(timeOf(open().session())).toBeGreaterThan(timeOf(last))
 })
+
+test.for(['5798769757200', 'q798769757200', '17987.9757200'])(
+  'a ceiling with a flipped bit, %s, stops the start and names the cure',
+  (text) => {
+    writeFileSync(join(dir, 'snowflake-ceiling'), text)
+    expect(open).toThrow(/snowflake-ceiling cannot be used.*remove/s)
+  },
+)
