@@ -106,7 +106,9 @@ function firstVersion(secret: Uint8Array): SecretVersion {
 function versionsIn(bytes: Uint8Array, path: string): readonly SecretVersion[] {
   try {
     const { versions } = readBundle(bytes)
-    if (versions.length > 0) return versions
+    // A flipped bit in a number would let an old secret overrule the newest, at the next merge and on all nodes.
+    const [newest] = mergeSecrets(versions, [])
+    if (newest !== undefined && newest.secret === versions[0]?.secret) return versions
   } catch {
     // The message of the parser quotes the text, which is secret.
   }
@@ -137,6 +139,20 @@ export function refuseOpenSecrets(data: string): void {
   if (!existsSync(path) || !isReadableByOthers(statSync(path).mode & ~0o070)) return
   const cure = `chmod 600 ${path}, and let it belong to the user of the node`
   const says = 'others on this machine may read or change it'
+  throw new ConfigRefused(path, [{ at: 'the secret', says, cure }])
+}
+
+/**
+ * For a node that has joined. After a change of the secret no handshake proves the first one, and the id of the cluster
+ * does so only for founders. With a wrong one it would refuse all API keys, and pass it on to those who join. Throws ConfigRefused.
+ */
+export function refuseOtherFirst(first: Uint8Array, data: string): void {
+  const path = join(data, secretsFile)
+  const text = readIfThere(path)
+  if (text === undefined || text.startsWith(`${bundleStart}"${encode(first)}"`)) return
+  const says =
+    'it names another first secret than the file "secret" beside it has, so one of them is damaged'
+  const cure = `${copyCure}. If that does not help, copy the secret that the cluster was founded with to "secret"`
   throw new ConfigRefused(path, [{ at: 'the secret', says, cure }])
 }
 

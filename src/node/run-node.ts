@@ -17,7 +17,7 @@ import type { NodeShares } from '../config/machine-limits.ts'
 import { MetricRegistry } from '../admin/metrics.ts'
 import { changedOptions } from '../config/options.ts'
 import type { RunningNode, StartNode } from './running-node.ts'
-import { ClusterSecrets } from '../config/secret-versions.ts'
+import { ClusterSecrets, refuseOtherFirst } from '../config/secret-versions.ts'
 import { createSecretFile, lastingKeys, readSecret } from '../config/secrets.ts'
 import type { LastingKeys } from '../config/secrets.ts'
 import { slipsOf } from '../config/slips.ts'
@@ -260,6 +260,7 @@ export class NodeRun {
     this.#secrets = new ClusterSecrets(first, this.config.self.data, name, (error) =>
       this.#fatal(error),
     )
+    if (this.config.joined !== null) refuseOtherFirst(first, this.config.self.data)
     this.#certificates = certificatesOf(this.config.options, {
       ...this.#system,
       logger: this.#log,

@@ -161,6 +161,20 @@ test.for([0, 10, 60])('a file of which %i bytes are left is refused, and is no s
   expect(() => currentSecrets(first, [dir])).toThrow('another node')
 })
 
+test('a flipped bit does not make an ended secret the newest again', () => {
+  const secrets = open()
+  secrets.rotate(1_000, 0)
+  secrets.endOlder()
+  const path = join(dir, secretsFile)
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"version":1', '"version":9'))
+  const afterChange = () => {
+    const later = open()
+    later.rotate(2_000, 0)
+    return later.newest.secret
+  }
+  expect(afterChange).toThrow(`${path} cannot be used`)
+})
+
 test('a copy of the file that everybody may read stops the start, as the first secret does', () => {
   open().rotate(1_000, 0)
   const path = join(dir, secretsFile)

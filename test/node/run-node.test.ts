@@ -1,10 +1,11 @@
-import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { nodeConfig, noOverrides, resolveCluster } from '../../src/config/config.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
+import { ClusterSecrets } from '../../src/config/secret-versions.ts'
 import type { LifecycleDeps } from '../../src/node/lifecycle.ts'
 import { NodeRun } from '../../src/node/run-node.ts'
 import { silentLogger } from '../../src/ports.ts'
@@ -68,6 +69,22 @@ test('production makes no secret by itself', async () => {
   )
   await expect(run.start()).rejects.toThrow('flotilla key new')
   expect(existsSync(join(dir, 'secret'))).toBe(false)
+})
+
+test('a node that joined does not start with a flipped bit in a first secret that no handshake checks any more', async () => {
+  const joined = { index: 4, clusterId: 'c', firstMembers: [] }
+  const at = { ...(await config('production')), joined }
+  const first = new Uint8Array(32).fill(1)
+  mkdirSync(at.self.data)
+  new ClusterSecrets(first, at.self.data, 'c', () => {}).rotate(0, 0)
+  const startWith = async (secret: Uint8Array): Promise<void> => {
+    writeFileSync(join(dir, 'secret'), secret, { mode: 0o600 })
+    const run = new NodeRun(at, fakeNode().start, new FakeProcess(), silentLogger)
+    await run.start()
+    await run.close()
+  }
+  await startWith(first)
+  await expect(startWith(first.with(7, 0))).rejects.toThrow('names another first secret')
 })
 
 test('a start that fails says at which step, and leaves nothing open', async () => {
