@@ -284,6 +284,20 @@ export class Repository {
   }
 }
 
+/**
+ * What is wrong with a chunk of this backup, by the error of `get`. Throws that again if the chunk may well be whole: the place
+ * has failed, or lacks the manifest, too, as a share does that is not mounted. A newer format than the manifest has is a flipped bit.
+ */
+export async function damageIn(
+  { id }: BackupManifest,
+  at: Repository,
+  error: unknown,
+): Promise<string> {
+  if (!(error instanceof BackupUnusable || error instanceof NewerFormat)) throw error
+  if (error instanceof PlaceFailed || !(await at.ids()).includes(id)) throw error
+  return error.message
+}
+
 function chunksIn({ partitions, files }: BackupManifest): string[] {
   return [...partitions.flat(), ...files.flatMap((file) => file.chunks)]
 }

@@ -22,6 +22,7 @@ import { deletedUserOf, makeFit } from './needed-accounts.ts'
 import type { AccountStates } from './needed-accounts.ts'
 import { OpenTopic, parsed } from './open-topic.ts'
 import type { Choice, TopicTaker } from './open-topic.ts'
+import { damageIn } from './repository.ts'
 import type { Repository } from './repository.ts'
 import { nameOf, rowsIn, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
@@ -61,7 +62,7 @@ export interface SingleRestored {
   readonly left: readonly TopicName[]
   /** Chats whose other user is deleted. They come back with that account. */
   readonly withDeleted: readonly TopicName[]
-  /** Files that are not back, because they do not have their hash in the backup. */
+  /** Files that are not back, because they are damaged in the backup, or do not have their hash. */
   readonly wrongFiles: readonly FileId[]
   /** The new owner of the group, because the one of the backup is deleted. */
   readonly heir?: UserId
@@ -254,13 +255,21 @@ export class SingleRestore {
     for (const id of new Set(files)) {
       const file = this.#stored.get(id)
       if (file === undefined || (await this.#isErased(file.uid ?? ''))) continue
-      const isRight =
-        this.#manifest.areFilesChecked === true || (await hasItsHash(file, this.#from))
-      if (!isRight) this.#wrongFiles.add(id)
-      if (!isRight || (await this.#to.hasFile(file))) continue
-      await this.#to.file(file, partsIn(file, this.#from))
-      this.#files++
+      try {
+        await this.#fetchFile(file)
+      } catch (error) {
+        await damageIn(this.#manifest, this.#from, error) // throws all other errors
+        this.#wrongFiles.add(id)
+      }
     }
+  }
+
+  async #fetchFile(file: StoredFile): Promise<void> {
+    const isRight = this.#manifest.areFilesChecked === true || (await hasItsHash(file, this.#from))
+    if (!isRight) this.#wrongFiles.add(file.id)
+    if (!isRight || (await this.#to.hasFile(file))) return
+    await this.#to.file(file, partsIn(file, this.#from))
+    this.#files++
   }
 
   /** The row of a login name, or of an external id such as `shop:42`. */

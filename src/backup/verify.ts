@@ -5,6 +5,7 @@ import { CutCheck } from './check.ts'
 import type { BackupProgress, BackupSource } from './create.ts'
 import { hasItsHash } from './file-content.ts'
 import type { Counts, BackupManifest } from './manifest.ts'
+import { damageIn } from './repository.ts'
 import type { Repository } from './repository.ts'
 import { countRow, rowsIn } from './row-facts.ts'
 
@@ -19,7 +20,9 @@ export interface Verified {
 export interface VerifiedBackup extends Verified {
   /** Files that do not have their hash. */
   readonly wrongFiles: readonly FileId[]
-  /** What can be restored: it counts those as missing. */
+  /** Files of which a part is damaged or missing, each with the reason. */
+  readonly damagedFiles: readonly string[]
+  /** What can be restored: it counts both kinds as missing. */
   readonly usable: BackupManifest
 }
 
@@ -28,7 +31,7 @@ interface RowReader {
   take(partition: GroupId, row: Effect): void
 }
 
-/** Reads everything. Throws BackupUnusable if a part is damaged or missing. `reader` sees all rows on the way. */
+/** Reads everything. Throws BackupUnusable if a part with rows is damaged or missing. `reader` sees all rows on the way. */
 export async function verifyBackup(
   manifest: BackupManifest,
   from: Repository,
@@ -42,17 +45,27 @@ export async function verifyBackup(
     }
   }
   const verified = await verifyRows({ partitions: partitions.length, rows }, listener, reader)
-  const wrong = new Set<FileId>()
+  const wrongFiles: FileId[] = []
+  const damagedFiles: string[] = []
+  const left = new Set<FileId>()
   for (const file of files) {
-    if (await hasItsHash(file, from)) verified.counts.bytes += file.size
-    else wrong.add(file.id)
+    try {
+      if (await hasItsHash(file, from)) {
+        verified.counts.bytes += file.size
+        continue
+      }
+      wrongFiles.push(file.id)
+    } catch (error) {
+      damagedFiles.push(`${file.id}: ${await damageIn(manifest, from, error)}`)
+    }
+    left.add(file.id)
   }
   const usable = {
     ...manifest,
-    files: files.filter(({ id }) => !wrong.has(id)),
-    missingFiles: [...manifest.missingFiles, ...wrong],
+    files: files.filter(({ id }) => !left.has(id)),
+    missingFiles: [...manifest.missingFiles, ...left],
   }
-  return { ...verified, wrongFiles: [...wrong], usable }
+  return { ...verified, wrongFiles, damagedFiles, usable }
 }
 
 export async function verifyRows(

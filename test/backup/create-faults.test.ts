@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -145,6 +145,41 @@ test('other bytes that 0.3.7 has stored are found, not restored, and not taken o
   await run('verify')
   await run('restore', ...where)
   expect(restored.join()).toContain('/files/')
+})
+
+function flipIn(chunk: string, byte: number): void {
+  const path = join(place, 'chunks', chunk.slice(0, 2), chunk)
+  const good = readFileSync(path)
+  writeFileSync(path, good.with(byte, good.at(byte)! ^ 2))
+}
+
+const fileChunk = async () => (await at.named('latest', realClock)).files[0]!.chunks[0]!
+
+// In the number of its format, and in its content.
+test.for([4, -9])('a flipped bit at %i of a file costs a restore only that file', async (byte) => {
+  const { create, where, restored } = await scene()
+  await create()
+  const chunk = await fileChunk()
+  flipIn(chunk, byte)
+  await expect(run('verify')).rejects.toThrow(chunk)
+  said = ''
+  await run('restore', ...where)
+  expect(said).toMatch(new RegExp(`${file}.*${chunk}`))
+  expect(restored.join()).toContain('/partitions/')
+  expect(restored.join()).not.toContain('/files/')
+})
+
+test('the files of a share that goes away during a restore are not taken for damaged', async () => {
+  const { create, where } = await scene()
+  await create()
+  const chunk = await fileChunk()
+  const get = at.get.bind(at)
+  vi.spyOn(Repository.prototype, 'get').mockImplementation((name) => {
+    if (name === chunk)
+      for (const it of ['backups', 'chunks']) rmSync(join(place, it), { recursive: true })
+    return get(name)
+  })
+  await expect(run('restore', ...where)).rejects.toThrow(chunk)
 })
 
 test('a file is tried again', async () => {

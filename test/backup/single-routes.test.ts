@@ -2,6 +2,7 @@ import fastify from 'fastify'
 import { expect, onTestFinished, test } from 'vitest'
 import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
 import { Restorations } from '../../src/admin/restorations.ts'
+import { damaged } from '../../src/backup/seal.ts'
 import { SingleRestore } from '../../src/backup/single.ts'
 import { modeText } from '../../src/chat/access-mode.ts'
 import type { MeRow } from '../../src/chat/ask.ts'
@@ -50,7 +51,12 @@ function routesOf(w: World) {
 }
 
 /** Takes a backup now. */
-function backUp(w: World, uploader = anna, isChecked = true): (before?: Before) => SingleRestore {
+function backUp(
+  w: World,
+  uploader = anna,
+  isChecked = true,
+  chunks: string[] = [],
+): (before?: Before) => SingleRestore {
   const rows = [ben, team, chat, otherChat].flatMap((name) =>
     [...w.rows.get(name)!.values()]
       .sort((a, b) => a.table - b.table || Buffer.compare(a.key, b.key))
@@ -58,8 +64,10 @@ function backUp(w: World, uploader = anna, isChecked = true): (before?: Before) 
   )
   for (const { table, key, value } of w.rows.get(login)!.values())
     rows.push({ key: rowKey(entityKey(login), table, key), value })
-  const from = { get: async () => encodeEffects(rows) } as never
-  const files = [{ id: file, ...facts, chunks: [], uid: uploader }]
+  const get = async (name: string) =>
+    name === 'chunk' ? encodeEffects(rows) : Promise.reject(damaged(name))
+  const from = { get, ids: async () => ['one'] } as never
+  const files = [{ id: file, ...facts, chunks, uid: uploader }]
   const manifest = {
     id: 'one',
     at: w.now,
@@ -135,14 +143,17 @@ test('a topic comes back without a file that an administrator has deleted', asyn
   expect(w.ask(file, { kind: 'file-find' })).toBeNull()
 })
 
-test('a topic comes back without a file that does not have its hash', async () => {
-  const { w } = scene()
-  const restore = backUp(w, anna, false)
-  w.ask(team, { kind: 'close-topic', admin })
-  w.now += 10_000
-  w.ask(file, { kind: 'file-sweep', graceMs: 1 })
-  expect(await restore().topic(team)).toMatchObject({ messages: 1, files: 0, wrongFiles: [file] })
-})
+test.for(['does not have its hash', 'is damaged'])(
+  'a topic comes back without a file that %s',
+  async (why) => {
+    const { w } = scene()
+    const restore = why === 'is damaged' ? backUp(w, anna, true, ['bad']) : backUp(w, anna, false)
+    w.ask(team, { kind: 'close-topic', admin })
+    w.now += 10_000
+    w.ask(file, { kind: 'file-sweep', graceMs: 1 })
+    expect(await restore().topic(team)).toMatchObject({ messages: 1, files: 0, wrongFiles: [file] })
+  },
+)
 
 test('the life of a topic reaches its owner', async () => {
   const { w, restore } = scene()

@@ -22,6 +22,8 @@ export interface DrillResult extends Counts {
   readonly restoreMs: number
   /** Files that were left out, because they do not have their hash in the backup. */
   readonly wrongFiles: readonly string[]
+  /** Nor were these, each with the reason. */
+  readonly damagedFiles: readonly string[]
   /** In words. Empty: the restored cluster has what the backup has. */
   readonly faults: readonly string[]
 }
@@ -116,5 +118,6 @@ async function compared(
     if (there !== here) faults.push(`${there} ${what} were restored, and the backup has ${here}`)
   }
   if (restored.digest !== backup.digest) faults.push('messages differ')
-  return { id: manifest.id, restoreMs, ...backup.counts, wrongFiles: backup.wrongFiles, faults }
+  const { counts, wrongFiles, damagedFiles } = backup
+  return { id: manifest.id, restoreMs, ...counts, wrongFiles, damagedFiles, faults }
 }

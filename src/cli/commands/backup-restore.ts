@@ -33,8 +33,10 @@ import {
   contentOf,
   counted,
   firstFaults,
+  refuseDamagedFiles,
   refuseFaults,
   shownOn,
+  tellDamagedFiles,
   tellMissingFiles,
   tellUnreadable,
   tellWrongFiles,
@@ -100,9 +102,15 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       const { partitions } = await to.prepare(found.id)
       const places = new NewPlaces(found.partitions.length, partitions, began, found.erased)
       // First all of it, because nobody can use half a cluster.
-      const { usable, faults, wrongFiles } = await verifyBackup(found, from, shownOn(line), places)
+      const { usable, faults, wrongFiles, damagedFiles } = await verifyBackup(
+        found,
+        from,
+        shownOn(line),
+        places,
+      )
       refuseFaults(found, faults)
       tellWrongFiles(wrongFiles)
+      tellDamagedFiles(damagedFiles)
       const options = { places, leap, now: began }
       const counts = await restoreBackup(usable, from, to, options, shownOn(line))
       await to.finish()
@@ -155,6 +163,7 @@ export const drillCommand: CommandModule<
         `the restored cluster differs:\n${firstFaults(verdict.faults)}`,
       )
     }
+    refuseDamagedFiles(verdict.damagedFiles)
     if (!json) {
       say(`${verdict.id} can be restored: ${contentOf(verdict)}, the same as in the backup`)
     }

@@ -81,8 +81,22 @@ export function tellMissingFiles(manifest: BackupManifest): void {
 export function tellWrongFiles(files: readonly string[]): void {
   if (files.length === 0) return
   say(
-    `these files are not what was uploaded, and are not restored. Another backup may have them (docs/operating/backup.md):\n${firstFaults(files)}`,
+    `these files are damaged or not what was uploaded, and are not restored. Another backup may have them (docs/operating/backup.md):\n${firstFaults(files)}`,
   )
+}
+
+/** For a restore, which goes on without them. */
+export function tellDamagedFiles(files: readonly string[]): void {
+  if (files.length === 0) return
+  say(
+    `${counted(files.length, 'file')} will be missing. Once you have good parts, flotilla backup restore --files brings back:\n${firstFaults(files)}`,
+  )
+}
+
+export function refuseDamagedFiles(files: readonly string[]): void {
+  if (files.length === 0) return
+  const says = `a restore would lack ${counted(files.length, 'file')}:\n${firstFaults(files)}`
+  throw new CommandFailed('failed', says)
 }
 
 /** Of a rescued backup people only hear it: there is no better one. */

@@ -30,6 +30,7 @@ import {
   contentOf,
   missingFilesText,
   notErasedText,
+  refuseDamagedFiles,
   refuseFaults,
   refuseMissingFiles,
   shownOn,
@@ -199,6 +200,7 @@ const verifyCommand: CommandModule<object, OneBackup> = {
       usable: manifest,
       faults,
       wrongFiles,
+      damagedFiles,
     } = await explained(async () => {
       const from = openRepository(place, keyFile)
       return verifyBackup(await from.named(id, realClock), from, shownOn(line))
@@ -208,6 +210,7 @@ const verifyCommand: CommandModule<object, OneBackup> = {
     else tellUnreadable(manifest)
     tellWrongFiles(wrongFiles)
     refuseFaults(manifest, faults)
+    refuseDamagedFiles(damagedFiles)
     refuseMissingFiles(manifest)
     const verdict = manifest.missingFiles.length === 0 ? 'is complete' : 'has all else'
     if (!json) say(`${manifest.id} ${verdict}: ${contentOf(manifest.counts)}`)
