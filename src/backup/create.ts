@@ -61,8 +61,8 @@ export const partitionsAtOnce = 4
 const maxFileTries = 3
 
 /**
- * Writes a backup. Chunks that the last one has are not written again, and its files are not even read: a file
- * never changes.
+ * Writes a backup. Chunks that the last one has are not written again, and the cluster is not asked for its
+ * files: a file never changes.
  */
 export async function createBackup(
   source: BackupSource,
@@ -74,6 +74,7 @@ export async function createBackup(
   const before = await lastBackup(to, backupId(source.at), origin.cluster)
   // What is left of a lost cluster may lack any account, and removes no backup.
   if (source.isRescued !== true) await refuseStranger(source, to)
+  if (before !== null) await to.forgetDamaged(before, source.at)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   const partitions: string[][] = Array.from({ length: source.partitions }, () => [])
   const found = new Map<FileId, FoundFile>()

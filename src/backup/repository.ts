@@ -18,6 +18,8 @@ const diskPath = 'made-by'
 const deadAfterMs = 5 * 60_000
 /** Longer than it takes to write a mark, ms. */
 const settleMs = 300
+/** A chunk that new backups take over is read back once in this time, ms. */
+const readBackEveryMs = 30 * 86_400_000
 
 /**
  * The backups in one place. Their content is in chunks, which are named by what they hold: what has not changed since
@@ -29,6 +31,8 @@ export class Repository {
   readonly unusable = new Map<string, string>()
   /** Of those, the ones that the place has failed to give, and that may well be whole. */
   readonly notGiven = new Map<string, PlaceFailed>()
+  /** Paths of the chunks that `forgetDamaged` has found. The caller should tell of them. */
+  readonly rotten = new Set<string>()
   /** Called whenever the work gets on; throws if it is to stop. Renewing the mark does not count: that goes on beside a call that hangs. */
   readonly onStep: () => void
   readonly #seal: Seal
@@ -105,13 +109,31 @@ export class Repository {
 
   /** What this backup holds needs not be written again. */
   knows(manifest: BackupManifest): void {
-    for (const chunk of chunksIn(manifest)) this.#known.add(chunk)
+    for (const chunk of chunksIn(manifest))
+      if (!this.rotten.has(pathOf(chunk))) this.#known.add(chunk)
   }
 
   /** Chunks that somebody has removed, perhaps because they were damaged, are written again. */
   async forgetMissing(): Promise<void> {
     const there = new Set(await this.storage.list(chunkFolder, this.onStep))
     for (const chunk of this.#known) if (!there.has(pathOf(chunk))) this.#known.delete(chunk)
+  }
+
+  /**
+   * Reads back the known chunks whose turn has come since this backup was made. A damaged one is written again: otherwise
+   * it would spoil all backups to come. So is one that the place fails to give; then the others wait for their next turn.
+   */
+  async forgetDamaged(before: BackupManifest, now: number): Promise<void> {
+    const due = [...this.#known].filter((it) => turnsOf(it, before.at) !== turnsOf(it, now))
+    for (const chunk of due) {
+      try {
+        await this.get(chunk)
+      } catch (error) {
+        if (error instanceof PlaceFailed) return
+        await damageIn(before, this, error)
+        this.rotten.add(pathOf(chunk))
+      }
+    }
   }
 
   /** True if all of these chunks are known to be there. */
@@ -300,6 +322,11 @@ export async function damageIn(
 
 function chunksIn({ partitions, files }: BackupManifest): string[] {
   return [...partitions.flat(), ...files.flatMap((file) => file.chunks)]
+}
+
+/** How many turns to be read back a chunk has had by this time. Its name spreads the turns of all chunks evenly. */
+function turnsOf(chunk: string, time: number): number {
+  return Math.floor(time / readBackEveryMs + parseInt(chunk.slice(0, 8), 16) / 2 ** 32)
 }
 
 function pathOf(chunk: string): string {

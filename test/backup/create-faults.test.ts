@@ -182,6 +182,31 @@ test('the files of a share that goes away during a restore are not taken for dam
   await expect(run('restore', ...where)).rejects.toThrow(chunk)
 })
 
+test('parts that have rotted are written again within a month, which also mends older backups', async () => {
+  const { w, where } = await scene()
+  await run('create', ...where)
+  const first = await at.named('latest', realClock)
+  for (const chunk of [first.partitions[0]![0]!, await fileChunk()]) flipIn(chunk, -9)
+  const reads = vi.spyOn(Object.getPrototypeOf(at.storage) as typeof at.storage, 'read')
+  const chunk = await fileChunk()
+  for (let n = 0; n < 5; n++) {
+    w.now += 6 * 86_400_000
+    await run('create', ...where)
+  }
+  expect(reads.mock.calls.filter(([path]) => path.endsWith(chunk))).toHaveLength(1)
+  expect(said).toContain(chunk)
+  await run('verify', first.id)
+})
+
+test('a file that has rotted in the place and that the cluster has lost is missing', async () => {
+  const { w, bucket, create } = await scene()
+  await create()
+  flipIn(await fileChunk(), -9)
+  bucket.answers = () => false
+  w.now += 30 * 86_400_000
+  await expect(create()).rejects.toThrow('lacks 1 file')
+})
+
 test('a file is tried again', async () => {
   const { bucket, create } = await scene()
   let tries = 0

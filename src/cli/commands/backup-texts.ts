@@ -85,6 +85,13 @@ export function tellWrongFiles(files: readonly string[]): void {
   )
 }
 
+export function tellRotten(paths: readonly string[]): void {
+  if (paths.length === 0) return
+  say(
+    `these parts had been damaged in the place, and were written again if the cluster still has their content. Check its disk:\n${firstFaults(paths)}`,
+  )
+}
+
 /** For a restore, which goes on without them. */
 export function tellDamagedFiles(files: readonly string[]): void {
   if (files.length === 0) return

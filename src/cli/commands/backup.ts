@@ -38,6 +38,7 @@ import {
   summaryOf,
   tellSpared,
   tellUnreadable,
+  tellRotten,
   tellWrongFiles,
   unusableText,
 } from './backup-texts.ts'
@@ -76,6 +77,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
             removed.push(...(await to.prune(keep ?? Infinity, backupId(cut.at), spared)))
           }
           const manifest = await withRoom(() => createBackup(cut, to, about, shownOn(line)), prune)
+          tellRotten([...to.rotten])
           const { erased = [] } = manifest
           const erasedFrom = await withRoom(() => eraseFromAll(erased, to, spared), prune)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
