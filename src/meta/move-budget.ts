@@ -20,7 +20,12 @@ export class MoveBudget {
     return (this.#byNode.get(node) ?? 0) < this.#limits.maxMovesPerNode
   }
 
-  /** A partition moves to these nodes. */
+  /** True if the node copies nothing. */
+  isIdle(node: NodeIndex): boolean {
+    return !this.#byNode.has(node)
+  }
+
+  /** A partition moves, and these nodes copy it. */
   moves(learners: readonly NodeIndex[]): void {
     this.#moving++
     this.joins(learners)

@@ -27,7 +27,7 @@ export interface Intent {
  * Returns the next step, or null if there is nothing to do, or nothing that can be done now. In
  * this order: end a joint phase that does not end by itself; remove learners that the table no
  * longer names; add nodes that are missing; and when all live nodes of the table have caught up,
- * change the voters at once. A node that is dead or has a full disk is not waited for. Nor is one
+ * change the voters at once. A node that is dead, has a full disk or has not opened the group is not waited for. Nor is one
  * without room for another copy: those that fill it may be waiting for this partition's learners in turn.
  */
 export function intentOf(
@@ -50,11 +50,21 @@ export function intentOf(
     (node) =>
       !conf.voters.includes(node) &&
       (takesCopies(scene, node) || isReady(scene, led, node)) &&
-      (conf.learners.includes(node) || budget.hasRoom(node)),
+      (conf.learners.includes(node) || (budget.hasRoom(node) && mayAdd(scene, led, node))),
   )
-  const missing = coming.filter((node) => !conf.learners.includes(node) && mayAdd(scene, led, node))
+  const missing = coming.filter((node) => !conf.learners.includes(node))
   if (missing.length > 0) return { kind: 'add', steps: steps('add-learner', missing) }
   return voterChange(scene, led, assigned, coming)
+}
+
+/** True if a new voter would take the place of a dead one, or an empty place. */
+export function needsRepair(
+  { reports }: Scene,
+  { group }: Led,
+  assigned: readonly NodeIndex[],
+): boolean {
+  const left = group.conf.voters.filter((node) => assigned.includes(node) || reports.has(node))
+  return left.length < assigned.length
 }
 
 /** True for nearly all partitions nearly all the time. */
@@ -99,7 +109,8 @@ function voterChange(
  * The voters to have next: nodes of the table that vote or could vote, and as many others as are
  * needed for the full number. So a lost voter is replaced and not just removed: two voters alone
  * survive no more than three of which one is dead. While one of `coming` is behind, nobody is
- * promoted, so that all change at once. Other new nodes delay only themselves.
+ * promoted, so that all change at once. But a repair does not wait: that node may never catch up. Other
+ * new nodes delay only themselves.
  */
 function nextVoters(
   scene: Scene,
@@ -110,7 +121,8 @@ function nextVoters(
   const { conf } = led.group
   const kept = assigned.filter((node) => conf.voters.includes(node))
   const ready = coming.filter((node) => isReady(scene, led, node))
-  const target = [...kept, ...(ready.length === coming.length ? ready : [])]
+  const isTime = ready.length === coming.length || needsRepair(scene, led, assigned)
+  const target = [...kept, ...(isTime ? ready : [])]
   const rest = conf.voters.filter((node) => !assigned.includes(node))
   rest.sort((a, b) => worth(scene, led, b) - worth(scene, led, a) || a - b)
   target.push(...rest.slice(0, Math.max(assigned.length - target.length, 0)))

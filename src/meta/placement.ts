@@ -22,7 +22,7 @@ import { dataMembers } from './meta-state.ts'
 import type { MetaState } from './meta-state.ts'
 import { MoveBudget } from './move-budget.ts'
 import type { ConfStep, DropOrder, Order } from './node-report.ts'
-import { intentOf } from './partition-move.ts'
+import { intentOf, needsRepair } from './partition-move.ts'
 import type { Intent } from './partition-move.ts'
 
 export { defaultPlacementLimits } from './node-report.ts'
@@ -142,19 +142,24 @@ function moves(scene: Scene): Order[] {
   const intents: Wanted[] = []
   const budget = new MoveBudget(scene.limits)
   const leds = ofPartitions(scene)
-  for (const { group } of leds) if (isMoving(group.conf)) budget.moves(group.conf.learners)
   for (const led of leds) {
-    const intent = intentOf(scene, led, placed(scene.state.table, led.group.group).replicas, budget)
-    if (intent !== null) intents.push({ led, intent })
+    const { conf } = led.group
+    // A learner that has caught up takes no place of its node: it may wait for another one for ever.
+    if (isMoving(conf)) budget.moves(conf.learners.filter((it) => !isCaughtUp(scene, led, it)))
+  }
+  for (const led of leds) {
+    const { replicas } = placed(scene.state.table, led.group.group)
+    const intent = intentOf(scene, led, replicas, budget)
+    if (intent !== null) intents.push({ led, intent, isRepair: needsRepair(scene, led, replicas) })
   }
   intents.sort(
     (a, b) => urgency(scene, a) - urgency(scene, b) || a.led.group.group - b.led.group.group,
   )
   const orders: Order[] = []
   let waiting = 0
-  for (const { led, intent } of intents) {
-    const steps = granted(budget, led, intent)
-    if (steps !== null) orders.push(change(scene, led, steps))
+  for (const wanted of intents) {
+    const steps = granted(budget, wanted)
+    if (steps !== null) orders.push(change(scene, wanted.led, steps))
     else if (budget.isSpent) waiting++
   }
   return [...orders, ...turnBacks(scene, waiting, orders)]
@@ -163,6 +168,7 @@ function moves(scene: Scene): Order[] {
 interface Wanted {
   readonly led: Led
   readonly intent: Intent
+  readonly isRepair: boolean
 }
 
 /**
@@ -176,11 +182,17 @@ function urgency(scene: Scene, { led, intent }: Wanted): number {
   return living - majority(conf.voters.length)
 }
 
-function granted(budget: MoveBudget, led: Led, intent: Intent): readonly ConfStep[] | null {
+/** Copies that never end may have all places. So a node that copies nothing may always begin a repair. */
+function granted(
+  budget: MoveBudget,
+  { led, intent, isRepair }: Wanted,
+): readonly ConfStep[] | null {
   if (intent.kind === 'go on') return intent.steps
-  if (!isMoving(led.group.conf) && budget.isSpent) return null
-  const steps =
-    intent.kind === 'begin' ? intent.steps : intent.steps.filter(({ id }) => budget.hasRoom(id))
+  const hasPlace = isMoving(led.group.conf) || !budget.isSpent
+  const steps = intent.steps.filter(({ kind, id }) => {
+    if (kind !== 'add-learner') return hasPlace
+    return hasPlace ? budget.hasRoom(id) : isRepair && budget.isIdle(id)
+  })
   if (steps.length === 0) return null
   const learners = steps.filter((step) => step.kind === 'add-learner').map((step) => step.id)
   if (isMoving(led.group.conf)) budget.joins(learners)

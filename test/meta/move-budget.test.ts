@@ -1,29 +1,9 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { decide } from '../../src/meta/placement.ts'
+import type { PlacementView } from '../../src/meta/placement.ts'
 import { frozenState } from './seeds.ts'
 import { conf, viewOf } from './view-of.ts'
-import type { Change } from './view-of.ts'
-
-test('copies that are done do not wait for a node whose places are all taken', () => {
-  const before = frozenState(5)
-  const partitions = before.table.partitions.map(() => ({ replicas: [3, 4, 5] }))
-  const state = { ...before, table: { version: 7, partitions } }
-  // These copies began under an earlier table, which gave each partition only one new node.
-  const learners = [4, 4, 4, 4, 5, 5, 5, 5]
-  const confs = Object.fromEntries(
-    partitions.map((_, at) => [at + 1, conf([1, 2, 3], learners.slice(at, at + 1))]),
-  )
-  const { orders } = decide(viewOf(state, { confs, dead: [1] }), state.table)
-  expect(orders).toMatchObject(
-    learners.map((id, at) => ({
-      group: at + 1,
-      steps: [
-        { kind: 'add-voter', id },
-        { kind: 'remove', id: 1 },
-      ],
-    })),
-  )
-})
+import type { Change, Conf } from './view-of.ts'
 
 /** One partition may move at a time. Partition 1 should go to `first`, and 2 to `second`. */
 function stepsWithFull4(first: number[], second: number[], change: Change): string[] {
@@ -33,7 +13,11 @@ function stepsWithFull4(first: number[], second: number[], change: Change): stri
   }))
   const state = { ...before, table: { version: 7, partitions } }
   const view = viewOf(state, { ...change, reports: { 4: { full: true } }, limits: { maxMoves: 1 } })
-  return decide(view, state.table).orders.flatMap((order) =>
+  return stepsOf(view)
+}
+
+function stepsOf(view: PlacementView): string[] {
+  return decide(view, view.state.table).orders.flatMap((order) =>
     order.kind === 'drop' ? [] : order.steps.map(({ kind, id }) => `${order.group}: ${kind} ${id}`),
   )
 }
@@ -66,4 +50,56 @@ test.for<[string, number[], number[], Change, string[]]>([
   ],
 ])('a node with a full disk %s', ([, first, second, change, steps]) => {
   expect(stepsWithFull4(first, second, change)).toEqual(steps)
+})
+
+/** The table gives the first partitions `wishes`, and all others stay on 1, 2 and 3. Learners on `stuck` nodes have nothing yet. */
+function stepsBeside(stuck: number[], wishes: [Conf, number[]][], change: Change = {}): string[] {
+  const before = frozenState(7)
+  const partitions = before.table.partitions.map((_, at) => ({
+    replicas: wishes[at]?.[1] ?? [1, 2, 3],
+  }))
+  const state = { ...before, table: { version: 7, partitions } }
+  const confs = Object.fromEntries(partitions.map((_, at) => [at + 1, wishes[at]?.[0] ?? old]))
+  const lag = Object.fromEntries(
+    wishes.flatMap((_, at) => stuck.map((node) => [`${at + 1}:${node}`, { match: 0 }])),
+  )
+  return stepsOf(viewOf(state, { confs, lag, ...change }))
+}
+
+/** So many partitions that are being copied to these nodes. */
+function copying(count: number, learners: number[]): [Conf, number[]][] {
+  const wish = [...[1, 2, 3].slice(0, -learners.length), ...learners]
+  return Array.from({ length: count }, () => [conf([1, 2, 3], learners), wish])
+}
+
+describe('a node that lives and never catches up', () => {
+  const lost = conf([1, 2, 7])
+
+  test('does not keep the places of a node that has caught up beside it', () => {
+    const steps = stepsBeside([4], [...copying(4, [4, 5]), [old, [1, 2, 5]]])
+    expect(steps).toEqual(['5: add-learner 5'])
+  })
+
+  test('is not waited for when its places are all taken', () => {
+    const steps = stepsBeside([4], [...copying(4, [4]), [conf([1, 2, 3], [5]), [1, 4, 5]]])
+    expect(steps).toEqual(['5: add-voter 5', '5: remove 3'])
+  })
+
+  test('is not waited for if it cannot even open the group', () => {
+    const wishes: [Conf, number[]][] = [[conf([1, 2, 3], [5]), [1, 4, 5]]]
+    const steps = stepsBeside([], wishes, { reports: { 4: { holds: [0] } } })
+    expect(steps).toEqual(['1: add-voter 5', '1: remove 3'])
+  })
+
+  test('is not waited for by a partition that has lost a voter', () => {
+    const steps = stepsBeside([4], [[conf([1, 2, 7], [4, 5]), [1, 4, 5]]], { dead: [7] })
+    expect(steps).toEqual(['1: add-voter 5', '1: remove 7'])
+  })
+
+  test('holds up no repair, though two of them have all places: another node copies one at a time', () => {
+    const waiting: [Conf, number[]][] = [old, lost, lost].map((it) => [it, [1, 2, 6]])
+    const wishes = [...copying(4, [4]), ...copying(4, [5]), ...waiting]
+    expect(stepsBeside([4, 5], wishes, { dead: [7] })).toEqual(['10: add-learner 6'])
+    expect(stepsBeside([4, 5], wishes)).toEqual([])
+  })
 })

@@ -24,7 +24,12 @@ function check({ state, reports, limits }: PlacementView, orders: readonly Order
   const note = (nodes: readonly number[]) => {
     for (const node of nodes) byNode.set(node, (byNode.get(node) ?? 0) + 1)
   }
-  for (const { conf } of moving) note(conf.learners)
+  const isCaughtUp = (led: LedGroup, node: number): boolean => {
+    const member = led.members.find((it) => it.node === node)
+    const isFit = member !== undefined && member.active && !member.snapshot && member.match > 0
+    return isFit && reports.has(node) && member.match + limits.maxLagEntries >= led.commit
+  }
+  for (const led of moving) note(led.conf.learners.filter((node) => !isCaughtUp(led, node)))
   const before = new Map(byNode)
   for (const order of orders) {
     const led = leds.get(order.group)!
@@ -53,19 +58,19 @@ function check({ state, reports, limits }: PlacementView, orders: readonly Order
       must(up.length * 2 > half.length || half.length === 0, 'no living majority', order)
     }
     for (const { kind, id } of order.steps) {
-      const member = led.members.find((it) => it.node === id)
-      const isFit = member !== undefined && member.active && !member.snapshot
-      const isBehind = (member?.match ?? 0) + limits.maxLagEntries < led.commit
-      must(kind !== 'add-voter' || (isFit && !isBehind), 'promoted too early', order)
+      must(kind !== 'add-voter' || isCaughtUp(led, id), 'promoted too early', order)
     }
     if (order.group === 0) continue
     const preferred = state.table.partitions[order.group - 1]!.replicas.length
     const least = Math.min(preferred, led.conf.voters.length)
     must(conf!.voters.length >= least, 'fewer voters than need be', order)
-    note(conf!.learners.filter((node) => !led.conf.learners.includes(node)))
+    const added = conf!.learners.filter((node) => !led.conf.learners.includes(node))
+    const isRepair = led.conf.voters.filter((node) => reports.has(node)).length < preferred
+    const isExtra = isRepair && added.length > 0 && !added.some((node) => byNode.has(node))
+    note(added)
     if (!isMoving(led.conf) && isMoving(conf!)) {
       count++
-      must(count <= limits.maxMoves, 'too many moves', order)
+      must(count <= limits.maxMoves || isExtra, 'too many moves', order)
     }
   }
   for (const [node, now] of byNode) {
