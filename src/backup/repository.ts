@@ -56,7 +56,7 @@ export class Repository {
     this.#seal = seal
   }
 
-  /** The ids of all backups, the oldest first. */
+  /** The ids of all backups, the oldest first. Within `alone` also those that the place has listed before, and lacks now. */
   async ids(): Promise<string[]> {
     const paths = await this.storage.list(manifestFolder)
     const ids = paths
@@ -64,8 +64,9 @@ export class Repository {
       .filter((id) => /^\d[\dTZ.-]*$/.test(id)) // neither unfinished ones, nor what a file manager has left
       .filter((id) => !Number.isNaN(backupTime(id))) // nor a copy with a number behind its name
       .sort()
-    if (this.#ownMark !== null) for (const id of ids) this.#seen.add(id)
-    return ids
+    if (this.#ownMark === null) return ids
+    for (const id of ids) this.#seen.add(id)
+    return [...this.#seen].sort()
   }
 
   /** The backup that a person names: by its id, or as `latest`. Throws BackupUnusable, or NewerFormat. */
@@ -78,7 +79,7 @@ export class Repository {
     const path = `${manifestFolder}/${id}`
     const packed = await this.#read(path)
     if (packed === null) {
-      const all = (await this.ids()).join(', ')
+      const all = (await this.ids()).filter((it) => it !== id).join(', ')
       throw new BackupUnusable(
         all === ''
           ? `there are no backups in ${this.storage.name}. Is it the right place?`

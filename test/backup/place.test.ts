@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createBackup } from '../../src/backup/create.ts'
+import { eraseFromAll } from '../../src/backup/erase.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
@@ -141,6 +142,16 @@ test('an older backup keeps its chunks if the list of the place lacks it for a m
     await to.prune(2, made.id)
   })
   expect((await verifyBackup(older, opened(), quiet)).faults).toEqual([])
+})
+
+test('a user is erased also from a backup that the list of the place lacks for a moment', async () => {
+  const older = await backup(withFile())
+  const to = opened()
+  await to.alone(time, async () => {
+    await to.ids()
+    to.storage.list = async () => []
+    expect(await eraseFromAll([anna], to)).toEqual([older.id])
+  })
 })
 
 test('a backup is saved also if the list of the place does not show its chunks yet', async () => {
