@@ -223,7 +223,10 @@ async function lastBackup(
 ): Promise<BackupManifest | null> {
   const ids = await at.ids()
   const last = ids.findLast((id) => id <= next) ?? ids.at(-1)
-  if (last === undefined) return null
+  if (last === undefined) {
+    await at.takeUpEarlierTries()
+    return null
+  }
   const before = await at.manifest(last)
   const earlier = before.cluster
   if (cluster !== undefined && earlier !== undefined && earlier.id !== cluster.id) {

@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto'
+import { basename } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { NewerFormat, refuseNewer } from '../errors.ts'
 import type { Clock } from '../ports.ts'
@@ -112,6 +113,18 @@ export class Repository {
   knows(manifest: BackupManifest): void {
     for (const chunk of chunksIn(manifest))
       if (!this.rotten.has(pathOf(chunk))) this.#known.add(chunk)
+  }
+
+  /**
+   * For a place without backups. If it has never had one, its chunks are of tries that were broken off, and need not be written again.
+   * Otherwise somebody has removed the backups, perhaps because those chunks are damaged.
+   */
+  async takeUpEarlierTries(): Promise<void> {
+    if ((await this.#read(diskPath)) !== null) return
+    for (const path of await this.storage.list(chunkFolder, this.onStep)) {
+      const chunk = basename(path)
+      if (path === pathOf(chunk)) this.#known.add(chunk)
+    }
   }
 
   /** Chunks that somebody has removed, perhaps because they were damaged, are written again. */

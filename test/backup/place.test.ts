@@ -154,6 +154,32 @@ test('a user is erased also from a backup that the list of the place lacks for a
   })
 })
 
+test('a first backup goes on where it was broken off', async () => {
+  const w = withFile()
+  const overPoorLine = (): Repository => {
+    const to = opened()
+    const write = to.storage.write.bind(to.storage)
+    let chunks = 0
+    to.storage.write = async (path, bytes) => {
+      if (path.startsWith('chunks/') && ++chunks > 1) throw new Error('the line broke')
+      await write(path, bytes)
+    }
+    return to
+  }
+  await expect(backup(w, overPoorLine())).rejects.toThrow('the line broke')
+  const made = await backup(w, overPoorLine())
+  expect(await verifyBackup(made, opened(), quiet)).toMatchObject({ faults: [], wrongFiles: [] })
+})
+
+test('a new backup takes over nothing of a damaged one that was removed', async () => {
+  const w = withFile()
+  const { id } = await backup(w)
+  const { storage } = opened()
+  for (const path of await storage.list('chunks')) await storage.write(path, Buffer.from('damaged'))
+  await storage.remove(`backups/${id}`)
+  expect((await verifyBackup(await backup(w), opened(), quiet)).faults).toEqual([])
+})
+
 test('a backup is saved also if the list of the place does not show its chunks yet', async () => {
   const to = opened()
   to.storage.list = async () => []
