@@ -96,10 +96,11 @@ function scheduledBefore(s: TopicState, { key, request }: IdempotencyKey): CtrlP
 function sendDue(s: TopicState, env: Env): EntityResult {
   const events: TopicEvent[] = []
   const outbox: OutboxItem[] = []
-  let [sent, unsent] = [0, 0]
+  let [sent, unsent, expired] = [0, 0, 0]
   for (const it of s.rare.scheduled.takeDue(env.now, maxSentAtOnce)) {
     if (it.unsent !== undefined) {
       forgetFiles(s, it)
+      expired++
       continue
     }
     const outcome = sendNow(s, it, env)
@@ -115,7 +116,7 @@ function sendDue(s: TopicState, env: Env): EntityResult {
     forgetFiles(s, it) // the message itself names them now
     sent++
   }
-  return { response: { sent, unsent }, events, outbox }
+  return { response: { sent, unsent, expired }, events, outbox }
 }
 
 function sendNow(s: TopicState, it: DueMessage, env: Env): Outcome | ErrorCode {

@@ -49,10 +49,11 @@ export interface NewScheduled {
   readonly idempotencyKey: IdempotencyKey
 }
 
-/** How many were sent, and how many could not be. Both 0: none was due. */
+/** How many were sent, how many could not be, and how many unsent ones were removed. All 0: none was due. */
 export interface SentScheduled {
   readonly sent: number
   readonly unsent: number
+  readonly expired: number
 }
 
 /** A message that waits, as its author sees it. */

@@ -11,7 +11,7 @@ import { dueRange, readDueKey } from './rows.ts'
 
 /** Messages whose topics are asked at a time. The others follow when these have committed. */
 const dueAtOnce = 64
-/** Messages that a partition sends between two looks of its timer, and a few more: others want to be served as well. */
+/** Messages that a partition sends or removes between two looks of its timer, and a few more: others want to be served as well. */
 const sentPerLook = 256
 /** If nothing could be sent, the partition tries again after so long, ms. */
 const retryMs = 1_000
@@ -140,11 +140,11 @@ export class DueTopics {
     for (const name of topics) {
       this.#deps.ask(name, send, {
         released: ({ response, events }) => {
-          const { sent, unsent } = response as SentScheduled
-          this.#sentNow += sent + unsent
+          const { sent, unsent, expired } = response as SentScheduled
+          this.#sentNow += sent + unsent + expired
           this.#sent.add(sent)
           this.#unsent.add(unsent)
-          if (sent + unsent > 0) isStuck = false
+          if (sent + unsent + expired > 0) isStuck = false
           this.#deps.listener.happened(name, events)
           done()
         },

@@ -169,13 +169,13 @@ test('a scheduled message waits again only if its time has not come, and it was 
   w.ask(team, { kind: 'close-topic', admin })
   w.now += 2 * hourMs
   restore(team)
-  expect(w.ask(team, { kind: 'send-scheduled' })).toEqual({ sent: 0, unsent: 0 })
+  expect(w.ask(team, { kind: 'send-scheduled' })).toEqual({ sent: 0, unsent: 0, expired: 0 })
   expect(w.ask(team, { kind: 'scheduled', uid: anna })).toMatchObject([
     { id: waiting },
     { id: missed, unsent: 'topic-not-found' },
   ])
   w.now += 2 * hourMs
-  expect(w.ask(team, { kind: 'send-scheduled' })).toEqual({ sent: 1, unsent: 0 })
+  expect(w.ask(team, { kind: 'send-scheduled' })).toEqual({ sent: 1, unsent: 0, expired: 0 })
 })
 
 test('nobody sees the messages of a restore that was broken off, also in a chat that begins again', () => {

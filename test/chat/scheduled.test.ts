@@ -54,14 +54,14 @@ test('a message waits unseen, and is then sent once, with the number and time of
   expect(listed(w, anna)).toEqual([])
   w.run(anna, team, pub('first'))
   w.now += 9 * minute
-  expect(due(w)).toEqual({ sent: 0, unsent: 0 })
+  expect(due(w)).toEqual({ sent: 0, unsent: 0, expired: 0 })
   w.now += minute
   w.told.clear()
-  expect(due(w)).toEqual({ sent: 1, unsent: 0 })
+  expect(due(w)).toEqual({ sent: 1, unsent: 0, expired: 0 })
   expect(w.told.get(team)).toContainEqual(
     expect.objectContaining({ kind: 'data', seq: 2, from: ben, ts: w.now, skipSid: '' }),
   )
-  expect(due(w)).toEqual({ sent: 0, unsent: 0 })
+  expect(due(w)).toEqual({ sent: 0, unsent: 0, expired: 0 })
   expect(listed(w, ben)).toEqual([])
 })
 
@@ -136,12 +136,12 @@ describe('not sent, and the author learns why', () => {
     happens(w)
     w.now += minute
     w.told.clear()
-    expect(due(w)).toEqual({ sent: 0, unsent: 1 })
+    expect(due(w)).toEqual({ sent: 0, unsent: 1, expired: 0 })
     expect(texts(w)).toEqual([])
     expect(listed(w, ben)).toMatchObject([{ content: '"hello"', unsent: 'denied' }])
     // Nothing sends it when the right comes back, and it goes by itself.
     w.now += unsentKeptMs
-    expect(due(w)).toEqual({ sent: 0, unsent: 0 })
+    expect(due(w)).toEqual({ sent: 0, unsent: 0, expired: 1 })
     expect(listed(w, ben)).toEqual([])
   })
 })
@@ -192,7 +192,7 @@ test('who has deleted a chat gets what was scheduled for them', () => {
   later(w, anna, 'hello again', 1, {}, chat)
   w.run(ben, chat, { kind: 'leave', unsub: true })
   w.now += minute
-  expect(due(w, chat)).toEqual({ sent: 1, unsent: 0 })
+  expect(due(w, chat)).toEqual({ sent: 1, unsent: 0, expired: 0 })
   expect(w.ask(chat, { kind: 'row', uid: ben })).not.toBeNull()
 })
 
@@ -204,7 +204,7 @@ test('many that are due at once go in steps, the oldest first', () => {
   let seen: string[] = []
   for (let left = maxScheduled; left > 0; left -= maxSentAtOnce) {
     w.told.clear()
-    expect(due(w)).toEqual({ sent: Math.min(left, maxSentAtOnce), unsent: 0 })
+    expect(due(w)).toEqual({ sent: Math.min(left, maxSentAtOnce), unsent: 0, expired: 0 })
     seen = [...seen, ...texts(w)]
   }
   expect(seen).toEqual(Array.from({ length: maxScheduled }, (_, n) => `"${n}"`))
@@ -281,7 +281,7 @@ test('in a channel no edit waits, and one that an earlier version has taken is n
     if (row.table === tables.scheduled) w.rows.get(team)!.set(id, row)
   w.open(team)
   w.now += 2 * minute
-  expect(due(w)).toEqual({ sent: 0, unsent: 1 })
+  expect(due(w)).toEqual({ sent: 0, unsent: 1, expired: 0 })
 })
 
 test('the key of a message that waits is refused for another message', () => {
@@ -290,5 +290,5 @@ test('the key of a message that waits is refused for another message', () => {
   const other = { ...pub('now'), idempotencyKey: { key, request: 2 } }
   expect(w.run(ben, team, other).parts).toMatchObject([{ error: 'key-of-another-request' }])
   w.now += 10 * minute
-  expect(due(w)).toEqual({ sent: 1, unsent: 0 })
+  expect(due(w)).toEqual({ sent: 1, unsent: 0, expired: 0 })
 })

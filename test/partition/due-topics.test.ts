@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { EntityRequest } from '../../src/chat/ask.ts'
-import { numberKey, rowVersion } from '../../src/chat/row-bytes.ts'
+import { jsonRow, numberKey, rowVersion } from '../../src/chat/row-bytes.ts'
+import { maxSentAtOnce } from '../../src/chat/schedule.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
@@ -51,3 +52,29 @@ test.for([false, true])(
     expect(failures()).toBe(2)
   },
 )
+
+test('unsent messages that have expired go at the pace of sent ones, and hold up none that is due', async () => {
+  const it = await withGroup()
+  const message = { at: it.time.now() + 500, head: null, content: '"later"' }
+  const idempotencyKey = { key: '1'.padStart(16, '0'), request: 1 }
+  const sink = { released: () => {}, refused: () => {} }
+  it.partition.ask(topic, { kind: 'schedule', uid, ...message, idempotencyKey }, sink)
+  await it.run()
+  await it.commit()
+  const value = jsonRow({ ...message, request: 1, unsent: 'denied' })
+  for (let n = 2; n < 2 + 3 * maxSentAtOnce; n++) {
+    const key = Buffer.concat([numberKey(1), numberKey(n), numberKey(n)])
+    const entity = entityKey(topic)
+    const rows = [{ key: rowKey(entity, tables.scheduled, key), value }, dueRow(entity, key, true)]
+    await it.store.write(
+      rows.map((row) => ({ ...row, key: Buffer.concat([it.partition.rows.prefix, row.key]) })),
+    )
+  }
+  await it.lead(2)
+  it.time.advance(500)
+  for (let round = 0; round < 5; round++) {
+    await it.run()
+    await it.commit()
+  }
+  expect(it.told).toContain(`${topic} 2`)
+})
