@@ -1,3 +1,4 @@
+import { unknownSeq } from '../chat/admin-views.ts'
 import type { FoundAccount, FoundGroup } from '../chat/admin-views.ts'
 import { hasText, listBeginning } from '../edge/inspection.ts'
 import type { ListPage, ListPlace } from '../edge/inspection.ts'
@@ -115,7 +116,9 @@ const listGroups = operation({
     if (app.as !== undefined && owner !== app.as)
       throw new Problem('denied', `this key sees groups of ${app.as} only; leave out "owner"`)
     const isWanted = (it: FoundGroup): boolean =>
-      (owner === undefined || it.owner === owner) && hasText(it, String(text))
+      it.seq !== unknownSeq &&
+      (owner === undefined || it.owner === owner) &&
+      hasText(it, String(text))
     const page = await hub.inspection.list(
       'groups',
       placeOf(query, isGroup),

@@ -43,6 +43,9 @@ export interface FoundAccount {
   readonly created: number
 }
 
+/** The `seq` of a listed group with a row that cannot be parsed. What else is not known of it is empty, 0 or missing. */
+export const unknownSeq = -1
+
 /** A group in the answer to a search by an administrator. Times in ms. */
 export interface FoundGroup {
   readonly topic: TopicName

@@ -1,3 +1,4 @@
+import { unknownSeq } from '../chat/admin-views.ts'
 import type { FoundAccount, FoundGroup, AdminLists, ListedFile } from '../chat/admin-views.ts'
 import { auditEntryOf, auditPageKeys } from '../chat/audit.ts'
 import type { AuditEntry, AuditQuery } from '../chat/audit.ts'
@@ -36,7 +37,7 @@ const rowsOfEach = { users: 1, groups: 2 } as const
 
 /**
  * Lists the users or the groups of a partition behind `after`, in the order of their keys. It looks at
- * `limit` entities, with one short read for each. Deleted groups are left out, and so is what cannot be parsed.
+ * `limit` entities, with one short read for each. Deleted groups are left out, and so are accounts that cannot be parsed.
  */
 export async function listEntities(
   rows: PartitionRows,
@@ -104,20 +105,20 @@ function accountOf(name: string, [row]: readonly Row[]): FoundAccount | null {
   return { uid, ...names, state, level, created }
 }
 
+/** One that cannot be parsed is listed, too: whoever erases or exports a user must learn that it was not looked through. */
 function groupOf(name: string, rows: readonly Row[]): FoundGroup | null {
-  const head = rows.find(({ key }) => key.length === 0)
-  const described = rows.find(({ key }) => key[0] === 1)
-  if (head === undefined || described === undefined) return null
-  const { state, seq, touched } = decodeHead(head.value)
-  if (state !== 'live') return null
-  const {
-    owner,
-    created,
-    channel,
-    open = false,
-    public: shown,
-  } = decodeDescription(described.value)
+  const headRow = rows.find(({ key }) => key.length === 0)
+  const describedRow = rows.find(({ key }) => key[0] === 1)
+  if (headRow === undefined || describedRow === undefined) return null
+  const head = ifReadable(() => decodeHead(headRow.value))
+  if (head !== undefined && head.state !== 'live') return null
   const topic = name as TopicName
+  const { seq = unknownSeq, touched = 0 } = head ?? {}
+  const described = ifReadable(() => decodeDescription(describedRow.value))
+  if (described === undefined) {
+    return { topic, name: '', owner: '', created: 0, touched, seq: unknownSeq, channel: false }
+  }
+  const { owner, created, channel, open = false, public: shown } = described
   return { topic, name: nameIn(shown), owner, created, touched, seq, channel, open }
 }
 

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { unknownSeq } from '../../src/chat/admin-views.ts'
+import type { FoundGroup } from '../../src/chat/admin-views.ts'
 import { jsonRow } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { selfKeys } from '../../src/chat/topic-rows.ts'
@@ -90,10 +92,17 @@ test('P11: if the disk has changed the row, nothing is refused: the next owner s
   expect([covered, it.sent, it.counted.get(metric)]).toEqual([[true], [], undefined])
 })
 
-test.each(['head', 'description'] as const)('a list of groups goes past such a %s', async (row) => {
+test.for([
+  ['head', false],
+  ['description', undefined],
+] as const)('a list names a group with such a %s, and goes on', async ([row, open]) => {
   const it = await withBadRow(selfKeys[row])
   const { found } = await listEntities(it.partition.rows, 'groups', '', 10)
-  expect(found).toMatchObject([{ topic: other }])
+  const groups = (found as FoundGroup[]).map((one) => [one.topic, one.seq, one.open])
+  expect(groups).toEqual([
+    [topic, unknownSeq, open],
+    [other, 0, false],
+  ])
 })
 
 test('the round of files goes past such a manifest', async () => {

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
+import { People } from '../../src/admin/people.ts'
 import { Accounts } from '../../src/api/accounts.ts'
+import { listOperations } from '../../src/api/list-operations.ts'
 import { userOperations } from '../../src/api/user-operations.ts'
 import { numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -123,6 +125,23 @@ test('the API counts what is unread in the other topics', async () => {
   )
   const [found] = await Promise.all([answer, world.settle()])
   expect(found).toEqual({ unread: 1, topics: [{ topic: good, unread: 1, last: 1 }] })
+})
+
+test('administrators find the unreadable group until they delete it; the API lists only the other', async () => {
+  const { world } = await spoilt()
+  const { hub } = world.node(2)
+  const settled = async <T>(asked: Promise<T>) => (await Promise.all([asked, world.settle()]))[0]
+  const people = new People({ topics: hub, inspection: hub.inspection, clock: world.time } as any)
+  const listed = async () =>
+    column(((await settled(people.find('groups', '', ''))) as any).value.found, 'topic')
+  expect(await listed()).toEqual([good, bad].toSorted())
+  const written = await settled(people.messages(bad, { since: 1, from: anna }, 'root'))
+  expect(written).toMatchObject({ error: 'internal' })
+  const list = listOperations.find(({ path }) => path === '/v1/groups')!
+  const page = await settled(list.run({ hub } as any, { app: {}, query: { limit: 9 } } as any))
+  expect(page).toMatchObject({ groups: [{ topic: good }] })
+  await settled(people.deleteTopic(bad, 'root'))
+  expect(await listed()).toEqual([good])
 })
 
 test('a search of messages in all topics goes on behind one with an unreadable message', async () => {
