@@ -74,6 +74,17 @@ const loginChanges = [
 /** In nearly all languages, also in English, "Last seen" has no place for the time: `[of the app, ours]`. */
 const seenChange = [/("last_seen_timestamp":"[^"{]*)"/, '$1: {timestamp}"']
 
+/** The Korean texts have translated the names of their values, too, so people saw those names: `{ of the app: ours }`. */
+const koreanNames = {
+  수: 'count',
+  문의: 'query',
+  방법: 'method',
+  크기: 'size',
+  제한: 'limit',
+  넘침: 'overflow',
+  초: 'seconds',
+}
+
 /** Many languages say by what a code was sent, and two forms gave them nothing for "{method}": `[of the app, ours]`. */
 const codePrompt = 'description:"Request to enter confirmation code"'
 const byWhat = '"tel"==(this.props.reqCredMethod??this.props.method)?"SMS":"e-mail"'
@@ -289,5 +300,6 @@ export function changedScript(file, original, version) {
     if (text.includes(old)) text = replaced(text, old, by)
   if (text.includes(textChanges[0][0]))
     for (const [old, by] of textChanges) text = replaced(text, old, by)
+  for (const [old, by] of Object.entries(koreanNames)) text = text.replaceAll(`{${old}}`, `{${by}}`)
   return text.replace(...seenChange)
 }

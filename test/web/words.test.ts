@@ -52,3 +52,13 @@ test('in each language of the app, "Last seen" says when', () => {
   expect(texts).toContain('"last_seen_timestamp":"Last seen: {timestamp}"')
   expect(texts.filter((text) => text.split('{timestamp}').length !== 2)).toEqual([])
 })
+
+test('in Korean, the app finds the places for its values', () => {
+  const parts = join(root, 'dist/web/umd')
+  const korean = readdirSync(parts)
+    .map((name) => readFileSync(join(parts, name), 'utf8'))
+    .filter((text) => text.includes('"button_cancel":"취소"'))
+    .join()
+  expect(korean.match(/\{\p{Script=Hangul}+\}/gu)).toBeNull()
+  expect(korean).toMatch(/"file_attachment_too_large":"[^"]*\{size\}[^"]*\{limit\}/)
+})
