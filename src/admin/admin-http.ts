@@ -138,19 +138,25 @@ function starting(options: AdminOptions): Readiness {
 }
 
 function facts(app: FastifyInstance, options: AdminOptions): void {
-  const get = (path: string, answer: (facts: NodeFacts, request: FastifyRequest) => unknown) =>
+  const get = (
+    path: string,
+    answer: (facts: NodeFacts, request: FastifyRequest, reply: FastifyReply) => unknown,
+  ) =>
     app.get(path, async (request, reply) => {
       if (!isLocal(request) && !hasToken(request, options)) return refuse(reply, options)
       const node = options.facts()
       if (node === undefined) return reply.code(503).send({ error: 'starting' })
-      return reply.send(await answer(node, request))
+      return reply.send(await answer(node, request, reply))
     })
   get('/v1/status', (node) => node.status())
   get('/v1/ring', (node) => node.ring())
   get('/v1/nodes', (node) => node.nodes())
   get('/v1/tokens', () => ({ tokens: options.administration()?.tokens() ?? [] }))
   get('/v1/secret', () => options.administration()?.secret.report() ?? null)
-  get('/v1/digest', (node) => node.digest())
+  get('/v1/digest', (node, _request, reply) => {
+    takeTime(reply)
+    return node.digest()
+  })
   get('/v1/clock', (node) => node.clock())
   get('/v1/vitals', (node) => node.vitals())
   get('/v1/locate', (node, request) => node.locate(topicIn(request)))
@@ -165,6 +171,11 @@ function facts(app: FastifyInstance, options: AdminOptions): void {
   })
 }
 
+/** This answer may take longer than `silenceMs`. Node leaves a silent connection open if somebody listens for that. */
+function takeTime(reply: FastifyReply): void {
+  reply.raw.on('timeout', () => {})
+}
+
 function topicIn({ query }: FastifyRequest): string {
   const { topic } = query as Record<string, unknown>
   if (typeof topic === 'string' && topic !== '' && topic.length <= maxTopicLength) return topic
@@ -176,6 +187,7 @@ function changes(app: FastifyInstance, options: AdminOptions): void {
     if (!hasToken(request, options)) return refuse(reply, options)
     const node = options.facts()
     if (node === undefined) return reply.code(503).send({ error: 'starting' })
+    takeTime(reply)
     await node.drain()
     return reply.send({ drained: true })
   })

@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { EventEmitter, once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
@@ -68,6 +69,22 @@ test.for(['application/x-www-form-urlencoded', 'application/json'])(
     expect((await call('POST', '/v1/drain', { ...bearer, 'content-type': type })).code).toBe(200)
   },
 )
+
+test.for([
+  ['GET', '/v1/digest', 'digest'],
+  ['POST', '/v1/drain', 'drain'],
+] as const)('%s %s is answered, however long it takes', async ([method, path, work]) => {
+  let socket!: Socket
+  const accepted = (it: unknown): void => void ({ socket } = it as { socket: Socket })
+  subscribe('net.server.socket', accepted)
+  onTestFinished(() => void unsubscribe('net.server.socket', accepted))
+  const longer = async () => {
+    socket.emit('timeout') // as after a minute of silence
+    return { groups: [] }
+  }
+  facts = { ...fakeFacts(state), [work]: longer }
+  expect((await call(method, path, bearer)).code).toBe(200)
+})
 
 test('health: alive always, ready as the node says, with reasons', async () => {
   expect((await call('GET', '/healthz')).code).toBe(200)
