@@ -14,7 +14,7 @@ import { dataFormat } from '../wire/versions.ts'
 import type { Group } from './group.ts'
 import { forgetGroup } from './removal.ts'
 import { decodeChunk } from './snapshot-chunk.ts'
-import { clearStaging, forgetMark, stagingRange } from './staged-rows.ts'
+import { clearStaging, forgetMark } from './staged-rows.ts'
 import { adopt, markStaged, stage, swapIn } from './staging.ts'
 
 /** Snapshots that this node receives at a time. Above: refused, and the leader tries again. */
@@ -187,7 +187,6 @@ export class SnapshotSink {
   /** If it fails, nothing of it stays on the disk: perhaps no other snapshot ever comes to remove it. */
   async #gather(group: Group, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await clearStaging(this.#store, group.id)
-    let bytes = 0
     try {
       for await (const chunk of chunks) {
         this.#hasLackedSpace ||= this.#space.isFull
@@ -195,15 +194,11 @@ export class SnapshotSink {
         if (!group.isOpen) throw new SnapshotRefused('the group was closed')
         const pairs = decodeChunk(chunk)
         if (pairs === null) throw new SnapshotRefused('a chunk is not what was sent')
-        bytes += chunk.length
         await stage(this.#store, group.id, pairs)
       }
     } catch (error) {
       if (!group.isOpen) throw error
-      const gathered = stagingRange(group.id)
-      await this.#store.deleteRange(gathered)
-      if (this.#space.isFull) await this.#store.reclaim?.(gathered, bytes)
-      this.#store.emptied?.(gathered)
+      await clearStaging(this.#store, group.id)
       throw error
     }
   }

@@ -119,10 +119,7 @@ export class LevelStore implements Store {
     )
     this.#removed = new RemovedRanges((range) => this.reclaim(range, Infinity))
     this.#doubled = new RemovedRanges(({ gte, lt }) =>
-      lasting
-        .write(() => db.compact(gte, lt))
-        .then(sweep)
-        .then(() => true),
+      lasting.write(() => db.compact(gte, lt)).then(sweep),
     )
   }
 
@@ -279,11 +276,12 @@ export class LevelStore implements Store {
     if (this.#closing !== null) throw new StoreBroken('the store is closed')
     if (this.#lasting.isOpening) throw new ViewLost()
     const { openings } = this.#lasting
-    return new LevelSnapshot(this.#db, {
+    const view = new LevelSnapshot(this.#db, {
       isLost: () => this.#lasting.openings !== openings,
       unreadable: this.#unreadable,
       verify: (range) => this.#unlessEnded(this.#scrub?.checkOnce(range)),
     })
+    return this.#space.watch(view)
   }
 
   close(): Promise<void> {

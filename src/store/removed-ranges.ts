@@ -11,12 +11,12 @@ const tailBytes = 8
  * full disk only, where people remove things to get space.
  */
 export class RemovedRanges {
-  readonly #reclaim: (range: KeyRange) => Promise<boolean>
+  readonly #reclaim: (range: KeyRange) => Promise<unknown>
   readonly #ranges = new Map<string, KeyRange>()
   #isBusy = false
 
-  /** `reclaim`: rewrites a range. False: not now, because it rewrites another one. */
-  constructor(reclaim: (range: KeyRange) => Promise<boolean>) {
+  /** `reclaim`: rewrites a range. */
+  constructor(reclaim: (range: KeyRange) => Promise<unknown>) {
     this.#reclaim = reclaim
   }
 
@@ -32,11 +32,7 @@ export class RemovedRanges {
     try {
       for (const [topic, range] of this.#ranges) {
         this.#ranges.delete(topic)
-        if (await this.#reclaim(range)) continue
-        // The next removal tries again.
-        this.#add(range.gte)
-        this.#add(range.lt.subarray(0, -1))
-        return
+        await this.#reclaim(range)
       }
     } finally {
       this.#isBusy = false

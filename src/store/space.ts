@@ -1,5 +1,5 @@
 import type { Counter, Histogram, Metrics } from '../ports.ts'
-import type { KeyRange } from './store.ts'
+import type { KeyRange, StoreSnapshot } from './store.ts'
 
 /** What this needs of the database. Ranges are half-open, sizes are bytes in table files. */
 export interface SpaceTarget {
@@ -22,18 +22,33 @@ const leastEmptiedBytes = 1024 * 1024
 /** How often a range may be halved on the way to a piece: as often as its keys have bits. */
 const maxDepth = 8 * 40
 
+/** A range that waits for its turn. */
+interface Rewrite {
+  readonly range: KeyRange
+  readonly pays: (size: number) => boolean
+  /** The number of the last view that was opened before its rows were removed. */
+  readonly lastView: number
+  readonly end: (isDone: boolean | Promise<boolean>) => void
+}
+
 /**
  * Gives disk space back. LevelDB drops removed rows only when it rewrites the files that hold them,
  * and it rewrites only ranges that are written to. What was removed from a quiet range would stay
  * for ever (measured: 43 of 72 MiB after everything was removed). One range at a time is rewritten,
  * in pieces, so that a sync of the store waits for one piece at most.
+ *
+ * LevelDB keeps all that was removed after its oldest view was opened, and would not rewrite those files a second time.
+ * So a range waits until such views are closed.
  */
 export class Space {
   readonly #target: SpaceTarget
   readonly #ranges: Counter
   readonly #pieces: Histogram
-  /** Emptied ranges that wait, by their first keys: a few for each group at most. */
-  readonly #emptied = new Map<string, KeyRange>()
+  /** Emptied ranges by their first keys, and one range for each caller of `reclaim`: a few for each group at most. */
+  readonly #waiting = new Map<string | symbol, Rewrite>()
+  /** The numbers of the open views, the oldest first. */
+  readonly #views = new Set<number>()
+  #lastView = 0
   #isBusy = false
   #ended = false
 
@@ -50,35 +65,58 @@ export class Space {
     )
   }
 
-  /**
-   * Returns false if another range is being rewritten, or if too little of this one was removed.
-   */
+  /** Resolves when the range has had its turn. False: too little of it was removed. */
   reclaim(range: KeyRange, removedBytes: number): Promise<boolean> {
-    return this.#rewriteIf(range, (size) => removedBytes >= size * leastShare)
+    return this.#enter(Symbol(), range, (size) => removedBytes >= size * leastShare)
   }
 
-  /** Rewrites a range without rows, as soon as no other is being rewritten. */
+  /** Rewrites a range without rows when its turn comes. */
   emptied(range: KeyRange): void {
-    this.#emptied.set(Buffer.from(range.gte).toString('hex'), range)
-    this.#next()
+    const name = Buffer.from(range.gte).toString('hex')
+    this.#enter(name, range, (size) => size >= leastEmptiedBytes).catch(() => {
+      // This only wastes space. If the disk is to blame, the next write reports it.
+    })
+  }
+
+  /** Takes a view that has just been opened. Use the result in its place. */
+  watch(view: StoreSnapshot): StoreSnapshot {
+    const number = ++this.#lastView
+    this.#views.add(number)
+    const closed = (): void => {
+      this.#views.delete(number)
+      this.#next()
+    }
+    return { iterate: view.iterate.bind(view), close: () => view.close().finally(closed) }
   }
 
   /** Begins no further piece. */
   end(): void {
     this.#ended = true
+    for (const { end } of this.#waiting.values()) end(false)
+    this.#waiting.clear()
   }
 
-  #next(): void {
-    const [first] = this.#emptied
-    if (this.#isBusy || first === undefined) return
-    this.#emptied.delete(first[0])
-    this.#rewriteIf(first[1], (size) => size >= leastEmptiedBytes).catch(() => {
-      // This only wastes space. If the disk is to blame, the next write reports it.
+  #enter(name: string | symbol, range: KeyRange, pays: Rewrite['pays']): Promise<boolean> {
+    if (this.#ended) return Promise.resolve(false)
+    this.#waiting.get(name)?.end(false)
+    this.#waiting.delete(name) // it goes to the end, because it may wait for later views
+    return new Promise((end) => {
+      this.#waiting.set(name, { range, pays, lastView: this.#lastView, end })
+      this.#next()
     })
   }
 
-  async #rewriteIf(range: KeyRange, pays: (size: number) => boolean): Promise<boolean> {
-    if (this.#isBusy || this.#ended) return false
+  #next(): void {
+    const [first] = this.#waiting
+    if (this.#isBusy || first === undefined) return
+    const [name, rewrite] = first
+    const [oldestView = Infinity] = this.#views
+    if (oldestView <= rewrite.lastView) return
+    this.#waiting.delete(name)
+    rewrite.end(this.#rewriteIf(rewrite))
+  }
+
+  async #rewriteIf({ range, pays }: Rewrite): Promise<boolean> {
     this.#isBusy = true
     try {
       const size = await this.#target.size(range)

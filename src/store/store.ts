@@ -91,7 +91,8 @@ export interface Store {
   deleteRange(range: KeyRange): Promise<void>
   /**
    * About `removedBytes` were removed from `range`: gives them back to the disk, if it is worth
-   * while. No read changes. Returns false if it was not done now; ask again when more was removed.
+   * while. No read changes. It waits for other ranges, and for the views that are open now. Returns false if
+   * it was not done; ask again when more was removed.
    * A store without this method gives space back at once.
    */
   reclaim?(range: KeyRange, removedBytes: number): Promise<boolean>

@@ -8,7 +8,6 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import { groupRange, KeyWriter } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
-import { RemovedRanges } from '../../src/store/removed-ranges.ts'
 import { middleOf, Space } from '../../src/store/space.ts'
 import type { KeyRange } from '../../src/store/store.ts'
 
@@ -90,27 +89,6 @@ test('on a full disk the space of removed rows is given back at once, however fe
   await store.close()
 })
 
-test('a range that cannot be rewritten now is rewritten with the next removal', async () => {
-  let isBusy = true
-  const ranges: number[][] = []
-  const removed = new RemovedRanges(({ gte, lt }) => {
-    ranges.push([gte.at(-1)!, lt.length - gte.length])
-    return Promise.resolve(!isBusy)
-  })
-  const removal = (seq: number) => [{ key: key(1, seq), value: null }]
-  removed.note(removal(5))
-  await removed.giveBack()
-  isBusy = false
-  removed.note(removal(7))
-  await removed.giveBack()
-  removed.note([])
-  await removed.giveBack()
-  expect(ranges).toEqual([
-    [5, 1],
-    [5, 1],
-  ])
-})
-
 test('a middle lies between the ends; only neighbours have none', () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 12 })
   fc.assert(
@@ -146,9 +124,11 @@ test('a large range goes in pieces that leave nothing out, one range at a time',
   const range = { gte: Uint8Array.of(0, 0), lt: Uint8Array.of(255, 255) }
   const done = space.reclaim(range, 512 * mib)
   await new Promise((resolve) => setImmediate(resolve))
-  expect(await space.reclaim(range, 512 * mib)).toBe(false)
+  const last = { gte: Uint8Array.of(255, 0), lt: range.lt }
+  const next = space.reclaim(last, 512 * mib)
   wake()
-  expect(await done).toBe(true)
+  expect(await Promise.all([done, next])).toEqual([true, true])
+  expect(pieces.pop()).toEqual(last)
   for (const piece of pieces) expect(weight(piece)).toBeLessThanOrEqual(64 * mib)
   expect(pieces[0]?.gte).toEqual(range.gte)
   expect(pieces.at(-1)?.lt).toEqual(range.lt)
