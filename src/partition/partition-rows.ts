@@ -73,7 +73,7 @@ export class PartitionRows {
   readonly #onApplied: (index: Index) => void
   #applied: Index
   #unwritten: Unwritten | null = null
-  #removed = new RemovedRows()
+  readonly #removed: RemovedRows
   #waiting: { index: Index; wake: () => void }[] = []
   /** Others than those in `#waiting` who want everything to be written at once. */
   #hasty = 0
@@ -82,6 +82,7 @@ export class PartitionRows {
     this.#id = id
     this.prefix = groupPrefix(id)
     this.#store = store
+    this.#removed = new RemovedRows(store)
     this.#applied = applied
     this.#onApplied = onApplied
   }
@@ -123,7 +124,8 @@ export class PartitionRows {
   /** Begins a write that later entries may join. */
   #begin(payloads: readonly Uint8Array[], index: Index, bytes: number): void {
     const store = this.#store
-    const unwritten = new Unwritten(this.prefix, this.#noteRemoved)
+    const removed: Uint8Array[] = []
+    const unwritten = new Unwritten(this.prefix, (key) => removed.push(key))
     this.#unwritten = unwritten
     unwritten.add(payloads, index)
     const written =
@@ -133,6 +135,7 @@ export class PartitionRows {
         this.#applied = unwritten.index
         this.#onApplied(unwritten.index)
         if (this.#waiting.length > 0) this.#wake()
+        if (removed.length > 0) this.#noteRemoved(removed)
       },
       () => {
         // The store has reported the error to its onFatal, which stops the node.
@@ -346,18 +349,10 @@ export class PartitionRows {
   }
 
   /** Only messages count: other rows are overwritten in place. */
-  readonly #noteRemoved = (key: Uint8Array): void => {
-    if (!this.#removed.note(key) || this.#store.reclaim === undefined) return
-    const removed = this.#removed
-    removed.later()
-    this.#store.reclaim(removed.range, removed.bytes).then(
-      (done) => {
-        if (done && this.#removed === removed) this.#removed = new RemovedRows()
-      },
-      () => {
-        // A failure here only wastes space. If the disk is to blame, the next write reports it.
-      },
-    )
+  #noteRemoved(keys: readonly Uint8Array[]): void {
+    this.#removed.add(keys).catch(() => {
+      // A failure here only wastes space. If the disk is to blame, the next write reports it.
+    })
   }
 
   #wake(): void {

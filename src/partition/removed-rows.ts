@@ -1,42 +1,106 @@
 import { keyAfter } from '../store/keys.ts'
-import type { KeyRange } from '../store/store.ts'
+import type { KeyRange, Store } from '../store/store.ts'
 
-/** So many rows must be removed before their space is reclaimed, and again before the next time. */
-const rowsPerAsking = 65_536
-/** What a removed message took on the disk, roughly, bytes. */
+/** So much must be removed before its space is reclaimed, and again before the next time, bytes. */
+const bytesPerAsking = 16 * 1024 * 1024
+/** What a removed message took on the disk at least, roughly, bytes. */
 const rowBytes = 256
+/** The store is asked what so many messages in a row took. Fewer are not worth the question. */
+const leastMeasured = 16
+/** Such spans that wait for that. Above: their messages count as small ones. */
+const maxSpans = 1_024
+
+/** Messages of a topic that follow each other. */
+interface Span {
+  readonly first: Uint8Array
+  last: Uint8Array
+  count: number
+}
 
 /**
- * Counts the messages whose rows were removed from a partition on this node, and remembers the
- * range of their keys, until it pays to rewrite that range.
+ * Adds up what the messages took whose rows were removed from a partition on this node, and remembers the range of their
+ * keys, until it pays to rewrite that range.
  */
 export class RemovedRows {
-  #count = 0
-  #askAt = rowsPerAsking
-  #low: Uint8Array | null = null
-  #high: Uint8Array | null = null
+  readonly #store: Pick<Store, 'reclaim' | 'sizeOf'>
+  #bytes = 0
+  #askAt = bytesPerAsking
+  #range: KeyRange | null = null
+  readonly #unmeasured: Span[] = []
+  #isBusy = false
 
-  /** Counts the removal of `key`. Returns true if it is time to reclaim the space. */
-  note(key: Uint8Array): boolean {
-    this.#count++
-    if (this.#low === null || Buffer.compare(key, this.#low) < 0) this.#low = key
-    if (this.#high === null || Buffer.compare(key, this.#high) > 0) this.#high = key
-    return this.#count >= this.#askAt
+  constructor(store: Pick<Store, 'reclaim' | 'sizeOf'>) {
+    this.#store = store
   }
 
-  get bytes(): number {
-    return this.#count * rowBytes
+  /** The store has removed these messages. Gives their space back if it is time. */
+  async add(keys: readonly Uint8Array[]): Promise<void> {
+    for (const span of spansOf(keys)) {
+      this.#count(rangeOf(span), span.count * rowBytes)
+      if (span.count >= leastMeasured && this.#unmeasured.length < maxSpans)
+        this.#unmeasured.push(span)
+    }
+    if (this.#isBusy) return
+    this.#isBusy = true
+    try {
+      while (this.#unmeasured.length > 0 || this.#bytes >= this.#askAt) {
+        const span = this.#unmeasured.pop()
+        await (span === undefined ? this.#ask() : this.#measure(span))
+      }
+    } finally {
+      this.#isBusy = false
+    }
   }
 
-  /** From the lowest key to just behind the highest one. Empty before the first removal. */
-  get range(): KeyRange {
-    const low = this.#low ?? new Uint8Array(0)
-    const high = this.#high ?? low
-    return { gte: Uint8Array.from(low), lt: keyAfter(high) }
+  /** One message may be a thousand times larger than another, and a removal does not say. */
+  async #measure(span: Span): Promise<void> {
+    const size = (await this.#store.sizeOf?.(rangeOf(span))) ?? 0
+    this.#count(rangeOf(span), Math.max(0, size - span.count * rowBytes))
   }
 
-  /** The store declined, so everything stays counted. */
-  later(): void {
-    this.#askAt = this.#count + rowsPerAsking
+  /** What is removed meanwhile counts for the next time. */
+  async #ask(): Promise<void> {
+    const [range, bytes] = [this.#range as KeyRange, this.#bytes]
+    this.#range = null
+    this.#bytes = 0
+    const isDone = (await this.#store.reclaim?.(range, bytes)) ?? true
+    if (!isDone) this.#count(range, bytes)
+    this.#askAt = bytesPerAsking + (isDone ? 0 : bytes)
   }
+
+  #count({ gte, lt }: KeyRange, bytes: number): void {
+    const known = this.#range ?? { gte, lt }
+    this.#range = {
+      gte: Buffer.compare(gte, known.gte) < 0 ? gte : known.gte,
+      lt: Buffer.compare(lt, known.lt) > 0 ? lt : known.lt,
+    }
+    this.#bytes += bytes
+  }
+}
+
+function rangeOf({ first, last }: Span): KeyRange {
+  return { gte: Uint8Array.from(first), lt: keyAfter(last) }
+}
+
+function spansOf(keys: readonly Uint8Array[]): Span[] {
+  const spans: Span[] = []
+  for (const key of keys) {
+    const span = spans.at(-1)
+    if (span !== undefined && follows(key, span.last)) {
+      span.last = key
+      span.count++
+    } else spans.push({ first: key, last: key, count: 1 })
+  }
+  return spans
+}
+
+/** True if `key`, read as a number, is one more than `before`. The keys of all messages are equally long. */
+function follows(key: Uint8Array, before: Uint8Array): boolean {
+  let carry = 1
+  for (let at = key.length - 1; at >= 0; at--) {
+    const sum = (before[at] as number) + carry
+    if (key[at] !== (sum & 0xff)) return false
+    carry = sum >> 8
+  }
+  return true
 }

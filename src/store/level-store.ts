@@ -112,7 +112,7 @@ export class LevelStore implements Store {
     const sweep = () => this.#scrub?.sweep()
     this.#space = new Space(
       {
-        size: ({ gte, lt }) => lasting.read(() => db.sizeOf(gte, lt)),
+        size: (range) => this.sizeOf(range),
         compact: ({ gte, lt }) => lasting.read(() => db.compact(gte, lt)).then(sweep),
       },
       options.metrics,
@@ -228,6 +228,10 @@ export class LevelStore implements Store {
 
   deleteRange(range: KeyRange): Promise<void> {
     return this.#queue.clear(range)
+  }
+
+  sizeOf({ gte, lt }: KeyRange): Promise<number> {
+    return this.#lasting.read(() => this.#db.sizeOf(gte, lt))
   }
 
   reclaim(range: KeyRange, removedBytes: number): Promise<boolean> {

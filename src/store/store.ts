@@ -89,6 +89,8 @@ export interface Store {
    * of it. It takes all messages of a topic, or none.
    */
   deleteRange(range: KeyRange): Promise<void>
+  /** About what `range` takes on the disk, with removed rows whose space was not given back yet, bytes. */
+  sizeOf?(range: KeyRange): Promise<number>
   /**
    * About `removedBytes` were removed from `range`: gives them back to the disk, if it is worth
    * while. No read changes. It waits for other ranges, and for the views that are open now. Returns false if

@@ -160,6 +160,29 @@ test('scattered removals split blocks in small steps, and whole blocks go withou
   expect(ops).toHaveLength(removals.length + 4)
 })
 
+async function diskMib(): Promise<number> {
+  const sizes = (await readdir(dir)).map((name) =>
+    statSync(join(dir, name), { throwIfNoEntry: false }),
+  )
+  return sizes.reduce((sum, file) => sum + (file?.size ?? 0), 0) / 2 ** 20
+}
+
+test('a few large messages that are removed give their space back', async () => {
+  const store = await LevelStore.open(dir, options)
+  const large = (seq: number) => ({ key: message(0, seq), value: randomBytes(100_000) })
+  await apply(store, ...numbers(1, 400).map((seq) => [head(0, seq), large(seq)]))
+  await store.reclaim(groupRange(1), Infinity)
+  const rows = new PartitionRows(1, store, 0, () => {})
+  // As sweeps do it. The second comes while the space of the first is being given back.
+  for (const [i, from] of [201, 1].entries()) {
+    rows.write([encodeEffects(removed(0, from, 200))], i + 1, true)
+    await new Promise<void>((resolve) => rows.whenApplied(i + 1, resolve))
+    await store.sync()
+  }
+  await expect.poll(diskMib, { timeout: 20_000 }).toBeLessThan(4)
+  await store.close()
+})
+
 test('on a full disk scattered removals take little more than the messages did', async () => {
   const space = { isFull: false, freed: () => Promise.resolve(false) }
   const store = await LevelStore.open(dir, { ...options, space })
@@ -168,20 +191,14 @@ test('on a full disk scattered removals take little more than the messages did',
   const filled = (n: number) => [head(0, 16 * n + 15), ...numbers(16 * n, 16).map(random)]
   await apply(store, ...blocks.map(filled))
   await store.sync()
-  const mib = async (): Promise<number> => {
-    const sizes = (await readdir(dir)).map((name) =>
-      statSync(join(dir, name), { throwIfNoEntry: false }),
-    )
-    return sizes.reduce((sum, file) => sum + (file?.size ?? 0), 0) / 2 ** 20
-  }
   await store.reclaim(groupRange(1), Infinity)
-  const before = await mib()
+  const before = await diskMib()
   space.isFull = true
   await apply(
     store,
     blocks.flatMap((n) => removed(0, 16 * n, 1)),
   )
-  expect((await mib()) - before).toBeLessThan(before / 2)
+  expect((await diskMib()) - before).toBeLessThan(before / 2)
   await store.close()
 }, 60_000)
 
