@@ -8,7 +8,7 @@ import type { Store, StoreSnapshot } from '../store/store.ts'
 import { encodeRaft } from '../wire/raft-frames.ts'
 import { dataFormat } from '../wire/versions.ts'
 import type { Group } from './group.ts'
-import type { BulkPort } from '../peer/bulk-port.ts'
+import type { BulkPort, BulkSink } from '../peer/bulk-port.ts'
 import { Pace } from './pace.ts'
 import { encodeChunk } from './snapshot-chunk.ts'
 
@@ -21,6 +21,12 @@ const chunkBytes = 256 * 1024
 const maxStreams = 4
 /** A snapshot that nobody fetches is dropped after this many ticks. */
 const idleTicks = 100
+
+/**
+ * `unanswered`: all rows were sent. The follower may have been stopped while it put them in place, and then its next start
+ * does that. So Raft is told that they have arrived. It asks the follower, and sends another snapshot only if they have not.
+ */
+type StreamEnd = 'installed' | 'unanswered' | 'broken'
 
 interface Offer {
   readonly index: Index
@@ -120,13 +126,8 @@ export class SnapshotSource {
     offer.users++
     const stream = { group, chunks: 0 }
     this.#streams.set(m, stream)
-    this.#stream(group, offer, m, () => stream.chunks++).then(
-      (ok) => this.#sent(group, offer, m, ok),
-      (error: unknown) => {
-        this.#logger.warn({ group: group.id, to: m.to, error: String(error) }, 'snapshot not sent')
-        this.#sent(group, offer, m, false)
-      },
-    )
+    const moved = (): void => void stream.chunks++
+    void this.#stream(group, offer, m, moved).then((end) => this.#sent(group, offer, m, end))
   }
 
   /** How far the streams of this group that are under way have come, together. */
@@ -192,23 +193,29 @@ export class SnapshotSource {
     if (isMade === true) this.#guard(() => group.askAgain())
   }
 
-  async #stream(group: Group, { view }: Offer, m: Message, moved: () => void): Promise<boolean> {
-    const sink = (this.#bulk as BulkPort).openBulk(m.to, encodeRaft(group.id, m))
+  async #stream(group: Group, { view }: Offer, m: Message, moved: () => void): Promise<StreamEnd> {
+    let sink: BulkSink | undefined
+    let end: StreamEnd = 'broken'
     try {
+      const opened = (this.#bulk as BulkPort).openBulk(m.to, encodeRaft(group.id, m))
+      sink = opened
       await view.iterate(groupRange(group.id), chunkBytes, async (pairs) => {
         const chunk = encodeChunk(pairs)
         await this.#pass(chunk.length)
-        if (group.isOpen) await sink.write(chunk)
+        if (group.isOpen) await opened.write(chunk)
         moved()
         return group.isOpen
       })
-      if (group.isOpen) await sink.end()
-      else sink.abort()
+      if (group.isOpen) {
+        end = 'unanswered'
+        await sink.end()
+        return 'installed'
+      }
     } catch (error) {
-      sink.abort()
-      throw error
+      this.#logger.warn({ group: group.id, to: m.to, error: String(error) }, 'snapshot not sent')
     }
-    return group.isOpen
+    sink?.abort()
+    return end
   }
 
   async #pass(bytes: number): Promise<void> {
@@ -219,12 +226,13 @@ export class SnapshotSource {
     this.#meters.bytes.add(bytes)
   }
 
-  #sent(group: Group, offer: Offer, m: Message, ok: boolean): void {
+  #sent(group: Group, offer: Offer, m: Message, end: StreamEnd): void {
+    const ok = end === 'installed'
     this.#streams.delete(m)
     offer.users--
     ;(ok ? this.#meters.sent : this.#meters.failed).add()
     if (ok) this.#logger.info({ group: group.id, to: m.to, index: offer.index }, 'snapshot sent')
-    if (group.isOpen) this.#guard(() => group.snapshotSent(m.to, ok))
+    if (group.isOpen) this.#guard(() => group.snapshotSent(m.to, end !== 'broken'))
     if (offer.users > 0) return
     // The next follower gets a newer one.
     if (this.#offers.get(group) === offer) this.forget(group)

@@ -49,6 +49,32 @@ test('so is one whose sender has fallen silent: the two that are left commit not
   await cluster.time.until(() => cluster.leader() !== null, 'the next leader commits', 4_000)
 })
 
+/** Starts a node that was left behind. Resolves when all rows of its snapshot are there; they are never put in place. */
+async function untilExchange(): Promise<number> {
+  const { id, left } = await leftBehind()
+  const { store } = await cluster.boot(id, left)
+  const remove = store.deleteRange.bind(store)
+  let isReached = false
+  store.deleteRange = (range) => {
+    isReached ||= Buffer.compare(range.gte, groupRange(1).gte) === 0
+    return isReached ? new Promise(() => {}) : remove(range)
+  }
+  await cluster.time.until(() => isReached, 'the exchange begins', 40_000)
+  return id
+}
+
+test('a node that was stopped while it put the rows of a snapshot in place does not get them again', async () => {
+  await start()
+  const id = await untilExchange()
+  const left = cluster.kill(id)
+  await writeMany(70, 75)
+  await cluster.time.advance(60_000)
+  const before = cluster.bulksOpened
+  await cluster.boot(id, left)
+  await caughtUp(id)
+  expect(cluster.bulksOpened).toBe(before)
+})
+
 test('P8: a voter knows that it is catching up while its snapshot arrives, and a moment longer', async () => {
   await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
   const { id, left } = await leftBehind()
