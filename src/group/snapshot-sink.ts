@@ -55,6 +55,8 @@ export class SnapshotSink {
    * earlier one.
    */
   readonly #marked = new Map<GroupId, Index>()
+  /** Groups that may have gathered rows, and who began to gather last. A start has removed those of earlier runs. */
+  readonly #staged = new Map<GroupId, Group>()
 
   constructor(deps: {
     node: RaftId
@@ -181,12 +183,19 @@ export class SnapshotSink {
       this.#guard(release)
     }
     // The next snapshot would remove them, too, but there may never be one.
-    if (isStale && group.isOpen) await clearStaging(this.#store, group.id)
+    if (isStale && group.isOpen) await this.#clear(group)
+  }
+
+  async #clear(group: Group): Promise<void> {
+    await clearStaging(this.#store, group.id)
+    if (this.#staged.get(group.id) === group) this.#staged.delete(group.id)
   }
 
   /** If it fails, nothing of it stays on the disk: perhaps no other snapshot ever comes to remove it. */
   async #gather(group: Group, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await clearStaging(this.#store, group.id)
+    // To step over the removed rows of the last snapshot takes as long as to read them, and all writes of the store would wait.
+    if (this.#staged.has(group.id)) await clearStaging(this.#store, group.id)
+    this.#staged.set(group.id, group)
     try {
       for await (const chunk of chunks) {
         this.#hasLackedSpace ||= this.#space.isFull
@@ -198,7 +207,7 @@ export class SnapshotSink {
       }
     } catch (error) {
       if (!group.isOpen) throw error
-      await clearStaging(this.#store, group.id)
+      await this.#clear(group)
       throw error
     }
   }
@@ -228,6 +237,7 @@ export class SnapshotSink {
     this.#marked.set(group.id, meta.index)
     await markStaged(this.#store, group.id, meta)
     await swapIn(this.#store, group.id, meta)
+    this.#staged.delete(group.id)
     await group.machine.restored()
     const applied = group.machine.applied()
     assert(applied === meta.index, 'GROUP-8', { group: group.id, applied, index: meta.index })

@@ -75,6 +75,25 @@ test('a node that was stopped while it put the rows of a snapshot in place does 
   expect(cluster.bulksOpened).toBe(before)
 })
 
+test('a snapshot that follows a broken one does not step over the removed rows of that', async () => {
+  await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
+  const { id, left } = await leftBehind()
+  for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000))
+  const { store } = await cluster.boot(id, left)
+  const remove = store.deleteRange.bind(store)
+  const found: number[] = []
+  store.deleteRange = async (range) => {
+    found.push((await store.range(range)).length)
+    await remove(range)
+  }
+  await cluster.time.advance(2_500)
+  const leader = (await cluster.elected()).id
+  cluster.group(leader).transferLeader(6 - leader - id)
+  await caughtUp(id)
+  expect(found).toHaveLength(3) // the broken snapshot, the old rows, the whole snapshot
+  expect(found).not.toContain(0)
+})
+
 test('P8: a voter knows that it is catching up while its snapshot arrives, and a moment longer', async () => {
   await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
   const { id, left } = await leftBehind()
