@@ -7,7 +7,7 @@ import type { Index, RaftId, SnapshotMeta, Term } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import { unwatchedSpace } from '../store/free-space.ts'
 import type { Log } from '../store/log.ts'
-import type { Store } from '../store/store.ts'
+import type { Pair, Store } from '../store/store.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { decodeRaft } from '../wire/raft-frames.ts'
 import { dataFormat } from '../wire/versions.ts'
@@ -21,6 +21,21 @@ import { adopt, markStaged, stage, swapIn } from './staging.ts'
 const maxInstalls = 4
 /** A leader with more snapshots for this node begins the next one within this time, unless it is busy with other nodes, ms. */
 const nextWithinMs = 1_000
+/** The log tells so often how far a snapshot is, ms. */
+const tellEveryMs = 10_000
+
+/** A snapshot that this node receives. Bytes are those of keys and values. */
+interface Install {
+  readonly from: RaftId
+  readonly term: Term
+  readonly chunks: BulkChunks
+  /** Gathered so far. */
+  bytes: number
+  /** Put in place so far. */
+  movedBytes: number
+  /** Monotonic ms. */
+  toldAt: number
+}
 
 /** The stream is not for this node, comes at the wrong time, or is not whole. */
 export class SnapshotRefused extends Error {
@@ -40,7 +55,7 @@ export class SnapshotSink {
   readonly #logger: Logger
   readonly #guard: (task: () => void) => void
   readonly #installed: Counter
-  readonly #installing = new Map<Group, { readonly term: Term; readonly chunks: BulkChunks }>()
+  readonly #installing = new Map<Group, Install>()
   /** Snapshots of groups in which this node votes: how many arrive now, and when the last one ended, monotonic ms. */
   readonly #asVoter = { arriving: 0, endedAt: -Infinity }
   /** A snapshot has filled the disk. Its leader will try again and again. */
@@ -98,12 +113,14 @@ export class SnapshotSink {
       throw new SnapshotRefused('others are being taken in')
     }
     if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
-    this.#installing.set(group, { term: m.term, chunks })
+    const toldAt = this.#clock.monotonic()
+    const install = { from, term: m.term, chunks, bytes: 0, movedBytes: 0, toldAt }
+    this.#installing.set(group, install)
     const votes = m.snapshot.meta.conf.voters.includes(this.#node)
     if (votes) this.#asVoter.arriving++
     try {
       this.#checkFormat(m.snapshot.data[0])
-      await this.#install(group, m, m.snapshot.meta, chunks)
+      await this.#install(group, m, m.snapshot.meta, install)
     } finally {
       this.#installing.delete(group)
       if (votes) {
@@ -118,9 +135,22 @@ export class SnapshotSink {
    * new leader. The next chunk would be too late for that: the term may have ended because the sender fell silent.
    */
   tick(): void {
-    for (const [group, { term, chunks }] of this.#installing) {
-      if (term < group.term) chunks.abort('its term has ended')
+    for (const [group, install] of this.#installing) {
+      if (install.term < group.term) install.chunks.abort('its term has ended')
+      if (this.#clock.monotonic() - install.toldAt >= tellEveryMs) this.#tell(group.id, install)
     }
+  }
+
+  #tell(group: GroupId, install: Install): void {
+    const { from, bytes, movedBytes } = install
+    install.toldAt = this.#clock.monotonic()
+    if (!this.isInstalling(group))
+      this.#logger.info({ group, from, bytes }, 'a snapshot is arriving')
+    else
+      this.#logger.info(
+        { group, bytes, movedBytes },
+        'the rows of a snapshot are being put in place',
+      )
   }
 
   /** True while this node gets snapshots of groups that count on it for a majority, also between two of them. Not if they do not fit. */
@@ -158,13 +188,8 @@ export class SnapshotSink {
     }
   }
 
-  async #install(
-    group: Group,
-    m: Message,
-    meta: SnapshotMeta,
-    chunks: AsyncIterable<Uint8Array>,
-  ): Promise<void> {
-    await this.#gather(group, chunks)
+  async #install(group: Group, m: Message, meta: SnapshotMeta, install: Install): Promise<void> {
+    await this.#gather(group, install)
     let isStale: boolean
     const release = group.delivery.hold()
     try {
@@ -175,7 +200,7 @@ export class SnapshotSink {
       const isHere = meta.index <= Math.max(delivered, handedOut)
       isStale = isHere || group.isLeader || m.term < group.term
       sometimes(isStale, 'group: a snapshot came too late')
-      if (!isStale) await this.#exchangeAlone(group, meta)
+      if (!isStale) await this.#exchangeAlone(group, meta, install)
       // Raft answers even if the snapshot is old, so that the leader learns how far this member has
       // got.
       this.#guard(() => group.receive(m))
@@ -192,18 +217,19 @@ export class SnapshotSink {
   }
 
   /** If it fails, nothing of it stays on the disk: perhaps no other snapshot ever comes to remove it. */
-  async #gather(group: Group, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #gather(group: Group, install: Install): Promise<void> {
     // To step over the removed rows of the last snapshot takes as long as to read them, and all writes of the store would wait.
     if (this.#staged.has(group.id)) await clearStaging(this.#store, group.id)
     this.#staged.set(group.id, group)
     try {
-      for await (const chunk of chunks) {
+      for await (const chunk of install.chunks) {
         this.#hasLackedSpace ||= this.#space.isFull
         if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
         if (!group.isOpen) throw new SnapshotRefused('the group was closed')
         const pairs = decodeChunk(chunk)
         if (pairs === null) throw new SnapshotRefused('a chunk is not what was sent')
         await stage(this.#store, group.id, pairs)
+        install.bytes += bytesOf(pairs)
       }
     } catch (error) {
       if (!group.isOpen) throw error
@@ -213,8 +239,8 @@ export class SnapshotSink {
   }
 
   /** Others wait for the end of the exchange. An error concerns the node, not them. */
-  async #exchangeAlone(group: Group, meta: SnapshotMeta): Promise<void> {
-    const exchange = this.#exchange(group, meta)
+  async #exchangeAlone(group: Group, meta: SnapshotMeta, install: Install): Promise<void> {
+    const exchange = this.#exchange(group, meta, install)
     this.#exchanging.set(
       group.id,
       exchange.catch(() => {}),
@@ -232,11 +258,11 @@ export class SnapshotSink {
    * Makes the rows of the snapshot the rows of the group. If the node crashes from here on,
    * finishInstalls completes it.
    */
-  async #exchange(group: Group, meta: SnapshotMeta): Promise<void> {
+  async #exchange(group: Group, meta: SnapshotMeta, install: Install): Promise<void> {
     await group.machine.restoring?.()
     this.#marked.set(group.id, meta.index)
     await markStaged(this.#store, group.id, meta)
-    await swapIn(this.#store, group.id, meta)
+    await swapIn(this.#store, group.id, meta, (rows) => (install.movedBytes += bytesOf(rows)))
     this.#staged.delete(group.id)
     await group.machine.restored()
     const applied = group.machine.applied()
@@ -277,4 +303,8 @@ export class SnapshotSink {
       this.#logger.error(seen, 'the mark of a taken snapshot could not be cleared')
     }
   }
+}
+
+function bytesOf(rows: readonly Pair[]): number {
+  return rows.reduce((sum, [key, value]) => sum + key.length + value.length, 0)
 }

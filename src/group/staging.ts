@@ -52,14 +52,21 @@ export async function markStaged(store: Store, group: GroupId, meta: SnapshotMet
 /**
  * Replaces the rows of the group by the gathered ones. You may repeat it. On disk when it resolves.
  */
-export async function swapIn(store: Store, group: GroupId, meta: SnapshotMeta): Promise<void> {
+export async function swapIn(
+  store: Store,
+  group: GroupId,
+  meta: SnapshotMeta,
+  onMoved?: (rows: readonly Pair[]) => void,
+): Promise<void> {
   await store.deleteRange(groupRange(group))
   const { gte: first, lt } = stagingRange(group)
   for (let gte = first; ;) {
     const pairs = await store.range({ gte, lt, limit: maxMovedRows, maxBytes: moveBytes })
     const last = pairs.at(-1)
     if (last === undefined) break
-    await store.write(pairs.map(([key, value]) => ({ key: key.subarray(prefixBytes), value })))
+    const rows = pairs.map(([key, value]): Pair => [key.subarray(prefixBytes), value])
+    await store.write(rows.map(([key, value]) => ({ key, value })))
+    onMoved?.(rows)
     gte = keyAfter(last[0])
   }
   await store.sync()

@@ -1,7 +1,7 @@
 import { acceptLoss } from '../group/accept-loss.ts'
 import type { AcceptedLoss } from '../group/accept-loss.ts'
 import { repairUnproven } from '../group/lost-tail.ts'
-import { finishInstalls } from '../group/staging.ts'
+import { finishInstalls, unfinishedGroups } from '../group/staging.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -42,6 +42,13 @@ export async function prepareGroups(
   opened: { log: Log; store: Store; self: NodeIndex; logger: Logger },
 ): Promise<void> {
   const { log, store, self, logger } = opened
+  const groups = await unfinishedGroups(store)
+  if (groups.length > 0) {
+    const says =
+      'the last run ended while it replaced or removed the rows of these groups: that is done first. ' +
+      'It takes minutes for gigabytes, and begins anew with each start'
+    logger.info({ groups }, says)
+  }
   await finishInstalls(log, store)
   const saved = await readSaved(store)
   if (log.lostTail && saved.state !== null) {

@@ -67,6 +67,7 @@ export class Cluster {
   readonly cut = new Set<string>()
   /** Every frame that was sent: `from>to kind`. */
   readonly frames: string[] = []
+  readonly infos: Record<string, unknown>[] = []
   /** What nodes warned of. */
   readonly warnings: string[] = []
   /** Stops a bulk stream after so many chunks. */
@@ -126,7 +127,11 @@ export class Cluster {
       timers: loop,
       clock: this.time,
       random: seeded(seed * 1000 + id),
-      logger: { ...silentLogger, warn: (_fields, text) => void this.warnings.push(text) },
+      logger: {
+        ...silentLogger,
+        info: (fields, text) => void this.infos.push({ ...fields, text }),
+        warn: (_fields, text) => void this.warnings.push(text),
+      },
       metrics: this.#options.metrics ?? noMetrics,
       peers: this.#port(id),
       ...(bulk === false ? {} : { bulk: { openBulk: (to, header) => this.#bulk(id, to, header) } }),

@@ -75,6 +75,18 @@ test('a node that was stopped while it put the rows of a snapshot in place does 
   expect(cluster.bulksOpened).toBe(before)
 })
 
+test('the log tells how far a long snapshot is, while it arrives and while it is put in place', async () => {
+  await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 40_000 } })
+  for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000)) // 25 s at that rate
+  await untilExchange()
+  await cluster.time.advance(10_000)
+  const told = cluster.infos.filter((it) => 'bytes' in it)
+  const arriving = { text: 'a snapshot is arriving', group: 1 }
+  const moving = { text: 'the rows of a snapshot are being put in place', movedBytes: 0 }
+  expect(told).toMatchObject([arriving, arriving, moving])
+  expect(told[2]?.['bytes']).toBeGreaterThan(1_000_000)
+})
+
 test('a snapshot that follows a broken one does not step over the removed rows of that', async () => {
   await start({ group: { compactEvery: 10, snapshotBytesPerSecond: 256 * 1024 } })
   const { id, left } = await leftBehind()

@@ -4,12 +4,15 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { TailLost } from '../../src/group/lost-tail.ts'
+import { markStaged, stage } from '../../src/group/staging.ts'
+import { groupPrefix } from '../../src/ids/group-id.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { readSaved, writeSaved } from '../../src/meta/saved.ts'
 import { seedState } from '../../src/meta/seed.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { readAhead, rewindRows } from '../../src/partition/rewind.ts'
+import { appliedKey, counterValue } from '../../src/partition/rows.ts'
 import { readKnownMembers, rememberMembers } from '../../src/placement/known-members.ts'
 import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
@@ -74,6 +77,19 @@ function loseTail(state: MetaState, applied: number, rewoundTo?: number): Promis
     await log.noteLoss(0)
   })
 }
+
+test('a start says that it has to put the rows of a snapshot in place', async () => {
+  const conf = { voters: [1], outgoing: [], learners: [], learnersNext: [], autoLeave: false }
+  await started(async ({ store }) => {
+    await stage(store, 1, [[Buffer.concat([groupPrefix(1), appliedKey]), counterValue(5)]])
+    await markStaged(store, 1, { index: 5, term: 1, conf })
+  })
+  const told: object[] = []
+  const logger = { ...silentLogger, info: (fields: object) => void told.push(fields) }
+  await started(undefined, logger)
+  await started(undefined, logger)
+  expect(told).toEqual([{ groups: [1] }])
+})
 
 describe('the only node', () => {
   test.each([3, 7])('with rows at entry %i is told of accept-loss', async (applied) => {
