@@ -31,9 +31,12 @@ interface Mark extends SnapshotMeta {
   readonly inPlace?: true
 }
 
-/** Rows that are moved at once: bytes of their values, and number. */
-const moveBytes = 256 * 1024
-const maxMovedRows = 4_096
+/**
+ * Rows that are moved at once: bytes of their values, and number. For each read LevelDB's binding keeps room for that
+ * number, until V8 happens to collect the iterator. So few reads of few rows take the least memory.
+ */
+const moveBytes = 1024 * 1024
+const maxMovedRows = 512
 
 export async function stage(store: Store, group: GroupId, pairs: readonly Pair[]): Promise<void> {
   const prefix = stagingPrefix(group)
