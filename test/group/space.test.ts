@@ -56,18 +56,6 @@ test('a start gives back the space of a snapshot that had not arrived', async ()
   expect(await store.range(groupRange(3))).toHaveLength(64)
 })
 
-test('a group that leaves while a backup or a snapshot is read gives its space back after that', async () => {
-  const { store, diskMib } = await withSnapshots()
-  await expect.poll(diskMib, soon).toBeLessThan(13)
-  const view = store.snapshot()
-  await forgetGroup(new MemoryLog(realSystem(onFatal)), store, 1)
-  for (let n = 0; n < 5; n++) await store.sync() // a rewrite that has begun is through by then
-  const later = store.snapshot()
-  await view.close()
-  await expect.poll(diskMib, soon).toBeLessThan(9)
-  await later.close()
-})
-
 test('groups that have left give their space back', async () => {
   const { store, diskMib } = await withSnapshots()
   await expect.poll(diskMib, soon).toBeLessThan(13)

@@ -89,6 +89,23 @@ test('on a full disk the space of removed rows is given back at once, however fe
   await store.close()
 })
 
+test('a range waits for the views that may hold its removed rows, and for no later one', async () => {
+  const store = await LevelStore.open(dir, options)
+  const seen: string[] = []
+  const earlier = store.snapshot()
+  const done = store.reclaim(topicRange(1), Infinity).then(() => seen.push('rewritten'))
+  const later = store.snapshot()
+  for (let n = 0; n < 5; n++) await store.sync() // a rewrite that had begun would be through
+  seen.push('closed')
+  await earlier.close()
+  await done
+  expect(seen).toEqual(['closed', 'rewritten'])
+  const waiting = store.reclaim(topicRange(1), Infinity)
+  await store.close()
+  expect(await waiting).toBe(false)
+  await later.close()
+})
+
 test('a middle lies between the ends; only neighbours have none', () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 12 })
   fc.assert(
