@@ -34,7 +34,7 @@ interface Install {
   /** Put in place so far. */
   movedBytes: number
   /** Monotonic ms. */
-  toldAt: number
+  loggedAt: number
 }
 
 /** The stream is not for this node, comes at the wrong time, or is not whole. */
@@ -113,8 +113,8 @@ export class SnapshotSink {
       throw new SnapshotRefused('others are being taken in')
     }
     if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
-    const toldAt = this.#clock.monotonic()
-    const install = { from, term: m.term, chunks, bytes: 0, movedBytes: 0, toldAt }
+    const loggedAt = this.#clock.monotonic()
+    const install = { from, term: m.term, chunks, bytes: 0, movedBytes: 0, loggedAt }
     this.#installing.set(group, install)
     const votes = m.snapshot.meta.conf.voters.includes(this.#node)
     if (votes) this.#asVoter.arriving++
@@ -137,13 +137,13 @@ export class SnapshotSink {
   tick(): void {
     for (const [group, install] of this.#installing) {
       if (install.term < group.term) install.chunks.abort('its term has ended')
-      if (this.#clock.monotonic() - install.toldAt >= tellEveryMs) this.#tell(group.id, install)
+      if (this.#clock.monotonic() - install.loggedAt >= tellEveryMs) this.#tell(group.id, install)
     }
   }
 
   #tell(group: GroupId, install: Install): void {
     const { from, bytes, movedBytes } = install
-    install.toldAt = this.#clock.monotonic()
+    install.loggedAt = this.#clock.monotonic()
     if (!this.isInstalling(group))
       this.#logger.info({ group, from, bytes }, 'a snapshot is arriving')
     else

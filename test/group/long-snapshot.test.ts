@@ -1,0 +1,72 @@
+import { afterEach, expect, test } from 'vitest'
+import { groupRange } from '../../src/store/keys.ts'
+import { Cluster } from './cluster.ts'
+import { catchUp, leaveBehind, writeTo } from './left-behind.ts'
+
+let cluster: Cluster
+
+async function start(options: { snapshotBytesPerSecond?: number } = {}): Promise<void> {
+  cluster = await Cluster.start({ group: { compactEvery: 10, ...options } })
+}
+
+afterEach(() => {
+  cluster.stop()
+  expect(cluster.fatal).toEqual([])
+})
+
+/** Starts a node that was left behind. Resolves when all rows of its snapshot are there; they are never put in place. */
+async function untilExchange(): Promise<number> {
+  const { id, left } = await leaveBehind(cluster)
+  const { store } = await cluster.boot(id, left)
+  const remove = store.deleteRange.bind(store)
+  let isReached = false
+  store.deleteRange = (range) => {
+    isReached ||= Buffer.compare(range.gte, groupRange(1).gte) === 0
+    return isReached ? new Promise(() => {}) : remove(range)
+  }
+  await cluster.time.until(() => isReached, 'the exchange begins', 40_000)
+  return id
+}
+
+test('a node that was stopped while it put the rows of a snapshot in place does not get them again', async () => {
+  await start()
+  const id = await untilExchange()
+  const left = cluster.kill(id)
+  await writeTo(cluster, 70, 75)
+  await cluster.time.advance(60_000)
+  const before = cluster.bulksOpened
+  await cluster.boot(id, left)
+  await catchUp(cluster, id)
+  expect(cluster.bulksOpened).toBe(before)
+})
+
+test('the log tells how far a long snapshot is, while it arrives and while it is put in place', async () => {
+  await start({ snapshotBytesPerSecond: 40_000 })
+  for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000)) // 25 s at that rate
+  await untilExchange()
+  await cluster.time.advance(10_000)
+  const told = cluster.infos.filter((it) => 'bytes' in it)
+  const arriving = { text: 'a snapshot is arriving', group: 1 }
+  const moving = { text: 'the rows of a snapshot are being put in place', movedBytes: 0 }
+  expect(told).toMatchObject([arriving, arriving, moving])
+  expect(told[2]?.['bytes']).toBeGreaterThan(1_000_000)
+})
+
+test('a snapshot that follows a broken one does not step over the removed rows of that', async () => {
+  await start({ snapshotBytesPerSecond: 256 * 1024 })
+  const { id, left } = await leaveBehind(cluster)
+  for (let n = 0; n < 40; n++) await cluster.write('x'.repeat(25_000))
+  const { store } = await cluster.boot(id, left)
+  const remove = store.deleteRange.bind(store)
+  const found: number[] = []
+  store.deleteRange = async (range) => {
+    found.push((await store.range(range)).length)
+    await remove(range)
+  }
+  await cluster.time.advance(2_500)
+  const leader = (await cluster.elected()).id
+  cluster.group(leader).transferLeader(6 - leader - id)
+  await catchUp(cluster, id)
+  expect(found).toHaveLength(3) // the broken snapshot, the old rows, the whole snapshot
+  expect(found).not.toContain(0)
+})
