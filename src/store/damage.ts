@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { isNoSpace } from '../errors.ts'
 import { logFolder, storeFolder } from './folders.ts'
 import { markIn } from './high-water.ts'
-import { mergedTables, releaseTables } from './kept-tables.ts'
+import { releaseTables } from './kept-tables.ts'
 import { LogDamaged } from './log.ts'
 import type { LogDamage } from './log.ts'
 import { makeFolder } from './make-folder.ts'
 import { syncPathInBackground } from './sync-path.ts'
-import { damagedTable, firstDamaged } from './table-file.ts'
+import { damagedMergedTable, damagedTable } from './table-file.ts'
 
 /** Rows are missing, or cannot be read. The log may still have all of them. */
 export class StoreDamaged extends Error {
@@ -86,7 +86,7 @@ export async function refuseDamaged(
  * if one is damaged: it stays then, for the next start and for a rescue.
  */
 export async function refuseMergedDamage(dir: string): Promise<void> {
-  const fault = await firstDamaged(dir, await mergedTables(dir))
+  const fault = await damagedMergedTable(dir)
   if (fault !== null) throw new StoreDamaged(`a damaged table was merged into others: ${fault}`)
   await releaseTables(dir)
 }

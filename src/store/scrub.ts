@@ -177,10 +177,12 @@ export class Scrub {
 
   /** Null: the file is whole, or LevelDB has deleted it before it was kept. */
   async #faultIn(table: number): Promise<string | null> {
+    // Before the read: LevelDB may finish a table meanwhile.
+    const wasInUse = this.#tables.has(table) || this.#kept.has(table)
     const file = (await this.#read(tableName(table))) ?? (await this.#read(keptName(table)))
     if (file === null) return null
     let blocks = 0
-    for (const fault of checkTable(file)) {
+    for (const fault of checkTable(file, wasInUse)) {
       if (fault !== null) return fault
       if (++blocks % blocksAtOnce === 0) await setImmediate()
     }

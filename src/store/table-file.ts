@@ -30,11 +30,14 @@ export interface KeyBounds {
 }
 
 /**
- * Yields after each block, so that the caller may rest: null if it is as it was written, otherwise what is wrong. A file without a footer is
- * still being written, and yields nothing.
+ * Yields after each block, so that the caller may rest: null if it is as it was written, otherwise what is wrong. A file without a footer
+ * yields nothing, unless it `wasInUse`: it may be unfinished, and LevelDB refuses to open it. But LevelDB goes on reading one that it has
+ * opened before.
  */
-export function* checkTable(file: Buffer): Generator<string | null> {
-  for (const index of indexesOf(file)) {
+export function* checkTable(file: Buffer, wasInUse = false): Generator<string | null> {
+  const indexes = indexesOf(file)
+  if (indexes.length === 0 && wasInUse) yield 'its footer is gone'
+  for (const index of indexes) {
     const fault = faultIn(file, index)
     yield fault
     if (fault !== null) return
@@ -57,6 +60,7 @@ export function emptyDamagedBlocks(file: Buffer): KeyBounds[] | null {
  * their keys now belong. Null: any may be.
  */
 export function spoiledByMerge(file: Buffer): KeyBounds[] | null {
+  if (indexesOf(file).length === 0) return null
   const widened = (block: Place & KeyBounds): KeyBounds => {
     let { first, last } = block
     for (const { key } of entriesIn(contentOf(file, block))) {
@@ -104,13 +108,22 @@ export async function finishedTables(dir: string): Promise<string[]> {
  * it was written. Null: all are.
  */
 export async function damagedTable(dir: string): Promise<string | null> {
-  return firstDamaged(dir, [...(await finishedTables(dir)), ...(await mergedTables(dir))])
+  return (await firstDamaged(dir, await finishedTables(dir))) ?? damagedMergedTable(dir)
+}
+
+/** The same for the merged ones alone. */
+export async function damagedMergedTable(dir: string): Promise<string | null> {
+  return firstDamaged(dir, await mergedTables(dir), true)
 }
 
 /** The same for these files in `dir`. */
-export async function firstDamaged(dir: string, names: readonly string[]): Promise<string | null> {
+export async function firstDamaged(
+  dir: string,
+  names: readonly string[],
+  wereInUse = false,
+): Promise<string | null> {
   for (const name of names) {
-    for (const fault of checkTable(await readFile(join(dir, name)))) {
+    for (const fault of checkTable(await readFile(join(dir, name)), wereInUse)) {
       if (fault !== null) return `${name}: ${fault}`
     }
   }

@@ -115,6 +115,17 @@ describe('a table that was written while the node runs', () => {
     await expect(refuseMergedDamage(dir)).rejects.toThrow(StoreDamaged)
   })
 
+  test('is damaged if it has lost its footer, which LevelDB reads only once', async () => {
+    const { store, sweep } = await scrubbed()
+    const path = await fill(store, [1])
+    await sweep(sweepsToKeep)
+    writeFileSync(path, readFileSync(path).fill(0))
+    await merge(store, path)
+    expect(await store.range(groupRange(1))).toEqual([])
+    await expect(soundCopyOf(data)).rejects.toThrow('its footer is gone')
+    await expect(store.close()).rejects.toThrow('its footer is gone')
+  })
+
   test('takes no space after a sweep, a reclaim or the close, if it was sound', async () => {
     const { store, sweep } = await scrubbed()
     const path = await fill(store, [1])
@@ -174,12 +185,15 @@ describe('a view, which snapshots and backups read,', () => {
     expect(await rowsBeforeTheEnd(store)).toEqual([])
   })
 
-  test('does not end well if damage hides all of its rows', async () => {
+  test.for([
+    ['its blocks', (bytes: Buffer) => bytes.indexOf('filter.leveldb') - 100],
+    ['its footer, too', (bytes: Buffer) => bytes.length],
+  ] as const)('does not end well if damage hides all rows of a table: %s', async ([, end]) => {
     const { store } = await scrubbed()
     const path = await fill(store, [1])
     // To LevelDB zeroes are blocks without rows.
     const bytes = readFileSync(path)
-    writeFileSync(path, bytes.fill(0, 0, bytes.indexOf('filter.leveldb') - 100))
+    writeFileSync(path, bytes.fill(0, 0, end(bytes)))
     expect(await rowsBeforeTheEnd(store)).toEqual([])
   })
 
