@@ -12,7 +12,8 @@ export function diskUseMib(folder: string): number {
 function bytesIn(path: string): number {
   try {
     const found = lstatSync(path)
-    if (!found.isDirectory()) return found.blocks * blockBytes
+    // A table of a running node has two names (kept-tables.ts).
+    if (!found.isDirectory()) return (found.blocks * blockBytes) / Math.max(1, found.nlink)
     return readdirSync(path).reduce((sum, name) => sum + bytesIn(join(path, name)), 0)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0
