@@ -60,11 +60,12 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
   const aside = asideFolder(data, deps.clock.now())
   for (let round = 0; ; round++) {
     try {
+      // Also if it is alone now: nobody else would give the space of the kept tables back.
+      await refuseMergedDamage(store)
       if (isAlone) return await openBoth(config, deps)
       if (wasStartCutShort(store))
         deps.logger.info({}, 'the last start was cut short: all tables are verified first')
       await refuseDamaged(store)
-      await refuseMergedDamage(store)
       await keepTables(store).catch((error: unknown) => {
         deps.logger.warn(
           { error: String(error) },

@@ -27,6 +27,7 @@ import {
 } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { forgetStart, maxAsides } from '../../src/store/damage.ts'
+import { keepTables, keptTables } from '../../src/store/kept-tables.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
@@ -133,6 +134,15 @@ test('a flipped bit is found although LevelDB has merged its table right after t
   expect(await third.store.get(keyOf(2))).toBeUndefined()
   await closeNodeData(third)
   expect(asides()).toHaveLength(1)
+})
+
+test('the only node keeps no tables from a run in which it had others', async () => {
+  await write(1)
+  await keepTables(join(dir, 'data'))
+  const alone = await open(1)
+  const kept = await keptTables(join(dir, 'data'))
+  await closeNodeData(alone)
+  expect(kept).toEqual([])
 })
 
 test('a log that is older than the rows is refused: nobody knows what was promised since', async () => {
