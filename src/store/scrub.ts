@@ -64,6 +64,9 @@ export class Scrub {
     )
     void this.#inTurn(async () => {
       this.#kept = new Set(await keptTables(deps.dir))
+      // A node that has started alone has kept none.
+      await this.#sweep()
+      await this.#keepNewTables()
     })
     this.#sweepLater(1)
     void this.#round()
