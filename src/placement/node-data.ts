@@ -69,7 +69,7 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
       await keepTables(store).catch((error: unknown) => {
         deps.logger.warn(
           { error: String(error) },
-          'damage in a table may be missed if it is merged',
+          'damage in a table may be missed if it is merged: the data folder needs a file system with hard links, and free space',
         )
       })
       await noteStart(store)

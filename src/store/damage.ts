@@ -35,7 +35,7 @@ const curable: ReadonlySet<LogDamage> = new Set<LogDamage>([
  * moment, or fails to read. Synchronous: the process is about to end.
  */
 export function noteDamage(dir: string, cause: unknown): void {
-  if (!isUnreadable(cause)) return
+  if (!(cause instanceof StoreDamaged || isUnreadable(cause))) return
   try {
     writeFileSync(join(dir, noteName), `${String(cause)}\n`)
   } catch {

@@ -3,7 +3,7 @@ import type { Logger, Metrics, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
-import { hasStore, isRefused, noteDamage, refuseMergedDamage } from './damage.ts'
+import { hasStore, isRefused, noteDamage, refuseMergedDamage, StoreDamaged } from './damage.ts'
 import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { readManifest } from './level-manifest.ts'
 import { keyAfter } from './keys.ts'
@@ -66,6 +66,9 @@ const maxDoubledBytes = 8 * 1024 * 1024
 
 /** Rows of a range that are removed at once. All other writes wait meanwhile. */
 const maxClearedRows = 1_024
+
+const refillCure =
+  'start the node again, and the others refill it. A cluster of one node needs a backup'
 
 /** The store on LevelDB; see docs/internals/store.md. */
 export class LevelStore implements Store {
@@ -305,10 +308,7 @@ export class LevelStore implements Store {
   #fail(cause: unknown): StoreBroken {
     if (isRefused(cause)) return this.#queue.fail('the store cannot be read', cause)
     noteDamage(this.#dir, cause)
-    const says =
-      'the store cannot be read, its files are damaged: start the node again, and the others refill ' +
-      'it. A cluster of one node needs a backup'
-    return this.#queue.fail(says, cause)
+    return this.#queue.fail(`the store cannot be read, its files are damaged: ${refillCure}`, cause)
   }
 
   async #close(): Promise<void> {
@@ -324,7 +324,12 @@ export class LevelStore implements Store {
     await this.#queue.end()
     await this.#db.close()
     if (flushed && !this.#doubtful) await writeLife(this.#dir, 'closed')
-    if (flushed) await refuseMergedDamage(this.#dir)
+    if (!flushed) return
+    await refuseMergedDamage(this.#dir).catch((error: unknown) => {
+      if (!(error instanceof StoreDamaged)) throw error
+      noteDamage(this.#dir, error)
+      throw new StoreDamaged(`${error.message}; ${refillCure}`)
+    })
   }
 }
 

@@ -13,7 +13,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Logger } from '../../src/ports.ts'
-import { refuseMergedDamage, StoreDamaged } from '../../src/store/damage.ts'
+import { refuseDamaged, refuseMergedDamage, StoreDamaged } from '../../src/store/damage.ts'
 import { storeFolder } from '../../src/store/folders.ts'
 import { keepTables, keptTables, mergedTables } from '../../src/store/kept-tables.ts'
 import { groupRange } from '../../src/store/keys.ts'
@@ -111,8 +111,11 @@ describe('a table that was written while the node runs', () => {
     await sweep(sweepsToKeep)
     flip(path, 100)
     await merge(store, path)
-    await expect(store.close()).rejects.toThrow('a damaged table was merged')
+    await expect(store.close()).rejects.toThrow(/a damaged table was merged.*start the node again/)
     await expect(refuseMergedDamage(dir)).rejects.toThrow(StoreDamaged)
+    // Somebody deletes the file that the error names.
+    rmSync(join(dir, 'kept'), { recursive: true })
+    await expect(refuseDamaged(dir)).rejects.toThrow(StoreDamaged)
   })
 
   test('is damaged if it has lost its footer, which LevelDB reads only once', async () => {
