@@ -1,5 +1,5 @@
 import { sometimes } from '../assert.ts'
-import type { Logger, Metrics, Timers } from '../ports.ts'
+import type { Gauge, Logger, Metrics, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
@@ -77,7 +77,7 @@ export class LevelStore implements Store {
   #doubtful: boolean
   readonly #dir: string
   readonly #db: Db
-  readonly #metrics: Metrics
+  readonly #mergedTables: Gauge
   readonly #lasting: LastingLevel
   readonly #queue: WriteQueue
   readonly #space: Space
@@ -98,7 +98,10 @@ export class LevelStore implements Store {
     this.format = format
     this.#dir = dir
     this.#db = db
-    this.#metrics = options.metrics
+    this.#mergedTables = options.metrics.gauge(
+      'store_merged_tables',
+      'Table files that LevelDB has merged, and that take their space until they are verified',
+    )
     this.#doubtful = doubtful
     this.#free = options.space ?? unwatchedSpace
     const lasting = new LastingLevel(db, this.#free)
@@ -251,7 +254,7 @@ export class LevelStore implements Store {
     this.#scrub ??= new Scrub({
       dir: this.#dir,
       timers,
-      metrics: this.#metrics,
+      merged: this.#mergedTables,
       damaged: (fault) => {
         const cause = Object.assign(new Error(fault), { code: 'LEVEL_CORRUPTION' })
         logger.error(

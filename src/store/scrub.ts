@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import type { Cancel, Gauge, Metrics, Timers } from '../ports.ts'
+import type { Cancel, Gauge, Timers } from '../ports.ts'
 import { keepTable, keptName, keptTables } from './kept-tables.ts'
 import { tableName } from './level-manifest.ts'
 import type { KeyRange } from './store.ts'
@@ -30,7 +30,8 @@ export interface ScrubDeps {
   /** The folder of LevelDB. */
   readonly dir: string
   readonly timers: Timers
-  readonly metrics: Metrics
+  /** How many merged tables wait to be verified. */
+  readonly merged: Gauge
   /** `fault` names file and block. */
   damaged(fault: string): void
   /** The folder cannot be read, or takes no hard links. The scrub goes on later. Not called again for the same code of error. */
@@ -44,7 +45,6 @@ export interface ScrubDeps {
 export class Scrub {
   readonly #deps: ScrubDeps
   readonly #tables: TableList
-  readonly #waiting: Gauge
   #kept = new Set<number>()
   /** Tables that were verified on demand a moment ago. */
   readonly #verified = new Set<number>()
@@ -58,10 +58,6 @@ export class Scrub {
   constructor(deps: ScrubDeps) {
     this.#deps = deps
     this.#tables = new TableList(deps.dir)
-    this.#waiting = deps.metrics.gauge(
-      'store_merged_tables',
-      'Table files that LevelDB has merged, and that take their space until they are verified',
-    )
     void this.#inTurn(async () => {
       this.#kept = new Set(await keptTables(deps.dir))
       // A node that has started alone has kept none.
@@ -129,12 +125,12 @@ export class Scrub {
     await this.#tables.update()
     const merged = [...this.#kept].filter((table) => !this.#tables.has(table))
     let waiting = merged.length
-    this.#waiting.set(waiting)
+    this.#deps.merged.set(waiting)
     for (const table of merged) {
       if (!(await this.#isSound(table))) continue
       await rm(join(this.#deps.dir, keptName(table)), { force: true })
       this.#kept.delete(table)
-      this.#waiting.set(--waiting)
+      this.#deps.merged.set(--waiting)
     }
   }
 

@@ -1,5 +1,13 @@
 import type { ChildProcess } from 'node:child_process'
-import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { TestCluster, until, untilLasting } from './cluster.ts'
@@ -114,15 +122,14 @@ describe('a founder of three', () => {
 
 test('a node that founded the cluster alone is refilled by those that joined', async () => {
   await using cluster = await TestCluster.start(1, options, 4, 3)
-  const hasScrub = async () =>
-    (await (await fetch(`http://${cluster.nodes[0]!.admin}/metrics`)).text()).includes(
-      'merged_tables',
-    )
-  expect(await hasScrub()).toBe(false)
+  await cluster.stop(0, 'SIGTERM') // which writes a table
+  await cluster.restart(0)
+  const hasScrub = () => existsSync(join(cluster.nodes[0]!.data, 'data', 'kept'))
+  expect(hasScrub()).toBe(false)
   await cluster.join()
   await cluster.join()
   await cluster.settled(['n1', 'n2', 'n3'])
-  expect(await hasScrub()).toBe(true)
+  expect(hasScrub()).toBe(true)
   const talk = await new Talk(cluster, 1).begin()
   await talk.survives(0, 'lost store', (node) => rmSync(files(node, 'data', /^CURRENT$/)[0]!))
   await talk.survives(0, 'lost log', (node) =>

@@ -108,7 +108,7 @@ test('the scrub finds it in a store that runs', async () => {
   const scrub = new Scrub({
     dir,
     timers: time,
-    metrics: noMetrics,
+    merged: noMetrics.gauge('merged', ''),
     damaged: (it) => void faults.push(it),
     failed,
   })
