@@ -71,10 +71,9 @@ export async function createBackup(
   listener: BackupProgress,
 ): Promise<BackupManifest> {
   const began = clock.monotonic()
-  const before = await lastBackup(to, backupId(source.at), origin.cluster)
+  const before = await lastBackup(to, source.at, origin.cluster)
   // What is left of a lost cluster may lack any account, and removes no backup.
   if (source.isRescued !== true) await refuseStranger(source, to)
-  if (before !== null) await to.forgetDamaged(before, source.at)
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   const partitions: string[][] = Array.from({ length: source.partitions }, () => [])
   const found = new Map<FileId, FoundFile>()
@@ -162,7 +161,7 @@ async function storeFiles(
   }
   const takeFrom = async (older: BackupManifest): Promise<void> => {
     for (const file of older.files) {
-      if (!missing.has(file.id) || !to.has(file.chunks)) continue
+      if (!missing.has(file.id) || !(await to.has(file.chunks))) continue
       if (older.areFilesChecked === true || (await hasItsHash(file, to))) take(file)
     }
   }
@@ -179,7 +178,7 @@ async function storeFiles(
   for (const id of missing.size === 0 ? [] : await to.ids()) {
     await to.ifUsable(id, async (older) => {
       if (!older.files.some((file) => missing.has(file.id))) return
-      to.knows(older)
+      to.knows(older, source.at)
       await to.forgetMissing()
       await takeFrom(older)
     })
@@ -218,11 +217,11 @@ function withoutErased(
 /** The backup on which the next one builds. Null: there is none. Throws BackupUnusable if it is of another cluster. */
 async function lastBackup(
   at: Repository,
-  next: string,
+  now: number,
   cluster: ClusterName | undefined,
 ): Promise<BackupManifest | null> {
   const ids = await at.ids()
-  const last = ids.findLast((id) => id <= next) ?? ids.at(-1)
+  const last = ids.findLast((id) => id <= backupId(now)) ?? ids.at(-1)
   if (last === undefined) {
     await at.takeUpEarlierTries()
     return null
@@ -234,7 +233,7 @@ async function lastBackup(
       `${at.storage.name} has backups of another cluster (${earlier.name}). Give each a place of its own, or --keep would remove those of the other. To take erased users out of these: flotilla backup erase PLACE`,
     )
   }
-  at.knows(before)
+  at.knows(before, now)
   await at.forgetMissing()
   return before
 }

@@ -32,13 +32,17 @@ export class Repository {
   readonly unusable = new Map<string, string>()
   /** Of those, the ones that the place has failed to give, and that may well be whole. */
   readonly notGiven = new Map<string, PlaceFailed>()
-  /** Paths of the chunks that `forgetDamaged` has found. The caller should tell of them. */
+  /** Paths of the chunks that were read back and were damaged. The caller should tell of them. */
   readonly rotten = new Set<string>()
   /** Called whenever the work gets on; throws if it is to stop. Renewing the mark does not count: that goes on beside a call that hangs. */
   readonly onStep: () => void
   readonly #seal: Seal
   /** Chunks that are known to be there. */
   readonly #known = new Set<string>()
+  /** Chunks whose turn to be read back has come. */
+  readonly #due = new Set<string>()
+  /** False once the place has failed to give one of them. The others wait for their next turn. */
+  #readsBack = true
   /**
    * Backups that this process has saved, or seen while it was `alone`, and has not removed. The list of a share or bucket may show
    * them late, and a share that is not mounted for a moment lists none.
@@ -109,10 +113,12 @@ export class Repository {
     }
   }
 
-  /** What this backup holds needs not be written again. */
-  knows(manifest: BackupManifest): void {
-    for (const chunk of chunksIn(manifest))
-      if (!this.rotten.has(pathOf(chunk))) this.#known.add(chunk)
+  /** What this backup holds needs not be written again. `now`: the moment of the backup that takes it over. */
+  knows(manifest: BackupManifest, now: number): void {
+    for (const chunk of chunksIn(manifest)) {
+      this.#known.add(chunk)
+      if (turnsOf(chunk, manifest.at) !== turnsOf(chunk, now)) this.#due.add(chunk)
+    }
   }
 
   /**
@@ -133,25 +139,12 @@ export class Repository {
     for (const chunk of this.#known) if (!there.has(pathOf(chunk))) this.#known.delete(chunk)
   }
 
-  /**
-   * Reads back the known chunks whose turn has come since this backup was made. A damaged one is written again: otherwise
-   * it would spoil all backups to come. So is one that the place fails to give; then the others wait for their next turn.
-   */
-  async forgetDamaged(before: BackupManifest, now: number): Promise<void> {
-    const due = [...this.#known].filter((it) => turnsOf(it, before.at) !== turnsOf(it, now))
-    for (const chunk of due) {
-      try {
-        await this.get(chunk)
-      } catch (error) {
-        if (error instanceof PlaceFailed) return
-        await damageIn(before, this, error)
-        this.rotten.add(pathOf(chunk))
-      }
+  /** True if all of these chunks are known to be there. One whose turn has come is read back: if it has rotted, it would spoil all backups to come. */
+  async has(chunks: readonly string[]): Promise<boolean> {
+    for (const chunk of chunks) {
+      if (this.#readsBack && this.#due.has(chunk) && this.#known.has(chunk))
+        await this.#readBack(chunk)
     }
-  }
-
-  /** True if all of these chunks are known to be there. */
-  has(chunks: readonly string[]): boolean {
     return chunks.every((chunk) => this.#known.has(chunk))
   }
 
@@ -159,7 +152,7 @@ export class Repository {
   async put(content: Uint8Array): Promise<{ readonly name: string; readonly added: number }> {
     this.onStep()
     const name = this.#seal.nameOf(content)
-    if (this.#known.has(name)) return { name, added: 0 }
+    if (await this.has([name])) return { name, added: 0 }
     const packed = await this.#seal.pack(content)
     await this.storage.write(pathOf(name), packed)
     this.#known.add(name)
@@ -169,6 +162,7 @@ export class Repository {
   /** Throws BackupUnusable if the chunk is missing or is not what it was; then `put` writes it again. */
   async get(name: string): Promise<Buffer> {
     this.#known.delete(name)
+    this.#due.delete(name)
     const path = pathOf(name)
     const packed = await this.#read(path)
     if (packed === null) throw damaged(path)
@@ -302,6 +296,18 @@ export class Repository {
     )
   }
 
+  async #readBack(chunk: string): Promise<void> {
+    try {
+      await this.get(chunk)
+    } catch (error) {
+      if (error instanceof PlaceFailed) this.#readsBack = false
+      else if (isDamage(error)) {
+        await this.#confirm() // a share that is not mounted lacks the mark, too
+        this.rotten.add(pathOf(chunk))
+      } else throw error
+    }
+  }
+
   #read(path: string): Promise<Buffer | null> {
     this.onStep()
     return this.storage.read(path)
@@ -322,16 +328,21 @@ export class Repository {
 
 /**
  * What is wrong with a chunk of this backup, by the error of `get`. Throws that again if the chunk may well be whole: the place
- * has failed, or lacks the manifest, too, as a share does that is not mounted. A newer format than the manifest has is a flipped bit.
+ * has failed, or lacks the manifest, too, as a share does that is not mounted.
  */
 export async function damageIn(
   { id }: BackupManifest,
   at: Repository,
   error: unknown,
 ): Promise<string> {
-  if (!(error instanceof BackupUnusable || error instanceof NewerFormat)) throw error
-  if (error instanceof PlaceFailed || !(await at.ids()).includes(id)) throw error
+  if (!isDamage(error) || !(await at.ids()).includes(id)) throw error
   return error.message
+}
+
+/** For an error of `get`. A newer format than the manifest has is a flipped bit. */
+function isDamage(error: unknown): error is Error {
+  if (error instanceof PlaceFailed) return false
+  return error instanceof BackupUnusable || error instanceof NewerFormat
 }
 
 function chunksIn({ partitions, files }: BackupManifest): string[] {

@@ -10,7 +10,7 @@ import { restorationRoutes } from '../../src/admin/restoration-routes.ts'
 import { Restorations } from '../../src/admin/restorations.ts'
 import type { ClusterName } from '../../src/backup/manifest.ts'
 import { Repository } from '../../src/backup/repository.ts'
-import { Seal } from '../../src/backup/seal.ts'
+import { PlaceFailed, Seal } from '../../src/backup/seal.ts'
 import { openStorage } from '../../src/backup/storage.ts'
 import { program } from '../../src/cli/program.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
@@ -65,9 +65,10 @@ async function scene(isOld = false) {
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))
   const restored: string[] = []
   app.post('/v1/restores/*', async ({ url }) => (restored.push(url), { partitions: 1 }))
-  const cuts = { ended: 0, onEnd: (): void => {} }
+  const cuts = { reads: 0, ended: 0, onEnd: (): void => {} }
   app.delete('/v1/cuts/c', async () => (cuts.ended++, cuts.onEnd(), {}))
   app.get('/v1/cuts/c/partitions/1', async () => {
+    cuts.reads++
     const pages = []
     for await (const page of cutOf(w, 0).rows(1)) pages.push(page)
     return Buffer.from(encodeEffects(pages.flat()))
@@ -204,7 +205,27 @@ test('a file that has rotted in the place and that the cluster has lost is missi
   flipIn(await fileChunk(), -9)
   bucket.answers = () => false
   w.now += 30 * 86_400_000
-  await expect(create()).rejects.toThrow('lacks 1 file')
+  for (let n = 0; n < 2; n++) await expect(create()).rejects.toThrow('lacks 1 file')
+})
+
+// Nodes give up a cut whose rows nobody has read for half an hour.
+test('files are read back only when all rows are read, and stay if the place fails then', async () => {
+  const { w, bucket, create, cuts } = await scene()
+  await create()
+  const chunk = await fileChunk()
+  const read = at.storage.read.bind(at.storage)
+  const readsBefore: number[] = []
+  const storages = Object.getPrototypeOf(at.storage) as typeof at.storage
+  vi.spyOn(storages, 'read').mockImplementation(async (path) => {
+    if (!path.endsWith(chunk)) return read(path)
+    readsBefore.push(cuts.reads)
+    throw new PlaceFailed('late')
+  })
+  bucket.answers = () => false
+  w.now += 30 * 86_400_000
+  await create(1)
+  expect(readsBefore).toEqual([cuts.reads])
+  expect([await fileChunk(), said.includes('damaged')]).toEqual([chunk, false])
 })
 
 test('a file is tried again', async () => {

@@ -104,7 +104,7 @@ test('a place keeps what the newest backups need, and no more', async () => {
   await first.save(manifestOf('1', [a, b]))
   await first.save(manifestOf('2', [b, c]))
   const again = new Repository(openStorage(place), seal)
-  again.knows(await again.manifest('2'))
+  again.knows(await again.manifest('2'), 0)
   expect(await again.put(Buffer.from('c'))).toEqual({ name: c, added: 0 })
   expect(await again.prune(1)).toEqual(['1'])
   expect((await again.get(b)).toString()).toBe('b')
