@@ -62,8 +62,10 @@ export interface SingleRestored {
   readonly left: readonly TopicName[]
   /** Chats whose other user is deleted. They come back with that account. */
   readonly withDeleted: readonly TopicName[]
-  /** Files that are not back, because they are damaged in the backup, or do not have their hash. */
+  /** Files that are not back, because they do not have their hash in the backup. */
   readonly wrongFiles: readonly FileId[]
+  /** Nor are these, of which a part is damaged or missing, each with the reason. */
+  readonly damagedFiles: readonly string[]
   /** The new owner of the group, because the one of the backup is deleted. */
   readonly heir?: UserId
   /** The account that is back. */
@@ -86,6 +88,7 @@ export class SingleRestore {
   /** What the cluster has said of users of this backup. */
   readonly #erased = new Map<string, boolean>()
   readonly #wrongFiles = new Set<FileId>()
+  readonly #damagedFiles = new Set<string>()
   #files = 0
 
   constructor(
@@ -258,8 +261,7 @@ export class SingleRestore {
       try {
         await this.#fetchFile(file)
       } catch (error) {
-        await damageIn(this.#manifest, this.#from, error) // throws all other errors
-        this.#wrongFiles.add(id)
+        this.#damagedFiles.add(`${id}: ${await damageIn(this.#manifest, this.#from, error)}`)
       }
     }
   }
@@ -312,6 +314,7 @@ export class SingleRestore {
       withDeleted: [],
       left: [],
     }
-    return { ...none, messages, files: this.#files, wrongFiles: [...this.#wrongFiles], ...of }
+    const left = { wrongFiles: [...this.#wrongFiles], damagedFiles: [...this.#damagedFiles] }
+    return { ...none, messages, files: this.#files, ...left, ...of }
   }
 }

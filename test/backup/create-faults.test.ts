@@ -164,14 +164,14 @@ test.for([4, -9])('a flipped bit at %i of a file costs a restore only that file'
   flipIn(chunk, byte)
   await expect(run('verify')).rejects.toThrow(chunk)
   said = ''
-  await run('restore', ...where)
+  await expect(run('restore', ...where)).rejects.toThrow(/has finished.*lacks 1 file/)
   expect(said).toMatch(new RegExp(`${file}.*${chunk}`))
-  expect(restored.join()).toContain('/partitions/')
+  expect(restored.join()).toMatch(/\/partitions\/.*\/finish/)
   expect(restored.join()).not.toContain('/files/')
 })
 
 test('the files of a share that goes away during a restore are not taken for damaged', async () => {
-  const { create, where } = await scene()
+  const { create, where, restored } = await scene()
   await create()
   const chunk = await fileChunk()
   const get = at.get.bind(at)
@@ -181,6 +181,7 @@ test('the files of a share that goes away during a restore are not taken for dam
     return get(name)
   })
   await expect(run('restore', ...where)).rejects.toThrow(chunk)
+  expect(restored.join()).not.toContain('/finish')
 })
 
 test('parts that have rotted are written again within a month, which also mends older backups', async () => {

@@ -151,7 +151,11 @@ test.for(['does not have its hash', 'is damaged'])(
     w.ask(team, { kind: 'close-topic', admin })
     w.now += 10_000
     w.ask(file, { kind: 'file-sweep', graceMs: 1 })
-    expect(await restore().topic(team)).toMatchObject({ messages: 1, files: 0, wrongFiles: [file] })
+    const left =
+      why === 'is damaged'
+        ? { damagedFiles: [expect.stringContaining(file)] }
+        : { wrongFiles: [file] }
+    expect(await restore().topic(team)).toMatchObject({ messages: 1, files: 0, ...left })
   },
 )
 

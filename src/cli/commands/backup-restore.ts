@@ -47,6 +47,9 @@ import { anyNumber, wholeNumber } from '../whole-number.ts'
 type RestoreArguments = OneBackup &
   Whereabouts & { leap?: number; topic?: string; user?: string; resume?: boolean; files?: boolean }
 
+/** A script must notice this: the place may be a copy that is not complete yet, and somebody may remove the original. */
+const allBut = 'the restore has finished, so do not repeat it, but it lacks'
+
 export const restoreCommand: CommandModule<object, RestoreArguments> = {
   command: 'restore <place> [id]',
   describe:
@@ -91,7 +94,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const { place, id, json, leap, 'key-file': keyFile, ...where } = options
     const line = new ProgressLine()
     const began = Date.now()
-    const { manifest, counts } = await explained(async () => {
+    const { manifest, counts, damaged } = await explained(async () => {
       const from = openRepository(place, keyFile)
       const found = await from.named(id, realClock)
       tellMissingFiles(found)
@@ -114,7 +117,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       const options = { places, leap, now: began }
       const counts = await restoreBackup(usable, from, to, options, shownOn(line))
       await to.finish()
-      return { manifest: usable, counts }
+      return { manifest: usable, counts, damaged: damagedFiles }
     })
     line.end()
     const tookMs = Date.now() - began
@@ -122,6 +125,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     if (json) printJson({ id: manifest.id, ...counts, ...files, tookMs })
     else say(`${manifest.id} is restored: ${contentOf(counts)} in ${(tookMs / 1_000).toFixed(1)} s`)
     if (!json) tellUnreadable(manifest)
+    refuseDamagedFiles(damaged, allBut)
   },
 }
 
@@ -246,12 +250,15 @@ async function restoreOne(
       `the backup ${found.id} has no ${what}. Name an older one: flotilla backup list ${place}`,
     )
   }
-  if (json) return printJson({ id: found.id, ...restored })
-  const { topics, messages } = restored
-  say(
-    `${what} is back as of ${found.id}: ${counted(topics.length, 'topic')}, ${counted(messages, 'message')}`,
-  )
-  tellRestored(restored, what)
+  const { topics, messages, damagedFiles } = restored
+  if (json) printJson({ id: found.id, ...restored })
+  else {
+    say(
+      `${what} is back as of ${found.id}: ${counted(topics.length, 'topic')}, ${counted(messages, 'message')}`,
+    )
+    tellRestored(restored, what)
+  }
+  refuseDamagedFiles(damagedFiles, allBut)
 }
 
 function topicNamed(text: string): TopicName {

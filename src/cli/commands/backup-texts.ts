@@ -81,7 +81,7 @@ export function tellMissingFiles(manifest: BackupManifest): void {
 export function tellWrongFiles(files: readonly string[]): void {
   if (files.length === 0) return
   say(
-    `these files are damaged or not what was uploaded, and are not restored. Another backup may have them (docs/operating/backup.md):\n${firstFaults(files)}`,
+    `these files are not what was uploaded, and are not restored. Another backup may have them (docs/operating/backup.md):\n${firstFaults(files)}`,
   )
 }
 
@@ -100,9 +100,10 @@ export function tellDamagedFiles(files: readonly string[]): void {
   )
 }
 
-export function refuseDamagedFiles(files: readonly string[]): void {
+/** `lacks`: the words before their number. */
+export function refuseDamagedFiles(files: readonly string[], lacks = 'a restore would lack'): void {
   if (files.length === 0) return
-  const says = `a restore would lack ${counted(files.length, 'file')}:\n${firstFaults(files)}`
+  const says = `${lacks} ${counted(files.length, 'file')}:\n${firstFaults(files)}`
   throw new CommandFailed('failed', says)
 }
 
