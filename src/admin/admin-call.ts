@@ -109,14 +109,26 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
   })
 }
 
-/** The buffers on the way take megabytes, so the request itself does not show whether anybody reads it. Any reply is a sign of life. */
+/**
+ * The buffers on the way take megabytes, so the request itself does not show whether anybody reads it. Only silence ends the
+ * call: a node that hangs up or refuses may just have no room for a further connection.
+ */
 function endIfFrozen(address: string, sent: ClientRequest): void {
+  let asked: ClientRequest | undefined
   const asking = setInterval(() => {
-    adminCall(address, { method: 'GET', path: '/healthz', timeoutMs: lifeMs.within }).catch(
-      (error: unknown) => sent.destroy(new Error(whyUnanswered(error))),
-    )
+    // Its name may stand for several nodes.
+    const { remoteAddress: host, remotePort: port } = sent.socket ?? {}
+    if (host === undefined) return
+    const says = `${address} did not answer in ${lifeMs.within} ms whether it lives`
+    const late = setTimeout(() => sent.destroy(new Error(says)), lifeMs.within)
+    const heard = (): void => clearTimeout(late)
+    asked = request({ host, port, path: '/healthz', agent: false }, (answer) => answer.resume())
+    asked.on('error', heard).on('close', heard).end()
   }, lifeMs.every)
-  sent.on('close', () => clearInterval(asking))
+  sent.on('close', () => {
+    clearInterval(asking)
+    asked?.destroy()
+  })
 }
 
 const unanswered: Readonly<Record<string, string>> = {

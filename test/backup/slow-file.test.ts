@@ -81,6 +81,26 @@ test('a part of a restore may have a quarter of a line of 30 kB/s', async () => 
   expect(await ended).toBe('done')
 })
 
+test('nor does it end if the node has no room for a further connection', async () => {
+  const { ended, response, server } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
+  server.on('connection', (socket: Socket) => socket.destroy())
+  const refused = published<{ request: ClientRequest }>('http.client.request.error')
+  vi.advanceTimersByTime(100_000)
+  await refused
+  await new Promise(setImmediate)
+  response.end('{}')
+  expect(await ended).toBe('done')
+})
+
+test('when it is done, it does not keep the process alive by asking', async () => {
+  const { ended, response, server } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
+  vi.advanceTimersByTime(100_000)
+  const [, asking] = (await once(server, 'request')) as [IncomingMessage, ServerResponse]
+  response.end('{}')
+  await once(asking, 'close')
+  expect(await ended).toBe('done')
+})
+
 test('but a node that has frozen is given up after about three minutes', async () => {
   const { ended, response, server } = await onLine('POST', new Uint8Array(4 * 1024 * 1024))
   vi.advanceTimersByTime(100_000)
