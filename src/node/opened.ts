@@ -5,7 +5,7 @@ import { Copies } from '../files/copies.ts'
 import { CopyDisk } from '../files/copy-disk.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { MetaGroup } from '../meta/meta-group.ts'
-import { joinedDataMembers, placeAmongDataMembers } from '../meta/meta-state.ts'
+import { placeAmongDataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { ClusterClock } from '../peer/cluster-clock.ts'
 import type { PeerMembers } from '../peer/identity.ts'
@@ -89,10 +89,6 @@ export async function openNode(
     if (isRemovedMember(meta.state(), identity.index)) {
       throw new Expelled('removed', config.self.name, data, 'its own copy of the member list')
     }
-    // A node that has started alone has no scrub, until somebody could refill it.
-    meta.onChange((now) => {
-      if (joinedDataMembers(now).length > 1) store.scrub?.(deps.timers, deps.logger)
-    })
     const partitions = meta.state()?.partitions ?? config.cluster.partitions
     const disk = new CopyDisk({
       ...deps,

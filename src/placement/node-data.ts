@@ -3,6 +3,7 @@ import { NewerFormat } from '../errors.ts'
 import { checkFits, GroupDamaged } from '../group/opening.ts'
 import { groupsWithRows } from '../group/removal.ts'
 import { metaGroup } from '../ids/group-id.ts'
+import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { readSaved } from '../meta/saved.ts'
 import type { Clock, Logger, Timers } from '../ports.ts'
@@ -62,7 +63,7 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
     try {
       // Also if it is alone now: nobody else would give the space of the kept tables back.
       await refuseMergedDamage(store)
-      if (isAlone) return await openBoth(config, deps)
+      if (isAlone) return await openAlone(config, deps)
       if (wasStartCutShort(store))
         deps.logger.info({}, 'the last start was cut short: all tables are verified first')
       await refuseDamaged(store)
@@ -99,6 +100,16 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
 /** The store is closed even if the log cannot be. */
 export function closeNodeData({ log, store }: NodeData): Promise<void> {
   return closeAll([log, store])
+}
+
+/** The scrub ends a node that it finds damaged. So it begins only when others could refill this one. */
+async function openAlone(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
+  const { log, store } = await openBoth(config, deps)
+  const hasCopies = (id: GroupId): boolean => (log.group(id).conf?.conf.voters.length ?? 0) > 1
+  const isRefillable = (): boolean =>
+    log.groups().every(hasCopies) && !isOnlyMember(config, deps.self, null)
+  store.scrub?.(deps.timers, deps.logger, isRefillable)
+  return { log, store }
 }
 
 async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {

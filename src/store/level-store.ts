@@ -25,7 +25,7 @@ import type {
   StoreSnapshot,
 } from './store.ts'
 import { StoreBroken, ViewLost } from './store.ts'
-import { Scrub } from './scrub.ts'
+import { Scrub, sweepEveryMs } from './scrub.ts'
 import { Space } from './space.ts'
 import { takeStoreFormat } from './store-format.ts'
 import { WriteQueue } from './write-queue.ts'
@@ -249,8 +249,12 @@ export class LevelStore implements Store {
     this.#space.emptied(range)
   }
 
-  scrub(timers: Timers, logger: Logger): void {
+  scrub(timers: Timers, logger: Logger, mayBegin = () => true): void {
     if (this.#closing !== null) return
+    if (!mayBegin()) {
+      timers.after(sweepEveryMs, () => this.scrub(timers, logger, mayBegin))
+      return
+    }
     this.#scrub ??= new Scrub({
       dir: this.#dir,
       timers,

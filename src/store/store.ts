@@ -105,9 +105,9 @@ export interface Store {
   emptied?(range: KeyRange): void
   /**
    * Verifies all files in the background from now on. Damage ends the node like any other, and the next start sets the files aside.
-   * Only for a node that others can refill. You may call it twice. A store without this method has no files.
+   * Only for a node that others can refill: it waits until `mayBegin`, which it asks every few seconds. A store without this method has no files.
    */
-  scrub?(timers: Timers, logger: Logger): void
+  scrub?(timers: Timers, logger: Logger, mayBegin?: () => boolean): void
   /**
    * Rows of `range` make no sense: the scrub verifies their files now. Damage ends the node, and this is rejected with
    * {@link StoreBroken}. Without a scrub nothing is verified.

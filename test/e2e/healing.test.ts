@@ -129,7 +129,7 @@ test('a node that founded the cluster alone is refilled by those that joined', a
   await cluster.join()
   await cluster.join()
   await cluster.settled(['n1', 'n2', 'n3'])
-  expect(hasScrub()).toBe(true)
+  await until('its scrub has begun', async () => hasScrub())
   const talk = await new Talk(cluster, 1).begin()
   await talk.survives(0, 'lost store', (node) => rmSync(files(node, 'data', /^CURRENT$/)[0]!))
   await talk.survives(0, 'lost log', (node) =>

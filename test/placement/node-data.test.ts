@@ -17,6 +17,7 @@ import { GroupDamaged } from '../../src/group/opening.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { appliedKey } from '../../src/partition/rows.ts'
+import { knownMembersFile } from '../../src/placement/known-members.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
 import type { NodeData, NodeDataDeps } from '../../src/placement/node-data.ts'
 import {
@@ -134,6 +135,30 @@ test('a flipped bit is found although LevelDB has merged its table right after t
   expect(await third.store.get(keyOf(2))).toBeUndefined()
   await closeNodeData(third)
   expect(asides()).toHaveLength(1)
+})
+
+test('the scrub of a founder begins only when others have a copy of each group', async () => {
+  await write(1)
+  const time = new VirtualTime()
+  const data = await open(1, { timers: time })
+  const setVoters = (index: number, voters: number[]) =>
+    new Promise<void>((done) => {
+      const conf = { voters, outgoing: [], learners: [], learnersNext: [], autoLeave: false }
+      const hardState = { term: 1, vote: 0, commit: index }
+      const snapshot = { index, term: 1, conf }
+      data.log.append(partition, { snapshot, hardState, entries: [], conf: null }, true, done)
+    })
+  await setVoters(2, [1])
+  const members = [1, 2].map((index) => ({ index, name: `n${index}`, peer: 'host:1' }))
+  writeFileSync(join(dir, knownMembersFile), JSON.stringify(members))
+  time.advance(60_000)
+  await data.store.verify?.(groupRange(partition)) // a scrub would have kept the tables by now
+  expect(await keptTables(join(dir, 'data'))).toEqual([])
+  await setVoters(3, [1, 2])
+  time.advance(60_000)
+  await data.store.verify?.(groupRange(partition))
+  expect(await keptTables(join(dir, 'data'))).not.toEqual([])
+  await closeNodeData(data)
 })
 
 test('the only node keeps no tables from a run in which it had others', async () => {
