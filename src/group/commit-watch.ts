@@ -15,6 +15,8 @@ import { bestHeir, isHeirDue } from './heir.ts'
 const patience = 4
 /** It waits for a snapshot that gets no further for so many election timeouts. Above: the snapshot may hang only from here. */
 const snapshotPatience = 120
+/** It waits one timeout more for so many chunks that were sent: nothing moves while the follower puts their rows in place. */
+const chunksPerTimeout = 8
 
 const nowhere = { chunks: 0, ticks: 0 }
 
@@ -82,7 +84,8 @@ export class CommitWatch {
   #snapshotsMove(): boolean {
     const chunks = this.#deps.snapshots.chunksSent(this.#group)
     if (chunks > this.#furthest.chunks) this.#furthest = { chunks, ticks: this.#ticks }
-    return this.#ticks - this.#furthest.ticks < (this.#limit / patience) * snapshotPatience
+    const timeouts = snapshotPatience + this.#furthest.chunks / chunksPerTimeout
+    return this.#ticks - this.#furthest.ticks < (this.#limit / patience) * timeouts
   }
 }
 

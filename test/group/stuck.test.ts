@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { StateMachine } from '../../src/group/state-machine.ts'
 import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { Cluster } from './cluster.ts'
 import { leaveBehind } from './left-behind.ts'
@@ -43,16 +44,27 @@ test('while nobody else could lead, the leader stays and goes on as soon as it c
   cluster.stop()
 })
 
-/** Of five voters two are dead, and a third needs a snapshot of eight chunks. Returns how many were begun until the next commit. */
-async function snapshotsUntilCommit(bytesPerSecond: number, firstHangs = false): Promise<number> {
+interface Refill {
+  readonly bytesPerSecond?: number
+  readonly chunks?: number
+  readonly firstHangs?: boolean
+  /** How long it takes to put the rows in place. */
+  readonly exchangeMs?: number
+}
+
+/** Of five voters two are dead, and a third needs a snapshot. Returns how many were begun until the next commit. */
+async function snapshotsUntilCommit(refill: Refill): Promise<number> {
+  const { bytesPerSecond = 2 ** 26, chunks = 8, firstHangs = false, exchangeMs = 0 } = refill
   const group = { compactEvery: 10, snapshotBytesPerSecond: bytesPerSecond }
   const cluster = await Cluster.start({ nodes: 5, group })
   const { id, left } = await leaveBehind(cluster)
-  for (let n = 0; n < 8; n++) await cluster.write('x'.repeat(256 * 1024))
+  for (let n = 0; n < chunks; n++) await cluster.write('x'.repeat(256 * 1024))
   const leader = await cluster.elected()
   for (const other of cluster.up.filter((node) => node !== leader).slice(1)) cluster.kill(other.id)
   if (firstHangs) cluster.stuckTo = id
   await cluster.boot(id, left)
+  const machine: StateMachine = cluster.machine(id)
+  machine.restoring = () => new Promise((resolve) => cluster.time.after(exchangeMs, resolve))
   await cluster.time.until(() => cluster.bulksOpened === 1, 'the snapshot begins')
   cluster.stuckTo = null
   const led = cluster.group(leader.id)
@@ -64,11 +76,15 @@ async function snapshotsUntilCommit(bytesPerSecond: number, firstHangs = false):
 }
 
 test('a leader stays while no majority can do without a long snapshot: the next would begin it anew', async () => {
-  expect(await snapshotsUntilCommit(12 * 1024)).toBe(1) // nearly three minutes
+  expect(await snapshotsUntilCommit({ bytesPerSecond: 12 * 1024 })).toBe(1) // nearly three minutes
 })
 
 test('but not for ever if that snapshot hangs: the one of the next leader may arrive', async () => {
-  expect(await snapshotsUntilCommit(64 * 1024 * 1024, true)).toBe(2)
+  expect(await snapshotsUntilCommit({ firstHangs: true })).toBe(2)
+})
+
+test('it waits longer for a larger one, whose rows take longer to be put in place', async () => {
+  expect(await snapshotsUntilCommit({ chunks: 80, exchangeMs: 80_000 })).toBe(1)
 })
 
 test('it also gives way if the others need not wait for the snapshot', async () => {
