@@ -1,4 +1,4 @@
-import type { Counter, Histogram, Metrics } from '../ports.ts'
+import type { Counter, Gauge, Histogram, Metrics } from '../ports.ts'
 import type { KeyRange, StoreSnapshot } from './store.ts'
 
 /** What this needs of the database. Ranges are half-open, sizes are bytes in table files. */
@@ -44,6 +44,7 @@ export class Space {
   readonly #target: SpaceTarget
   readonly #ranges: Counter
   readonly #pieces: Histogram
+  readonly #waitingRanges: Gauge
   /** Emptied ranges by their first keys, and one range for each caller of `reclaim`: a few for each group at most. */
   readonly #waiting = new Map<string | symbol, Rewrite>()
   /** The numbers of the open views, the oldest first. */
@@ -62,6 +63,10 @@ export class Space {
       'store_reclaim_piece_seconds',
       'Time to rewrite one piece of such a range',
       [0.01, 0.03, 0.1, 0.3, 1, 3, 10],
+    )
+    this.#waitingRanges = metrics.gauge(
+      'store_reclaim_waiting_ranges',
+      'Ranges whose space is given back when another range, a backup, a digest or a snapshot is through',
     )
   }
 
@@ -107,12 +112,14 @@ export class Space {
   }
 
   #next(): void {
+    this.#waitingRanges.set(this.#waiting.size)
     const [first] = this.#waiting
     if (this.#isBusy || first === undefined) return
     const [name, rewrite] = first
     const [oldestView = Infinity] = this.#views
     if (oldestView <= rewrite.lastView) return
     this.#waiting.delete(name)
+    this.#waitingRanges.set(this.#waiting.size)
     rewrite.end(this.#rewriteIf(rewrite))
   }
 

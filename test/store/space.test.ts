@@ -106,6 +106,19 @@ test('a range waits for the views that may hold its removed rows, and for no lat
   await later.close()
 })
 
+test('a gauge counts the ranges that wait', async () => {
+  const seen: number[] = []
+  const gauge = () => ({ ...noMetrics.gauge('', ''), set: (count: number) => seen.push(count) })
+  const space = new Space({ size: async () => 0, compact: async () => {} }, { ...noMetrics, gauge })
+  const view = space.watch({ iterate: async () => {}, close: async () => {} })
+  space.emptied(topicRange(1))
+  const done = space.reclaim(topicRange(2), mib)
+  expect(seen.at(-1)).toBe(2)
+  await view.close()
+  await done
+  expect(seen.at(-1)).toBe(0)
+})
+
 test('a middle lies between the ends; only neighbours have none', () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 12 })
   fc.assert(
