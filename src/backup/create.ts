@@ -130,7 +130,8 @@ export async function createBackup(
   const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
   await to.refuseGaps(cleaned)
   await to.save(cleaned)
-  if (origin.cluster !== undefined) await to.sign(origin.cluster)
+  // A rescue names no cluster, but the place must show that it has had a backup.
+  if (origin.cluster !== undefined || before === null) await to.sign(origin.cluster ?? {})
   return cleaned
 }
 

@@ -193,7 +193,7 @@ export class Repository {
   }
 
   /** Notes which cluster has made the last backup. */
-  sign({ disk = '' }: ClusterName): Promise<void> {
+  sign({ disk = '' }: Pick<ClusterName, 'disk'>): Promise<void> {
     return this.storage.write(diskPath, Buffer.from(disk))
   }
 

@@ -180,6 +180,16 @@ test('a new backup takes over nothing of a damaged one that was removed', async 
   expect((await verifyBackup(await backup(w), opened(), quiet)).faults).toEqual([])
 })
 
+test('nor of a damaged rescue that was removed, which names no cluster', async () => {
+  const rescue = () =>
+    createBackup(cutOf(people(), time.now()), opened(), { version: 'test', clock: time }, quiet)
+  const { id } = await rescue()
+  const { storage } = opened()
+  for (const path of await storage.list('chunks')) await storage.write(path, Buffer.from('damaged'))
+  await storage.remove(`backups/${id}`)
+  expect((await verifyBackup(await rescue(), opened(), quiet)).faults).toEqual([])
+})
+
 test('a backup is saved also if the list of the place does not show its chunks yet', async () => {
   const to = opened()
   to.storage.list = async () => []
