@@ -18,6 +18,7 @@ function check({ state, reports, limits }: PlacementView, orders: readonly Order
       if ((leds.get(led.group)?.term ?? 0) < led.term) leds.set(led.group, { ...led, by: node })
     }
   }
+  const isAlive = (node: number): boolean => live.has(node) && reports.has(node)
   const moving = [...leds.values()].filter((led) => led.group !== 0 && isMoving(led.conf))
   let count = moving.length
   const byNode = new Map<number, number>()
@@ -27,7 +28,7 @@ function check({ state, reports, limits }: PlacementView, orders: readonly Order
   const isCaughtUp = (led: LedGroup, node: number): boolean => {
     const member = led.members.find((it) => it.node === node)
     const isFit = member !== undefined && member.active && !member.snapshot && member.match > 0
-    return isFit && reports.has(node) && member.match + limits.maxLagEntries >= led.commit
+    return isFit && isAlive(node) && member.match + limits.maxLagEntries >= led.commit
   }
   for (const led of moving) note(led.conf.learners.filter((node) => !isCaughtUp(led, node)))
   const before = new Map(byNode)
@@ -61,11 +62,12 @@ function check({ state, reports, limits }: PlacementView, orders: readonly Order
       must(kind !== 'add-voter' || isCaughtUp(led, id), 'promoted too early', order)
     }
     if (order.group === 0) continue
-    const preferred = state.table.partitions[order.group - 1]!.replicas.length
-    const least = Math.min(preferred, led.conf.voters.length)
+    const { replicas } = state.table.partitions[order.group - 1]!
+    const least = Math.min(replicas.length, led.conf.voters.length)
     must(conf!.voters.length >= least, 'fewer voters than need be', order)
     const added = conf!.learners.filter((node) => !led.conf.learners.includes(node))
-    const isRepair = led.conf.voters.filter((node) => reports.has(node)).length < preferred
+    const staying = led.conf.voters.filter((node) => isAlive(node) || replicas.includes(node))
+    const isRepair = staying.length < replicas.length
     const isExtra = isRepair && added.length > 0 && !added.some((node) => byNode.has(node))
     note(added)
     if (!isMoving(led.conf) && isMoving(conf!)) {
