@@ -124,7 +124,7 @@ function nextVoters(
   const isTime = ready.length === coming.length || needsRepair(scene, led, assigned)
   const target = [...kept, ...(isTime ? ready : [])]
   const rest = conf.voters.filter((node) => !assigned.includes(node))
-  rest.sort((a, b) => worth(scene, led, b) - worth(scene, led, a) || a - b)
+  rest.sort((a, b) => worth(scene, led, target, b) - worth(scene, led, target, a) || a - b)
   target.push(...rest.slice(0, Math.max(assigned.length - target.length, 0)))
   const self = led.by.node
   if (!target.includes(self) && awaitsHandover(scene, led, target, assigned)) target.push(self)
@@ -135,10 +135,15 @@ function isReady(scene: Scene, led: Led, node: NodeIndex): boolean {
   return led.group.conf.learners.includes(node) && isCaughtUp(scene, led, node)
 }
 
-/** Which voter outside the table stays longest: the leader, then those that are alive. */
-function worth(scene: Scene, led: Led, node: NodeIndex): number {
-  if (node === led.by.node) return 2
-  return scene.reports.has(node) ? 1 : 0
+/**
+ * Which voter outside the table stays longest: one that has caught up in a zone that the `others`
+ * lack, then the leader, then those that are alive.
+ */
+function worth(scene: Scene, led: Led, others: readonly NodeIndex[], node: NodeIndex): number {
+  const zoneOf = (index: NodeIndex) => scene.state.members.find((it) => it.index === index)?.zone
+  const addsZone = !others.some((it) => zoneOf(it) === zoneOf(node))
+  const rank = node === led.by.node ? 2 : Number(scene.reports.has(node))
+  return addsZone && isCaughtUp(scene, led, node) ? rank + 2 : rank
 }
 
 /**

@@ -53,8 +53,12 @@ test.for<[string, number[], number[], Change, string[]]>([
 })
 
 /** The table gives the first partitions `wishes`, and all others stay on 1, 2 and 3. Learners on `stuck` nodes have nothing yet. */
-function stepsBeside(stuck: number[], wishes: [Conf, number[]][], change: Change = {}): string[] {
-  const before = frozenState(7)
+function stepsBeside(
+  stuck: number[],
+  wishes: [Conf, number[]][],
+  change: Change = {},
+  before = frozenState(7),
+): string[] {
   const partitions = before.table.partitions.map((_, at) => ({
     replicas: wishes[at]?.[1] ?? [1, 2, 3],
   }))
@@ -102,4 +106,18 @@ describe('a node that lives and never catches up', () => {
     expect(stepsBeside([4, 5], wishes, { dead: [7] })).toEqual(['10: add-learner 6'])
     expect(stepsBeside([4, 5], wishes)).toEqual([])
   })
+})
+
+test.for<[string, Change, number]>([
+  ['the voter of its own zone', { leaders: { 1: 1 } }, 2],
+  ['the voter of its own zone, though that one leads', { leaders: { 1: 2 } }, 2],
+  ['a dead voter of any zone', { dead: [3] }, 3],
+  ['a voter of another zone that is far behind', { lag: { '1:3': { match: 1 } } }, 3],
+])('a node that is promoted before the other new one replaces %s', ([, change, replaced]) => {
+  const plain = frozenState(6)
+  const members = plain.members.map((it) => ({ ...it, zone: `zone-${it.index % 3}` }))
+  const wishes: [Conf, number[]][] = [[conf([1, 2, 3], [5]), [6, 1, 5]]]
+  const notOpened = { ...change, reports: { 6: { holds: [0] } } }
+  const steps = stepsBeside([], wishes, notOpened, { ...plain, members })
+  expect(steps).toEqual(['1: add-voter 5', `1: remove ${replaced}`])
 })
