@@ -12,6 +12,7 @@ import {
   isBusy,
   isCaughtUp,
   isCommitHeld,
+  isHealthy,
   isMoving,
   sceneOf,
   takesCopies,
@@ -209,6 +210,7 @@ function turnBacks(scene: Scene, waiting: number, orders: readonly Order[]): Ord
     const { group, conf } = led.group
     const isStuck = conf.learners.length > 0 && !conf.learners.some((it) => takesCopies(scene, it))
     if (!isStuck || ordered.has(group) || conf.outgoing.length > 0 || isBusy(scene, led)) continue
+    if (!isHealthy(scene, led, conf.voters)) continue
     turned.push(
       change(
         scene,

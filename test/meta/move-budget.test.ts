@@ -121,3 +121,9 @@ test.for<[string, Change, number]>([
   const steps = stepsBeside([], wishes, notOpened, { ...plain, members })
   expect(steps).toEqual(['1: add-voter 5', `1: remove ${replaced}`])
 })
+
+test('no learner is turned back by a leader that hears no majority', () => {
+  const confs = { 1: conf([1, 2, 3], [4]), 2: old }
+  const silent = { ...lag, '1:2': { active: false }, '1:3': { active: false } }
+  expect(stepsWithFull4([1, 2, 4], [1, 2, 5], { confs, lag: silent })).toEqual([])
+})
