@@ -35,6 +35,7 @@ const versions = [
   '0.3.17',
   '0.3.18',
   '0.3.19',
+  '0.3.20',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
