@@ -202,7 +202,7 @@ export class ToyCluster {
     const text = JSON.stringify(conf)
     const members = liveMembers(this.state)
     const active = members.filter((it) => it.state === 'active').map((it) => it.index)
-    const most = Math.min(active.length, 5)
+    const most = Math.min(active.length, this.#isLopsided(active) ? 3 : 5)
     const count = most > 2 && most % 2 === 0 ? most - 1 : most
     const found: string[] = []
     if (outgoing.length > 0 || voters.length !== count) found.push(`meta: ${count} for ${text}`)
@@ -212,6 +212,13 @@ export class ToyCluster {
     if (String(all) !== String(this.live())) found.push(`meta: ${String(this.live())} for ${text}`)
     if (members.some((it) => it.state === 'joining')) found.push('somebody is joining')
     return found
+  }
+
+  /** Zones such as a, a, a, b, c have three voters in meta, unless partitions have more replicas. */
+  #isLopsided(active: readonly number[]): boolean {
+    const zones = active.map((index) => this.zoneOf(index))
+    const sizes = [...new Set(zones)].map((zone) => zones.filter((it) => it === zone).length)
+    return sizes.filter((size) => size === 1).length === 2 && this.#options.replicationFactor <= 3
   }
 
   #addNode(index: number): void {
