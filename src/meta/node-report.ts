@@ -1,5 +1,6 @@
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { isMajority } from '../majority.ts'
 import type { FirstConf } from './seed.ts'
 
 /** What each node reports to the leader of the meta group, several times a second. */
@@ -72,9 +73,9 @@ export interface ConfStep {
 
 /**
  * An order to the leader of a group: propose this change. The leader does it only if it still leads
- * in `term`, the members are exactly `conf`, and it has applied exactly the table `tableVersion`.
- * One step is made at once. Several go through a joint phase that ends by itself. No steps end a
- * joint phase.
+ * in `term`, the members are exactly `conf`, it has applied exactly the table `tableVersion`, and
+ * the order {@link leavesMajority}. One step is made at once. Several go through a joint phase that
+ * ends by itself. No steps end a joint phase.
  */
 export interface ChangeOrder {
   readonly kind: 'change'
@@ -84,6 +85,23 @@ export interface ChangeOrder {
   readonly conf: FirstConf
   readonly tableVersion: number
   readonly steps: readonly ConfStep[]
+}
+
+/**
+ * True if the leader is linked to a majority of the voters that the group would have. A node may
+ * have died since the order was given. It may even be removed, because no group needed it yet.
+ */
+export function leavesMajority(
+  { to, conf, steps }: ChangeOrder,
+  isLinked: (node: NodeIndex) => boolean,
+): boolean {
+  const voters = new Set(conf.voters)
+  for (const { kind, id } of steps) {
+    if (kind === 'add-voter') voters.add(id)
+    else voters.delete(id)
+  }
+  const up = [...voters].filter((node) => node === to || isLinked(node))
+  return isMajority(up.length, voters.size)
 }
 
 /**

@@ -10,6 +10,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { memberAt } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
+import { leavesMajority } from '../meta/node-report.ts'
 import { decide, defaultPlacementLimits, PreferredTable } from '../meta/placement.ts'
 import type {
   ChangeOrder,
@@ -192,13 +193,14 @@ export class PlacementLink {
   }
 
   #change(order: ChangeOrder): void {
-    const { replicas, logger } = this.#deps
+    const { replicas, isUp, logger } = this.#deps
     const group = replicas.get(order.group)
     const isAsDecided =
       group?.isLeader === true &&
       group.term === order.term &&
       replicas.tableVersion === order.tableVersion &&
-      isSameConf(group.status().config, order.conf)
+      isSameConf(group.status().config, order.conf) &&
+      leavesMajority(order, isUp)
     if (!isAsDecided) return this.#meters.refused.add()
     const steps = order.steps.map(({ kind, id }) => ({ kind, id }))
     const context = new Uint8Array(0)

@@ -1,6 +1,7 @@
 import { changed } from '../../src/raft/confchange.ts'
 import type { ConfState } from '../../src/raft/entry.ts'
 import { committedIndex } from '../../src/raft/quorum.ts'
+import { leavesMajority } from '../../src/meta/node-report.ts'
 import type { ChangeOrder, LedGroup } from '../../src/meta/placement.ts'
 
 /** What a node has of a group on its disk. */
@@ -96,7 +97,7 @@ export class ToyGroup {
     if (this.leader !== order.to || this.term !== order.term || node?.isUp !== true) return
     if (this.change !== null || node.tableVersion !== order.tableVersion) return
     if (JSON.stringify(this.conf) !== JSON.stringify(order.conf)) return
-    this.#propose(order.steps)
+    if (leavesMajority(order, (it) => this.#isUp(it))) this.#propose(order.steps)
   }
 
   seenByLeader(random: () => number): LedGroup {

@@ -1,9 +1,11 @@
-import { unpack } from 'msgpackr'
+import { pack, unpack } from 'msgpackr'
 import { expect, test } from 'vitest'
-import type { NodeReport } from '../../src/meta/node-report.ts'
+import type { ConfStep, NodeReport } from '../../src/meta/node-report.ts'
 import { PlacementLink } from '../../src/placement/placement-link.ts'
 import type { PlacementLinkDeps } from '../../src/placement/placement-link.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { peerKinds } from '../../src/wire/peer-kinds.ts'
+import { conf } from '../meta/view-of.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 test('a node reports what is new, also after a while in which nothing happened', () => {
@@ -60,5 +62,39 @@ test('a node reports what is new, also after a while in which nothing happened',
   group.isMuted = true
   latest()
   expect(reports.at(-1)?.muted).toEqual([3])
+  link.close()
+})
+
+test.each<[string, number[], number[], ConfStep['kind'], number, boolean]>([
+  ['a second voter that has died', [1], [2], 'add-voter', 2, false],
+  ['a second voter that lives', [1], [3], 'add-voter', 3, true],
+  ['one voter less, and another has died', [1, 2, 3], [], 'remove', 3, false],
+  ['the same in meta, where it goes on learning', [1, 2, 3], [], 'add-learner', 3, false],
+  ['one voter less, the dead one', [1, 2, 3], [], 'remove', 2, true],
+  ['a dead learner, which has no vote', [1], [], 'add-learner', 2, true],
+])('a late order must leave a majority: %s', (_what, voters, learners, kind, id, isDone) => {
+  const time = new VirtualTime()
+  const config = conf(voters, learners)
+  const proposed: ConfStep[] = []
+  const group = {
+    isLeader: true,
+    term: 2,
+    status: () => ({ config }),
+    proposeConfChange: ({ steps }: { steps: ConfStep[] }) => proposed.push(...steps),
+  }
+  const deps = {
+    self: 1,
+    meta: { removals: { judgeBy() {} } },
+    replicas: { get: () => group, tableVersion: 1 },
+    isUp: (node: number) => node === 3,
+    timers: time,
+    logger: silentLogger,
+    metrics: noMetrics,
+  }
+  const link = new PlacementLink(deps as unknown as PlacementLinkDeps)
+  const steps = [{ kind, id }]
+  const order = { kind: 'change', to: 1, group: 3, term: 2, conf: config, tableVersion: 1, steps }
+  link.receive(3, [peerKinds.orders, pack([order])])
+  expect(proposed).toEqual(isDone ? steps : [])
   link.close()
 })
