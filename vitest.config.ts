@@ -14,9 +14,9 @@ const inMemory = [
   // A thread that has lowered its priority cannot raise it again, and a module that is loaded cannot be mocked.
   'test/session/**/!(password-floods|password-starvation).test.ts',
   // Those that are left out here start processes, or replace modules, timers or globals.
-  'test/backup/!(create-faults|failed-reads|format|lost-files|storage).test.ts',
+  'test/backup/!(create-faults|cut|failed-reads|format|lost-files|slow-file|storage).test.ts',
   'test/client/!(slow-line).test.ts',
-  'test/files/!(s3|failing-disk|many-copies).test.ts',
+  'test/files/!(bucket-pace|s3|failing-disk|many-copies).test.ts',
   'test/jepsen-lite/*-{checker,checkers,property}.test.ts',
 ]
 
