@@ -42,7 +42,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   validators: ['types:chat', 'types:session', 'config'],
   files: ['ids', 'chat', 'wire', 'store', 'peer', 'partition', 'edge', 'session', 'config'],
   providers: ['ids', 'types:chat', 'session', 'config', 'hooks'],
-  import: ['ids', 'chat', 'config'],
+  import: ['ids', 'chat', 'tcp', 'config'],
   backup: ['ids', 'types:raft', 'chat', 'wire', 'store', 'partition', 'files'],
   api: ['ids', 'chat', 'wire', 'edge', 'session'],
   admin: [

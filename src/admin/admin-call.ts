@@ -1,6 +1,7 @@
 import { request } from 'node:http'
 import type { Agent, ClientRequest } from 'node:http'
 import { splitAddress } from '../config/address.ts'
+import { allowEarlyAnswer } from '../tcp/early-answer.ts'
 import { afterLookup, machineTimers, sharedLookup } from '../tcp/name-lookups.ts'
 import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
 
@@ -98,6 +99,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
       }
       sent.on('close', () => cancel())
     })
+    allowEarlyAnswer(sent)
     endIfFrozen(address, sent)
     sent.on('error', (error: NodeJS.ErrnoException) => {
       // The node had closed a connection that nobody used, so it has not seen the request.

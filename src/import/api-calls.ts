@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../config/address.ts'
+import { allowEarlyAnswer } from '../tcp/early-answer.ts'
 
 /** Where nodes serve the API, and with which key. */
 export interface ApiPlace {
@@ -147,6 +148,7 @@ export class ApiCalls {
       }
       const request = this.#agent instanceof TlsAgent ? tlsRequest : plainRequest
       const made = request(options, resolve)
+      allowEarlyAnswer(made)
       made.on('error', (error) => reject(tlsFault(error, made.socket, address) ?? error))
       made.on('timeout', () => {
         made.destroy(Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' }))

@@ -144,3 +144,21 @@ test('names that users give take none of the threads with which nodes find each 
   ])
   expect(lookups).toBe(0)
 })
+
+test('a server may answer before it has read the body, and then reset the connection', async () => {
+  const url = await serving((socket) => {
+    socket.write(created)
+    socket.resetAndDestroy()
+  })
+  const sender = new HttpSender({ allowsPrivate: true, perHost: 1, inAll: 1 })
+  onTestFinished(() => sender.close())
+  const uncaught: unknown[] = []
+  const hear = (error: unknown): void => void uncaught.push(error)
+  process.on('uncaughtException', hear)
+  onTestFinished(() => void process.off('uncaughtException', hear))
+  const post = (body: Buffer) => sender.post(url, { headers: {}, body, withinMs: 3_000 })
+
+  expect((await post(Buffer.alloc(32 * 1024 * 1024))).status).toBe(201)
+  expect((await post(Buffer.alloc(1))).status).toBe(201)
+  expect(uncaught).toEqual([])
+})
