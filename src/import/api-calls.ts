@@ -59,7 +59,13 @@ interface Problem {
   readonly user?: string
 }
 
-/** Nodes may be restarted or elect for so long, ms. Then a call fails. */
+/** One of the two. */
+interface ApiAnswer {
+  readonly value?: unknown
+  readonly problem?: Problem
+}
+
+/** Nodes may be restarted or elect for so long after a call has first failed, ms. Then it is given up. */
 const patienceMs = 120_000
 const firstPauseMs = 50
 const longestPauseMs = 2_000
@@ -67,6 +73,8 @@ const longestPauseMs = 2_000
 const silenceMs = 60_000
 /** A node that could not be reached is left alone for so long, ms, if there are others. */
 const avoidMs = 5_000
+/** What a proxy answers while it cannot reach the node behind it. */
+const gatewayStatuses: ReadonlySet<number> = new Set([502, 503, 504])
 
 /** Calls the server's API (docs/api.md) of any node, again and again until one has an answer. */
 export class ApiCalls {
@@ -91,22 +99,24 @@ export class ApiCalls {
 
   /** Throws ApiRefused, or an Error that says what kept all nodes from answering. */
   async call<T>(method: string, path: string, body: ApiBody = {}): Promise<T> {
-    const giveUpAt = Date.now() + patienceMs
+    let giveUpAt: number | undefined
     for (let wait = firstPauseMs; ; wait = Math.min(2 * wait, longestPauseMs)) {
       let why: string
       const address = this.#next()
       try {
-        const { status, problem, value } = await this.#try(address, method, path, body)
-        if (status < 400) return value as T
-        if (problem.retry === undefined || problem.retry === 'no') throw new ApiRefused(problem)
-        why = problem.detail ?? problem.title ?? `status ${status}`
+        const { problem, value } = await this.#try(address, method, path, body)
+        if (problem === undefined) return value as T
+        if (problem.retry === 'no') throw new ApiRefused(problem)
+        why = String(problem.detail)
       } catch (error) {
         if (error instanceof ApiRefused || (error as { code?: string }).code === undefined)
           throw error
         why = (error as Error).message
         this.#failed.set(address, performance.now())
       }
-      if (Date.now() > giveUpAt) throw new Error(`no node could do ${method} ${path}: ${why}`)
+      giveUpAt ??= performance.now() + patienceMs
+      if (performance.now() > giveUpAt)
+        throw new Error(`no node could do ${method} ${path}: ${why}`)
       await pause(wait * (0.5 + Math.random()))
     }
   }
@@ -128,7 +138,7 @@ export class ApiCalls {
     method: string,
     path: string,
     { json, key, file }: ApiBody,
-  ): Promise<{ status: number; problem: Problem; value: unknown }> {
+  ): Promise<ApiAnswer> {
     const { host, port } = splitAddress(address)
     const stream = await file?.open()
     const type = file?.type ?? (json === undefined ? undefined : 'application/json')
@@ -157,9 +167,27 @@ export class ApiCalls {
       if (stream === undefined) made.end(json === undefined ? undefined : JSON.stringify(json))
       else stream.on('error', (error) => made.destroy(error)).pipe(made)
     })
-    const said: unknown = JSON.parse((await text(response)) || 'null')
-    const { statusCode: status = 0 } = response
-    return { status, problem: status < 400 ? {} : (said as Problem), value: said }
+    return answerOf(address, response.statusCode ?? 0, await text(response))
+  }
+}
+
+/** Throws if it is neither the API that has answered, nor a proxy that waits for it. */
+function answerOf(address: string, status: number, body: string): ApiAnswer {
+  const value = jsonOf(body || 'null')
+  if (status < 300 && value !== undefined) return { value }
+  if (typeof (value as Problem | null)?.retry === 'string') return { problem: value as Problem }
+  if (gatewayStatuses.has(status)) return { problem: { detail: `${address} answers ${status}` } }
+  throw new Error(
+    `${address} answers with ${status}, but not as the API does. Name the API address of a node with --api, or look at the proxy before it`,
+  )
+}
+
+/** Undefined if it is none. */
+function jsonOf(body: string): unknown {
+  try {
+    return JSON.parse(body)
+  } catch {
+    return undefined
   }
 }
 

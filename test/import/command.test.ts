@@ -81,7 +81,7 @@ test('an API with TLS is reached, or the cure is named at once', async () => {
   await makeOwnCertificates(folder, Date.now())
   const [ca, cert, key] = ['ca', 'node', 'node-key'].map((name) => join(folder, `tls/${name}.pem`))
   const node = createServer({ cert: readFileSync(cert!), key: readFileSync(key!) }, (_, answer) =>
-    answer.writeHead(401).end('{"detail":"reached"}'),
+    answer.writeHead(401).end('{"detail":"reached","retry":"no"}'),
   )
   await once(node.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void node.close())
