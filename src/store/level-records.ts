@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StoreDamaged } from './damage.ts'
-import { readManifest, recordsOf } from './level-manifest.ts'
+import { recordsOf } from './level-manifest.ts'
+import type { LevelManifest } from './level-manifest.ts'
 
 /*
  * LevelDB takes the end of its manifest and of its write-ahead logs for what a crash has left. If somebody cut them, it opens an older
@@ -12,8 +13,7 @@ import { readManifest, recordsOf } from './level-manifest.ts'
  * True if the store in `dir` has lost writes that LevelDB does not miss, and that were not synced. Throws StoreDamaged if it has lost
  * others. Call it before an opening, and only if the machine has not lost power since the last run.
  */
-export async function hasLostWrites(dir: string): Promise<boolean> {
-  const manifest = await readManifest(dir)
+export async function hasLostWrites(dir: string, manifest: LevelManifest | null): Promise<boolean> {
   if (manifest === null) return false
   const { name, oldestWal, wals } = manifest
   // A log is removed only when the manifest names a later one.

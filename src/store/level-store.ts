@@ -135,8 +135,8 @@ export class LevelStore implements Store {
     const isNew = !(await hasStore(dir))
     await whenFree(space, () => makeFolderInBackground(dir))
     const life = await readLife(dir)
-    const isShort = life.note !== null && !life.isDoubtful && (await hasLostWrites(dir))
     const manifest = await readManifest(dir)
+    const isShort = life.note !== null && !life.isDoubtful && (await hasLostWrites(dir, manifest))
     // Rows that LevelDB drops now are gone for good. The note says that nobody has checked them
     // yet.
     if (life.note !== null) await whenFree(space, () => writeLife(dir, 'opening'))

@@ -12,6 +12,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import { damagedPart } from '../../src/store/damage.ts'
+import { readManifest } from '../../src/store/level-manifest.ts'
 import { hasLostWrites } from '../../src/store/level-records.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 
@@ -108,7 +109,7 @@ test('a flipped bit in the manifest is damage, or is left to LevelDB', async () 
   const manifest = readFileSync(path)
   for (const [at, byte] of manifest.entries()) {
     writeFileSync(path, manifest.with(at, byte ^ 0x80))
-    await hasLostWrites(dir).catch((error: unknown) => {
+    await hasLostWrites(dir, await readManifest(dir)).catch((error: unknown) => {
       expect(damagedPart(error), `byte ${at}: ${String(error)}`).toBe('store')
     })
   }
@@ -134,7 +135,7 @@ test('write-ahead logs are in the order of their numbers, also when those get a 
   writeFileSync(join(dir, 'MANIFEST-000002'), Uint8Array.of(0, 0, 0, 0, 4, 0, 1, ...beginsWithLog))
   writeFileSync(join(dir, 'CURRENT'), 'MANIFEST-000002\n')
   for (const name of ['999999.log', '1000001.log']) writeFileSync(join(dir, name), '')
-  expect(await hasLostWrites(dir)).toBe(false)
+  expect(await hasLostWrites(dir, await readManifest(dir))).toBe(false)
   rmSync(join(dir, '999999.log'))
-  await expect(hasLostWrites(dir)).rejects.toThrow('999999.log is missing')
+  await expect(hasLostWrites(dir, await readManifest(dir))).rejects.toThrow('999999.log is missing')
 })
