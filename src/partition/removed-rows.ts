@@ -1,4 +1,4 @@
-import { keyAfter } from '../store/keys.ts'
+import { keyAfter, rangeOfBoth } from '../store/keys.ts'
 import type { KeyRange, Store } from '../store/store.ts'
 
 /** So much must be removed before its space is reclaimed, and again before the next time, bytes. */
@@ -68,12 +68,8 @@ export class RemovedRows {
     this.#askAt = bytesPerAsking + (isDone ? 0 : bytes)
   }
 
-  #count({ gte, lt }: KeyRange, bytes: number): void {
-    const known = this.#range ?? { gte, lt }
-    this.#range = {
-      gte: Buffer.compare(gte, known.gte) < 0 ? gte : known.gte,
-      lt: Buffer.compare(lt, known.lt) > 0 ? lt : known.lt,
-    }
+  #count(range: KeyRange, bytes: number): void {
+    this.#range = rangeOfBoth(range, this.#range ?? range)
     this.#bytes += bytes
   }
 }

@@ -81,3 +81,11 @@ export function keyAfter(key: Uint8Array): Uint8Array {
   next.set(key)
   return next
 }
+
+/** The smallest range that holds both. */
+export function rangeOfBoth(a: KeyRange, b: KeyRange): KeyRange {
+  return {
+    gte: Buffer.compare(a.gte, b.gte) < 0 ? a.gte : b.gte,
+    lt: Buffer.compare(a.lt, b.lt) > 0 ? a.lt : b.lt,
+  }
+}

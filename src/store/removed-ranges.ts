@@ -1,4 +1,4 @@
-import { keyAfter } from './keys.ts'
+import { keyAfter, rangeOfBoth } from './keys.ts'
 import type { KeyRange, Op } from './store.ts'
 
 /** Ranges that wait. Above: space that is given back later, by `Space`. */
@@ -41,12 +41,8 @@ export class RemovedRanges {
 
   #add(key: Uint8Array): void {
     const topic = Buffer.from(key).toString('latin1', 0, key.length - tailBytes)
-    const next = keyAfter(key)
-    const { gte, lt } = this.#ranges.get(topic) ?? { gte: key, lt: next }
     if (!this.#ranges.has(topic) && this.#ranges.size >= maxRanges) return
-    this.#ranges.set(topic, {
-      gte: Buffer.compare(key, gte) < 0 ? key : gte,
-      lt: Buffer.compare(next, lt) > 0 ? next : lt,
-    })
+    const row = { gte: key, lt: keyAfter(key) }
+    this.#ranges.set(topic, rangeOfBoth(row, this.#ranges.get(topic) ?? row))
   }
 }
