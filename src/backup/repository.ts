@@ -207,10 +207,10 @@ export class Repository {
    * Removes all backups but the newest `keep`, and what only they needed. Returns the ids of the removed ones. While a
    * manifest that stays cannot be read, all chunks stay: it may need any of them. `made`: the id of the one that was just
    * made. Nobody knows how old those with a later date are, so they stay and do not count. Nor do the `spared` ones.
-   * If one is `notGiven`, all stay: nobody knows whose it is, or which has the last copy of a file.
+   * If one is `notGiven`, all stay: nobody knows whose it is, or which has the last copy of a file. Call it within `alone`.
    */
   async prune(keep: number, made?: string, spared: readonly string[] = []): Promise<string[]> {
-    const ids = [...new Set([...(await this.ids()), ...this.#seen])].sort()
+    const ids = await this.ids()
     const counted = ids.filter((id) => id <= (made ?? id) && !spared.includes(id))
     const old = this.notGiven.size > 0 ? [] : counted.slice(0, Math.max(0, counted.length - keep))
     const needed = new Set<string>()

@@ -128,7 +128,7 @@ test('a new backup keeps its chunks while the list of the place does not show it
   const made = await backup(withFile(), to)
   const list = to.storage.list.bind(to.storage)
   to.storage.list = async (folder) => (folder === 'backups' ? [] : list(folder))
-  await to.prune(1, made.id)
+  await to.alone(time, () => to.prune(1, made.id))
   expect((await verifyBackup(made, opened(), quiet)).faults).toEqual([])
 })
 
