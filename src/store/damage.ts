@@ -82,13 +82,13 @@ export async function refuseDamaged(
 }
 
 /**
- * For a store that is not open. Verifies the kept tables that LevelDB has merged, and then keeps none any more. Throws StoreDamaged
- * if one is damaged: it stays then, for the next start and for a rescue.
+ * For a store that is not open. Verifies the kept tables that LevelDB has merged, and then removes the links, for `withinMs` at most.
+ * Throws StoreDamaged if one is damaged: it stays then, for the next start and for a rescue.
  */
-export async function refuseMergedDamage(dir: string): Promise<void> {
+export async function refuseMergedDamage(dir: string, withinMs = Infinity): Promise<void> {
   const fault = await damagedMergedTable(dir)
   if (fault !== null) throw new StoreDamaged(`a damaged table was merged into others: ${fault}`)
-  await releaseTables(dir)
+  await releaseTables(dir, withinMs)
 }
 
 /**

@@ -1,4 +1,4 @@
-import { existsSync, linkSync, mkdirSync } from 'node:fs'
+import { existsSync, linkSync, mkdirSync, unlinkSync } from 'node:fs'
 import { link, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readManifest, tableName } from './level-manifest.ts'
@@ -54,7 +54,12 @@ export async function mergedTables(dir: string): Promise<string[]> {
   return kept.filter((table) => inUse?.has(table) !== true).map(keptName)
 }
 
-/** Keeps no table any more. */
-export async function releaseTables(dir: string): Promise<void> {
+/** Keeps no table any more. The links that it has not come to `withinMs` stay. */
+export async function releaseTables(dir: string, withinMs: number): Promise<void> {
+  const end = performance.now() + withinMs
+  for (const table of await keptTables(dir)) {
+    if (performance.now() > end) return
+    unlinkSync(join(dir, keptName(table))) // four times as fast as `rm`
+  }
   await rm(join(dir, folderName), { recursive: true, force: true })
 }

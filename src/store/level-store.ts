@@ -67,6 +67,9 @@ const maxDoubledBytes = 8 * 1024 * 1024
 /** Rows of a range that are removed at once. All other writes wait meanwhile. */
 const maxClearedRows = 1_024
 
+/** A stop has a deadline, so it removes the links of kept tables for this long only, ms. The next start removes the rest. */
+const maxReleaseMs = 3_000
+
 const refillCure =
   'start the node again, and the others refill it. A cluster of one node needs a backup'
 
@@ -332,7 +335,7 @@ export class LevelStore implements Store {
     await this.#db.close()
     if (flushed && !this.#doubtful) await writeLife(this.#dir, 'closed')
     if (!flushed) return
-    await refuseMergedDamage(this.#dir).catch((error: unknown) => {
+    await refuseMergedDamage(this.#dir, maxReleaseMs).catch((error: unknown) => {
       if (!(error instanceof StoreDamaged)) throw error
       noteDamage(this.#dir, error)
       throw new StoreDamaged(`${error.message}; ${refillCure}`)

@@ -9,7 +9,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Logger } from '../../src/ports.ts'
@@ -169,6 +169,21 @@ test('the tables of a founder are kept as soon as its scrub begins', async () =>
   await store.verify({ gte: Buffer.of(0), lt: Buffer.of(0) }) // waits for its turn, and reads no table
   await merge(store, path)
   await expect(store.close()).rejects.toThrow('a damaged table was merged')
+})
+
+test('a stop that has no time for all links leaves the rest to the next start', async () => {
+  const first = await open()
+  await fill(first, [1])
+  await first.close()
+  await keepTables(dir)
+  const store = await open()
+  let now = performance.now()
+  const slowMachine = vi.spyOn(performance, 'now').mockImplementation(() => (now += 10_000))
+  onTestFinished(() => slowMachine.mockRestore())
+  await store.close()
+  expect(await keptTables(dir)).not.toEqual([])
+  await refuseMergedDamage(dir)
+  expect(readdirSync(dir)).not.toContain('kept')
 })
 
 describe('a view, which snapshots and backups read,', () => {
