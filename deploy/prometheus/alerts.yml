@@ -44,6 +44,12 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.node }} will be full within three days, as it grows now'
           cure: Give it a larger disk, add nodes, or keep messages for a shorter time (keep-messages-s).
+      - alert: FlotillaStoreDamaged
+        expr: flotilla_store_damaged == 1
+        labels: { severity: critical }
+        annotations:
+          summary: 'A file of the store of {{ $labels.node }} is damaged, and no other node can refill it'
+          cure: Copy the backups away before newer ones push them out. Then see "Damaged files" in docs/operating/running.md.
       - alert: FlotillaBackupTooOld
         expr: time() - max(flotilla_backup_newest_timestamp_seconds > 0) > 2 * max(flotilla_backup_interval_seconds)
         for: 30m

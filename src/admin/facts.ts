@@ -103,6 +103,8 @@ export interface NodeStatus {
   readonly restore?: UnfinishedRestore | null
   /** What keeps files of clients from being stored, and what helps; empty: nothing. Missing: an older version. */
   readonly fileProblem?: string
+  /** A damaged file of the store with which this node goes on, because no other can refill it. Missing: none is known. */
+  readonly damage?: string | undefined
   /** Hooks and push, if they do not take the events of this node. Missing: an older version. */
   readonly stalled?: readonly StalledReceiver[]
   /**

@@ -65,7 +65,7 @@ export interface NodeFactsDeps {
   readonly startedAt: number
   readonly peers: Peers
   readonly groups: GroupHost
-  readonly store: { readonly format?: number }
+  readonly store: { readonly format?: number; readonly damage?: string | undefined }
   readonly meta: MetaGroup
   readonly hub: Pick<Hub, 'ownerOf' | 'termOf'>
   /** Topics that sessions of this node read, and topics that this node owns. */
@@ -242,6 +242,7 @@ export class NodeFactsReader implements NodeFacts {
       backups: this.#of.backups(),
       restore: this.#of.restore(),
       fileProblem: this.#of.fileProblem(),
+      damage: this.#of.store.damage,
       stalled: this.#of.stalled(),
       peerCertificateEnds: this.#of.peerCertificateEnds(),
       peerCertificateFault: this.#of.peerCertificateFault(),

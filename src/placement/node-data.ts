@@ -102,7 +102,7 @@ export function closeNodeData({ log, store }: NodeData): Promise<void> {
   return closeAll([log, store])
 }
 
-/** The scrub ends a node that it finds damaged. So it begins only when others could refill this one. */
+/** The scrub ends a node that it finds damaged. But not before others could refill this one. */
 async function openAlone(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
   const { log, store } = await openBoth(config, deps)
   const hasCopies = (id: GroupId): boolean => (log.group(id).conf?.conf.voters.length ?? 0) > 1

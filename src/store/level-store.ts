@@ -25,7 +25,7 @@ import type {
   StoreSnapshot,
 } from './store.ts'
 import { StoreBroken, ViewLost } from './store.ts'
-import { Scrub, sweepEveryMs } from './scrub.ts'
+import { Scrub } from './scrub.ts'
 import { Space } from './space.ts'
 import { takeStoreFormat } from './store-format.ts'
 import { WriteQueue } from './write-queue.ts'
@@ -72,6 +72,8 @@ const maxReleaseMs = 3_000
 
 const refillCure =
   'start the node again, and the others refill it. A cluster of one node needs a backup'
+const lastCopyCure =
+  'No other node can refill this one, so it goes on, and some rows may be wrong. Copy the backups away before newer ones push them out: docs/operating/running.md'
 
 /** The store on LevelDB; see docs/internals/store.md. */
 export class LevelStore implements Store {
@@ -81,6 +83,8 @@ export class LevelStore implements Store {
   readonly #dir: string
   readonly #db: Db
   readonly #mergedTables: Gauge
+  readonly #isDamaged: Gauge
+  #damage: string | undefined
   readonly #lasting: LastingLevel
   readonly #queue: WriteQueue
   readonly #space: Space
@@ -104,6 +108,10 @@ export class LevelStore implements Store {
     this.#mergedTables = options.metrics.gauge(
       'store_merged_tables',
       'Table files that LevelDB has merged, and that take their space until they are verified',
+    )
+    this.#isDamaged = options.metrics.gauge(
+      'store_damaged',
+      '1 if this node has found a damaged table file since its start. It goes on only if no other node can refill it',
     )
     this.#doubtful = doubtful
     this.#free = options.space ?? unwatchedSpace
@@ -171,6 +179,10 @@ export class LevelStore implements Store {
 
   get doubtful(): boolean {
     return this.#doubtful
+  }
+
+  get damage(): string | undefined {
+    return this.#damage
   }
 
   async trust(): Promise<void> {
@@ -252,23 +264,22 @@ export class LevelStore implements Store {
     this.#space.emptied(range)
   }
 
-  scrub(timers: Timers, logger: Logger, mayBegin = () => true): void {
+  scrub(timers: Timers, logger: Logger, isRefillable = () => true): void {
     if (this.#closing !== null) return
-    if (!mayBegin()) {
-      timers.after(sweepEveryMs, () => this.scrub(timers, logger, mayBegin))
-      return
-    }
     this.#scrub ??= new Scrub({
       dir: this.#dir,
       timers,
       merged: this.#mergedTables,
+      // A merged table that is damaged would keep the node from starting.
+      keepsTables: isRefillable,
       damaged: (fault) => {
-        const cause = Object.assign(new Error(fault), { code: 'LEVEL_CORRUPTION' })
-        logger.error(
-          { fault },
-          'a file of the store has changed on the disk: this node ends, to be refilled',
-        )
-        this.#fail(cause)
+        const says = 'a file of the store has changed on the disk'
+        this.#damage = fault
+        this.#isDamaged.set(1)
+        if (!isRefillable()) return logger.error({ fault }, `${says}. ${lastCopyCure}`)
+        logger.error({ fault }, `${says}: this node ends, to be refilled`)
+        void this.#scrub?.close()
+        this.#fail(Object.assign(new Error(fault), { code: 'LEVEL_CORRUPTION' }))
       },
       failed: (error) =>
         logger.warn({ error: String(error) }, 'the files of the store cannot be checked'),

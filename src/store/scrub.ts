@@ -32,7 +32,9 @@ export interface ScrubDeps {
   readonly timers: Timers
   /** How many merged tables wait to be verified. */
   readonly merged: Gauge
-  /** `fault` names file and block. */
+  /** False: no new table is kept for now. */
+  keepsTables(): boolean
+  /** `fault` names file and block. Unless this closes the scrub, that goes on as if the file were whole. */
   damaged(fault: string): void
   /** The folder cannot be read, or takes no hard links. The scrub goes on later. Not called again for the same code of error. */
   failed(error: unknown): void
@@ -60,9 +62,7 @@ export class Scrub {
     this.#tables = new TableList(deps.dir)
     void this.#inTurn(async () => {
       this.#kept = new Set(await keptTables(deps.dir))
-      // A node that has started alone has kept none.
       await this.#sweep()
-      await this.#keepNewTables()
     })
     this.#sweepLater(1)
     void this.#round()
@@ -92,7 +92,7 @@ export class Scrub {
     return this.#inTurn(async () => {
       await this.#sweep()
       for (const table of this.#tables.within(range)) {
-        if (!this.#verified.has(table) && (await this.#isSound(table))) this.#verified.add(table)
+        if (!this.#verified.has(table) && (await this.#check(table))) this.#verified.add(table)
       }
     })
   }
@@ -114,9 +114,11 @@ export class Scrub {
     this.#cancelSweep = this.#deps.timers.after(sweepEveryMs, () => {
       void this.#inTurn(async () => {
         await this.#sweep()
-        if (count % sweepsToKeep !== 0) return
-        this.#verified.clear()
-        await this.#keepNewTables()
+        const isDue = count % sweepsToKeep === 0
+        if (isDue) this.#verified.clear()
+        // The first ones do not wait: those of a founder may be years old.
+        if ((isDue || this.#kept.size === 0) && this.#deps.keepsTables())
+          await this.#keepNewTables()
       }).then(() => this.#sweepLater(count + 1))
     })
   }
@@ -127,7 +129,7 @@ export class Scrub {
     let waiting = merged.length
     this.#deps.merged.set(waiting)
     for (const table of merged) {
-      if (!(await this.#isSound(table))) continue
+      if (!(await this.#check(table))) continue
       await rm(join(this.#deps.dir, keptName(table)), { force: true })
       this.#kept.delete(table)
       this.#deps.merged.set(--waiting)
@@ -153,25 +155,24 @@ export class Scrub {
       const first = randomInt(tables.length + 1)
       for (const table of [...tables.slice(first), ...tables.slice(0, first)]) {
         await this.#pause(fileEveryMs)
-        await this.#isSound(table)
+        await this.#check(table)
       }
       await this.#pause(Math.min(Math.max(restMs, tables.length * restPerFileMs), maxRestMs))
     }
   }
 
-  /** False: it is damaged or cannot be read, which has been reported; or the scrub has ended. */
-  async #isSound(table: number): Promise<boolean> {
+  /** Reports what is wrong. False: the table cannot be read, or the scrub has ended. */
+  async #check(table: number): Promise<boolean> {
     if (this.#isClosed) return false
     try {
-      // Look twice: this ends the node.
+      // Look twice: this may end the node.
       const fault = (await this.#faultIn(table)) && (await this.#faultIn(table))
-      if (fault === null) return true
-      if (!this.#isClosed) this.#deps.damaged(`${tableName(table)}: ${fault}`)
-      void this.close()
+      if (fault !== null && !this.#isClosed) this.#deps.damaged(`${tableName(table)}: ${fault}`)
+      return !this.#isClosed
     } catch (error) {
       this.#failed(error)
+      return false
     }
-    return false
   }
 
   /** Null: the file is whole, or LevelDB has deleted it before it was kept. */

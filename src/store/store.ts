@@ -105,11 +105,13 @@ export interface Store {
   emptied?(range: KeyRange): void
   /**
    * Verifies all files in the background from now on. Damage ends the node like any other, and the next start sets the files aside.
-   * Only for a node that others can refill: it waits until `mayBegin`, which it asks every few seconds. A store without this method has no files.
+   * While the node is not `isRefillable`, it only tells of damage. A store without this method has no files.
    */
-  scrub?(timers: Timers, logger: Logger, mayBegin?: () => boolean): void
+  scrub?(timers: Timers, logger: Logger, isRefillable?: () => boolean): void
+  /** What the scrub has last found in this run: file and block. */
+  readonly damage?: string | undefined
   /**
-   * Rows of `range` make no sense: the scrub verifies their files now. Damage ends the node, and this is rejected with
+   * Rows of `range` make no sense: the scrub verifies their files now. If damage ends the node, this is rejected with
    * {@link StoreBroken}. Without a scrub nothing is verified.
    */
   verify?(range: KeyRange): Promise<void>

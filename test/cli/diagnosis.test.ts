@@ -78,6 +78,12 @@ test.each<[string, 'bad' | 'care', string, Examined]>([
     { ...node('n2'), said: null, refusesToken: true },
   ],
   [
+    'damage',
+    'bad',
+    'n2: 000005.ldb: its footer is gone',
+    node('n2', { status: status({ damage: '000005.ldb: its footer is gone' }) }),
+  ],
+  [
     'uploads',
     'bad',
     'n2: the bucket is gone',

@@ -124,12 +124,12 @@ test('a node that founded the cluster alone is refilled by those that joined', a
   await using cluster = await TestCluster.start(1, options, 4, 3)
   await cluster.stop(0, 'SIGTERM') // which writes a table
   await cluster.restart(0)
-  const hasScrub = () => existsSync(join(cluster.nodes[0]!.data, 'data', 'kept'))
-  expect(hasScrub()).toBe(false)
+  const keepsTables = () => existsSync(join(cluster.nodes[0]!.data, 'data', 'kept'))
+  expect(keepsTables()).toBe(false)
   await cluster.join()
   await cluster.join()
   await cluster.settled(['n1', 'n2', 'n3'])
-  await until('its scrub has begun', async () => hasScrub())
+  await until('it keeps its tables', async () => keepsTables())
   const talk = await new Talk(cluster, 1).begin()
   await talk.survives(0, 'lost store', (node) => rmSync(files(node, 'data', /^CURRENT$/)[0]!))
   await talk.survives(0, 'lost log', (node) =>

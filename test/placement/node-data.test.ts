@@ -31,9 +31,12 @@ import { forgetStart, maxAsides } from '../../src/store/damage.ts'
 import { keepTables, keptTables } from '../../src/store/kept-tables.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
+import { sweepEveryMs, sweepsToKeep } from '../../src/store/scrub.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
+import { StoreBroken } from '../../src/store/store.ts'
 import { firstDamaged } from '../../src/store/table-file.ts'
 import { realSystem } from '../../src/node/system.ts'
+import { until } from '../e2e/cluster.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 let dir = ''
@@ -83,15 +86,14 @@ async function write(applied: number): Promise<void> {
   await log.close()
 }
 
+const tables = (): string[] =>
+  readdirSync(join(dir, 'data')).flatMap((it) => (it.endsWith('.ldb') ? join(dir, 'data', it) : []))
 const asides = (): string[] => readdirSync(dir).filter((name) => name.startsWith('damaged-'))
 
 test('a flipped bit in the applied index is damage, and does not keep the node from starting', async () => {
   await write(1)
   const key = Buffer.concat([groupPrefix(partition), appliedKey])
-  const tables = readdirSync(join(dir, 'data')).filter((name) => name.endsWith('.ldb'))
-  const [path] = tables
-    .map((name) => join(dir, 'data', name))
-    .filter((it) => readFileSync(it).includes(key))
+  const path = tables().find((it) => readFileSync(it).includes(key))
   const bytes = readFileSync(path!)
   // Behind the key stand eight bytes of LevelDB, and then the value.
   bytes[bytes.indexOf(key) + key.length + 8 + 3]! ^= 4
@@ -106,10 +108,6 @@ test('a flipped bit in the applied index is damage, and does not keep the node f
 
 test('a flipped bit is found although LevelDB has merged its table right after the start', async () => {
   const keyOf = (n: number): Buffer => Buffer.concat([groupPrefix(partition), Buffer.of(255, n)])
-  const tables = (): string[] =>
-    readdirSync(join(dir, 'data')).flatMap((it) =>
-      it.endsWith('.ldb') ? join(dir, 'data', it) : [],
-    )
   await write(1)
   const first = await open()
   const value = Buffer.concat([randomBytes(5_000), Buffer.from('pay 100'), randomBytes(5_000)])
@@ -137,10 +135,13 @@ test('a flipped bit is found although LevelDB has merged its table right after t
   expect(asides()).toHaveLength(1)
 })
 
-test('the scrub of a founder begins only when others have a copy of each group', async () => {
+test('the only node tells of damage, and ends for it only when others have a copy of each group', async () => {
   await write(1)
   const time = new VirtualTime()
-  const data = await open(1, { timers: time })
+  const [told, ends]: [string[], unknown[]] = [[], []]
+  const logger = { ...silentLogger, error: (_: object, says: string) => void told.push(says) }
+  const openAlone = () => open(1, { timers: time, logger, fatal: (it) => void ends.push(it) })
+  let data = await openAlone()
   const setVoters = (index: number, voters: number[]) =>
     new Promise<void>((done) => {
       const conf = { voters, outgoing: [], learners: [], learnersNext: [], autoLeave: false }
@@ -148,16 +149,39 @@ test('the scrub of a founder begins only when others have a copy of each group',
       const snapshot = { index, term: 1, conf }
       data.log.append(partition, { snapshot, hardState, entries: [], conf: null }, true, done)
     })
+  const aMinutePasses = async (): Promise<void> => {
+    for (let n = 0; n <= sweepsToKeep; n++) {
+      time.advance(sweepEveryMs)
+      await data.store.verify?.(groupRange(partition + 1)) // waits for the sweep, and reads no table
+    }
+  }
+  const key = Buffer.concat([groupPrefix(partition), Buffer.of(255)])
+  const value = Buffer.from((await data.store.get(key))!)
+  const path = tables().find((it) => readFileSync(it).includes(value))!
+  const bytes = readFileSync(path)
+  bytes[bytes.indexOf(value)]! ^= 1
+  writeFileSync(path, bytes, { flag: 'r+' })
+
+  await until('a round finds it', () => (time.advance(1_000), told.length > 0))
+  expect(told[0]).toContain('Copy the backups away')
+  expect(data.store.damage).toMatch(/ldb: the checksum of the block at 0 is wrong/)
+  const view = data.store.snapshot()
+  await view.iterate(groupRange(partition), 1_000, async () => true) // backups go on
+  await view.close()
+  await closeNodeData(data)
+
+  data = await openAlone()
   await setVoters(2, [1])
   const members = [1, 2].map((index) => ({ index, name: `n${index}`, peer: 'host:1' }))
   writeFileSync(join(dir, knownMembersFile), JSON.stringify(members))
-  time.advance(60_000)
-  await data.store.verify?.(groupRange(partition)) // a scrub would have kept the tables by now
-  expect(await keptTables(join(dir, 'data'))).toEqual([])
-  await setVoters(3, [1, 2])
-  time.advance(60_000)
   await data.store.verify?.(groupRange(partition))
-  expect(await keptTables(join(dir, 'data'))).not.toEqual([])
+  await aMinutePasses()
+  expect(await keptTables(join(dir, 'data'))).toEqual([])
+  expect(ends).toEqual([])
+  expect(existsSync(join(dir, 'data', 'DAMAGED'))).toBe(false)
+  await setVoters(3, [1, 2])
+  await expect(data.store.verify?.(groupRange(partition))).rejects.toThrow(StoreBroken)
+  expect(ends).toHaveLength(1)
   await closeNodeData(data)
 })
 

@@ -161,16 +161,6 @@ describe('a table that was written while the node runs', () => {
   })
 })
 
-test('the tables of a founder are kept as soon as its scrub begins', async () => {
-  const store = await open()
-  const path = await fill(store, [1])
-  flip(path, 100)
-  store.scrub(new VirtualTime(), silentLogger)
-  await store.verify({ gte: Buffer.of(0), lt: Buffer.of(0) }) // waits for its turn, and reads no table
-  await merge(store, path)
-  await expect(store.close()).rejects.toThrow('a damaged table was merged')
-})
-
 test('a stop that has no time for all links leaves the rest to the next start', async () => {
   const first = await open()
   await fill(first, [1])

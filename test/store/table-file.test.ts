@@ -109,6 +109,7 @@ test('the scrub finds it in a store that runs', async () => {
     dir,
     timers: time,
     merged: noMetrics.gauge('merged', ''),
+    keepsTables: () => true,
     damaged: (it) => void faults.push(it),
     failed,
   })

@@ -103,6 +103,10 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
       good: 'enough is free',
       cure: 'make space before the node takes nothing more: docs/operating/full-disk.md',
     }),
+    finding('damage', 'bad', found, ({ status }) => status.damage ?? '', {
+      good: 'no node goes on with a store that it has found damaged',
+      cure: 'copy the backups away before newer ones push them out, then restore one: docs/operating/running.md',
+    }),
     finding('backups', 'care', found, ({ status }) => oldBackup(status, now), {
       good: newestBackup(found, now),
       cure: 'let all nodes see the same place; see the log of the node that leads meta (flotilla ring), and docs/operating/backup.md',
