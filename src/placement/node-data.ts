@@ -63,7 +63,7 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
     try {
       // Also if it is alone now: nobody else would give the space of the kept tables back.
       await refuseMergedDamage(store)
-      if (isAlone) return await openAlone(config, deps)
+      if (isAlone) return await openBoth(config, deps, isAlone)
       if (wasStartCutShort(store))
         deps.logger.info({}, 'the last start was cut short: all tables are verified first')
       await refuseDamaged(store)
@@ -74,8 +74,7 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
         )
       })
       await noteStart(store)
-      const opened = await openBoth(config, deps)
-      opened.store.scrub?.(deps.timers, deps.logger)
+      const opened = await openBoth(config, deps, isAlone)
       deps.timers.after(settledMs, () => {
         forgetStart(store).catch((error: unknown) => {
           deps.logger.warn({ error: String(error) }, 'the next start will read all tables')
@@ -102,30 +101,29 @@ export function closeNodeData({ log, store }: NodeData): Promise<void> {
   return closeAll([log, store])
 }
 
-/** The scrub ends a node that it finds damaged. But not before others could refill this one. */
-async function openAlone(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
-  const { log, store } = await openBoth(config, deps)
-  const hasCopies = (id: GroupId): boolean => (log.group(id).conf?.conf.voters.length ?? 0) > 1
-  const isRefillable = (): boolean =>
-    log.groups().every(hasCopies) && !isOnlyMember(config, deps.self, null)
-  store.scrub?.(deps.timers, deps.logger, isRefillable)
-  return { log, store }
-}
-
-async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeData> {
+async function openBoth(
+  config: NodeConfig,
+  deps: NodeDataDeps,
+  isAlone: boolean,
+): Promise<NodeData> {
   let isOpen = false
+  let failure: Error | null = null
   // Until all is open the error is in the rejection, and may be healed.
   const onFatal = (error: Error): void => {
     if (isOpen) deps.fatal(error)
+    else failure ??= error
   }
   const log = await deps.openLog(onFatal)
   try {
     const store = await deps.openStore(onFatal)
     try {
+      // At once: kept tables hold their space until the scrub has seen them, and the steps below may need it.
+      store.scrub?.(deps.timers, deps.logger, () => !isAlone || hasGrown(config, deps.self, log))
       const opened = { log, store, self: deps.self, logger: deps.logger }
       await refuseRowsWithoutLog(config, opened).catch(refuseNonsense)
       await prepareGroups(config, opened).catch(refuseNonsense)
       await refuseMisfits(log, store)
+      if (failure !== null) throw failure
       isOpen = true
       return { log, store }
     } catch (error) {
@@ -140,6 +138,12 @@ async function openBoth(config: NodeConfig, deps: NodeDataDeps): Promise<NodeDat
       await log.close()
     }
   }
+}
+
+/** True if others could refill a node that has started alone. */
+function hasGrown(config: NodeConfig, self: NodeIndex, log: Log): boolean {
+  const hasCopies = (id: GroupId): boolean => (log.group(id).conf?.conf.voters.length ?? 0) > 1
+  return log.groups().every(hasCopies) && !isOnlyMember(config, self, null)
 }
 
 /** Throws StoreDamaged if all of the log is lost. The rows of partitions would be removed then, and may be the last copy. */

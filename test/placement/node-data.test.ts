@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import {
+  appendFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -11,7 +12,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { GroupDamaged } from '../../src/group/opening.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
@@ -28,7 +29,7 @@ import {
 } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { forgetStart, maxAsides } from '../../src/store/damage.ts'
-import { keepTables, keptTables } from '../../src/store/kept-tables.ts'
+import { keepTables, keptTables, mergedTables } from '../../src/store/kept-tables.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { sweepEveryMs, sweepsToKeep } from '../../src/store/scrub.ts'
@@ -183,6 +184,41 @@ test('the only node tells of damage, and ends for it only when others have a cop
   await expect(data.store.verify?.(groupRange(partition))).rejects.toThrow(StoreBroken)
   expect(ends).toHaveLength(1)
   await closeNodeData(data)
+})
+
+/** Opens the data, and has `work` done before the start reads its first rows. */
+function openWith(work: (store: LevelStore) => Promise<unknown>): Promise<NodeData> {
+  const openStore: NodeDataDeps['openStore'] = async (onFatal) => {
+    const store = await LevelStore.open(join(dir, 'data'), { onFatal, metrics: noMetrics })
+    const range = vi.spyOn(store, 'range')
+    range.mockImplementationOnce((query) => work(store).then(() => store.range(query)))
+    return store
+  }
+  return open(3, { openStore, timers: new VirtualTime() })
+}
+
+test('a start that removes rows gets their space back at once: it may need that to finish a snapshot', async () => {
+  await write(1)
+  let held: string[] | null = null
+  const data = await openWith(async (store) => {
+    const key = Buffer.concat([groupPrefix(partition), Buffer.of(255)])
+    await store.write([{ key, value: null }])
+    await store.reclaim(groupRange(partition), Infinity)
+    held = await mergedTables(join(dir, 'data'))
+  })
+  await closeNodeData(data)
+  expect(held).toEqual([])
+})
+
+test('damage that the scrub finds during a start is set aside by that start', async () => {
+  await write(1)
+  const data = await openWith(async (store) => {
+    if (asides().length > 0) return
+    for (const path of tables()) appendFileSync(path, 'behind the footer')
+    await store.verify(groupRange(partition)).catch((error: unknown) => error)
+  })
+  await closeNodeData(data)
+  expect(asides()).not.toEqual([])
 })
 
 test('the only node keeps no tables from a run in which it had others', async () => {
