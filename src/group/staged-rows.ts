@@ -1,5 +1,5 @@
 import type { GroupId } from '../ids/group-id.ts'
-import { KeyWriter, prefixRange } from '../store/keys.ts'
+import { groupRange, KeyWriter, prefixRange } from '../store/keys.ts'
 import type { KeyRange, Store } from '../store/store.ts'
 
 /*
@@ -55,6 +55,14 @@ export function stagingRange(group: GroupId): KeyRange {
 
 export function stagingMark(group: GroupId): Uint8Array {
   return prefixOf(markPrefix, group)
+}
+
+/**
+ * While gathered rows are put in place, this row holds the key at which that goes on. It is the first key of the group's range,
+ * and no machine uses it. So whoever begins anew removes it before any other row: also 0.3.20, which knows no bookmark.
+ */
+export function bookmarkKey(group: GroupId): Uint8Array {
+  return groupRange(group).gte
 }
 
 /** The marks of all groups. */

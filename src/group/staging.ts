@@ -6,6 +6,7 @@ import type { Log, Step } from '../store/log.ts'
 import type { Op, Pair, Store } from '../store/store.ts'
 import { finishRemovals, leavingGroups } from './removal.ts'
 import {
+  bookmarkKey,
   clearAllStaging,
   clearStaging,
   forgetStaged,
@@ -20,9 +21,9 @@ import {
  * How the rows of a group are replaced. After a crash at any point there are the old rows, or rows
  * that the next start completes. The new rows are gathered under keys of their own. When all of
  * them are on disk, a mark says so, with the index that they stand for. Only then do they replace
- * the old ones, which can be repeated from the beginning as often as needed. When they are in
- * place, the mark says that, and the gathered rows go, so that the next snapshot can be gathered.
- * The mark goes when the log holds the snapshot, too.
+ * the old ones, which can be repeated from the beginning as often as needed, or go on behind a
+ * bookmark. When they are in place, the mark says that, and the gathered rows go, so that the next
+ * snapshot can be gathered. The mark goes when the log holds the snapshot, too.
  */
 
 /** What a mark says. */
@@ -53,7 +54,7 @@ export async function markStaged(store: Store, group: GroupId, meta: SnapshotMet
 }
 
 /**
- * Replaces the rows of the group by the gathered ones. You may repeat it. On disk when it resolves.
+ * Replaces the rows of the group by the gathered ones, or goes on with that. On disk when it resolves.
  */
 export async function swapIn(
   store: Store,
@@ -61,24 +62,30 @@ export async function swapIn(
   meta: SnapshotMeta,
   onMoved?: (rows: readonly Pair[]) => void,
 ): Promise<void> {
-  await store.deleteRange(groupRange(group))
+  const bookmark = bookmarkKey(group)
+  // A doubtful store may have kept the bookmark, and lost rows before it.
+  const next = store.doubtful ? undefined : await store.get(bookmark)
+  sometimes(next !== undefined, 'group: an exchange of rows went on where it had stopped')
+  if (next === undefined) await store.deleteRange(groupRange(group))
   const { gte: first, lt } = stagingRange(group)
-  for (let gte = first; ;) {
+  for (let gte = next ?? first; ;) {
     const pairs = await store.range({ gte, lt, limit: maxMovedRows, maxBytes: moveBytes })
     const last = pairs.at(-1)
     if (last === undefined) break
     const rows = pairs.map(([key, value]): Pair => [key.subarray(prefixBytes), value])
-    await store.write(rows.map(([key, value]) => ({ key, value })))
-    onMoved?.(rows)
     gte = keyAfter(last[0])
+    const ops = rows.map(([key, value]) => ({ key, value }))
+    await store.write([...ops, { key: bookmark, value: gte }])
+    onMoved?.(rows)
   }
   await store.sync()
-  await writeMark(store, group, { ...meta, inPlace: true })
+  await writeMark(store, group, { ...meta, inPlace: true }, { key: bookmark, value: null })
   await clearStaging(store, group)
 }
 
-async function writeMark(store: Store, group: GroupId, mark: Mark): Promise<void> {
-  await store.write([{ key: stagingMark(group), value: Buffer.from(JSON.stringify(mark)) }])
+async function writeMark(store: Store, group: GroupId, mark: Mark, ...along: Op[]): Promise<void> {
+  const value = Buffer.from(JSON.stringify(mark))
+  await store.write([{ key: stagingMark(group), value }, ...along])
   await store.sync()
 }
 

@@ -2,8 +2,9 @@ import type { Entry, Index, RaftId, Term } from '../raft/entry.ts'
 
 /**
  * What a group drives. Partitions and meta implement it. Its state is rows in the store of the
- * node, all with keys of its group, and the index that they stand for. Only its group calls it, and
- * never while the machine itself is calling the group, except that `committed` may call `applied`.
+ * node, and the index that they stand for. Each key is the number of its group and at least one byte
+ * more. Only its group calls it, and never while the machine itself is calling the group, except
+ * that `committed` may call `applied`.
  */
 export interface StateMachine {
   /**

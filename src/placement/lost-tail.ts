@@ -46,7 +46,7 @@ export async function prepareGroups(
   if (groups.length > 0) {
     const says =
       'the last run ended while it replaced or removed the rows of these groups: that is done first. ' +
-      'It takes minutes for gigabytes, and begins anew with each start'
+      'It takes minutes for gigabytes. After a loss of power it begins anew with each start'
     logger.info({ groups }, says)
   }
   await finishInstalls(log, store)
