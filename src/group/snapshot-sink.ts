@@ -19,6 +19,8 @@ import { adopt, markStaged, stage, swapIn } from './staging.ts'
 
 /** Snapshots that this node receives at a time. Above: refused, and the leader tries again. */
 const maxInstalls = 4
+/** So many if the further ones come from nodes that send no other: one slow leader must not keep out the rest. */
+const maxInstallsOfAll = 8
 /** A leader with more snapshots for this node begins the next one within this time, unless it is busy with other nodes, ms. */
 const nextWithinMs = 1_000
 /** The log tells so often how far a snapshot is, ms. */
@@ -109,7 +111,7 @@ export class SnapshotSink {
       throw new SnapshotRefused('the head of the stream is no snapshot for this node')
     }
     if (group === undefined) throw new SnapshotRefused('the group is not open here')
-    if (this.#installing.has(group) || this.#installing.size >= maxInstalls) {
+    if (this.#installing.has(group) || !this.#hasRoomFor(from)) {
       throw new SnapshotRefused('others are being taken in')
     }
     if (this.#space.isFull) throw new SnapshotRefused('the disk is full')
@@ -128,6 +130,11 @@ export class SnapshotSink {
         this.#asVoter.endedAt = this.#clock.monotonic()
       }
     }
+  }
+
+  #hasRoomFor(node: RaftId): boolean {
+    const isSending = [...this.#installing.values()].some(({ from }) => from === node)
+    return this.#installing.size < (isSending ? maxInstalls : maxInstallsOfAll)
   }
 
   /**

@@ -70,3 +70,22 @@ test('a snapshot that follows a broken one does not step over the removed rows o
   expect(found).toHaveLength(3) // the broken snapshot, the old rows, the whole snapshot
   expect(found).not.toContain(0)
 })
+
+test('a leader whose snapshots hang does not keep out those of another', async () => {
+  const groups = [1, 2, 3, 4, 5]
+  cluster = await Cluster.start({ groups, group: { compactEvery: 10 } })
+  const left = cluster.kill(3)
+  for (const group of groups) {
+    const wanted = group === 5 ? 2 : 1
+    const { id } = await cluster.elected(group)
+    if (id !== wanted) cluster.group(id, group).transferLeader(wanted)
+    await cluster.time.until(() => cluster.leader(group)?.id === wanted, 'it leads')
+    for (let n = 0; n < 70; n++) await cluster.write(`message ${n}`, group)
+  }
+  await cluster.time.advance(2_000)
+  cluster.silentFrom = 1
+  const node = await cluster.boot(3, left, [1, 2, 3, 4])
+  await cluster.time.until(() => cluster.bulksOpened === 4, 'all streams of node 1 hang')
+  const fifth = await cluster.open(node, 5)
+  await cluster.time.until(() => fifth.appliedIndex > 70, 'the snapshot of node 2 has arrived')
+})
