@@ -34,6 +34,8 @@ export class CommitWatch {
   #ticks = 0
   /** How far its snapshots have come at most since the last commit, and at which of these ticks. */
   #furthest = nowhere
+  /** Since the last commit it has stayed once for the sake of a snapshot, although another could have led. */
+  #hasStayed = false
 
   constructor(group: Group, deps: GroupDeps, electionTick: number) {
     this.#group = group
@@ -54,6 +56,7 @@ export class CommitWatch {
       this.#commit = commit
       this.#ticks = 0
       this.#furthest = nowhere
+      this.#hasStayed = false
       return
     }
     this.#ticks++
@@ -69,6 +72,11 @@ export class CommitWatch {
     const status = this.#group.status()
     const heir = this.#snapshotsMove() && needsSnapshot(status) ? none : bestHeir(status)
     const holdsAll = heir !== none && (status.progress[heir]?.match ?? 0) >= status.commit
+    if (holdsAll && refillsVoter(status) && !this.#hasStayed) {
+      // The heir may have come back a moment ago. Then a commit is near, and a new term would begin the snapshot anew.
+      this.#hasStayed = true
+      return
+    }
     const why = reasonOf(status)
     this.#deps.logger.error(
       { group, term: status.term, why, heir: holdsAll ? heir : none },
@@ -93,12 +101,17 @@ export class CommitWatch {
  * True if those who answer are no majority without a voter that is getting a snapshot. Any other leader would wait for that,
  * too, and would begin it anew. So one that takes longer than this watch waits would never arrive.
  */
-function needsSnapshot({ id, config: { voters, outgoing }, progress }: RaftStatus): boolean {
-  const isRefilled = (voter: RaftId): boolean => progress[voter]?.state === 'snapshot'
-  if (![...voters, ...outgoing].some(isRefilled)) return false
+function needsSnapshot(status: RaftStatus): boolean {
+  const { id, config, progress } = status
   const helps = (voter: RaftId): boolean =>
-    voter === id || (progress[voter]?.active === true && !isRefilled(voter))
-  return voteResult(voters, outgoing, { get: helps }) !== 'won'
+    voter === id || (progress[voter]?.active === true && progress[voter].state !== 'snapshot')
+  return (
+    refillsVoter(status) && voteResult(config.voters, config.outgoing, { get: helps }) !== 'won'
+  )
+}
+
+function refillsVoter({ config: { voters, outgoing }, progress }: RaftStatus): boolean {
+  return [...voters, ...outgoing].some((voter) => progress[voter]?.state === 'snapshot')
 }
 
 const doing = { probe: 'answers', replicate: 'answers', snapshot: 'being refilled' } as const

@@ -87,6 +87,30 @@ test('it waits longer for a larger one, whose rows take longer to be put in plac
   expect(await snapshotsUntilCommit({ chunks: 80, exchangeMs: 80_000 })).toBe(1)
 })
 
+test('a voter that has just come back gets time to catch up: to give way would begin the snapshot anew', async () => {
+  const group = { compactEvery: 10, snapshotBytesPerSecond: 1_024 }
+  const cluster = await Cluster.start({ group })
+  const { id, left } = await leaveBehind(cluster)
+  await cluster.write('x'.repeat(256 * 1024)) // four minutes at that rate
+  const { id: leader } = await cluster.elected()
+  await cluster.boot(id, left)
+  await cluster.time.until(() => cluster.bulksOpened === 1, 'the snapshot begins')
+  const [other, led] = [6 - leader - id, cluster.group(leader)]
+  for (let awayMs = 1_000; awayMs < 8_000; awayMs += 1_000) {
+    const rest = cluster.kill(other)
+    led.propose(Buffer.from('meanwhile'), led.term)
+    await cluster.time.advance(awayMs)
+    cluster.isLost = (_from, _to, m) => m.entries.length > 0
+    await cluster.boot(other, rest)
+    await cluster.time.advance(1_500)
+    cluster.isLost = () => false
+    await cluster.time.until(() => led.log.commit === led.log.lastIndex(), 'the group commits')
+    expect(led.isLeader, `after ${awayMs} ms`).toBe(true)
+  }
+  expect(cluster.bulksOpened).toBe(1)
+  cluster.stop()
+})
+
 test('it also gives way if the others need not wait for the snapshot', async () => {
   const cluster = await Cluster.start({ group: { compactEvery: 10 } })
   const { id, left } = await leaveBehind(cluster)
