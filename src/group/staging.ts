@@ -79,13 +79,17 @@ export async function swapIn(
     onMoved?.(rows)
   }
   await store.sync()
-  await writeMark(store, group, { ...meta, inPlace: true }, { key: bookmark, value: null })
+  await writeMark(store, group, { ...meta, inPlace: true })
   await clearStaging(store, group)
 }
 
-async function writeMark(store: Store, group: GroupId, mark: Mark, ...along: Op[]): Promise<void> {
+/** No bookmark outlasts the mark under which it was written. */
+async function writeMark(store: Store, group: GroupId, mark: Mark): Promise<void> {
   const value = Buffer.from(JSON.stringify(mark))
-  await store.write([{ key: stagingMark(group), value }, ...along])
+  await store.write([
+    { key: stagingMark(group), value },
+    { key: bookmarkKey(group), value: null },
+  ])
   await store.sync()
 }
 
