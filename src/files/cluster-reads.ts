@@ -27,6 +27,7 @@ export interface ClusterReadsDeps {
 /** Content [from, to) of a file, and in what steps it is read. */
 interface ContentRange {
   readonly file: FileId
+  readonly hash: string
   readonly from: number
   readonly to: number
   readonly blocksAtOnce: number
@@ -43,7 +44,7 @@ export class ClusterReads {
 
   async *read(
     file: FileId,
-    { size }: FileFacts,
+    { size, hash }: FileFacts,
     from: number,
     to: number,
   ): AsyncGenerator<Uint8Array> {
@@ -53,11 +54,11 @@ export class ClusterReads {
     try {
       // A node that has failed at one place may have what follows.
       for (let at = from; at < to;) {
-        let reached = yield* this.#readFromEach({ file, from: at, to, blocksAtOnce })
+        let reached = yield* this.#readFromEach({ file, hash, from: at, to, blocksAtOnce })
         // A damaged block takes good ones before it along, if they are read or sent together.
         const blockEnd = at - (at % blockBytes) + blockBytes
         if (reached === at && blockEnd < to) {
-          reached = yield* this.#readFromEach({ file, from: at, to: blockEnd, blocksAtOnce: 1 })
+          reached = yield* this.#readFromEach({ file, hash, from: at, to: blockEnd, blocksAtOnce: 1 })
         }
         if (reached === at) throw new FileUnavailable(`no node has bytes ${at} to ${to} of ${size}`)
         at = reached
@@ -67,9 +68,9 @@ export class ClusterReads {
     }
   }
 
-  /** The copy of one other node. Ends early or throws if that gives no more. */
-  copyAt(node: NodeIndex, file: FileId, { size }: FileFacts): AsyncGenerator<Uint8Array> {
-    return this.#readAt(node, { file, from: 0, to: size, blocksAtOnce: blocksOfLargeRead })
+  /** The copy of one node. Ends early or throws if that gives no more. */
+  copyAt(node: NodeIndex, file: FileId, { size, hash }: FileFacts): AsyncGenerator<Uint8Array> {
+    return this.#readFrom(node, { file, hash, from: 0, to: size, blocksAtOnce: blocksOfLargeRead })
   }
 
   /** Each node continues where the one before has ended, this one first. Returns how far they came. */
@@ -77,10 +78,8 @@ export class ClusterReads {
     const { self, logger } = this.#deps
     let at = range.from
     for (const node of [self, ...this.#deps.others(range.file)]) {
-      const rest = { ...range, from: at }
-      const chunks = node === self ? this.#readHere(rest) : this.#readAt(node, rest)
       try {
-        for await (const chunk of chunks) {
+        for await (const chunk of this.#readFrom(node, { ...range, from: at })) {
           at += chunk.length
           yield chunk
         }
@@ -93,15 +92,12 @@ export class ClusterReads {
     return at
   }
 
-  /** Yields nothing if there is no copy. Throws CopyDamaged. */
-  async *#readHere({ file, from, to, blocksAtOnce }: ContentRange): AsyncGenerator<Uint8Array> {
-    const reader = await this.#deps.copies.reader(file)
-    if (reader === null) return
-    try {
-      yield* reader.read(from, to, { reusesMemory: true, blocksAtOnce })
-    } finally {
-      await reader.close()
-    }
+  /** Ends early or throws if that node gives no more. */
+  #readFrom(node: NodeIndex, range: ContentRange): AsyncGenerator<Uint8Array> {
+    const { self, copies } = this.#deps
+    const { file, blocksAtOnce } = range
+    if (node !== self) return this.#readAt(node, range)
+    return copies.read(file, range, { reusesMemory: true, blocksAtOnce })
   }
 
   /** Takes each part whole before it yields any of it, so that a slow client holds nothing at `node`. Ends early if that gives no more. */

@@ -8,7 +8,9 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { makeFolderInBackground } from '../store/make-folder.ts'
 import { syncPathInBackground } from '../store/sync-path.ts'
 import { CopyDisk } from './copy-disk.ts'
+import { CopyDamaged } from './copy-format.ts'
 import { CopyReader } from './copy-reader.ts'
+import type { ReadOptions } from './copy-reader.ts'
 import { CopyWriter } from './copy-writer.ts'
 import type { Known } from './copy-writer.ts'
 
@@ -113,6 +115,25 @@ export class Copies {
   /** Null if there is no copy. Rejects with CopyDamaged. */
   reader(file: FileId): Promise<CopyReader | null> {
     return CopyReader.open(this.#path(file))
+  }
+
+  /**
+   * Content [from, to) of a copy; nothing if there is none. Throws CopyDamaged, also for a sound copy of another file.
+   * `hash`: that of the manifest. Empty: the caller verifies what it gets.
+   */
+  async *read(
+    file: FileId,
+    { hash, from, to }: { readonly hash: string; readonly from: number; readonly to: number },
+    options?: ReadOptions,
+  ): AsyncGenerator<Buffer> {
+    const reader = await this.reader(file)
+    if (reader === null) return
+    try {
+      if (hash !== '' && reader.foot.hash !== hash) throw new CopyDamaged('it is of another file')
+      yield* reader.read(from, to, options)
+    } finally {
+      await reader.close()
+    }
   }
 
   /** May be called twice. Open readers go on reading. */

@@ -184,6 +184,15 @@ test('a damaged copy is replaced later if it cannot be at once', async () => {
   await expect.poll(isRepaired, soon).toBe(true)
 })
 
+test('a sound copy of another file is not served in its place, and is replaced', async () => {
+  const { bytes, url } = await keptByOthers(700_000)
+  const [path, other] = [world.pathOf(1, url), await upload(some())]
+  const good = readFileSync(path)
+  writeFileSync(path, readFileSync(world.pathOf(1, other.url)))
+  expect((await bytesFrom(1, url)).equals(bytes)).toBe(true)
+  await expect.poll(() => readFileSync(path).equals(good), soon).toBe(true)
+})
+
 test('a file is served as long as each block is good somewhere', async () => {
   const { bytes, url } = await keptByOthers(700_000)
   damage(1, url, 300_000)
