@@ -47,10 +47,10 @@ export class CopyReader {
       handle = await open(path, 'r')
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-      throw error
+      return asDamage(error)
     }
     try {
-      const { size: fileBytes } = await handle.stat()
+      const { size: fileBytes } = await handle.stat().catch(asDamage)
       const last = await readExactly(handle, Math.max(0, fileBytes - footBytes), footBytes)
       const size = contentSize(last, fileBytes)
       const foot = await readExactly(handle, size, 4 * blockCount(size) + footBytes)

@@ -154,3 +154,20 @@ test('a copy that cannot be removed keeps no other one on the disk', async () =>
   await expect.poll(() => new Set(remove.mock.calls.flat()).size, soon).toBe(5)
   await expect.poll(() => world.warnings, soon).toContainEqual({ error: 'Error: EPERM' })
 })
+
+/** Has the first node read all of a file. */
+function readAtFirst(url: string, size = 9): Promise<Buffer> {
+  const facts = { size, type: '', hash: '', at: 0 }
+  return world.nodes.get(1)!.files.stored.read(parseFileUrl(url)!, facts, 0, size)
+}
+
+test('a copy whose inode the disk fails to read is replaced', async () => {
+  const url = await upload()
+  const path = world.pathOf(1, url)
+  const { ino } = statSync(path)
+  await using handle = await open(path)
+  const all = Object.getPrototypeOf(handle) as FileHandle
+  vi.spyOn(all, 'stat').mockRejectedValueOnce(refusal('EIO'))
+  await readAtFirst(url)
+  await expect.poll(() => statSync(path).ino, soon).not.toBe(ino)
+})
