@@ -212,7 +212,9 @@ export class ClusterStore implements FileStore {
       const isOwn = this.#keepersOf(file).includes(self) || (await copies.has(file))
       if (!isOwn) return void this.#toReplace.delete(file)
       const found = await this.#deps.ask(file, { kind: 'file-find' })
-      if (isFound(found)) await this.#fetch(file, found.file)
+      if (!isFound(found) || (await this.#fetch(file, found.file))) return
+      // A disk may fail for a while only, and a restore may have brought a new copy.
+      if (await this.#isIntactAt(self, file, found.file)) this.#toReplace.delete(file)
     } finally {
       postpone(damage, clock.monotonic())
       this.#countLacking()
@@ -292,11 +294,7 @@ export class ClusterStore implements FileStore {
     const damage = this.#lastResorts.get(file) ?? { since: clock.monotonic(), nextTry: -Infinity }
     if (clock.monotonic() < damage.nextTry) return false
     for (const node of this.#keepersOf(file)) {
-      try {
-        if (await readIntact(this.#reads.copyAt(node, file, facts), facts)) return true
-      } catch (error) {
-        logger.info({ node, file, error: String(error) }, 'a keeper could not send its copy')
-      }
+      if (await this.#isIntactAt(node, file, facts)) return true
     }
     logger.warn(
       { file },
@@ -305,6 +303,15 @@ export class ClusterStore implements FileStore {
     postpone(damage, clock.monotonic())
     this.#lastResorts.set(file, damage)
     return false
+  }
+
+  async #isIntactAt(node: NodeIndex, file: FileId, facts: FileFacts): Promise<boolean> {
+    try {
+      return await readIntact(this.#reads.copyAt(node, file, facts), facts)
+    } catch (error) {
+      this.#deps.logger.info({ node, file, error: String(error) }, 'a node could not give its copy')
+      return false
+    }
   }
 }
 

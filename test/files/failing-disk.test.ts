@@ -171,3 +171,14 @@ test('a copy whose inode the disk fails to read is replaced', async () => {
   await readAtFirst(url)
   await expect.poll(() => statSync(path).ino, soon).not.toBe(ino)
 })
+
+test('the only copy counts again when the disk gives it again', async () => {
+  world.keepers = [1]
+  const url = await upload()
+  await spoil(world.pathOf(1, url), 'EIO')
+  await expect(readAtFirst(url)).rejects.toThrow('no node has')
+  await expect.poll(missing, soon).toBe(1)
+  vi.restoreAllMocks()
+  world.nodes.get(1)!.files.start()
+  await expect.poll(missing, soon).toBe(0)
+})
