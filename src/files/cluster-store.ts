@@ -262,7 +262,8 @@ export class ClusterStore implements FileStore {
       for await (const chunk of chunks) await writer.write(chunk)
       const { hash } = await writer.finish()
       if (hash !== facts.hash) throw new CopyDamaged('its content is another')
-      await copies.place(writer.path, file)
+      if (await copies.has(file)) await copies.replace(writer.path, file)
+      else await copies.place(writer.path, file)
       this.#toReplace.delete(file)
       this.#fetched.add()
       return 'whole'

@@ -81,14 +81,28 @@ export class Copies {
     await this.disk.orStop(() => writeFile(note, ''))
     this.#placing.set(path, file)
     try {
-      await this.disk.orStop(() => rename(path, this.#path(file)))
-      this.#partitions.add(this.#partitionOf(file))
-      this.#placed++
+      await this.#move(path, file)
       await this.#sync(file)
     } finally {
       this.#placing.delete(path)
       await rm(note, { force: true })
     }
+  }
+
+  /**
+   * As `place`, over a damaged copy. That one may have the last good bytes of some block. So it goes only when the new one is
+   * on disk, and no failure removes both.
+   */
+  async replace(path: string, file: FileId): Promise<void> {
+    await this.disk.run(() => syncPathInBackground(path))
+    await this.#move(path, file)
+    await this.disk.run(() => syncPathInBackground(this.#folder(file)))
+  }
+
+  async #move(path: string, file: FileId): Promise<void> {
+    await this.disk.orStop(() => rename(path, this.#path(file)))
+    this.#partitions.add(this.#partitionOf(file))
+    this.#placed++
   }
 
   /** True: the copy may be in its place, but nobody may rely on it yet. */
