@@ -117,6 +117,12 @@ groups:
         annotations:
           summary: '{{ $labels.node }} lacks {{ $value }} copies of files that it should have'
           cure: It fetches them from other nodes by itself. If this stays, no node has them; the log names them.
+      - alert: FlotillaFilesDamaged
+        expr: increase(flotilla_files_damaged_total[1d]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} has found damaged copies of files'
+          cure: Check its disk. It replaces them by itself if other nodes have the good bytes; docs/operating/files.md has more.
       - alert: FlotillaNodeIndexes
         expr: max(flotilla_meta_node_indexes_used) > 768
         labels: { severity: warning }

@@ -58,7 +58,13 @@ export class ClusterReads {
         // A damaged block takes good ones before it along, if they are read or sent together.
         const blockEnd = at - (at % blockBytes) + blockBytes
         if (reached === at && blockEnd < to) {
-          reached = yield* this.#readFromEach({ file, hash, from: at, to: blockEnd, blocksAtOnce: 1 })
+          reached = yield* this.#readFromEach({
+            file,
+            hash,
+            from: at,
+            to: blockEnd,
+            blocksAtOnce: 1,
+          })
         }
         if (reached === at) throw new FileUnavailable(`no node has bytes ${at} to ${to} of ${size}`)
         at = reached

@@ -14,6 +14,8 @@ import { type FetchOrderDeps, fetchOrder } from './fetch-order.ts'
 import { readIntact } from './intact.ts'
 
 const maxRepairPauseMs = 3_600_000
+const cure =
+  'Check the disk. The node replaces the copy if others have the good bytes. If flotilla_files_missing stays above 0, see docs/operating/files.md'
 
 export interface ClusterStoreDeps extends FetchOrderDeps {
   readonly self: NodeIndex
@@ -138,7 +140,7 @@ export class ClusterStore implements FileStore {
     if (!this.#toReplace.has(file)) {
       this.#toReplace.set(file, { since: clock.monotonic(), nextTry: -Infinity })
       this.#damaged.add()
-      logger.error({ file, error: String(damage) }, 'a copy of a file is damaged')
+      logger.error({ file, error: String(damage), cure }, 'a copy of a file is damaged')
     }
     this.#repair(file).catch((error: unknown) => {
       logger.warn({ file, error: String(error) }, 'a damaged copy could not be replaced')

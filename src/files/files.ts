@@ -14,7 +14,9 @@ import { peerKinds } from '../wire/peer-kinds.ts'
 import { ClusterStore } from './cluster-store.ts'
 import type { ClusterStoreDeps } from './cluster-store.ts'
 import type { Copies } from './copies.ts'
+import type { CopyDamaged } from './copy-format.ts'
 import { CopyLinks } from './copy-links.ts'
+import { CopyScrub } from './copy-scrub.ts'
 import { Downloads } from './download.ts'
 import { FileChecks } from './file-checks.ts'
 import type { FileChecksDeps } from './file-checks.ts'
@@ -73,17 +75,18 @@ export class Files implements ClientFiles {
   readonly #store: FileStore
   readonly #checks: FileChecks
   readonly #rounds: FileRounds
+  readonly #scrub: CopyScrub
   readonly #deps: FilesDeps
 
   constructor(deps: FilesDeps) {
     const { copies } = deps
     this.#deps = deps
-    this.#links = new CopyLinks({
-      ...deps,
-      onDamaged: (file, error) => {
-        if (this.#store instanceof ClusterStore) this.#store.replace(file, error)
-      },
-    })
+    const manifests = (partition: GroupId) => fileManifests(partition, deps.rows)
+    const onDamaged = (file: FileId, damage: CopyDamaged): void => {
+      if (this.#store instanceof ClusterStore) this.#store.replace(file, damage)
+    }
+    this.#links = new CopyLinks({ ...deps, onDamaged })
+    this.#scrub = new CopyScrub({ ...deps, manifests, onDamaged })
     const place = { partitionOf: (file: FileId) => partitionOf(file, deps.partitions) }
     this.#store =
       deps.s3 === null
@@ -99,7 +102,7 @@ export class Files implements ClientFiles {
       store: this.#store,
       partitions: () => new Set([...deps.held(), ...copies.partitions]),
       isBehind: () => this.#store.isBehind,
-      manifests: (partition) => fileManifests(partition, deps.rows),
+      manifests,
       graceMs: deps.limits.graceMs,
     })
     this.routes = [
@@ -133,10 +136,12 @@ export class Files implements ClientFiles {
 
   start(): void {
     this.#rounds.start()
+    this.#scrub.start()
   }
 
   close(): void {
     this.#rounds.close()
+    this.#scrub.close()
     this.#links.close()
   }
 

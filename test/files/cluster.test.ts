@@ -174,6 +174,26 @@ test.for([500_000, -1])('damage at byte %i is repaired when another node asks', 
   await expect.poll(isRepaired, soon).toBe(true)
 })
 
+test('P11: copies that nobody reads are verified, and mended', async () => {
+  const { url } = await keptByOthers(700_000)
+  const repaired = [damage(1, url, 0), damage(2, url, 699_999), damage(3, url, -1)]
+  world.isHurried = true
+  for (const { files } of world.nodes.values()) files.start()
+  await expect.poll(() => repaired.map((is) => is()), soon).toEqual([true, true, true])
+})
+
+test('the only copy stays although it is damaged, and counts as missing', async () => {
+  world.keepers = [1]
+  const bytes = some()
+  const { url } = await upload(bytes)
+  damage(1, url, 699_999)
+  world.isHurried = true
+  world.nodes.get(1)!.files.start()
+  await expect.poll(() => world.gauges.get('1 files_missing'), soon).toBe(1)
+  const part = await fetch(world.url(2, url), { headers: { ...headers, range: 'bytes=0-99' } })
+  expect(Buffer.from(await part.arrayBuffer())).toEqual(bytes.subarray(0, 100))
+})
+
 test('a damaged copy is replaced later if it cannot be at once', async () => {
   const { url } = await keptByOthers(700_000)
   const isRepaired = damage(1, url, 0)

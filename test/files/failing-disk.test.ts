@@ -183,22 +183,25 @@ test('the only copy counts again when the disk gives it again', async () => {
   await expect.poll(missing, soon).toBe(0)
 })
 
-test.for([0, 1])('a repair whose sync %i fails loses no block that only this node has', async (n) => {
-  const bytes = randomBytes(2 * blockBytes)
-  const url = await upload(bytes)
-  for (const node of [1, 2]) {
-    const [path, at] = [world.pathOf(node, url), (node - 1) * blockBytes]
-    writeFileSync(path, readFileSync(path).with(at, bytes[at]! ^ 1))
-  }
-  world.keepers = [1]
-  vi.spyOn(world.nodes.get(2)!.copies, 'begin').mockRejectedValue(refusal('ENOSPC'))
-  await using handle = await open(world.pathOf(1, url))
-  const sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
-  sync.mockRejectedValue(refusal('ENOSPC'))
-  if (n > 0) sync.mockResolvedValueOnce()
-  await readAtFirst(url, bytes.length)
-  const failed = expect.objectContaining({ node: 'all', error: 'Error: ENOSPC' })
-  await expect.poll(() => world.warnings, soon).toContainEqual(failed)
-  expect((await readAtFirst(url, bytes.length)).equals(bytes)).toBe(true)
-  await expect.poll(() => world.unfinished(), soon).toEqual([])
-})
+test.for([0, 1])(
+  'a repair whose sync %i fails loses no block that only this node has',
+  async (n) => {
+    const bytes = randomBytes(2 * blockBytes)
+    const url = await upload(bytes)
+    for (const node of [1, 2]) {
+      const [path, at] = [world.pathOf(node, url), (node - 1) * blockBytes]
+      writeFileSync(path, readFileSync(path).with(at, bytes[at]! ^ 1))
+    }
+    world.keepers = [1]
+    vi.spyOn(world.nodes.get(2)!.copies, 'begin').mockRejectedValue(refusal('ENOSPC'))
+    await using handle = await open(world.pathOf(1, url))
+    const sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
+    sync.mockRejectedValue(refusal('ENOSPC'))
+    if (n > 0) sync.mockResolvedValueOnce()
+    await readAtFirst(url, bytes.length)
+    const failed = expect.objectContaining({ node: 'all', error: 'Error: ENOSPC' })
+    await expect.poll(() => world.warnings, soon).toContainEqual(failed)
+    expect((await readAtFirst(url, bytes.length)).equals(bytes)).toBe(true)
+    await expect.poll(() => world.unfinished(), soon).toEqual([])
+  },
+)

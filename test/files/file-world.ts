@@ -81,6 +81,8 @@ export class FileWorld {
   paidMs = 0
   /** Ahead of the clock, ms. */
   later = 0
+  /** Waits of ten minutes and more end at once. */
+  isHurried = false
   readonly #entities = new Map<string, Entity>()
   readonly #rows = new MemoryStore()
   readonly #root = mkdtempSync(join(tmpdir(), 'flotilla-files-'))
@@ -205,7 +207,11 @@ export class FileWorld {
       post: (to, message) => this.#post(self, to, message),
       pauses: { roundMs: 20, soonMs: 20, partitionMs: 1 },
       clock: { ...clock, now: () => clock.now() + this.later },
-      timers,
+      timers: {
+        after: (ms, task) => timers.after(this.isHurried && ms >= 600_000 ? 10 : ms, task),
+        every: (ms, task) => timers.every(ms, task),
+        soon: (task) => timers.soon(task),
+      },
       logger: { ...silentLogger, warn: (fields) => void this.warnings.push(fields) },
       metrics: {
         ...noMetrics,
