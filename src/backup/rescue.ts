@@ -5,7 +5,6 @@ import { isDiskFailure } from '../errors.ts'
 import { Bucket, readS3Settings } from '../files/bucket.ts'
 import { Copies } from '../files/copies.ts'
 import { CopyDamaged } from '../files/copy-format.ts'
-import type { CopyReader } from '../files/copy-reader.ts'
 import { keeperFile } from '../files/file-store.ts'
 import { objectKey } from '../files/s3-store.ts'
 import type { FileId } from '../ids/file-id.ts'
@@ -130,20 +129,21 @@ export class Rescue implements BackupSource {
     }
   }
 
+  /** Each folder goes on where the one before has ended. One that has failed at one place may have what follows. */
   async *file(file: FileId, facts: FileFacts): AsyncGenerator<Buffer> {
-    const { size } = facts
-    for (const copies of this.#copies) {
-      if (!(await isWhole(copies, file, size))) continue
-      const reader = await copies.reader(file)
-      if (reader === null) continue
-      try {
-        return yield* reader.read(0, size)
-      } finally {
-        await reader.close()
+    let at = 0
+    for (let before = -1; before < at && at < facts.size;) {
+      before = at
+      for (const copies of this.#copies) {
+        for await (const block of soundBlocks(copies, file, facts, at)) {
+          at += block.length
+          yield block
+        }
       }
     }
     if (this.#bucket === null) return
-    yield* objectParts(this.#bucket, objectKey(partitionOf(file, this.partitions), file), facts)
+    const key = objectKey(partitionOf(file, this.partitions), file)
+    yield* objectParts(this.#bucket, key, at, facts.size)
   }
 }
 
@@ -154,9 +154,10 @@ export class Rescue implements BackupSource {
 async function* objectParts(
   bucket: Bucket,
   key: string,
-  { size }: FileFacts,
+  first: number,
+  size: number,
 ): AsyncGenerator<Buffer> {
-  for (let from = 0; from < size; from += partBytes) {
+  for (let from = first; from < size; from += partBytes) {
     const to = Math.min(size, from + partBytes)
     const part = await bucket.readPart(key, from, to).catch(unusable)
     if (part?.length !== to - from) return
@@ -191,19 +192,16 @@ async function newerRows({ log, rows: stored }: RescueSource, id: GroupId): Prom
   return inRange.sort((a, b) => Buffer.compare(a.key, b.key))
 }
 
-/** A bad sector costs one copy. Other errors end the rescue, because the operator can cure them. */
-async function isWhole(copies: Copies, file: FileId, size: number): Promise<boolean> {
-  let reader: CopyReader | null = null
+/** Ends at the first damage, or a bad sector. Other errors end the rescue, because the operator can cure them. */
+async function* soundBlocks(
+  copies: Copies,
+  file: FileId,
+  { hash, size }: FileFacts,
+  from: number,
+): AsyncGenerator<Buffer> {
   try {
-    reader = await copies.reader(file)
-    if (reader === null) return false
-    let bytes = 0
-    for await (const part of reader.read(0, size)) bytes += part.length
-    return bytes === size
+    if (from < size) yield* copies.read(file, { hash, from, to: size })
   } catch (error) {
-    if (error instanceof CopyDamaged || isDiskFailure(error)) return false
-    throw error
-  } finally {
-    await reader?.close()
+    if (!(error instanceof CopyDamaged || isDiskFailure(error))) throw error
   }
 }

@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { missingFilesText } from '../../src/cli/commands/backup-texts.ts'
 import { program } from '../../src/cli/program.ts'
+import { blockBytes } from '../../src/files/copy-format.ts'
 import { CopyReader } from '../../src/files/copy-reader.ts'
 import { keeperFile } from '../../src/files/file-store.ts'
 import { startNode } from '../../src/node/start-node.ts'
@@ -14,12 +15,13 @@ import { RawClient } from '../e2e/raw-client.ts'
 /** A stopped node that keeps one file itself. */
 const dir = mkdtempSync(join(tmpdir(), 'flotilla-rescue-files-'))
 const data = join(dir, 'n1')
+const content = randomBytes(2 * blockBytes + 1)
 
 beforeAll(async () => {
   const node = await startNode({ data })
   const anna = await RawClient.signUp(node.client, 'anna')
   const body = new FormData()
-  body.append('file', new Blob([randomBytes(100)]), 'a')
+  body.append('file', new Blob([content]), 'a')
   const headers = { 'x-tinode-apikey': node.apiKey, 'x-tinode-auth': `Token ${anna.token}` }
   const made = await fetch(`http://${node.client}/v0/file/u/`, { method: 'POST', headers, body })
   expect(made.status).toBe(200)
@@ -60,6 +62,21 @@ test('a copy that the disk cannot read is passed over', async () => {
   failToRead(copy, 'EIO')
   expect((await rescue(folder, data)).manifest).toMatchObject({ files: [{}], missingFiles: [] })
   expect((await rescue(folder)).manifest.missingFiles).toEqual([`fil:${basename(copy)}`])
+})
+
+/** A folder whose copy is damaged in these blocks. */
+function damagedIn(...blocks: number[]): string {
+  const { folder, copy } = twin()
+  const bytes = readFileSync(copy)
+  for (const block of blocks) bytes[block * blockBytes]! ^= 1
+  writeFileSync(copy, bytes)
+  return folder
+}
+
+test('a file is put together from damaged copies, if each block is good in one', async () => {
+  const [first, second] = [damagedIn(0, 2), damagedIn(1)]
+  expect((await rescue(first, second)).manifest).toMatchObject({ files: [{}], missingFiles: [] })
+  expect((await rescue(first, damagedIn(2))).manifest.missingFiles).toHaveLength(1)
 })
 
 test('a copy that the operator may not read is not given up', async () => {
