@@ -141,7 +141,8 @@ export class FileManifest implements Entity {
     if (this.#manifest?.file === undefined) return respond(false)
     const { file, uid } = this.#manifest
     this.#set({ uid, named: 0, shown: 0, since: env.now, isTakenDown: true })
-    const detail = `uploaded ${uid === '' ? 'at a sign-up' : `by ${uid}`}`
+    const uploaded = `uploaded ${uid === '' ? 'at a sign-up' : `by ${uid}`}`
+    const detail = file.hash === '' ? 'its manifest could not be parsed' : uploaded
     const entry = audited(env, admin, 'delete file', this.name, detail)
     return respond({ uid, changed: true }, [...usage(uid, -1, -file.size), entry])
   }
@@ -150,6 +151,11 @@ export class FileManifest implements Entity {
     this.#manifest = manifest
     this.#dirty = true
   }
+}
+
+/** Stands for a manifest that cannot be parsed, only to be taken down. Nobody knows its uploader and size, so their quota stays. */
+export function unknownManifest(): Manifest {
+  return { file: { size: 0, type: '', hash: '', at: 0 }, uid: '', named: 0, shown: 0, since: 0 }
 }
 
 /** Nothing changes such a manifest. Whoever looks for the file is told that there is none, so its copies go. */

@@ -1,8 +1,10 @@
+import { isFileId } from '../ids/file-id.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Entity, Row } from './entity.ts'
+import { unknownManifest } from './file-manifest.ts'
 import { endOfStep, openEntity, openInSteps } from './open.ts'
 import type { Write } from './outcome.ts'
 import { TimeMarks } from './retention.ts'
@@ -13,7 +15,7 @@ import { TopicState } from './topic-state.ts'
 import { UserRecord } from './user-record.ts'
 
 /**
- * What can be read of a topic or user with rows that cannot be parsed. It is good for nothing but being deleted by the usual
+ * What can be read of a topic, user or file with rows that cannot be parsed. It is good for nothing but being deleted by the usual
  * rule: what is missing may be a ban, or that a message was deleted.
  */
 export interface Remains {
@@ -42,12 +44,16 @@ const isOwn = (row: Row, key: Uint8Array): boolean =>
   row.table === tables.self && row.key.length === key.length && row.key[0] === key[0]
 const accountKey = new Uint8Array(0)
 
-/** Yields between steps. Null: it is neither a topic nor a user. `now`: ms. Throws if not even the rest can be opened. */
+/** Yields between steps. Null: it is no topic, user or file. `now`: ms. Throws if not even the rest can be opened. */
 export function* remainsOf(
   name: string,
   stored: StoredRows,
   now: number,
 ): Generator<void, Remains | null> {
+  if (isFileId(name)) {
+    const madeUp = [own(new Uint8Array(0), jsonRow(unknownManifest()))]
+    return { entity: openEntity(name, madeUp), removals: [], madeUp }
+  }
   const uid = parseUserId(name)
   if (uid === null && (name[3] === ':' || kindOf(name as TopicName) === 'fnd')) return null
   const sieve = uid === null ? topicSieve(name as TopicName, stored.ends) : userSieve(uid, now)

@@ -6,6 +6,7 @@ import type { Fact } from '../chat/fact.ts'
 import type { Outcome, Write } from '../chat/outcome.ts'
 import type { Remains } from '../chat/remains.ts'
 import { respond } from '../chat/replies.ts'
+import { isFileId } from '../ids/file-id.ts'
 import type { Logger } from '../ports.ts'
 
 /** Thrown for each request to an entity whose rows cannot be parsed. Nothing has changed. */
@@ -47,8 +48,9 @@ export class StandIn implements Entity {
     if (this.#deleted !== null) return this.#deleted.ask(ask, env)
     // After a refusal the sweeper would stay away for an hour, also from what a deletion leaves to it.
     if (ask.kind === 'sweep') return respond(false)
-    const isMeant =
-      'evenUnreadable' in ask && (ask.kind === 'close') === this.name.startsWith('usr')
+    const isMeant = isFileId(this.name)
+      ? ask.kind === 'file-delete'
+      : 'evenUnreadable' in ask && (ask.kind === 'close') === this.name.startsWith('usr')
     if (!isMeant || this.#remains === null) throw new Unreadable(this.name)
     const { entity, removals, madeUp } = this.#remains
     // The last of them go in the entry that deletes. So whoever owns it in between cannot open it either.

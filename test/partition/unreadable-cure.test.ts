@@ -8,6 +8,7 @@ import { numberKey, rowVersion } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { selfKeys } from '../../src/chat/topic-rows.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { userIdBytes } from '../../src/ids/user-id.ts'
 import { decodeEffects } from '../../src/partition/effect.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
@@ -50,7 +51,7 @@ async function scene(name: string, spoil: (rows: Row[]) => Row[]) {
       })),
     )
   for (const [to, rows] of w.rows) await write(to, rows.values())
-  await write(name, spoil([...w.rows.get(name)!.values()]))
+  await write(name, spoil([...(w.rows.get(name)?.values() ?? [])]))
   const step = async (ms = 1): Promise<void> => {
     it.time.advance(ms)
     await it.run()
@@ -219,4 +220,15 @@ test('nothing is deleted if a newer version has written another of the rows', as
   ])
   expect(await operator.deleteTopic(team, admin)).toMatchObject(failed)
   expect(await stored(tables.messages)).toHaveLength(5)
+})
+
+test('a file whose manifest cannot be parsed is deleted for good', async () => {
+  const file = fileIdFromBytes(Buffer.alloc(16, 1))
+  const { operator, order, newOwner } = await scene(file, cut(tables.self, new Uint8Array(0)))
+  expect(await order(file, { kind: 'file-find' })).toEqual({ why: 'internal' })
+  expect(await order(file, { kind: 'file-sweep', graceMs: 0 })).toEqual({ why: 'internal' })
+  expect(await operator.files.delete(file, admin)).toMatchObject({ value: { changed: true } })
+  await newOwner()
+  expect(await order(file, { kind: 'file-find' })).toBe(null)
+  expect(await order(file, { kind: 'file-begin', uid: anna })).toBe('gone')
 })

@@ -78,7 +78,7 @@ const deleteCommand: CommandModule<object, PeopleArguments & { name: string; yes
     }
     const { uid, changed } = await deleteFile(file, where)
     if (json) return printJson({ deleted: file, uploader: uid, changed })
-    const uploaded = uid === '' ? 'at a sign-up' : `by ${uid}`
+    const uploaded = uid === '' ? 'at a sign-up, or nobody knows by whom' : `by ${uid}`
     say(`${file} ${changed ? 'is deleted' : 'was deleted already'}. It was uploaded ${uploaded}`)
     say(
       'Not reached: older backups, what devices and proxies have kept, and other uploads of the same content',
