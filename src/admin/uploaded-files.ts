@@ -1,8 +1,10 @@
+import { unknownSize } from '../chat/admin-views.ts'
 import type { ListedFile } from '../chat/admin-views.ts'
 import type { DeletedFile } from '../chat/file-request.ts'
 import type { Inspection } from '../edge/inspection.ts'
 import type { Topics } from '../edge/topics.ts'
 import { parseFileName } from '../ids/file-id.ts'
+import type { FileId } from '../ids/file-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { AdminAnswer } from './administration.ts'
 import { refusalOf } from './admin-refusals.ts'
@@ -17,6 +19,8 @@ export interface UploadedFilesDeps {
 
 export interface FilesPage {
   readonly files: readonly ListedFile[]
+  /** Files whose manifests cannot be parsed, so that they may be anybody's. Missing: the node is too old to say it. */
+  readonly unreadable?: readonly FileId[]
   /** Ask again with it for those that follow, also if this page has none. Null: these are the last. */
   readonly next: string | null
 }
@@ -38,11 +42,16 @@ export class UploadedFiles {
     if (!user.ok) return user
     const [partition, name = ''] = after.split(' ')
     const place = { partition: Number(partition) || 1, name: parseFileName(name) ?? '' }
-    const isTheirs = ({ uid }: ListedFile): boolean => uid === user.value
-    const page = await this.#deps.inspection.list('files', place, isTheirs, pageRows)
+    const mayBeTheirs = (it: ListedFile): boolean =>
+      it.uid === user.value || it.size === unknownSize
+    const page = await this.#deps.inspection.list('files', place, mayBeTheirs, pageRows)
     if (page === undefined) return refusalOf('files-unanswered')
-    const { found: files, next } = page
-    const value = { files, next: next === null ? null : `${next.partition} ${next.name}` }
+    const { found, next } = page
+    const value = {
+      files: found.filter(({ size }) => size !== unknownSize),
+      unreadable: found.filter(({ size }) => size === unknownSize).map(({ file }) => file),
+      next: next === null ? null : `${next.partition} ${next.name}`,
+    }
     return { ok: true, value }
   }
 

@@ -46,6 +46,9 @@ export interface FoundAccount {
 /** The `seq` of a listed group with a row that cannot be parsed. What else is not known of it is empty, 0 or missing. */
 export const unknownSeq = -1
 
+/** The `size` of a listed file whose manifest cannot be parsed. The rest but its id is empty, 0 or false. */
+export const unknownSize = -1
+
 /** A group in the answer to a search by an administrator. Times in ms. */
 export interface FoundGroup {
   readonly topic: TopicName

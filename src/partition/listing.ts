@@ -1,4 +1,4 @@
-import { unknownSeq } from '../chat/admin-views.ts'
+import { unknownSeq, unknownSize } from '../chat/admin-views.ts'
 import type { FoundAccount, FoundGroup, AdminLists, ListedFile } from '../chat/admin-views.ts'
 import { auditEntryOf, auditPageKeys } from '../chat/audit.ts'
 import type { AuditEntry, AuditQuery } from '../chat/audit.ts'
@@ -65,7 +65,19 @@ export async function listEntities(
 /** Manifests that one page looks at. Each is one short row, and they are read together. */
 const maxListedFiles = 500
 
-/** Lists the files of a partition behind `after`. What is still coming, is taken down or cannot be parsed is left out. */
+const unknownFile = {
+  uid: '',
+  size: unknownSize,
+  type: '',
+  at: 0,
+  named: 0,
+  isPublic: false,
+} as const
+
+/**
+ * Lists the files of a partition behind `after`. What is still coming or is taken down is left out. One whose manifest cannot
+ * be parsed is listed: whoever erases a user must learn that it may be theirs.
+ */
 export async function listUploads(rows: PartitionRows, after: string): Promise<Listing> {
   const from = after === '' ? fileRange.gte : behindEntity(entityKey(after))
   const page = await rows.between(from, fileRange.lt, { limit: maxListedFiles })
@@ -74,6 +86,7 @@ export async function listUploads(rows: PartitionRows, after: string): Promise<L
   for (const [key, value] of page) {
     last = fileIdFromBytes(entityOf(key), 1)
     const manifest = ifReadable(() => decodeManifest(value))
+    if (manifest === undefined) found.push({ file: last, ...unknownFile })
     if (manifest?.file === undefined) continue
     const { size, type, at } = manifest.file
     const named = manifest.isDeleted === true ? 0 : manifest.named

@@ -9,6 +9,7 @@ import { tables } from '../../src/chat/tables.ts'
 import { maxGoneTopics } from '../../src/chat/user-record.ts'
 import { eraseCommand } from '../../src/cli/commands/erase-user.ts'
 import { CommandFailed } from '../../src/cli/exit-codes.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { sysTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdBytes } from '../../src/ids/user-id.ts'
@@ -138,6 +139,16 @@ test('a group that cannot be read is named, and holds up nothing', async () => {
   await expect(erase()).rejects.toThrow(`${ben} is erased, but ${other} cannot be read`)
   expect(authorsIn(team)).toEqual([anna])
   expect(w.ask(ben, { kind: 'account' })).toMatchObject({ state: 'del', erased: true })
+})
+
+test.for([null, other])('a file that may be theirs is named, also beside %s', async (group) => {
+  const file = fileIdFromBytes(Buffer.alloc(16))
+  gaps['was restored']()
+  unreadable = group
+  uploads = () => ({ files: [], unreadable: [file], next: null })
+  const says = new RegExp(`^${ben} is erased, but ${group ?? ''}.*file delete.*${file}`, 's')
+  await expect(erase()).rejects.toThrow(says)
+  expect(authorsIn(team)).toEqual([anna])
 })
 
 test('files that cannot be listed hold up nothing else, and the command says that they are left', async () => {

@@ -6,6 +6,7 @@ import { userOperations } from '../../src/api/user-operations.ts'
 import { numberKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { scheduledOf } from '../../src/edge/scheduled.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
 import { fndTopic, grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
@@ -16,9 +17,10 @@ import { account, Client, World } from './world.ts'
 
 const [anna, ben] = [userIdFromHalves(3, 1), userIdFromHalves(3, 2)]
 const [good, bad] = [grpTopic(9, 1), grpTopic(9, 2)]
+const file = fileIdFromBytes(Buffer.alloc(16, 1))
 const subs = { kind: 'get', query: { what: ['sub'] } } as const
 
-/** Anna and Ben have a chat, and are in two groups. Then Ben's account and one group become unreadable. */
+/** Anna and Ben have a chat, and are in two groups. Then Ben's account, one group and a file become unreadable. */
 async function spoilt() {
   const world = await new World(3).start(1)
   for (const uid of [anna, ben]) await account(world, 1, uid, uid, 'auth', {}, ['travel'])
@@ -32,7 +34,7 @@ async function spoilt() {
   b.gone()
   await world.settle(2_000)
   const { store, partition } = world.node(3)
-  for (const name of [bad, ben]) {
+  for (const name of [bad, ben, file]) {
     const row = rowKey(entityKey(name), tables.self, new Uint8Array(0))
     const key = Buffer.concat([partition(world.groupOf(name).id).rows.prefix, row])
     await store.write([{ key, value: Uint8Array.of(1) }])
@@ -142,6 +144,14 @@ test('administrators find the unreadable group until they delete it; the API lis
   expect(page).toMatchObject({ groups: [{ topic: good }] })
   await settled(people.deleteTopic(bad, 'root'))
   expect(await listed()).toEqual([good])
+})
+
+test('the files of a user come with those of which nobody knows the uploader', async () => {
+  const { world } = await spoilt()
+  const { hub } = world.node(2)
+  const people = new People({ topics: hub, inspection: hub.inspection, clock: world.time } as any)
+  const [page] = await Promise.all([people.files.list(anna, ''), world.settle()])
+  expect(page).toMatchObject({ value: { files: [], unreadable: [file], next: null } })
 })
 
 test('a search of messages in all topics goes on behind one with an unreadable message', async () => {

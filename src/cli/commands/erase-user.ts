@@ -3,13 +3,14 @@ import type { CommandModule } from 'yargs'
 import type { Changed } from '../../admin/people.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
 import type { AccountFacts } from '../../chat/admin-views.ts'
+import type { FileId } from '../../ids/file-id.ts'
 import { sysTopic } from '../../ids/topic-name.ts'
 import { AdminRefused } from '../cluster/admin-client.ts'
 import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
-import { deleteFile, uploadedBy } from './file.ts'
+import { deleteFile, unreadableFilesText, uploadedBy } from './file.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import { removeWritten } from './remove-written.ts'
 import { allGroups, TopicsUnreadable, visitWrittenIn } from './written-in.ts'
@@ -46,13 +47,17 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
       account.erased !== true &&
       (await withCure(uid, 'may be deleted, but is not erased yet', forget(uid, where)))
     const filesLeft = 'is erased, but files of theirs may be left'
-    const files = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
+    const { files, left } = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
     const tracesLeft = 'is erased, but groups may still know them'
     unreadable.push(...(await withCure(uid, tracesLeft, tellUnlisted(account, where, line))))
     const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     line.end()
-    if (unreadable.length > 0) {
-      throw new TopicsUnreadable([...new Set(unreadable)], `${uid} is erased, but `)
+    const faults = [
+      ...(unreadable.length > 0 ? [new TopicsUnreadable([...new Set(unreadable)]).message] : []),
+      ...(left.length > 0 ? [unreadableFilesText(left)] : []),
+    ]
+    if (faults.length > 0) {
+      throw new CommandFailed('failed', `${uid} is erased, but ${faults.join('\nAnd ')}`)
     }
     const dueAt = backups === null ? null : (backups.newestAt ?? Date.now()) + backups.everyMs
     if (json) {
@@ -131,14 +136,19 @@ async function tellUnlisted(
   return unreadable
 }
 
-/** Whoever names them. The account is gone by now, so no more come. Returns how many they were. */
-async function deleteUploads(uid: string, where: Whereabouts, line: ProgressLine): Promise<number> {
+/** Whoever names them. The account is gone by now, so no more come. Returns how many they were, and which may be left. */
+async function deleteUploads(
+  uid: string,
+  where: Whereabouts,
+  line: ProgressLine,
+): Promise<{ readonly files: number; readonly left: readonly FileId[] }> {
   let files = 0
-  for await (const { file } of uploadedBy(uid, where)) {
+  const left: FileId[] = []
+  for await (const { file } of uploadedBy(uid, where, left)) {
     await deleteFile(file, where)
     if (++files % shownAtOnce === 0) line.progress(`${files} files of ${uid}`)
   }
-  return files
+  return { files, left }
 }
 
 /** `topics`: those of the user's list, and others in which they have written. */

@@ -8,20 +8,29 @@ import { whereaboutsOptions } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, printList, say } from '../output.ts'
-import { sizeText } from './backup-texts.ts'
+import { firstFaults, sizeText } from './backup-texts.ts'
 import { askPeople, jsonOption } from './people-call.ts'
 import type { PeopleArguments } from './people-call.ts'
 
-/** All that a user has uploaded, and the cluster still keeps. */
-export async function* uploadedBy(who: string, where: Whereabouts): AsyncGenerator<ListedFile> {
+/** All that a user has uploaded, and the cluster still keeps. Adds to `unreadable` the files that may be anybody's. */
+export async function* uploadedBy(
+  who: string,
+  where: Whereabouts,
+  unreadable: FileId[],
+): AsyncGenerator<ListedFile> {
   for (let after: string | null = ''; after !== null;) {
     const query: Record<string, string> = { after }
     const page: FilesPage = await askPeople(where, (admin) =>
       admin.people('GET', ['users', who, 'files'], { query }),
     )
     yield* page.files
+    unreadable.push(...(page.unreadable ?? []))
     after = page.next
   }
+}
+
+export function unreadableFilesText(files: readonly FileId[]): string {
+  return `these files may be theirs: their manifests cannot be parsed. Read docs/operating/running.md, or give them up with flotilla file delete:\n${firstFaults(files)}`
 }
 
 export function deleteFile(file: FileId, where: Whereabouts): Promise<DeletedFile> {
@@ -38,7 +47,9 @@ const listCommand: CommandModule<object, PeopleArguments & { who: string }> = {
       .option('json', jsonOption) as never,
   handler: async ({ who, json, ...where }) => {
     const files: ListedFile[] = []
-    for await (const file of uploadedBy(who, where)) files.push(file)
+    const unreadable: FileId[] = []
+    for await (const file of uploadedBy(who, where, unreadable)) files.push(file)
+    if (unreadable.length > 0) say(unreadableFilesText(unreadable))
     files.sort((a, b) => a.at - b.at)
     if (json) return printJson({ files })
     printList(
