@@ -64,6 +64,12 @@ groups:
         annotations:
           summary: The cluster should back itself up, and no node sees a backup of it
           cure: Each node logs why it could not take one, and `flotilla doctor` shows it. Then make one by hand with `flotilla backup create`.
+      - alert: FlotillaBackupDamaged
+        expr: increase(flotilla_backup_damaged_parts_total[1d]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} has found damaged parts in the place of the backups'
+          cure: It has written them again if the cluster still has their content. Check that disk or bucket, and the backups with `flotilla backup verify`.
       - alert: FlotillaClientCertificateEnds
         expr: (flotilla_client_certificate_end_timestamp_seconds > 0) - time() < 14 * 86400
         labels: { severity: warning }

@@ -32,7 +32,7 @@ export class Repository {
   readonly unusable = new Map<string, string>()
   /** Of those, the ones that the place has failed to give, and that may well be whole. */
   readonly notGiven = new Map<string, PlaceFailed>()
-  /** Paths of the chunks that were read back and were damaged. The caller should tell of them. */
+  /** Paths of the chunks that were read, for whatever reason, and were damaged. The caller should tell of them. */
   readonly rotten = new Set<string>()
   /** Called whenever the work gets on; throws if it is to stop. Renewing the mark does not count: that goes on beside a call that hangs. */
   readonly onStep: () => void
@@ -166,10 +166,15 @@ export class Repository {
     const path = pathOf(name)
     const packed = await this.#read(path)
     if (packed === null) throw damaged(path)
-    const content = await this.#seal.unpack(packed, path)
-    if (this.#seal.nameOf(content) !== name) throw damaged(path)
-    this.#known.add(name)
-    return content
+    try {
+      const content = await this.#seal.unpack(packed, path)
+      if (this.#seal.nameOf(content) !== name) throw damaged(path)
+      this.#known.add(name)
+      return content
+    } catch (error) {
+      if (isDamage(error)) this.rotten.add(path)
+      throw error
+    }
   }
 
   /** Throws BackupUnusable if a chunk of this backup is not there. The mark is no lock: a write that has hung can put it back. */

@@ -12,6 +12,8 @@ const vanished =
   'the backups that were in the place are gone. Is it mounted? If they were removed on purpose, take the first new one by hand: flotilla backup create PLACE'
 const silent =
   'the place with the backups does not answer, and until it does this node takes none. Look at the share and its server. If this stays when they work again, restart this node'
+const rottenCure =
+  'They were written again if the cluster still has their content. Check the disk or the bucket, and the backups that you keep: flotilla backup verify PLACE ID'
 
 export interface BackupScheduleDeps {
   /** A new backup is due when the newest is this old, ms. */
@@ -22,8 +24,8 @@ export interface BackupScheduleDeps {
   isOfAnother(): Promise<boolean>
   /** True at one node of the cluster at most: it takes the backups. */
   isInCharge(): boolean
-  /** Takes one. Rejects with what an operator must know. */
-  create(): Promise<void>
+  /** Takes one. Rejects with what an operator must know. `onRotten` gets the parts that it has found damaged in the place. */
+  create(onRotten: (paths: readonly string[]) => void): Promise<void>
   readonly clock: Pick<Clock, 'now'>
   readonly timers: Timers
   readonly metrics: Metrics
@@ -57,6 +59,7 @@ export class BackupSchedule {
   readonly #deps: BackupScheduleDeps
   readonly #newest: Gauge
   readonly #failures: Counter
+  readonly #rotten: Counter
   readonly #lookEveryMs: number
   readonly #stop: Cancel
   #newestAt: number | null = null
@@ -83,6 +86,10 @@ export class BackupSchedule {
     this.#failures = metrics.counter(
       'backup_failures_total',
       'Backups that this node began by itself and could not finish, and looks at the place with the backups that failed',
+    )
+    this.#rotten = metrics.counter(
+      'backup_damaged_parts_total',
+      'Parts that the backups of this node have found damaged in their place',
     )
     this.#lookEveryMs = Math.min(lookEveryMs, everyMs / 10)
     this.#stop = timers.every(this.#lookEveryMs, () => void this.#look(true))
@@ -139,12 +146,20 @@ export class BackupSchedule {
     const { clock } = this.#deps
     const before = { newestAt: this.#newestAt ?? 0, beganAt: clock.now() }
     try {
-      await this.#deps.create()
+      await this.#deps.create((paths) => this.#tellRotten(paths))
       this.#failedBackup = null
     } catch (error) {
       this.#failedBackup = { ...before, endedAt: clock.now(), why: asError(error).message }
       throw error
     }
+  }
+
+  #tellRotten(paths: readonly string[]): void {
+    this.#rotten.add(paths.length)
+    this.#deps.logger.warn(
+      { parts: paths.length, first: paths[0], cure: rottenCure },
+      'parts of backups were damaged in their place',
+    )
   }
 
   /** Throws if the place has lost its backups. */

@@ -15,6 +15,8 @@ export interface BackupProcessDeps {
   /** Ends it. */
   readonly signal: AbortSignal
   readonly timers: Pick<Timers, 'after'>
+  /** It has found these parts damaged in the place. */
+  readonly onRotten: (paths: readonly string[]) => void
 }
 
 /**
@@ -23,7 +25,7 @@ export interface BackupProcessDeps {
  */
 export function backUpInProcess(
   words: readonly string[],
-  { adminToken, signal, timers }: BackupProcessDeps,
+  { adminToken, signal, timers, onRotten }: BackupProcessDeps,
 ): Promise<void> {
   const program = join(packageFolder(), 'dist/src/cli/flotilla.cjs')
   const env = { ...process.env, FLOTILLA_ADMIN_TOKEN: adminToken }
@@ -47,6 +49,9 @@ export function backUpInProcess(
       if (says.length < maxSaid) says += more
     })
     child.on('message', awaitStep).on('error', reject)
+    child.on('message', (message: 'step' | { readonly rotten: readonly string[] }) => {
+      if (message !== 'step') onRotten(message.rotten)
+    })
     child.on('close', (code, by) => {
       if (code === 0) resolve()
       else reject(new Error(says.trim() || `the process of the backup ended with ${code ?? by}`))

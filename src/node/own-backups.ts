@@ -36,8 +36,13 @@ export function ownBackups(
     ids: () => read(repository.ids()),
     isOfAnother: () => read(repository.isOfAnother(disks())),
     isInCharge: () => meta.isLeader,
-    create: () =>
-      backUpInProcess(words, { adminToken: secrets.adminToken, signal: ending.signal, timers }),
+    create: (onRotten) =>
+      backUpInProcess(words, {
+        adminToken: secrets.adminToken,
+        signal: ending.signal,
+        timers,
+        onRotten,
+      }),
     clock,
     timers,
     metrics,

@@ -21,6 +21,7 @@ class Cluster {
   /** The place answers when this resolves. */
   silence: Promise<void> | null = null
   isBegun = false
+  rotten: string[] = []
   readonly warnings: object[] = []
   readonly nodes = [1, 2].map((node) => this.start(node))
 
@@ -34,7 +35,8 @@ class Cluster {
       },
       isOfAnother: async () => this.isOfAnother,
       isInCharge: () => this.leader === node,
-      create: async () => {
+      create: async (onRotten) => {
+        if (this.rotten.length > 0) onRotten(this.rotten)
         this.isBegun = true
         if (this.fault !== null) throw this.fault
         this.by.push(node)
@@ -208,3 +210,11 @@ test.for([1, 2])(
     expect(cluster.nodes[0]!.facts().failure).toBe('')
   },
 )
+
+test('a backup that has mended parts is no failure, but the log tells of them', async () => {
+  const cluster = new Cluster()
+  cluster.rotten = ['chunks/aa/aa1', 'chunks/bb/bb2']
+  await cluster.pass(1)
+  expect(cluster.warnings).toMatchObject([{ parts: 2, first: 'chunks/aa/aa1' }])
+  expect(cluster.nodes[0]!.facts().failure).toBe('')
+})

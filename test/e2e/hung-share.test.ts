@@ -5,9 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { backupId } from '../../src/backup/manifest.ts'
+import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { backUpInProcess, backupStepMs } from '../../src/node/backup-process.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { TestCluster, until } from './cluster.ts'
+import { RawClient } from './raw-client.ts'
 
 test('a node whose folder of backups hangs starts, says so, and ends when it is stopped', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-share-'))
@@ -28,16 +30,20 @@ test('a node whose folder of backups hangs starts, says so, and ends when it is 
   expect(readFileSync(logFile, 'utf8')).toContain('the folder of backups hangs')
 })
 
-test('a backup that hangs is killed, and one that gets on may take longer', async () => {
+test('a backup that hangs is killed, one that gets on may take longer, and one tells what has rotted', async () => {
   await using cluster = await TestCluster.start(1)
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-share-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const [time, ending] = [new VirtualTime(0), new AbortController()]
   onTestFinished(() => ending.abort())
+  const anna = await RawClient.signUp(cluster.nodes[0]!.client, 'anna') // so that a backup has parts
+  anna.close()
   const adminToken = (await cluster.flotilla('admin', 'token')).out.trim()
   const words = [folder, '--admin', cluster.nodes[0]!.admin]
+  const rotten: string[] = []
+  const onRotten = (paths: readonly string[]) => void rotten.push(...paths)
   const backUp = (timers: Pick<VirtualTime, 'after'>) =>
-    backUpInProcess(words, { adminToken, signal: ending.signal, timers })
+    backUpInProcess(words, { adminToken, signal: ending.signal, timers, onRotten })
 
   const mark = join(folder, 'running')
   execFileSync('mkfifo', [mark])
@@ -59,4 +65,14 @@ test('a backup that hangs is killed, and one that gets on may take longer', asyn
     },
   })
   expect(time.now() - began).toBeGreaterThan(backupStepMs)
+
+  // A month later the next backup reads all parts back.
+  const place = openRepository(folder, undefined)
+  const made = await place.manifest((await place.ids())[0]!)
+  await place.save({ ...made, at: made.at - 31 * 86_400_000 })
+  const parts = await place.storage.list('chunks')
+  for (const part of parts) writeFileSync(join(folder, part), 'rotten')
+  await backUp(time)
+  expect(rotten).not.toEqual([])
+  expect(parts).toEqual(expect.arrayContaining(rotten))
 })

@@ -77,7 +77,6 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
             removed.push(...(await to.prune(keep ?? Infinity, backupId(cut.at), spared)))
           }
           const manifest = await withRoom(() => createBackup(cut, to, about, shownOn(line)), prune)
-          tellRotten([...to.rotten])
           const { erased = [] } = manifest
           const erasedFrom = await withRoom(() => eraseFromAll(erased, to, spared), prune)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
@@ -97,7 +96,8 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
             failure: faults.filter(Boolean).join('\n'),
           }
         }
-        return await endingWith(write, () => cut.end())
+        // Also a backup that fails may have mended parts, and no later one would find them.
+        return await endingWith(write, () => cut.end()).finally(() => reportRotten([...to.rotten]))
       })
     })
     line.end()
@@ -121,6 +121,12 @@ function stepsToNode(): () => void {
     lastAt = performance.now()
     process.send?.('step', undefined, undefined, () => {})
   }
+}
+
+/** A node that has started this process reads what it says only if it fails. */
+function reportRotten(paths: readonly string[]): void {
+  tellRotten(paths)
+  if (paths.length > 0) process.send?.({ rotten: paths }, undefined, undefined, () => {})
 }
 
 /** If the place is full, `write` gets a second try. A cluster that may not use the place is refused before it writes. */
