@@ -83,6 +83,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
     'types:chat',
     'wire',
     'store',
+    'tcp',
     'peer',
     'group',
     'meta',

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { openSpanSource, PublishSpans } from '../../src/node/publish-spans.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
@@ -57,4 +57,26 @@ test('a collector gets one trace of the node of the client and of the owner', as
   const took = (span: Span): number =>
     Number(BigInt(span.endTimeUnixNano) - BigInt(span.startTimeUnixNano)) / 1e6
   expect([took(whole), took(part)]).toEqual([4, 2])
+})
+
+test('a collector may answer before it has read the spans, and then reset the connection', async () => {
+  const collector = createServer(({ socket }) => {
+    socket.write('HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\n\r\n')
+    socket.resetAndDestroy()
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => void collector.close())
+  await once(collector, 'listening')
+  const url = `http://127.0.0.1:${(collector.address() as AddressInfo).port}/v1/traces`
+  const uncaught: unknown[] = []
+  const hear = (error: unknown): void => void uncaught.push(error)
+  process.on('uncaughtException', hear)
+  onTestFinished(() => void process.off('uncaughtException', hear))
+
+  for (let batch = 0; batch < 2; batch++) {
+    const source = await openSpanSource([url], 'n1')
+    // Within one machine the kernel takes megabytes at once. Between two, 500 usual spans are enough.
+    source.tracer.startSpan('x'.repeat(16 * 1024 * 1024)).end()
+    await expect(source.close()).rejects.toThrow('Unauthorized')
+  }
+  expect(uncaught).toEqual([])
 })
