@@ -18,6 +18,7 @@ import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
 import { tlsServer } from '../session/tls-server.ts'
+import { cutIfGone } from '../tcp/cut-if-gone.ts'
 import { CallGate, ignoreDeadline, refuseCompressed } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
@@ -148,6 +149,9 @@ export class GrpcServer implements ConnectionServer {
     const name = `${socket.remoteAddress}:${socket.remotePort}`
     this.#sockets.set(name, socket)
     socket.on('close', () => this.#sockets.delete(name))
+    // Pings do not end a connection whose write hangs.
+    const stopLooking = this.#deps.timers.every(pingMs, () => cutIfGone(socket))
+    socket.on('close', stopLooking)
     this.#injector?.injectConnection(socket)
   }
 

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions } from 'node:tls'
 import type { CertificateSource } from '../ports.ts'
+import { cutIfGone } from '../tcp/cut-if-gone.ts'
 import { socketName } from '../tcp/socket-name.ts'
 import { cutAtClose } from './cut-at-close.ts'
 
@@ -18,6 +19,8 @@ export function tlsServer<S extends Server>(
   certificate.onChange((fresh) => server.setSecureContext({ ...tls, ...fresh }))
   // Node only reports it. First, because HTTPS passes it on as a broken request, whose answer could never be sent.
   server.prependListener('tlsClientError', (_error, socket) => socket.destroy())
+  // TLS writes the last bytes of its handshake after this event.
+  server.on('secureConnection', (socket) => setImmediate(cutIfGone, socket))
   cutHandshakesAtClose(server)
   return server
 }

@@ -1,9 +1,12 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { connect as connectHttp2 } from 'node:http2'
 import { connect as connectPlain, createServer } from 'node:net'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Duplex } from 'node:stream'
 import { connect, createServer as createTlsServer } from 'node:tls'
 import type { TLSSocket } from 'node:tls'
 import { credentials } from '@grpc/grpc-js'
@@ -13,8 +16,11 @@ import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-ce
 import { trusting } from '../../src/cli/cluster/client-target.ts'
 import { splitAddress } from '../../src/config/address.ts'
 import { grpcProtocol } from '../../src/grpc/grpc-protocol.ts'
+import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import type { CertificateSource, TlsCredentials } from '../../src/ports.ts'
+import type { ConnectionServerDeps, SessionConnection } from '../../src/session/client-protocol.ts'
+import { TurnFlusher } from '../../src/session/send-queue.ts'
 import { tlsServer } from '../../src/session/tls-server.ts'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -192,4 +198,76 @@ test('gRPC goes by TLS, too: with the latest certificate, and behind a PROXY hea
   expect(addresses).toEqual(['10.1.2.1', '10.1.2.2'])
   for (const client of clients) client.close()
   proxy.close()
+})
+
+/** The connections that servers take from now on. */
+function acceptedSockets(): readonly Socket[] {
+  const accepted: Socket[] = []
+  const hear = (news: unknown): void => void accepted.push((news as { socket: Socket }).socket)
+  subscribe('net.server.socket', hear)
+  onTestFinished(() => void unsubscribe('net.server.socket', hear))
+  return accepted
+}
+
+test('a connection that is reset together with the end of its handshake is given up', async () => {
+  await using edge = await TestEdge.open({ handshakeMs: 120_000 }, [], new Replaceable())
+  const accepted = acceptedSockets()
+  const network = connectPlain(edge.port, '127.0.0.1')
+  const held: Buffer[] = []
+  const line = new Duplex({
+    read() {},
+    write(bytes: Buffer, _, done) {
+      if (network.bytesRead === 0) network.write(bytes)
+      else held.push(bytes)
+      done()
+    },
+  })
+  network.on('data', (bytes) => line.push(bytes))
+  const secure = connect({ socket: line, rejectUnauthorized: false })
+  await once(secure, 'secureConnect')
+  await new Promise((written) => secure.write('GET / HT', written))
+  network.write(Buffer.concat(held))
+  network.resetAndDestroy()
+  await expect.poll(() => accepted.map(({ destroyed }) => destroyed)).toEqual([true])
+})
+
+test('so is one of gRPC that is reset while messages are written to it', async () => {
+  const time = new VirtualTime()
+  const sessions: SessionConnection[] = []
+  const options = { listen: ['127.0.0.1:0'], definition, maxMessageBytes: 1_024, files: noFiles }
+  const server = new GrpcServer(options, {
+    certificate: new Replaceable(),
+    timers: time,
+    flusher: new TurnFlusher(time, { frames: 100, bytes: 1_000 }),
+    unfinished: { holds: () => {} },
+    guard: () => {},
+    takesClients: () => true,
+    admits: () => null,
+    addressOf: () => 'here',
+    begin: (session: SessionConnection) => `s${sessions.push(session)}`,
+  } as unknown as ConnectionServerDeps)
+  onTestFinished(() => server.close())
+  const [port = 0] = await server.listen()
+  const accepted = acceptedSockets()
+  const network = connectPlain(port, '127.0.0.1')
+  const secure = connect({ socket: network, rejectUnauthorized: false, ALPNProtocols: ['h2'] })
+  const client = connectHttp2('https://node', { createConnection: () => secure })
+  onTestFinished(() => client.destroy())
+  const call = client.request({
+    ':method': 'POST',
+    ':path': '/pbx.Node/MessageLoop',
+    'content-type': 'application/grpc',
+  })
+  for (const it of [secure, client, call]) it.on('error', () => {})
+  await expect.poll(() => server.size).toBe(1)
+  time.advance(60_000)
+  await new Promise((answered) => client.ping(answered))
+  expect(accepted[0]!.destroyed).toBe(false)
+
+  network.resetAndDestroy()
+  for (const text of ['one', 'two', 'three']) sessions[0]!.push(Buffer.from(text))
+  time.advance(0)
+  await new Promise(setImmediate)
+  time.advance(25_000)
+  await expect.poll(() => [accepted[0]!.destroyed, server.size, time.waiting]).toEqual([true, 0, 0])
 })
