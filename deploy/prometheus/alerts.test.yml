@@ -121,3 +121,37 @@ tests:
             exp_annotations:
               summary: The time of n1 differs by 30d 0h 0m 0s from that of Prometheus
               cure: Nodes do not notice a time that is wrong on all of them. Compare `flotilla clock` with a clock that you trust. docs/operating/wrong-clock.md has more.
+  - interval: 1m
+    name: a disk rots under the store, the uploaded files and the backups of one node
+    input_series:
+      - series: flotilla_store_damaged{node="n1"}
+        values: 0 0 1 1
+      - series: flotilla_files_damaged_total{node="n1"}
+        values: 0 0 1 1
+      - series: flotilla_backup_damaged_parts_total{node="n1"}
+        values: 0 0 2 2
+    alert_rule_test:
+      - { eval_time: 1m, alertname: FlotillaStoreDamaged }
+      - { eval_time: 1m, alertname: FlotillaFilesDamaged }
+      - { eval_time: 1m, alertname: FlotillaBackupDamaged }
+      - eval_time: 3m
+        alertname: FlotillaStoreDamaged
+        exp_alerts:
+          - exp_labels: { severity: critical, node: n1 }
+            exp_annotations:
+              summary: A file of the store of n1 is damaged, and no other node can refill it
+              cure: Copy the backups away before newer ones push them out. Then see "Damaged files" in docs/operating/running.md.
+      - eval_time: 3m
+        alertname: FlotillaFilesDamaged
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: n1 has found damaged copies of files
+              cure: Check its disk. It replaces them by itself if other nodes have the good bytes; docs/operating/files.md has more.
+      - eval_time: 3m
+        alertname: FlotillaBackupDamaged
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: n1 has found damaged parts in the place of the backups
+              cure: It has written them again if the cluster still has their content. Check that disk or bucket, and the backups with `flotilla backup verify`.
