@@ -78,7 +78,6 @@ export async function swapIn(
     await store.write([...ops, { key: bookmark, value: gte }])
     onMoved?.(rows)
   }
-  await store.sync()
   await writeMark(store, group, { ...meta, inPlace: true })
   await clearStaging(store, group)
 }
@@ -86,6 +85,8 @@ export async function swapIn(
 /** No bookmark outlasts the mark under which it was written. */
 async function writeMark(store: Store, group: GroupId, mark: Mark): Promise<void> {
   const value = Buffer.from(JSON.stringify(mark))
+  // The rows first: a loss of power may keep a write, and take earlier ones.
+  await store.sync()
   await store.write([
     { key: stagingMark(group), value },
     { key: bookmarkKey(group), value: null },

@@ -91,6 +91,24 @@ function* leftOf(store: LeakyStore): Generator<LeakyStore> {
   }
 }
 
+test('a loss of power while the mark is set leaves the old rows or all new ones', async () => {
+  const gatherAndMark = async (store: Store): Promise<void> => {
+    await stage(store, 9, newRows.slice(0, 1))
+    await stage(store, 9, newRows.slice(1))
+    await markStaged(store, 9, meta)
+  }
+  const outcomes = new Set<string>()
+  for (let calls = 1; ; calls++) {
+    const { store, hasEnded } = await run({ rows: oldRows, doubtful: false }, gatherAndMark, calls)
+    for (const left of leftOf(store)) {
+      await start(left)
+      outcomes.add(textOf((await read(left)).rows))
+    }
+    if (hasEnded) break
+  }
+  expect([...outcomes]).toEqual([textOf(oldRows), textOf(newRows)])
+})
+
 test('an exchange ends although each start is killed after three writes and syncs', async () => {
   let found = await allGathered()
   for (let starts = 0; starts < 5; starts++) {
