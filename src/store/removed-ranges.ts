@@ -5,6 +5,8 @@ import type { KeyRange, Op } from './store.ts'
 const maxRanges = 1_024
 /** The keys of a topic's messages differ in their last bytes only. */
 const tailBytes = 8
+/** Each key begins with its group. No range spans two: all groups between them would be rewritten. */
+const groupBytes = 2
 
 /**
  * Gives the space of removed rows back at once. That costs a rewrite for little, so it is for a
@@ -40,7 +42,8 @@ export class RemovedRanges {
   }
 
   #add(key: Uint8Array): void {
-    const topic = Buffer.from(key).toString('latin1', 0, key.length - tailBytes)
+    const headBytes = Math.max(key.length - tailBytes, groupBytes)
+    const topic = Buffer.from(key).toString('latin1', 0, headBytes)
     if (!this.#ranges.has(topic) && this.#ranges.size >= maxRanges) return
     const row = { gte: key, lt: keyAfter(key) }
     this.#ranges.set(topic, rangeOfBoth(row, this.#ranges.get(topic) ?? row))

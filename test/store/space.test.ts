@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
-import { groupRange, KeyWriter } from '../../src/store/keys.ts'
+import { groupRange, keyAfter, KeyWriter } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
+import { RemovedRanges } from '../../src/store/removed-ranges.ts'
 import { middleOf, Space } from '../../src/store/space.ts'
 import type { KeyRange } from '../../src/store/store.ts'
 
@@ -163,4 +164,13 @@ test('a large range goes in pieces that leave nothing out, one range at a time',
   expect(pieces[0]?.gte).toEqual(range.gte)
   expect(pieces.at(-1)?.lt).toEqual(range.lt)
   for (let i = 1; i < pieces.length; i++) expect(pieces[i]?.gte).toEqual(pieces[i - 1]?.lt)
+})
+
+test('short keys of two groups do not make a full disk rewrite all groups between them', async () => {
+  const rewritten: KeyRange[] = []
+  const removed = new RemovedRanges(async (range) => rewritten.push(range))
+  const keys = [groupRange(1).gte, groupRange(60).gte]
+  removed.note(keys.map((key) => ({ key, value: null })))
+  await removed.giveBack()
+  expect(rewritten).toEqual(keys.map((key) => ({ gte: key, lt: keyAfter(key) })))
 })
