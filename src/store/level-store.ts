@@ -111,7 +111,7 @@ export class LevelStore implements Store {
     )
     this.#isDamaged = options.metrics.gauge(
       'store_damaged',
-      '1 if this node has found a damaged table file since its start. It goes on only if no other node can refill it',
+      '1 if this node has found a damaged table file since its start, and goes on because no other node can refill it',
     )
     this.#doubtful = doubtful
     this.#free = options.space ?? unwatchedSpace
@@ -274,9 +274,11 @@ export class LevelStore implements Store {
       keepsTables: isRefillable,
       damaged: (fault) => {
         const says = 'a file of the store has changed on the disk'
-        this.#damage = fault
-        this.#isDamaged.set(1)
-        if (!isRefillable()) return logger.error({ fault }, `${says}. ${lastCopyCure}`)
+        if (!isRefillable()) {
+          this.#damage = fault
+          this.#isDamaged.set(1)
+          return logger.error({ fault }, `${says}. ${lastCopyCure}`)
+        }
         logger.error({ fault }, `${says}: this node ends, to be refilled`)
         void this.#scrub?.close()
         this.#fail(Object.assign(new Error(fault), { code: 'LEVEL_CORRUPTION' }))

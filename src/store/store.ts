@@ -108,7 +108,7 @@ export interface Store {
    * While the node is not `isRefillable`, it only tells of damage. A store without this method has no files.
    */
   scrub?(timers: Timers, logger: Logger, isRefillable?: () => boolean): void
-  /** What the scrub has last found in this run: file and block. */
+  /** The last damage with which the store has gone on in this run: file and block. */
   readonly damage?: string | undefined
   /**
    * Rows of `range` make no sense: the scrub verifies their files now. If damage ends the node, this is rejected with

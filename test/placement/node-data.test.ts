@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { GroupDamaged } from '../../src/group/opening.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
@@ -187,9 +188,12 @@ test('the only node tells of damage, and ends for it only when others have a cop
 })
 
 /** Opens the data, and has `work` done before the start reads its first rows. */
-function openWith(work: (store: LevelStore) => Promise<unknown>): Promise<NodeData> {
+function openWith(
+  work: (store: LevelStore) => Promise<unknown>,
+  metrics = noMetrics,
+): Promise<NodeData> {
   const openStore: NodeDataDeps['openStore'] = async (onFatal) => {
-    const store = await LevelStore.open(join(dir, 'data'), { onFatal, metrics: noMetrics })
+    const store = await LevelStore.open(join(dir, 'data'), { onFatal, metrics })
     const range = vi.spyOn(store, 'range')
     range.mockImplementationOnce((query) => work(store).then(() => store.range(query)))
     return store
@@ -210,15 +214,17 @@ test('a start that removes rows gets their space back at once: it may need that 
   expect(held).toEqual([])
 })
 
-test('damage that the scrub finds during a start is set aside by that start', async () => {
+test('damage that the scrub finds during a start is set aside by that start, and raises no alert', async () => {
   await write(1)
+  const metrics = new MetricRegistry({})
   const data = await openWith(async (store) => {
     if (asides().length > 0) return
     for (const path of tables()) appendFileSync(path, 'behind the footer')
     await store.verify(groupRange(partition)).catch((error: unknown) => error)
-  })
+  }, metrics)
   await closeNodeData(data)
   expect(asides()).not.toEqual([])
+  expect(metrics.value('store_damaged')).toBe(0)
 })
 
 test('the only node keeps no tables from a run in which it had others', async () => {
