@@ -125,6 +125,6 @@ export function steps(kind: ConfStep['kind'], nodes: Iterable<NodeIndex>): ConfS
   return [...nodes].map((id) => ({ kind, id }))
 }
 
-function memberOf({ group }: Led, node: NodeIndex): LedMember | undefined {
+export function memberOf({ group }: Led, node: NodeIndex): LedMember | undefined {
   return group.members.find((it) => it.node === node)
 }

@@ -4,10 +4,11 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { isMajority } from '../majority.ts'
 import { placed } from '../ring/table.ts'
 import type { MetaCommand } from './command.ts'
-import { confMembers, isUp, sceneOf } from './group-scene.ts'
-import type { PlacementView } from './group-scene.ts'
+import { confMembers, isUp, memberOf, sceneOf } from './group-scene.ts'
+import type { Led, PlacementView, Scene } from './group-scene.ts'
 import { dataMembers, memberAt } from './meta-state.ts'
 import type { ClusterMember } from './meta-state.ts'
+import { chooseVoters } from './meta-voters.ts'
 
 /** What a removal depends on. Any node may ask, not only the one that leads meta. */
 export type RemovalView = Pick<PlacementView, 'state' | 'reports'>
@@ -93,20 +94,40 @@ export function heldBy(view: RemovalView, node: NodeIndex): GroupId[] {
 
 /**
  * Groups that could no longer decide if `node` were gone for good: no live majority of their voters
- * would be left, or nothing is known about them. Ask before you remove a node by force, because
- * what such a group holds may be lost. In order.
+ * would be left, now or after their next change, or nothing is known about them. Ask before you
+ * remove a node by force, because what such a group holds may be lost. In order.
  */
 export function endangeredBy(view: RemovalView, node: NodeIndex): GroupId[] {
   const scene = sceneOf({ ...view, limits: noLimits })
   return [metaGroup, ...partitions(view)].filter((group) => {
     const led = scene.leaders.get(group)
-    if (led === undefined) return true
+    if (led === undefined || maySoonNeed(scene, led, node)) return true
     const { voters, outgoing } = led.group.conf
     return [voters, outgoing].some((half) => {
       const left = half.filter((it) => it !== node && isUp(scene, led, it))
       return half.includes(node) && !isMajority(left.length, half.length)
     })
   })
+}
+
+/**
+ * True if the group may be changing to voters that have no majority without `node`. Reports show
+ * new voters late, so this assumes the worst: as few as the change may leave, with `node` and all
+ * dead ones among them. A node that nobody hears can only gain weight by a change that has begun.
+ */
+function maySoonNeed(scene: Scene, led: Led, node: NodeIndex): boolean {
+  const { group, conf, pending } = led.group
+  if (!pending && !scene.reports.has(node) && memberOf(led, node)?.active !== true) return false
+  const isMeta = group === metaGroup
+  const wanted = isMeta ? chooseVoters(scene, led) : placed(scene.state.table, group).replicas
+  const mayFillIn = isMeta
+    ? memberAt(scene.state, node)?.state === 'active'
+    : confMembers(conf).has(node)
+  if (!wanted.includes(node) && !mayFillIn) return false
+  const others = conf.voters.filter((it) => it !== node)
+  const fewest = Math.min(wanted.length, others.length + 1)
+  const dead = others.filter((it) => !isUp(scene, led, it))
+  return !isMajority(fewest - dead.length - 1, fewest)
 }
 
 function partitions({ state }: RemovalView): GroupId[] {

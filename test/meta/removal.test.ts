@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { MetaState } from '../../src/meta/meta-state.ts'
+import { decide } from '../../src/meta/placement.ts'
 import { endangeredBy, heldBy, removalFault } from '../../src/meta/removal.ts'
 import type { Removal } from '../../src/meta/removal.ts'
 import { deepFreeze, frozenState } from './seeds.ts'
@@ -42,6 +43,38 @@ describe('a node that goes for good', () => {
     ['one of three left of them', 5, { dead: [4, 6], confs: { 0: conf([4, 5, 1]) } }, [0]],
   ])('%s', (_what, node, change, groups) => {
     expect(endangeredBy(viewOf(wishing([1, 2, 3]), change), node)).toEqual(groups)
+  })
+})
+
+describe('a node that a change of voters may be about to need', () => {
+  const moving = { confs: { 1: conf([1, 2], [5]) } }
+  const growing = { confs: { 1: conf([1], [4, 5]) } }
+  const ofThree = { confs: { 1: conf([1, 2, 3], [5]) } }
+  const pending = { led: { 1: { pending: true } } }
+  const stillHeard = { lag: { '1:5': { active: true } } }
+  test.each<[string, number[], Change, number[]]>([
+    ['one of the next two', [1, 5], moving, [1]],
+    [
+      'dead, but its leader has not reported that',
+      [1, 5],
+      { ...moving, dead: [5], ...stillHeard },
+      [1],
+    ],
+    ['dead, while a change is in the log', [1, 5], { ...moving, dead: [5], ...pending }, [1]],
+    ['dead, and no change can count on it', [1, 5], { ...moving, dead: [5] }, []],
+    ['the second on the way to three', [1, 4, 5], growing, [1]],
+    ['one of three that become two', [1, 5], { confs: { 1: conf([1, 2, 5]) } }, [1]],
+    ['one of the next three', [1, 2, 5], { ...ofThree, ...pending }, []],
+    [
+      'one of the next three, with another dead',
+      [1, 4, 5],
+      { confs: { 1: conf([1, 2, 4], [5]) }, dead: [4] },
+      [1],
+    ],
+    ['no part of the change', [1, 4], { confs: { 1: conf([1, 2], [4]) }, ...pending }, []],
+    ['the second voter of meta', [1, 2, 3], { confs: { 0: conf([1], [5]) } }, [0]],
+  ])('%s', (_what, wish, change, groups) => {
+    expect(endangeredBy(viewOf(wishing(wish), change), 5)).toEqual(groups)
   })
 })
 
@@ -89,5 +122,17 @@ describe('a drained node that still votes in meta', () => {
     ['no longer', { confs: { 0: conf([1], [5]) } }, null],
   ])('%s', (_what, change, fault) => {
     expect(removalFault(viewOf({ ...state, members }, change), remove)).toBe(fault)
+  })
+
+  test('one of three that become two, because it keeps the place of a node that is behind', () => {
+    const leaving = members.map((it) =>
+      [1, 4].includes(it.index) ? it : ({ ...it, state: 'draining' } as const),
+    )
+    const change = { confs: { 0: conf([1, 5, 6], [2, 3, 4]) }, lag: { '0:4': { match: 0 } } }
+    const view = viewOf({ ...state, members: leaving }, change)
+    expect(decide(view, state.table).orders).toMatchObject([
+      { group: 0, steps: [{ kind: 'add-learner', id: 6 }] },
+    ])
+    expect(removalFault(view, remove)).toBe('endangers')
   })
 })
