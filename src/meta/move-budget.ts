@@ -20,9 +20,12 @@ export class MoveBudget {
     return (this.#byNode.get(node) ?? 0) < this.#limits.maxMovesPerNode
   }
 
-  /** True if the node copies nothing. */
-  isIdle(node: NodeIndex): boolean {
-    return !this.#byNode.has(node)
+  /**
+   * Copies that never end may have all places. So a node that copies nothing may begin one without
+   * a place: a repair always, another move while fewer nodes copy than there are places.
+   */
+  allowsExtra(node: NodeIndex, isRepair: boolean): boolean {
+    return !this.#byNode.has(node) && (isRepair || this.#byNode.size < this.#limits.maxMoves)
   }
 
   /** A partition moves, and these nodes copy it. */

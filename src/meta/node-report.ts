@@ -124,7 +124,7 @@ export interface DropOrder {
 export type Order = ChangeOrder | DropOrder
 
 export interface PlacementLimits {
-  /** Partitions that may have learners or be in a joint phase at a time. Above: the others wait, but for one repair on each node that copies nothing. */
+  /** Partitions that may have learners or be in a joint phase at a time. Above: the others wait, but see MoveBudget.allowsExtra. */
   readonly maxMoves: number
   /** Partitions that one node may be copying, or has to forget, at a time. Above: they wait. */
   readonly maxMovesPerNode: number

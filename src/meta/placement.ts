@@ -183,7 +183,7 @@ function urgency(scene: Scene, { led, intent }: Wanted): number {
   return living - majority(conf.voters.length)
 }
 
-/** Copies that never end may have all places. So a node that copies nothing may always begin a repair. */
+/** The steps for which there is room. Null: none. */
 function granted(
   budget: MoveBudget,
   { led, intent, isRepair }: Wanted,
@@ -192,7 +192,7 @@ function granted(
   const hasPlace = isMoving(led.group.conf) || !budget.isSpent
   const steps = intent.steps.filter(({ kind, id }) => {
     if (kind !== 'add-learner') return hasPlace
-    return hasPlace ? budget.hasRoom(id) : isRepair && budget.isIdle(id)
+    return hasPlace ? budget.hasRoom(id) : budget.allowsExtra(id, isRepair)
   })
   if (steps.length === 0) return null
   const learners = steps.filter((step) => step.kind === 'add-learner').map((step) => step.id)

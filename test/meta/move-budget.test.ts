@@ -103,8 +103,15 @@ describe('a node that lives and never catches up', () => {
   test('holds up no repair, though two of them have all places: another node copies one at a time', () => {
     const waiting: [Conf, number[]][] = [old, lost, lost].map((it) => [it, [1, 2, 6]])
     const wishes = [...copying(4, [4]), ...copying(4, [5]), ...waiting]
-    expect(stepsBeside([4, 5], wishes, { dead: [7] })).toEqual(['10: add-learner 6'])
-    expect(stepsBeside([4, 5], wishes)).toEqual([])
+    const change = { dead: [7], limits: { maxMoves: 2 } }
+    expect(stepsBeside([4, 5], wishes, change)).toEqual(['10: add-learner 6'])
+  })
+
+  test('holds up no other move either, while fewer nodes copy than there are places', () => {
+    const waiting: [Conf, number[]][] = [old, old].map((it) => [it, [1, 2, 6]])
+    const wishes = [...copying(4, [4]), ...copying(4, [5]), ...waiting]
+    expect(stepsBeside([4, 5], wishes)).toEqual(['9: add-learner 6'])
+    expect(stepsBeside([4, 5], wishes, { limits: { maxMoves: 2 } })).toEqual([])
   })
 })
 

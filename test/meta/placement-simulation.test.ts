@@ -68,7 +68,8 @@ function check({ state, reports, limits }: PlacementView, orders: readonly Order
     const added = conf!.learners.filter((node) => !led.conf.learners.includes(node))
     const staying = led.conf.voters.filter((node) => isAlive(node) || replicas.includes(node))
     const isRepair = staying.length < replicas.length
-    const isExtra = isRepair && added.length > 0 && !added.some((node) => byNode.has(node))
+    const isFirst = added.length > 0 && !added.some((node) => byNode.has(node))
+    const isExtra = isFirst && (isRepair || byNode.size < limits.maxMoves)
     note(added)
     if (!isMoving(led.conf) && isMoving(conf!)) {
       count++

@@ -225,7 +225,7 @@ describe('how much at a time', () => {
   test('a node that died half-way gives its places back when others wait', () => {
     const mixed = wishing([1, 2, 5], [4, 2, 3])
     const confs = { ...old, 2: conf([1, 2, 3], [4]), 3: conf([1, 2, 3], [4]) }
-    const change = { confs, dead: [4], limits: { maxMoves: 2 } }
+    const change = { confs, dead: [4], limits: { maxMoves: 1 } }
     expect(orders(viewOf(mixed, change))).toEqual(['2: -4'])
     expect(orders(viewOf(mixed, { ...change, limits: { maxMoves: 3 } }))).toEqual(['1: ~5'])
     const none = viewOf(wishing([1, 2, 3], [4, 2, 3]), {

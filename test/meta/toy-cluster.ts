@@ -279,7 +279,7 @@ export class ToyCluster {
 
   #report(): void {
     for (const node of this.up()) {
-      if (this.#random() < 0.4) continue
+      if (!this.isQuiet && this.#random() < 0.4) continue
       const { index, bootId, tableVersion } = node
       const leads = this.groups
         .filter((group) => group.leader === index)
