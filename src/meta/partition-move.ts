@@ -137,11 +137,11 @@ function isReady(scene: Scene, led: Led, node: NodeIndex): boolean {
 
 /**
  * Which voter outside the table stays longest: one that has caught up in a zone that the `others`
- * lack, then the leader, then those that are alive.
+ * lack, then the leader, then those that are alive. A node without a zone is in one of its own.
  */
 function worth(scene: Scene, led: Led, others: readonly NodeIndex[], node: NodeIndex): number {
   const zoneOf = (index: NodeIndex) => scene.state.members.find((it) => it.index === index)?.zone
-  const addsZone = !others.some((it) => zoneOf(it) === zoneOf(node))
+  const addsZone = zoneOf(node) === '' || !others.some((it) => zoneOf(it) === zoneOf(node))
   const rank = node === led.by.node ? 2 : Number(scene.reports.has(node))
   return addsZone && isCaughtUp(scene, led, node) ? rank + 2 : rank
 }

@@ -129,6 +129,15 @@ test.for<[string, Change, number]>([
   expect(steps).toEqual(['1: add-voter 5', `1: remove ${replaced}`])
 })
 
+test('a voter without a zone is in one of its own, so it stays longer than a second one of a zone', () => {
+  const plain = frozenState(6)
+  const members = plain.members.map((it) => ({ ...it, zone: [2, 5].includes(it.index) ? 'a' : '' }))
+  const wishes: [Conf, number[]][] = [[conf([1, 2, 3], [5]), [6, 1, 5]]]
+  const notOpened = { reports: { 6: { holds: [0] } } }
+  const steps = stepsBeside([], wishes, notOpened, { ...plain, members })
+  expect(steps).toContain('1: remove 2')
+})
+
 test('no learner is turned back by a leader that hears no majority', () => {
   const confs = { 1: conf([1, 2, 3], [4]), 2: old }
   const silent = { ...lag, '1:2': { active: false }, '1:3': { active: false } }
