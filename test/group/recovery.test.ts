@@ -73,7 +73,8 @@ class Run {
   #first: Rows = new Map()
   #hasHoles = false
   readonly #marks = new Map<number, MemoryLog>()
-  readonly #inReplay = new Set<number>()
+  /** By node: where its replay ends. The node itself forgets that with the first entry that it applies. */
+  readonly #inReplay = new Map<number, Index>()
   #written = 0
 
   constructor(nodes: number) {
@@ -196,8 +197,9 @@ class Run {
           this.#committed.set(index, data)
         }
         const { index } = entries.at(-1)!
-        if (index < ahead) this.#inReplay.add(id)
-        else if (ahead > 0) this.#inReplay.delete(id)
+        const end = Math.max(ahead, this.#inReplay.get(id) ?? 0)
+        if (index < end) this.#inReplay.set(id, end)
+        else this.#inReplay.delete(id)
         const payloads = entries.map(({ data }) => data).filter(({ length }) => length > 0)
         rows.write(payloads, index, true)
       },
@@ -244,3 +246,18 @@ test.for([
     )
   },
 )
+
+test('a replay that a second start interrupts is not over before it has reached the newest rows', async () => {
+  const write = { key: 0, isRemoval: false }
+  const calm = { writes: [], victim: 0, survivors: 0, lost: 0, downMs: 0, upMs: 0 }
+  const writes = [
+    { ...write, waitMs: 0, also: 'mark' },
+    { ...write, waitMs: 5, also: 'flush' },
+  ]
+  const rounds = [
+    { ...calm, writes, rows: 'all' },
+    { ...calm, rows: 'half' },
+    { ...calm, rows: 'killed', lost: 'to the mark' },
+  ]
+  await expect(new Run(1).play(0, 10, rounds as Round[])).resolves.toBeUndefined()
+})
