@@ -262,7 +262,8 @@ export class ClusterStore implements FileStore {
         return 'none'
       }
       for await (const chunk of chunks) await writer.write(chunk)
-      const { hash } = await writer.finish()
+      const { hash, size } = await writer.finish()
+      if (size < facts.size) throw new CopyDamaged(`it ends at byte ${size}`)
       if (hash !== facts.hash) throw new CopyDamaged('its content is another')
       if (await copies.has(file)) await copies.replace(writer.path, file)
       else await copies.place(writer.path, file)

@@ -122,8 +122,8 @@ export class CopyLinks {
   }
 
   /**
-   * Gets content [from, to) of the node's copy. Null if it has none or does not answer. It takes one of few places there
-   * until it has been read, so do not read it at the pace of a client.
+   * Gets content [from, to) of the node's copy. Null if it has none or does not answer. It ends early where the copy is damaged.
+   * It takes one of few places there until it has been read, so do not read it at the pace of a client.
    */
   async fetch(
     node: NodeIndex,
@@ -191,11 +191,21 @@ export class CopyLinks {
     if (n === 0) return !copies.isUnsynced(file) // who asks may then remove the last other copy
     if (this.#parts.waiting >= maxWaitingParts) return false
     // A part that waits holds no file.
-    const send = (reader: CopyReader) => this.#send(from, file, ['part', n], reader.read(low, high))
+    const send = (reader: CopyReader) =>
+      this.#send(from, file, ['part', n], this.#whileReadable(file, reader.read(low, high)))
     this.#parts
       .run(async () => clock.monotonic() < until && withCopy(send))
       .catch((error: unknown) => this.#unreadable(file, error))
     return true
+  }
+
+  /** A stream that is aborted loses its good blocks, and may never begin at the other node, which then waits `beginMs`. */
+  async *#whileReadable(file: FileId, blocks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    try {
+      yield* blocks
+    } catch (error) {
+      this.#unreadable(file, error)
+    }
   }
 
   #unreadable(file: FileId, error: unknown): void {

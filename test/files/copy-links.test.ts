@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { CopyDamaged } from '../../src/files/copy-format.ts'
 import { CopyLinks } from '../../src/files/copy-links.ts'
 import type { CopyLinkDeps } from '../../src/files/copy-links.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
@@ -65,6 +66,27 @@ test('a stream that comes without its answer is given up, so that its sender has
   expect(await fetched).toBeNull()
   await setImmediate()
   expect(isGivenUp).toBe(true)
+})
+
+test('a part of a damaged copy ends where the damage is, so that nobody waits for it', async () => {
+  const time = new VirtualTime()
+  const reader = {
+    close: async () => {},
+    read: async function* () {
+      yield Buffer.of(1)
+      throw new CopyDamaged('block 1 is damaged')
+    },
+  }
+  const seen: string[] = []
+  const note = (step: string) => async () => void seen.push(step)
+  const openBulk = () => ({ write: note('write'), end: note('end'), abort: note('abort') })
+  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+  const rest = { copies: { reader: async () => reader }, bulk: { openBulk }, post: () => true }
+  const deps = { ...system, ...rest, onDamaged: note('damaged') }
+  const links = new CopyLinks(deps as unknown as CopyLinkDeps)
+  links.receive(2, [peerKinds.fileQuestion, 1, 1, ['a', 1, 0, 2]])
+  await setImmediate()
+  expect(seen).toEqual(['write', 'damaged', 'end'])
 })
 
 test.for(['write', 'end'])('P10: a keeper that hangs in %s holds up no other', async (hangsIn) => {
