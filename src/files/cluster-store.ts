@@ -241,7 +241,7 @@ export class ClusterStore implements FileStore {
       if (got === 'whole') return true
       isAnyBroken ||= got === 'broken'
     }
-    if (!isAnyBroken) return false
+    if (!isAnyBroken && facts.size > 0) return false // an empty file needs nobody's blocks
     const blocks = async () => lasting(this.read(file, facts, 0, facts.size))
     return (await this.#copy(file, facts, 'all', blocks)) === 'whole'
   }

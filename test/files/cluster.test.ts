@@ -291,6 +291,14 @@ test('a keeper lacks a file while a node that is away may have it; one that nobo
   await expect.poll(() => world.holders(url), soon).toEqual([2, 1])
 })
 
+test('an empty file is never lost', async () => {
+  const { url } = await upload(new Uint8Array(0))
+  await expect.poll(() => world.holders(url), soon).toEqual([1, 2, 3])
+  for (const { copies } of world.nodes.values()) await copies.remove(parseFileUrl(url)!)
+  world.nodes.get(1)!.files.start()
+  await expect.poll(() => world.holders(url), soon).toEqual([1])
+})
+
 test('a copy that a restore brings while the node looks for it is not named as lost', async () => {
   world.keepers = [1]
   const { url } = await upload(some())
