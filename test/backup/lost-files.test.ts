@@ -1,9 +1,10 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { program } from '../../src/cli/program.ts'
+import { blockBytes } from '../../src/files/copy-format.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { realClock } from '../../src/node/system.ts'
 
@@ -25,6 +26,11 @@ async function begin() {
   }
   await post('/users', '{"externalId":"shop:1"}')
   const { token } = await post('/users/shop:1/tokens', '{}')
+  const copyOf = (url: string): string => {
+    const copies = readdirSync(join(data, 'files'), { recursive: true, withFileTypes: true })
+    const copy = copies.find((it) => it.isFile() && url.includes(it.name))!
+    return join(copy.parentPath, copy.name)
+  }
   const printed = vi.spyOn(process.stdout, 'write').mockImplementation(() => true)
   return {
     place: join(data, 'backups'),
@@ -36,11 +42,8 @@ async function begin() {
       const text = await answer.text()
       return answer.ok ? text : answer.status
     },
-    lose: (url: string) => {
-      const copies = readdirSync(join(data, 'files'), { recursive: true, withFileTypes: true })
-      const copy = copies.find((it) => it.isFile() && url.includes(it.name))!
-      rmSync(join(copy.parentPath, copy.name))
-    },
+    copyOf,
+    lose: (url: string) => rmSync(copyOf(url)),
     flotilla: async (...words: string[]): Promise<unknown> => {
       const where = ['--admin', node.admin, '--secret-file', join(data, 'secret')]
       await program([...words, ...where, '--json']).parseAsync()
@@ -61,6 +64,19 @@ test('a backup gives back the files that the cluster has lost, and no others', a
   expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 1 })
   expect(await Promise.all([kept, lost, deleted].map(download))).toEqual(['kept', 'lost', 404])
   expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 0 })
+})
+
+test('a backup mends copies that are there, but damaged before their end or of another file', async () => {
+  const { place, upload, download, copyOf, flotilla } = await begin()
+  const long = 'x'.repeat(blockBytes + 1)
+  const [rotten, mixedUp, sound] = [await upload(long), await upload('one'), await upload('two')]
+  await flotilla('backup', 'create', place)
+  writeFileSync(copyOf(rotten), 'y', { flag: 'r+' })
+  copyFileSync(copyOf(sound), copyOf(mixedUp))
+  expect(await Promise.all([rotten, mixedUp].map(download))).toEqual([503, 503])
+
+  expect(await flotilla('backup', 'restore', place, '--files')).toMatchObject({ files: 2 })
+  expect(await Promise.all([rotten, mixedUp, sound].map(download))).toEqual([long, 'one', 'two'])
 })
 
 test('a file that is damaged in the backup holds up no other, and the command fails', async () => {

@@ -98,24 +98,15 @@ export class ClusterCut implements BackupSource {
   }
 
   async *file(file: FileId, { size }: FileFacts): AsyncGenerator<Buffer> {
-    const name = fileText(file)
-    for (let from = 0; from < size;) {
-      const path = `${this.#path}/files/${name}?from=${from}&size=${size}`
-      let part: Buffer
-      try {
-        part = (await this.#parts.call('GET', path)).bytes
-      } catch (error) {
-        if (!(error instanceof AdminRefused)) throw error
-        // Without the words that the backup has ended: it goes on.
-        this.fileProblems.set(
-          file,
-          error.message.replace(adminRefusals['backup-failed'].says(''), ''),
-        )
-        return
-      }
-      if (part.length === 0) return
-      yield part
-      from += part.length
+    try {
+      yield* fetchFile(this.#parts, this.#path, file, 0, size)
+    } catch (error) {
+      if (!(error instanceof AdminRefused)) throw error
+      // Without the words that the backup has ended: it goes on.
+      this.fileProblems.set(
+        file,
+        error.message.replace(adminRefusals['backup-failed'].says(''), ''),
+      )
     }
   }
 
@@ -185,6 +176,25 @@ export class EmptyCluster implements RestoreTarget {
 /** The name of a file in a path. */
 export function fileText(file: FileId): string {
   return file.slice(file.indexOf(':') + 1)
+}
+
+/** The bytes [first, size) of a file, unverified. Throws AdminRefused where no node can give them. `path`: of the cut. */
+export async function* fetchFile(
+  from: ReturnType<typeof partsOf>,
+  path: string,
+  file: FileId,
+  first: number,
+  size: number,
+): AsyncGenerator<Buffer> {
+  for (let at = first; at < size;) {
+    const { bytes } = await from.call(
+      'GET',
+      `${path}/files/${fileText(file)}?from=${at}&size=${size}`,
+    )
+    if (bytes.length === 0) return
+    yield bytes
+    at += bytes.length
+  }
 }
 
 /** Gives the bytes of a file to the nodes that keep it. `path`: of the restore. */

@@ -9,7 +9,7 @@ import type { TopicName } from '../../ids/topic-name.ts'
 import type { UserId } from '../../ids/user-id.ts'
 import { AdminRefused } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
-import { fileText, partsOf, sendFile } from './backup-client.ts'
+import { fetchFile, fileText, partsOf, sendFile } from './backup-client.ts'
 
 /** The cluster that people use, as it takes single topics, users and files of a backup back. */
 export class ClusterInUse implements RunningCluster, FileTaker {
@@ -80,17 +80,17 @@ export class ClusterInUse implements RunningCluster, FileTaker {
     await this.#send(`files/${fileText(file.id)}?${facts.toString()}`, noRows)
   }
 
-  async hasLost({ id, size }: StoredFile): Promise<boolean> {
-    const name = fileText(id)
-    const lastByte = `from=${Math.max(0, size - 1)}&size=${size}`
+  async *read({ id, size }: StoredFile, from: number): AsyncGenerator<Buffer> {
     try {
-      await this.#parts.call('GET', `/v1/cuts/none/files/${name}?${lastByte}`) // docs/operating/admin-endpoints.md
-      return false
+      yield* fetchFile(this.#parts, '/v1/cuts/none', id, from, size) // docs/operating/admin-endpoints.md
     } catch (error) {
       if (!(error instanceof AdminRefused && error.code === 'backup-failed')) throw error
     }
-    const { body } = await this.#parts.call('GET', `/v1/restorations/files/${name}/gone`)
-    return !(body as { value: boolean }).value
+  }
+
+  async isGone({ id }: StoredFile): Promise<boolean> {
+    const { body } = await this.#parts.call('GET', `/v1/restorations/files/${fileText(id)}/gone`)
+    return (body as { value: boolean }).value
   }
 
   fileBytes(file: StoredFile, parts: AsyncIterable<Buffer>): Promise<void> {

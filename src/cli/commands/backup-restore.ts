@@ -77,7 +77,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       .option('files', {
         type: 'boolean',
         conflicts: ['topic', 'user', 'leap'],
-        describe: 'only the files that the cluster has lost',
+        describe: 'only the files that the cluster has lost, or has no good copy of',
       })
       .option(
         'leap',
@@ -220,8 +220,8 @@ function intoClusterInUse<T>(
 async function restoreFiles(options: OneBackup & Whereabouts): Promise<void> {
   const line = new ProgressLine()
   const { found, restored } = await intoClusterInUse(options, (manifest, from, to) =>
-    restoreLostFiles(manifest, from, to, (done, whole) => {
-      if (process.stderr.isTTY) line.progress('looking for lost files', done, whole)
+    restoreLostFiles(manifest, from, to, (search, done, whole) => {
+      if (process.stderr.isTTY) line.progress(`looking for ${search} files`, done, whole)
     }),
   )
   line.end()
