@@ -22,9 +22,13 @@ export interface StoppedNode {
 /** A key that no group has. It is on disk: never change it. */
 const partitionsKey = new KeyWriter(2).u16(0xfffb).key()
 
-/** For a rescue, which cannot do without the number: after a lost tail every node may have to forget the state of meta. */
-export function notePartitions(store: Store, partitions: number): Promise<void> {
-  return store.write([{ key: partitionsKey, value: Buffer.from(String(partitions)) }])
+/**
+ * For a rescue, which cannot do without the number: after a lost tail every node may have to forget the state of meta.
+ * On disk when it resolves, or a loss of power could take it and keep the later mark that removes that state.
+ */
+export async function notePartitions(store: Store, partitions: number): Promise<void> {
+  await store.write([{ key: partitionsKey, value: Buffer.from(String(partitions)) }])
+  await store.sync()
 }
 
 export async function notedPartitions(store: Store): Promise<number | null> {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { TailLost } from '../../src/group/lost-tail.ts'
-import { markStaged, stage } from '../../src/group/staging.ts'
+import { finishInstalls, markStaged, stage } from '../../src/group/staging.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import type { MetaState } from '../../src/meta/meta-state.ts'
 import { readSaved, writeSaved } from '../../src/meta/saved.ts'
@@ -14,13 +14,15 @@ import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { readAhead, rewindRows } from '../../src/partition/rewind.ts'
 import { appliedKey, counterValue } from '../../src/partition/rows.ts'
 import { readKnownMembers, rememberMembers } from '../../src/placement/known-members.ts'
-import { acceptNodeLoss } from '../../src/placement/lost-tail.ts'
+import { acceptNodeLoss, prepareGroups } from '../../src/placement/lost-tail.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
 import type { NodeData } from '../../src/placement/node-data.ts'
+import { notedPartitions } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import type { Log, Step } from '../../src/store/log.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
+import { LeakyStore } from '../group/leaky-store.ts'
 import { seedOf } from '../meta/seeds.ts'
 
 let dir = ''
@@ -158,6 +160,27 @@ describe('a founder whose log has lost the joins of the others', () => {
       await started()
     },
   )
+
+  test('can tell a rescue the number of partitions after a loss of power in such a start', async () => {
+    await loseTail(stateOf(3), 7)
+    const log = await SegmentedLog.open(join(dir, 'log'), { onFatal: fatal, metrics: noMetrics })
+    const store = new LeakyStore()
+    await writeSaved(store, { state: stateOf(3), applied: 7 })
+    await store.sync()
+    // The power fails in each sync, and leaves only the last write.
+    store.survives = (at, count) => at === count - 1
+    const left: LeakyStore[] = []
+    const sync = store.sync.bind(store)
+    store.sync = () => (left.push(store.reopened('power-loss')), sync())
+    await prepareGroups(config, { log, store, self: 1, logger: silentLogger })
+    const told = new Set<number | null>()
+    for (const it of left) {
+      await finishInstalls(log, it)
+      told.add((await readSaved(it)).state?.partitions ?? (await notedPartitions(it)))
+    }
+    await log.close()
+    expect([...told]).toEqual([1])
+  })
 
   test.runIf(existsSync('/dev/full'))('keeps the rows while it cannot note them', async () => {
     await loseTail(stateOf(3), 7)
