@@ -1,3 +1,4 @@
+import { readdir } from 'node:fs/promises'
 import { Level } from 'level'
 import type { Op } from './store.ts'
 
@@ -73,12 +74,27 @@ export class PlainLevel extends Level<Uint8Array, Uint8Array> {
    *
    * If that write removes `lastKey`, the next table reaches it, and the next flush merges it with the young tables. So removed
    * texts leave a quiet store, where LevelDB would merge nothing for long. A busy one is merged often enough without that.
+   *
+   * A compaction that queues behind a write may count as done with it, and make no table. Then the synced write has to do, and it
+   * may have gone to a new write-ahead log. Every compaction waits until the older one is a table, so a second one is enough.
    */
   async flush(): Promise<void> {
     const key = this.#writtenBytes < busyBytes ? lastKey : lastKeyButOne
     this.#writtenBytes = 0
+    await this.#compactAndSync(key)
+    if (await this.#mayHaveOlderWal()) await this.#compactAndSync(key)
+  }
+
+  async #compactAndSync(key: Uint8Array): Promise<void> {
     await this.compact(lastKey, lastKey)
     await this.batch([{ type: 'del', key }], { ...viewsOnly, sync: true })
+  }
+
+  #mayHaveOlderWal(): Promise<boolean> {
+    return readdir(this.location).then(
+      (names) => names.filter((name) => name.endsWith('.log')).length > 1,
+      () => true, // as for lack of descriptors, which must not end the node here
+    )
   }
 
   compact(start: Uint8Array, end: Uint8Array): Promise<void> {

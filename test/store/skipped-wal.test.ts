@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import {
   appendFileSync,
   readdirSync,
@@ -14,7 +15,7 @@ import { noMetrics } from '../../src/ports.ts'
 import { unwatchedSpace } from '../../src/store/free-space.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
-import { PlainLevel } from '../../src/store/plain-level.ts'
+import { PlainLevel, viewsOnly } from '../../src/store/plain-level.ts'
 import { StoreBroken } from '../../src/store/store.ts'
 
 const row = (n: number) => ({
@@ -101,4 +102,20 @@ test('what a full disk has left of a write in the WAL neither stops the store no
   expect(readFileSync(join(dir, 'LOG'), 'utf8')).toContain('dropping')
   expect(readFileSync(join(dir, 'LIFE'), 'utf8')).toMatch(/^open /)
   await store.close()
+})
+
+test('a flush leaves no unsynced WAL, although LevelDB passes over its call for a table', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'flotilla-wal-'))
+  onTestFinished(() => rm(dir, { recursive: true }))
+  const wals = (): string[] => readdirSync(dir).filter((name) => name.endsWith('.log'))
+  const db = new PlainLevel(dir, { ...viewsOnly, writeBufferSize: 64 * 1024 })
+  await db.open()
+  // This fills the memtable, so the synced write of the flush goes to a new WAL.
+  await db.batchAsIs([{ key: row(1).key, value: randomBytes(8 * 1024 * 1024) }])
+  const [unsynced] = wals()
+  vi.spyOn(db, 'compact').mockResolvedValueOnce()
+  await db.flush()
+  const left = wals()
+  await db.close()
+  expect(left).not.toContain(unsynced)
 })
