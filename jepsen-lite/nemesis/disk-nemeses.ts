@@ -17,7 +17,7 @@ export const diskNemeses: readonly Nemesis[] = [
   powerLoss('power-loss', 'D1: SIGKILL of one node; what it never synced is gone.', one, false),
   powerLoss(
     'power-loss-torn',
-    'D2: SIGKILL of one node; of what it never synced a random part is left, with garbage at its end.',
+    'D2: SIGKILL of one node; of what it never synced a random part is left, with garbage at its end and perhaps a hole.',
     one,
     true,
   ),

@@ -18,6 +18,8 @@ import type { LostWrites } from './world.ts'
 
 /** What of a torn write survives is a multiple of this, bytes. */
 const sectorBytes = 512
+/** The kernel writes pages of this size back in any order, bytes. */
+const pageBytes = 4096
 /** Of the journal's records; disk-shim.c writes them. */
 const headBytes = 56
 const kinds = { wrote: 1, synced: 2, gone: 3 } as const
@@ -187,13 +189,18 @@ function cut(
   if (note.writes.length > 0 || size <= note.durableSize) return 0
   const stays = torn ? random.below(size - note.durableSize + 1) : 0
   truncateSync(path, note.durableSize + stays)
-  if (stays > 0) spoilEnd(path, note.durableSize, random)
+  if (stays > 0) spoil(path, note.durableSize, random)
   return Math.min(sizeBefore, size) - note.durableSize - stays
 }
 
-/** Garbage in the last sector, but not in what was durable. */
-function spoilEnd(path: string, durable: number, random: Random): void {
+/** Garbage in the last sector, and every other time zeroes for a page that never came. What was durable stays. */
+function spoil(path: string, durable: number, random: Random): void {
   const bytes = readFileSync(path)
+  if (random.below(2) === 0) {
+    const lost = durable + random.below(bytes.length - durable)
+    const page = lost - (lost % pageBytes)
+    bytes.fill(0, Math.max(durable, page), Math.min(bytes.length, page + pageBytes))
+  }
   const from = Math.max(durable, bytes.length - sectorBytes)
   for (let i = from; i < bytes.length; i++) bytes[i] = random.below(256)
   writeFileSync(path, bytes)

@@ -192,7 +192,7 @@ export interface NodeDisk {
   /** What is not ordered ends. */
   order(orders: DiskOrders): void
   readonly counts: DiskCounts
-  /** Takes away what was never synced. `torn`: leaves a random part of it, with garbage at its end. Tells what it took. */
+  /** Takes away what was never synced. `torn`: leaves a random part of it, with garbage at its end and perhaps a hole. Tells what it took. */
   losePower(random: Random, torn: boolean): Promise<LostWrites>
   /** Spoils one of the node's files; tells which and how. */
   damage(random: Random, kind: DamageKind): Promise<string>

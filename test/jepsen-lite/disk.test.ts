@@ -1,6 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
+  appendFileSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -17,6 +18,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { Prng } from '../../jepsen-lite/prng.ts'
 import { damage, setAside } from '../../jepsen-lite/world/data-damage.ts'
+import { knownFiles, losePower } from '../../jepsen-lite/world/power-loss.ts'
 import { buildDiskShim } from '../../jepsen-lite/world/preload.ts'
 import { ShimmedDisk } from '../../jepsen-lite/world/shimmed-disk.ts'
 
@@ -197,6 +199,29 @@ describe.runIf(shim.path !== undefined)('the disk shim', () => {
     expect(await once(child, 'exit')).toEqual([0, null])
     disk.close()
   })
+})
+
+test('a torn loss may take a page out of the middle of what a file has grown by', () => {
+  const synced = 'a'.repeat(5_000)
+  const shapes = new Set<string>()
+  for (let seed = 0; seed < 20; seed++) {
+    const data = mkdtempSync(join(folder, 'grown-'))
+    const path = join(data, 'a')
+    writeFileSync(path, synced)
+    const known = knownFiles(data)
+    appendFileSync(path, 'b'.repeat(100_000))
+    losePower({
+      folder: data,
+      journal: join(data, 'none'),
+      known,
+      random: new Prng(seed),
+      torn: true,
+    })
+    const left = readFileSync(path, 'latin1')
+    expect(left.slice(0, synced.length)).toBe(synced)
+    shapes.add(left.includes(`b${'\0'.repeat(4_096)}b`) ? 'with a hole' : 'without')
+  }
+  expect(shapes).toEqual(new Set(['with a hole', 'without']))
 })
 
 test.for(['flip', 'zero', 'truncate'] as const)(
