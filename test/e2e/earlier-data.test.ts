@@ -36,6 +36,7 @@ const versions = [
   '0.3.18',
   '0.3.19',
   '0.3.20',
+  '0.3.21',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
