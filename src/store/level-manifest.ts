@@ -1,5 +1,6 @@
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
+import crc32c from 'crc-32/crc32c.js'
 import { Varints } from './varints.ts'
 
 /*
@@ -13,6 +14,8 @@ const [whole, beginning, , end] = [1, 2, 3, 4]
 const [oldestWalTag, removedTableTag, newTableTag] = [2, 6, 7]
 /** Behind each of our keys LevelDB stores the number and the kind of its write. */
 export const keyTrailerBytes = 8
+/** LevelDB stores checksums rotated, and with this added. */
+const maskDelta = 0xa282ead8
 
 /** What LevelDB will go by when it is opened next. */
 export interface LevelManifest {
@@ -52,6 +55,22 @@ export async function readManifest(dir: string): Promise<LevelManifest | null> {
   }
 }
 
+/**
+ * A loss of power may tear the record that LevelDB was adding to its manifest, and LevelDB then refuses to open. This cuts it off.
+ * LevelDB deletes files only when their record is synced. So if one is missing that the rest needs, this is damage, and stays.
+ */
+export async function cutTornManifest(dir: string): Promise<void> {
+  const names = new Set(await readdir(dir))
+  const name = names.has('CURRENT') ? await manifestName(dir) : ''
+  if (!names.has(name)) return
+  const manifest = await readFile(join(dir, name))
+  const bytes = soundBytes(manifest)
+  const rest = bytes < manifest.length ? sumOf(manifest.subarray(0, bytes)) : null
+  if (rest === null) return
+  const needed = [walName(rest.oldestWal), ...[...rest.inUse].map(tableName)]
+  if (needed.every((it) => names.has(it))) await truncate(join(dir, name), bytes)
+}
+
 /** LevelDB begins a new manifest with each opening. */
 export async function manifestName(dir: string): Promise<string> {
   return (await readFile(join(dir, 'CURRENT'), 'utf8')).trim()
@@ -59,6 +78,15 @@ export async function manifestName(dir: string): Promise<string> {
 
 export function tableName(table: number): string {
   return `${String(table).padStart(6, '0')}.ldb`
+}
+
+export function walName(wal: number): string {
+  return `${String(wal).padStart(6, '0')}.log`
+}
+
+export function levelChecksum(bytes: Uint8Array): number {
+  const crc = crc32c.buf(bytes)
+  return (((crc >>> 15) | (crc << 17)) + maskDelta) >>> 0
 }
 
 function sumOf(manifest: Buffer): Omit<LevelManifest, 'name' | 'wals'> | null {
@@ -143,4 +171,18 @@ export function* recordsOf(file: Buffer, from = 0): Generator<[record: Buffer, e
     pieces.push(piece)
     if (kind === whole || kind === end) yield [Buffer.concat(pieces), at]
   }
+}
+
+/** The length of the records before the first that is not as it was written. */
+function soundBytes(file: Buffer): number {
+  let sound = 0
+  for (let at = 0; at + headBytes <= file.length;) {
+    const next = at + headBytes + file.readUInt16LE(at + 4)
+    const kind = file[at + 6]
+    if (file.readUInt32LE(at) !== levelChecksum(file.subarray(at + 6, next))) break
+    if (kind === whole || kind === end) sound = next
+    const left = recordBlockBytes - (next % recordBlockBytes)
+    at = left < headBytes ? next + left : next
+  }
+  return sound
 }

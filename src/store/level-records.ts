@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StoreDamaged } from './damage.ts'
-import { recordsOf } from './level-manifest.ts'
+import { recordsOf, walName } from './level-manifest.ts'
 import type { LevelManifest } from './level-manifest.ts'
 
 /*
@@ -22,7 +22,7 @@ export async function hasLostWrites(dir: string, manifest: LevelManifest | null)
   }
   let next: number | null = null
   for (const number of wals) {
-    const wal = await readFile(join(dir, `${String(number).padStart(6, '0')}.log`))
+    const wal = await readFile(join(dir, walName(number)))
     for (const [batch] of recordsOf(wal)) {
       const first = Number(batch.readBigUInt64LE(0))
       if (next !== null && first !== next) return true

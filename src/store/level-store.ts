@@ -5,7 +5,7 @@ import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
 import { hasStore, isRefused, noteDamage, refuseMergedDamage, StoreDamaged } from './damage.ts'
 import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
-import { readManifest } from './level-manifest.ts'
+import { cutTornManifest, readManifest } from './level-manifest.ts'
 import { keyAfter } from './keys.ts'
 import { hasLostWrites } from './level-records.ts'
 import { LevelRows } from './level-rows.ts'
@@ -146,6 +146,7 @@ export class LevelStore implements Store {
     const isNew = !(await hasStore(dir))
     await whenFree(space, () => makeFolderInBackground(dir))
     const life = await readLife(dir)
+    if (life.isDoubtful) await cutTornManifest(dir)
     const manifest = await readManifest(dir)
     const isShort = life.note !== null && !life.isDoubtful && (await hasLostWrites(dir, manifest))
     // Rows that LevelDB drops now are gone for good. The note says that nobody has checked them

@@ -1,8 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import crc32c from 'crc-32/crc32c.js'
 import { mergedTables } from './kept-tables.ts'
-import { keyTrailerBytes, readManifest } from './level-manifest.ts'
+import { keyTrailerBytes, levelChecksum, readManifest } from './level-manifest.ts'
 import { Varints } from './varints.ts'
 
 /**
@@ -15,8 +14,6 @@ import { Varints } from './varints.ts'
 const footerBytes = 48
 const magic = Buffer.from('57fb808b247547db', 'hex')
 const snappy = 1
-/** LevelDB stores checksums rotated, and with this added. */
-const maskDelta = 0xa282ead8
 
 interface Place {
   readonly offset: number
@@ -145,9 +142,7 @@ function placeAt(reader: Varints): Place {
 function faultIn(file: Buffer, { offset, size }: Place): string | null {
   const end = offset + size + 1
   if (end + 4 > file.length) return `a block at ${offset} is beyond the end`
-  const crc = crc32c.buf(file.subarray(offset, end))
-  const masked = (((crc >>> 15) | (crc << 17)) + maskDelta) >>> 0
-  return masked === file.readUInt32LE(end)
+  return levelChecksum(file.subarray(offset, end)) === file.readUInt32LE(end)
     ? null
     : `the checksum of the block at ${offset} is wrong`
 }

@@ -9,10 +9,10 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import { damagedPart } from '../../src/store/damage.ts'
-import { readManifest } from '../../src/store/level-manifest.ts'
+import { manifestName, readManifest, recordBlockBytes } from '../../src/store/level-manifest.ts'
 import { hasLostWrites } from '../../src/store/level-records.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 
@@ -113,6 +113,58 @@ test('a flipped bit in the manifest is damage, or is left to LevelDB', async () 
       expect(damagedPart(error), `byte ${at}: ${String(error)}`).toBe('store')
     })
   }
+})
+
+describe('the power fails while LevelDB adds a record to its manifest', () => {
+  const [before, after] = [join(folder, 'before'), join(folder, 'after')]
+  /** The record names it, and so reaches into a second block. */
+  const longKey = Buffer.alloc(recordBlockBytes / 2, 1)
+  let name: string
+  let manifest: Buffer
+  let recordAt: number
+
+  beforeAll(async () => {
+    const live = copy()
+    const store = await LevelStore.open(live, options)
+    await store.write([{ key: longKey, value: Uint8Array.of(1) }])
+    cpSync(live, before, { recursive: true })
+    await store.sync()
+    cpSync(live, after, { recursive: true })
+    await store.close()
+    name = await manifestName(after)
+    manifest = readFileSync(join(after, name))
+    recordAt = readFileSync(join(before, name)).length
+  })
+
+  function afterLoss(state: string, torn: Buffer): string {
+    const dir = join(folder, `copy-${++copies}`)
+    cpSync(state, dir, { recursive: true })
+    writeFileSync(join(dir, name), torn)
+    writeFileSync(join(dir, 'LIFE'), 'open another-boot\n')
+    return dir
+  }
+
+  const tears: Record<string, (file: Buffer) => Buffer> = {
+    'its first page never came': (file) => file.fill(0, recordAt, 4096),
+    'its last page never came': (file) => file.fill(0, recordBlockBytes),
+    'a sector of it is garbage': (file) => file.fill(0xa5, 4096, 4096 + 512),
+  }
+
+  test.for(Object.entries(tears))('%s: the store opens with all rows', async ([, tear]) => {
+    const store = await LevelStore.open(afterLoss(before, tear(Buffer.from(manifest))), options)
+    const found = await store.getMany([keyOf(0), keyOf(rows - 1), longKey])
+    await store.close()
+    expect(found).not.toContain(undefined)
+  })
+
+  test('a record on whose word LevelDB has deleted a file is damage, and stays', async () => {
+    const torn = Buffer.from(manifest).fill(0xa5, 4096, 4096 + 512)
+    const dir = afterLoss(after, torn)
+    await expect(LevelStore.open(dir, options)).rejects.toSatisfy(
+      (it) => damagedPart(it) === 'store',
+    )
+    expect(readFileSync(join(dir, name)).equals(torn)).toBe(true)
+  })
 })
 
 test('a write-ahead log that was cut leaves the first rows, never a hole', async () => {
