@@ -73,6 +73,12 @@ function lag({ world, note }: ChaosRun, dice: Dice): void {
   })
 }
 
+function cutLogs({ world, note }: ChaosRun, dice: Dice): void {
+  const node = dice.pick(world.living)
+  note(`cut the logs of ${node.index}`)
+  node.cutLogs(dice)
+}
+
 /** What somebody led once is said again. */
 function repeatLeads({ world, said }: ChaosRun, dice: Dice): void {
   const { index, owner } = dice.pick(world.living)
@@ -98,6 +104,7 @@ export const faults: Readonly<Record<string, Fault>> = {
   stall,
   transfer,
   lag,
+  cutLogs,
   repeatLeads,
   slow,
 }

@@ -1,6 +1,6 @@
 import type { Timers } from '../../src/ports.ts'
-import type { MemoryStore } from '../../src/store/memory-store.ts'
 import type { KeyRange, Op, Pair, RangeQuery, Store, StoreSnapshot } from '../../src/store/store.ts'
+import type { LeakyStore } from '../group/leaky-store.ts'
 import type { Dice } from './chaos-time.ts'
 
 /** A store whose writes and reads take a while; what is under way at a crash is lost. */
@@ -10,14 +10,14 @@ export class SlowStore implements Store {
   lag = 0
   /** Reads take no time. */
   calm = false
-  readonly rows: MemoryStore
+  readonly rows: LeakyStore
   readonly #timers: Timers
   readonly #dice: Dice
   #free = 0
   #clock = 0
   readonly #now: () => number
 
-  constructor(rows: MemoryStore, timers: Timers, now: () => number, dice: Dice) {
+  constructor(rows: LeakyStore, timers: Timers, now: () => number, dice: Dice) {
     this.rows = rows
     this.#timers = timers
     this.#now = now

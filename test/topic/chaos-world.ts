@@ -2,9 +2,10 @@ import type { NodeIndex } from '../../src/ids/node-index.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import { Partition } from '../../src/partition/partition.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
+import { distrustStore } from '../../src/placement/lost-tail.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Logger } from '../../src/ports.ts'
-import { MemoryStore } from '../../src/store/memory-store.ts'
+import type { Log } from '../../src/store/log.ts'
 import type { Hub } from '../../src/edge/hub.ts'
 import { TopicLayer } from '../../src/node/topic-layer.ts'
 import type { TopicOwner } from '../../src/owner/topic-owner.ts'
@@ -15,6 +16,7 @@ import { ChaosLinks } from './chaos-links.ts'
 import type { LinkEnd } from './chaos-links.ts'
 import { SlowStore } from './chaos-store.ts'
 import { ChaosTime, Dice } from './chaos-time.ts'
+import { LeakyStore } from '../group/leaky-store.ts'
 import { ampleMemory } from '../partition/memory.ts'
 
 export const partitions = 4
@@ -70,14 +72,18 @@ export class ChaosWorld {
   }
 
   async boot(index: NodeIndex): Promise<ChaosNode> {
-    const rows = this.nodes.get(index)?.store.rows ?? new MemoryStore()
-    const power = this.#dice.chance(20) ? 'power-loss' : 'kill'
+    const before = this.nodes.get(index)
+    const rows = before?.store.rows ?? new LeakyStore()
+    const power = this.#dice.chance(50) ? 'power-loss' : 'kill'
+    const percent = this.#dice.pick([0, 50, 90])
+    rows.survives = () => this.#dice.chance(percent)
     const node = new ChaosNode(
       index,
       this,
       rows.reopened(power),
       new Dice(this.#dice.below(2 ** 30)),
     )
+    if (before !== undefined) node.markers = before.markers
     this.nodes.set(index, node)
     await node.open()
     this.links.join(node)
@@ -133,12 +139,14 @@ export class ChaosNode implements LinkEnd {
   readonly owner: TopicOwner
   readonly store: SlowStore
   up = true
+  /** For each group: the entry behind which its log begins here. The rows up to there are synced. */
+  markers = new Map<number, number>()
   readonly reaches = new Set<NodeIndex>()
   readonly alive = (): boolean => this.up
   readonly #world: ChaosWorld
   readonly #replicas: Replica[] = []
 
-  constructor(index: NodeIndex, world: ChaosWorld, rows: MemoryStore, dice: Dice) {
+  constructor(index: NodeIndex, world: ChaosWorld, rows: LeakyStore, dice: Dice) {
     this.index = index
     this.#world = world
     const { time, links } = world
@@ -164,6 +172,7 @@ export class ChaosNode implements LinkEnd {
   async open(): Promise<void> {
     const { groups, time, complaints, limits } = this.#world
     const timers = time.scope(this.alive)
+    if (this.store.rows.doubtful) await this.#distrust()
     for (const group of groups) {
       const applied = await PartitionRows.readApplied(group.id, this.store)
       const replica = group.join(this.index, applied, this.alive)
@@ -189,6 +198,24 @@ export class ChaosNode implements LinkEnd {
       this.owner.add(replica.partition)
       this.#replicas.push(replica)
       group.begin(replica)
+    }
+  }
+
+  #distrust(): Promise<void> {
+    const group = (id: number) => ({ firstIndex: () => (this.markers.get(id) ?? 0) + 1 })
+    const deps = { log: { group } as Log, store: this.store.rows, logger: silentLogger }
+    return distrustStore(
+      deps,
+      this.#world.groups.map(({ id }) => id),
+    )
+  }
+
+  /** Syncs the store, and cuts each log somewhere in what is applied. */
+  cutLogs(dice: Dice): void {
+    void this.store.sync()
+    for (const [i, { applied }] of this.#replicas.entries()) {
+      const marker = this.markers.get(i + 1) ?? 0
+      this.markers.set(i + 1, Math.max(marker, applied - dice.below(10)))
     }
   }
 
