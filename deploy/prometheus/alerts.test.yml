@@ -140,7 +140,7 @@ tests:
           - exp_labels: { severity: critical, node: n1 }
             exp_annotations:
               summary: A file of the store of n1 is damaged, and no other node can refill it
-              cure: Copy the backups away before newer ones push them out. Then see "Damaged files" in docs/operating/running.md.
+              cure: Check the disk, and restore a backup from before the damage. See "Damaged files" in docs/operating/running.md.
       - eval_time: 3m
         alertname: FlotillaFilesDamaged
         exp_alerts:

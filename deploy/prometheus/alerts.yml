@@ -49,7 +49,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'A file of the store of {{ $labels.node }} is damaged, and no other node can refill it'
-          cure: Copy the backups away before newer ones push them out. Then see "Damaged files" in docs/operating/running.md.
+          cure: Check the disk, and restore a backup from before the damage. See "Damaged files" in docs/operating/running.md.
       - alert: FlotillaBackupTooOld
         expr: time() - max(flotilla_backup_newest_timestamp_seconds > 0) > 2 * max(flotilla_backup_interval_seconds)
         for: 30m

@@ -1,4 +1,4 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isNoSpace } from '../errors.ts'
@@ -8,7 +8,7 @@ import { releaseTables } from './kept-tables.ts'
 import { LogDamaged } from './log.ts'
 import type { LogDamage } from './log.ts'
 import { makeFolder } from './make-folder.ts'
-import { syncPathInBackground } from './sync-path.ts'
+import { syncPath, syncPathInBackground } from './sync-path.ts'
 import { damagedMergedTable, damagedTable } from './table-file.ts'
 
 /** Rows are missing, or cannot be read. The log may still have all of them. */
@@ -17,6 +17,7 @@ export class StoreDamaged extends Error {
 }
 
 const noteName = 'DAMAGED'
+const suspectName = 'SUSPECT'
 const startName = 'STARTING'
 const asidePrefix = 'damaged-'
 /** Folders `damaged-TIME` of a node that waits to be refilled. Above: it does not start. */
@@ -42,6 +43,22 @@ export function noteDamage(dir: string, cause: unknown): void {
     // The disk is full, too. This run must end all the same, for `cause`; the next one finds the
     // damage itself.
   }
+}
+
+/**
+ * Remembers that the node has gone on with damage. No later check could tell: a merge gives wrong rows a right checksum. The note
+ * goes only with its store, or by hand.
+ */
+export function noteSuspicion(dir: string, damage: string): void {
+  writeFileSync(join(dir, suspectName), `${damage}\n`, { flush: true })
+  syncPath(dir)
+}
+
+/** What {@link noteSuspicion} has noted. Undefined: nothing. */
+export function notedSuspicion(dir: string): string | undefined {
+  const path = join(dir, suspectName)
+  if (!existsSync(path)) return undefined
+  return readFileSync(path, 'utf8').trim() || 'a table file was damaged' // a full disk leaves it empty
 }
 
 /**

@@ -3,7 +3,15 @@ import type { Gauge, Logger, Metrics, Timers } from '../ports.ts'
 import { unwatchedSpace, whenFree } from './free-space.ts'
 import type { FreeSpace } from './free-space.ts'
 import { LastingLevel } from './lasting-level.ts'
-import { hasStore, isRefused, noteDamage, refuseMergedDamage, StoreDamaged } from './damage.ts'
+import {
+  hasStore,
+  isRefused,
+  noteDamage,
+  notedSuspicion,
+  noteSuspicion,
+  refuseMergedDamage,
+  StoreDamaged,
+} from './damage.ts'
 import { leftOutRows, readLife, restoreLife, writeLife } from './level-life.ts'
 import { cutTornManifest, readManifest } from './level-manifest.ts'
 import { keyAfter } from './keys.ts'
@@ -73,7 +81,7 @@ const maxReleaseMs = 3_000
 const refillCure =
   'start the node again, and the others refill it. A cluster of one node needs a backup'
 const lastCopyCure =
-  'No other node can refill this one, so it goes on, and some rows may be wrong. Copy the backups away before newer ones push them out: docs/operating/running.md'
+  'No other node can refill this one, so it goes on, and some rows may be wrong. Restore a backup from before the damage: docs/operating/running.md'
 
 /** The store on LevelDB; see docs/internals/store.md. */
 export class LevelStore implements Store {
@@ -111,8 +119,10 @@ export class LevelStore implements Store {
     )
     this.#isDamaged = options.metrics.gauge(
       'store_damaged',
-      '1 if this node has found a damaged table file since its start, and goes on because no other node can refill it',
+      '1 if this node has gone on with a damaged table file, because no other node could refill it',
     )
+    this.#damage = notedSuspicion(dir)
+    this.#isDamaged.set(this.#damage === undefined ? 0 : 1)
     this.#doubtful = doubtful
     this.#free = options.space ?? unwatchedSpace
     const lasting = new LastingLevel(db, this.#free)
@@ -267,6 +277,9 @@ export class LevelStore implements Store {
 
   scrub(timers: Timers, logger: Logger, isRefillable = () => true): void {
     if (this.#closing !== null) return
+    const says = 'a file of the store has changed on the disk'
+    if (this.#damage !== undefined)
+      logger.error({ fault: this.#damage }, `${says}. ${lastCopyCure}`)
     this.#scrub ??= new Scrub({
       dir: this.#dir,
       timers,
@@ -274,11 +287,9 @@ export class LevelStore implements Store {
       // A merged table that is damaged would keep the node from starting.
       keepsTables: isRefillable,
       damaged: (fault) => {
-        const says = 'a file of the store has changed on the disk'
         if (!isRefillable()) {
-          this.#damage = fault
-          this.#isDamaged.set(1)
-          return logger.error({ fault }, `${says}. ${lastCopyCure}`)
+          logger.error({ fault }, `${says}. ${lastCopyCure}`)
+          return this.#goOnWith(fault, logger)
         }
         logger.error({ fault }, `${says}: this node ends, to be refilled`)
         void this.#scrub?.close()
@@ -287,6 +298,19 @@ export class LevelStore implements Store {
       failed: (error) =>
         logger.warn({ error: String(error) }, 'the files of the store cannot be checked'),
     })
+  }
+
+  /** Only the first damage is kept: its time says which backups are sound. */
+  #goOnWith(fault: string, logger: Logger): void {
+    if (this.#damage !== undefined) return
+    this.#damage = `${fault}, found at ${new Date().toISOString()}`
+    this.#isDamaged.set(1)
+    try {
+      noteSuspicion(this.#dir, this.#damage)
+    } catch (error) {
+      const says = 'a restart may forget that the store is damaged: copy the backups away'
+      logger.error({ error: String(error) }, says)
+    }
   }
 
   verify(range: KeyRange): Promise<void> {

@@ -108,7 +108,7 @@ export interface Store {
    * While the node is not `isRefillable`, it only tells of damage. A store without this method has no files.
    */
   scrub?(timers: Timers, logger: Logger, isRefillable?: () => boolean): void
-  /** The last damage with which the store has gone on in this run: file and block. */
+  /** The first damage with which the node has gone on, in any run: file, block and time. */
   readonly damage?: string | undefined
   /**
    * Rows of `range` make no sense: the scrub verifies their files now. If damage ends the node, this is rejected with

@@ -1,4 +1,11 @@
-import { copyFileSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -12,7 +19,8 @@ import { realClock } from '../../src/node/system.ts'
 
 async function begin() {
   const data = mkdtempSync(join(tmpdir(), 'flotilla-lost-'))
-  const node = await startNode({ data, options: { 'log-level': 'error' } })
+  const start = () => startNode({ data, options: { 'log-level': 'error' } })
+  let node = await start()
   onTestFinished(async () => {
     vi.restoreAllMocks()
     await node.close()
@@ -41,6 +49,12 @@ async function begin() {
       const answer = await fetch(`http://${node.client}${url}`, { headers })
       const text = await answer.text()
       return answer.ok ? text : answer.status
+    },
+    /** `between` gets the folder of the store. */
+    restart: async (between: (store: string) => void) => {
+      await node.close()
+      between(join(data, 'data'))
+      node = await start()
     },
     copyOf,
     lose: (url: string) => rmSync(copyOf(url)),
@@ -90,4 +104,31 @@ test('a file that is damaged in the backup holds up no other, and the command fa
 
   await expect(flotilla('backup', 'restore', place, '--files')).rejects.toThrow(files[0]!.id)
   expect((await Promise.all(urls.map(download))).filter((it) => it === 503)).toHaveLength(1)
+})
+
+test('the only node pushes out no backup once it has found its store damaged, until somebody ends that', async () => {
+  const { place, restart, flotilla } = await begin()
+  const create = () => flotilla('backup', 'create', place, '--keep', '1')
+  const ids = () => openRepository(place, undefined).ids()
+  await create()
+  const [sound] = await ids()
+  const before = new Map<string, Buffer>()
+  await restart((store) => {
+    for (const name of readdirSync(store).filter((it) => it.endsWith('.ldb'))) {
+      const [path, bytes] = [join(store, name), readFileSync(join(store, name))]
+      before.set(path, bytes)
+      // Before the footer stands the checksum of the last block, which LevelDB does not look at.
+      writeFileSync(path, bytes.with(-49, bytes.at(-49)! ^ 1))
+    }
+  })
+  await expect(create()).rejects.toThrow(/is saved, but.*checksum.*No backup is removed/)
+
+  // No table shows it any more, as after a merge.
+  await restart(() => before.forEach((bytes, path) => writeFileSync(path, bytes)))
+  await expect(create()).rejects.toThrow('No backup is removed')
+  expect(await ids()).toEqual([sound, expect.anything(), expect.anything()])
+
+  await restart((store) => rmSync(join(store, 'SUSPECT')))
+  await create()
+  expect(await ids()).toHaveLength(1)
 })

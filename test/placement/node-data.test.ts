@@ -165,14 +165,17 @@ test('the only node tells of damage, and ends for it only when others have a cop
   writeFileSync(path, bytes, { flag: 'r+' })
 
   await until('a round finds it', () => (time.advance(1_000), told.length > 0))
-  expect(told[0]).toContain('Copy the backups away')
+  expect(told[0]).toContain('some rows may be wrong')
   expect(data.store.damage).toMatch(/ldb: the checksum of the block at 0 is wrong/)
   const view = data.store.snapshot()
   await view.iterate(groupRange(partition), 1_000, async () => true) // backups go on
   await view.close()
+  const { damage } = data.store
   await closeNodeData(data)
 
+  told.length = 0
   data = await openAlone()
+  expect([data.store.damage, told.length]).toEqual([damage, 1])
   await setVoters(2, [1])
   const members = [1, 2].map((index) => ({ index, name: `n${index}`, peer: 'host:1' }))
   writeFileSync(join(dir, knownMembersFile), JSON.stringify(members))

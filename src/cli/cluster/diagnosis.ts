@@ -105,7 +105,7 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
     }),
     finding('damage', 'bad', found, ({ status }) => status.damage ?? '', {
       good: 'no node goes on with a store that it has found damaged',
-      cure: 'copy the backups away before newer ones push them out, then restore one: docs/operating/running.md',
+      cure: 'check the disk, and restore a backup that had ended before that time: docs/operating/running.md',
     }),
     finding('backups', 'care', found, ({ status }) => oldBackup(status, now), {
       good: newestBackup(found, now),

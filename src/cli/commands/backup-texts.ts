@@ -114,6 +114,12 @@ export function refuseMissingFiles(manifest: BackupManifest): void {
     throw new CommandFailed('failed', missingFilesText(manifest))
 }
 
+/** Empty: the node knows of no `damage`. */
+export function damagedStoreText(damage: string | undefined): string {
+  if (damage === undefined) return ''
+  return `the new backup is saved, but it may have wrong rows: the store of the node is damaged (${damage}). No backup is removed while that lasts. Restore one that had ended before that time: docs/operating/running.md`
+}
+
 /** Empty: there are none. `unusable`: reasons, by backup. */
 export function unusableText(unusable: ReadonlyMap<string, string>): string {
   if (unusable.size === 0) return ''

@@ -28,6 +28,7 @@ import { rescueCommand } from './backup-rescue.ts'
 import { drillCommand, restoreCommand } from './backup-restore.ts'
 import {
   contentOf,
+  damagedStoreText,
   missingFilesText,
   notErasedText,
   refuseDamagedFiles,
@@ -73,8 +74,11 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           const ofOthers = await backupsOfOthers(to, cluster, cut.at)
           const spared = ofOthers.map(({ id }) => id)
           const removed: string[] = []
+          // Asked after the rows are read: the node may find the damage only then.
+          const damage = async () => (await admin.status()).damage
           const prune = async (): Promise<void> => {
-            removed.push(...(await to.prune(keep ?? Infinity, backupId(cut.at), spared)))
+            const kept = keep === undefined || (await damage()) !== undefined ? Infinity : keep
+            removed.push(...(await to.prune(kept, backupId(cut.at), spared)))
           }
           const manifest = await withRoom(() => createBackup(cut, to, about, shownOn(line)), prune)
           const { erased = [] } = manifest
@@ -82,6 +86,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
           if (keep !== undefined || erased.length > 0) await prune()
           const faults = [
+            damagedStoreText(await damage()),
             missingFilesText(manifest, cut.fileProblems),
             unusableText(to.unusable),
             notErasedText(erased, ofOthers),
