@@ -265,8 +265,7 @@ export class ClusterStore implements FileStore {
       const { hash, size } = await writer.finish()
       if (size < facts.size) throw new CopyDamaged(`it ends at byte ${size}`)
       if (hash !== facts.hash) throw new CopyDamaged('its content is another')
-      if (await copies.has(file)) await copies.replace(writer.path, file)
-      else await copies.place(writer.path, file)
+      await copies.place(writer.path, file)
       this.#toReplace.delete(file)
       this.#fetched.add()
       return 'whole'

@@ -73,9 +73,10 @@ export class Copies {
    * Gives a finished copy its place. Resolves when both are on disk. It is moved before it is synced: so one commit
    * of the file system's journal does for all, and each may wait for what other programs write. A copy that a loss of
    * power leaves torn is found by its checksums; nobody was told that it is there. If a sync fails, the copy
-   * is removed: it would look whole, and be counted, although the disk may lack it.
+   * is removed: it would look whole, and be counted, although the disk may lack it. A copy that is there already is replaced with more care.
    */
   async place(path: string, file: FileId): Promise<void> {
+    if (await this.has(file)) return this.#replace(path, file)
     await this.disk.run(() => makeFolderInBackground(this.#folder(file)))
     const note = `${path}.${nameOf(file)}`
     await this.disk.orStop(() => writeFile(note, ''))
@@ -90,10 +91,10 @@ export class Copies {
   }
 
   /**
-   * As `place`, over a damaged copy. That one may have the last good bytes of some block. So it goes only when the new one is
-   * on disk, and no failure removes both.
+   * The old copy may have the last good bytes of some block. So it goes only when the new one is on disk, and no failure
+   * removes both.
    */
-  async replace(path: string, file: FileId): Promise<void> {
+  async #replace(path: string, file: FileId): Promise<void> {
     await this.disk.run(() => syncPathInBackground(path))
     await this.#move(path, file)
     await this.disk.run(() => syncPathInBackground(this.#folder(file)))

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import { fstatSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { FileHandle } from 'node:fs/promises'
@@ -205,3 +205,16 @@ test.for([0, 1])(
     await expect.poll(() => world.unfinished(), soon).toEqual([])
   },
 )
+
+test('a restore whose sync fails leaves the copy that was there', async () => {
+  world.keepers = [1]
+  const bytes = randomBytes(9)
+  const url = await upload(bytes)
+  const [file, { stored }] = [parseFileUrl(url)!, world.nodes.get(1)!.files]
+  await using handle = await open(world.pathOf(1, url))
+  vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync').mockRejectedValue(refusal('ENOSPC'))
+  await stored.write(file, 0, bytes)
+  const hash = createHash('sha256').update(bytes).digest('hex')
+  expect(await stored.finish(file, { hash, type: '' })).toBe(false)
+  expect(await world.holders(url)).toEqual([1])
+})
