@@ -44,6 +44,8 @@ interface Missing {
 interface Damage {
   readonly since: number
   nextTry: number
+  /** A repair has failed, although all members were there and the disk had room. */
+  isBeyondRepair?: true
 }
 
 /**
@@ -76,6 +78,9 @@ export class ClusterStore implements FileStore {
     )
     this.#damaged = metrics.counter('files_damaged_total', 'Copies that were found damaged')
     this.#lacking = metrics.gauge('files_missing', 'Copies that this node should have and lacks')
+    deps.copies.onReplaced = (file) => {
+      if (this.#toReplace.delete(file)) this.#countLacking()
+    }
   }
 
   /** Partitions that have moved away, while copies of their files are still here. */
@@ -91,8 +96,15 @@ export class ClusterStore implements FileStore {
 
   get problem(): string {
     const lost = this.#stillMissing().flatMap(([, it]) => [...it.lost])
-    if (lost.length === 0) return ''
-    return `files that no node has: ${lost.length}, first ${lost[0]}; the log names all. Bring them back from a backup (flotilla backup restore PLACE --files) or the folder of a removed node, or give them up: flotilla file delete`
+    const damaged = [...this.#toReplace].flatMap(([file, it]) => (it.isBeyondRepair ? [file] : []))
+    const named = (which: string, files: readonly FileId[]): string[] =>
+      files.length === 0 ? [] : [`${which}: ${files.length}, first ${files[0]}`]
+    const all = [
+      ...named('files that no node has', lost),
+      ...named('damaged files that no node could mend', damaged),
+    ]
+    if (all.length === 0) return ''
+    return `${all.join('; ')}; the log names all. Bring them back from a backup (flotilla backup restore PLACE --files) or the folder of a removed node, or give them up: flotilla file delete`
   }
 
   /** True if there are copies to fetch or to remove. */
@@ -214,9 +226,14 @@ export class ClusterStore implements FileStore {
       const isOwn = this.#keepersOf(file).includes(self) || (await copies.has(file))
       if (!isOwn) return void this.#toReplace.delete(file)
       const found = await this.#deps.ask(file, { kind: 'file-find' })
+      const isFullTry = !this.#deps.space.isFull && !this.#deps.isAnyAway()
       if (!isFound(found) || (await this.#fetch(file, found.file))) return
-      // A disk may fail for a while only, and a restore may have brought a new copy.
+      // A disk may fail for a while only.
       if (await this.#isIntactAt(self, file, found.file)) this.#toReplace.delete(file)
+      else if (isFullTry && !damage.isBeyondRepair) {
+        damage.isBeyondRepair = true
+        this.#deps.logger.error({ file }, 'no node could mend a file: docs/operating/files.md')
+      }
     } finally {
       postpone(damage, clock.monotonic())
       this.#countLacking()

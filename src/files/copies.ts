@@ -31,6 +31,8 @@ export class Copies {
   /** Copies that are being put in their places, by the paths that they had. */
   readonly #placing = new Map<string, FileId>()
   readonly disk: CopyDisk
+  /** Called when a new copy is on disk in place of an old one. */
+  onReplaced: (file: FileId) => void = () => undefined
   #made = 0
   #placed = 0
 
@@ -98,6 +100,7 @@ export class Copies {
     await this.disk.run(() => syncPathInBackground(path))
     await this.#move(path, file)
     await this.disk.run(() => syncPathInBackground(this.#folder(file)))
+    this.onReplaced(file)
   }
 
   async #move(path: string, file: FileId): Promise<void> {

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { json } from 'node:stream/consumers'
@@ -194,12 +194,29 @@ test('the only copy stays although it is damaged, and counts as missing', async 
   expect(Buffer.from(await part.arrayBuffer())).toEqual(bytes.subarray(0, 100))
 })
 
+test('a file that is damaged on all keepers is named, until a restore brings it', async () => {
+  const { bytes, url } = await keptByOthers(700_000)
+  const [file, { stored }] = [parseFileUrl(url)!, world.nodes.get(4)!.files]
+  for (const node of [1, 2, 3]) damage(node, url, 0)
+  const problems = () => [1, 2, 3].map((node) => world.nodes.get(node)!.files.problem)
+  expect((await fetch(world.url(4, url), { headers })).status).toBe(503)
+  const named = expect.stringContaining(`no node could mend: 1, first ${file}`)
+  await expect.poll(problems, soon).toEqual([named, named, named])
+
+  await stored.write(file, 0, bytes)
+  await stored.finish(file, { hash: createHash('sha256').update(bytes).digest('hex'), type: '' })
+  await expect.poll(problems, soon).toEqual(['', '', ''])
+  expect(world.gauges.get('1 files_missing')).toBe(0)
+})
+
 test('a damaged copy is replaced later if it cannot be at once', async () => {
   const { url } = await keptByOthers(700_000)
   const isRepaired = damage(1, url, 0)
   world.space.isFull = true
   await bytesFrom(1, url)
+  await expect.poll(() => world.gauges.get('1 files_missing'), soon).toBe(1)
   world.space.isFull = false
+  expect(world.nodes.get(1)!.files.problem).toBe('')
   world.nodes.get(1)!.files.start()
   await expect.poll(isRepaired, soon).toBe(true)
 })
