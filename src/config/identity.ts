@@ -63,13 +63,13 @@ export function takeIdentity(config: NodeConfig, clusterKey: Uint8Array, nowMs: 
   const clusterId = joined?.clusterId ?? clusterIdOf(config, clusterKey)
   const position = config.nodes.findIndex((node) => node.name === self.name) + 1
   const stored = storedIdentity(self.data)
-  const fault = stored === undefined ? missing(config) : foreign(stored, self.name, clusterId)
+  const index = joined?.index ?? position
+  const own = { name: self.name, clusterId, index }
+  const fault = stored === undefined ? missing(config) : misfit(stored, own, joined !== null)
   if (fault !== null) throw new ConfigRefused(identityPath(self.data), [fault])
   const previousBoot = stored?.previousBoot ?? stored?.bootId ?? 0
   const identity = {
-    clusterId,
-    name: self.name,
-    index: stored?.index ?? position,
+    ...own,
     bootId: Math.max((stored?.bootId ?? 0) + 1, nowMs),
     previousBoot,
     // Folders of older versions have none. They get one now, and the next announcement tells the
@@ -127,19 +127,31 @@ function missing({ joined }: NodeConfig): { at: string; says: string; cure: stri
   return { at: 'identity', says, cure: lostCure }
 }
 
-function foreign(
+/** `own`: what the cluster file says of the node, or membership.json if it `hasJoined`. */
+function misfit(
   stored: StoredIdentity,
-  name: string,
-  clusterId: string,
+  own: Pick<Identity, 'name' | 'clusterId' | 'index'>,
+  hasJoined: boolean,
 ): { at: string; says: string; cure: string } | null {
-  if (stored.name !== name) {
+  if (stored.name !== own.name) {
     const says = `the folder belongs to node "${stored.name}"`
     return { at: 'identity', says, cure: 'give each node a data folder of its own' }
   }
-  if (stored.clusterId === clusterId) return null
+  if (stored.clusterId !== own.clusterId && !hasJoined) {
+    return {
+      at: 'identity',
+      says: 'the folder belongs to a cluster that was founded with another secret, name, founders, partitions, replicationFactor or virtualNodes',
+      cure: 'start it with the file and the secret it was founded with, or give the new cluster an empty folder; a running cluster grows by flotilla token new and serve --join, not by its file. If none of these has changed, this file is damaged',
+    }
+  }
+  // A join writes both files, and the id of a cluster covers the order of its founders. So only damage makes these differ.
+  const key = (['clusterId', 'index'] as const).find((it) => stored[it] !== own[it])
+  if (key === undefined) return null
   return {
     at: 'identity',
-    says: 'the folder belongs to a cluster that was founded with another secret, name, founders, partitions, replicationFactor or virtualNodes',
-    cure: 'start it with the file and the secret it was founded with, or give the new cluster an empty folder; a running cluster grows by flotilla token new and serve --join, not by its file',
+    says: `its ${key} is ${stored[key]}, and should be ${own[key]} by ${hasJoined ? 'membership.json' : 'the cluster file'}`,
+    cure: hasJoined
+      ? 'one of the two files is damaged: check the disk, and correct the one that differs from what other nodes say (GET /v1/status)'
+      : 'this file is damaged: check the disk, and correct the number',
   }
 }

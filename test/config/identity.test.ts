@@ -4,7 +4,12 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { nodeConfig, noOverrides, resolveCluster } from '../../src/config/config.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
-import { countStart, takeIdentity, takeStartBack } from '../../src/config/identity.ts'
+import {
+  countStart,
+  storeIdentity,
+  takeIdentity,
+  takeStartBack,
+} from '../../src/config/identity.ts'
 
 const key = new Uint8Array(32).fill(1)
 let dir: string
@@ -108,3 +113,17 @@ test.for(['', '{"clusterId":"c', 'null'])(
     expect(readFileSync(path, 'utf8')).toBe(text)
   },
 )
+
+test.for([
+  ['a founder', null, { index: 3 }, 'its index is 3, and should be 2'],
+  ['a node that has joined', 9, { index: 8 }, 'its index is 8, and should be 9'],
+  ['a node that has joined', 9, { clusterId: 'b9' }, 'its clusterId is b9, and should be c9'],
+] as const)('%s does not start with a flipped bit in its identity', ([, index, flipped, says]) => {
+  const joined = index === null ? null : { index, clusterId: 'c9', firstMembers: [] }
+  const { data } = config().self
+  const sound = { ...takeIdentity(config(), key, 1_000), ...joined }
+  storeIdentity(data, { ...sound, ...flipped })
+  expect(() => takeIdentity({ ...config(), joined }, key, 2_000)).toThrow(says)
+  storeIdentity(data, sound)
+  expect(takeIdentity({ ...config(), joined }, key, 2_000).index).toBe(sound.index)
+})
