@@ -62,7 +62,12 @@ export async function openNodeData(config: NodeConfig, deps: NodeDataDeps): Prom
   for (let round = 0; ; round++) {
     try {
       // Also if it is alone now: nobody else would give the space of the kept tables back.
-      await refuseMergedDamage(store)
+      await refuseMergedDamage(store, Infinity, (error) => {
+        deps.logger.warn(
+          { error: String(error) },
+          'a merged table cannot be verified: check the disk',
+        )
+      })
       if (isAlone) return await openBoth(config, deps, isAlone)
       if (wasStartCutShort(store))
         deps.logger.info({}, 'the last start was cut short: all tables are verified first')

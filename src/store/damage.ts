@@ -102,8 +102,12 @@ export async function refuseDamaged(
  * For a store that is not open. Verifies the kept tables that LevelDB has merged, and then removes the links, for `withinMs` at most.
  * Throws StoreDamaged if one is damaged: it stays then, for the next start and for a rescue.
  */
-export async function refuseMergedDamage(dir: string, withinMs = Infinity): Promise<void> {
-  const fault = await damagedMergedTable(dir)
+export async function refuseMergedDamage(
+  dir: string,
+  withinMs = Infinity,
+  onUnreadable?: (error: unknown) => void,
+): Promise<void> {
+  const fault = await damagedMergedTable(dir, onUnreadable)
   if (fault !== null) throw new StoreDamaged(`a damaged table was merged into others: ${fault}`)
   await releaseTables(dir, withinMs)
 }

@@ -1,6 +1,7 @@
 import { existsSync, linkSync, mkdirSync, unlinkSync } from 'node:fs'
-import { link, mkdir, readdir, rm } from 'node:fs/promises'
+import { link, mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { isDiskFailure } from '../errors.ts'
 import { readManifest, tableName } from './level-manifest.ts'
 
 /*
@@ -52,6 +53,21 @@ export async function mergedTables(dir: string): Promise<string[]> {
   const kept = await keptTables(dir)
   const inUse = kept.length === 0 ? undefined : (await readManifest(dir))?.inUse
   return kept.filter((table) => inUse?.has(table) !== true).map(keptName)
+}
+
+/**
+ * Reads a kept table that LevelDB has merged. Null: the disk fails to read it. That is no sign of wrong rows, because a merge that
+ * meets such an error fails. Nobody needs the file but to verify it, so it must hold up nothing.
+ */
+export function readMerged(
+  path: string,
+  onUnreadable: (error: unknown) => void = () => undefined,
+): Promise<Buffer | null> {
+  return readFile(path).catch((error: unknown) => {
+    if (!isDiskFailure(error)) throw error
+    onUnreadable(error)
+    return null
+  })
 }
 
 /** Keeps no table any more. The links that it has not come to `withinMs` stay. */

@@ -3,7 +3,7 @@ import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { Cancel, Gauge, Timers } from '../ports.ts'
-import { keepTable, keptName, keptTables } from './kept-tables.ts'
+import { keepTable, keptName, keptTables, readMerged } from './kept-tables.ts'
 import { tableName } from './level-manifest.ts'
 import type { KeyRange } from './store.ts'
 import { checkTable } from './table-file.ts'
@@ -175,11 +175,14 @@ export class Scrub {
     }
   }
 
-  /** Null: the file is whole, or LevelDB has deleted it before it was kept. */
+  /** Null: the file is whole, LevelDB has deleted it before it was kept, or it is merged and the disk fails to read it. */
   async #faultIn(table: number): Promise<string | null> {
     // Before the read: LevelDB may finish a table meanwhile.
     const wasInUse = this.#tables.has(table) || this.#kept.has(table)
-    const file = (await this.#read(tableName(table))) ?? (await this.#read(keptName(table)))
+    const { dir } = this.#deps
+    const file =
+      (await readFile(join(dir, tableName(table))).catch(nullIfGone)) ??
+      (await readMerged(join(dir, keptName(table)), this.#failed).catch(nullIfGone))
     if (file === null) return null
     let blocks = 0
     for (const fault of checkTable(file, wasInUse)) {
@@ -189,17 +192,15 @@ export class Scrub {
     return null
   }
 
-  #read(name: string): Promise<Buffer | null> {
-    return readFile(join(this.#deps.dir, name)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return null
-      throw error
-    })
-  }
-
   /** Never resolves after the end. */
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       if (!this.#isClosed) this.#cancelRound = this.#deps.timers.after(ms, resolve)
     })
   }
+}
+
+function nullIfGone(error: NodeJS.ErrnoException): null {
+  if (error.code === 'ENOENT') return null
+  throw error
 }

@@ -13,7 +13,7 @@ import { join, resolve } from 'node:path'
 import type { GroupId } from '../ids/group-id.ts'
 import { StoreDamaged } from './damage.ts'
 import { storeFolder } from './folders.ts'
-import { mergedTables } from './kept-tables.ts'
+import { mergedTables, readMerged } from './kept-tables.ts'
 import { damagedTable, emptyDamagedBlocks, finishedTables, spoiledByMerge } from './table-file.ts'
 import type { KeyBounds } from './table-file.ts'
 
@@ -69,7 +69,8 @@ async function copySound(from: string, to: string): Promise<GroupId[] | null> {
     await (holes.length === 0 ? symlink(source, target) : writeFile(target, table))
   }
   for (const name of await mergedTables(from)) {
-    const wrong = spoiledByMerge(await readFile(join(from, name)))
+    const table = await readMerged(join(from, name))
+    const wrong = table === null ? [] : spoiledByMerge(table)
     if (wrong === null) return null
     spoiled.push(...wrong)
   }

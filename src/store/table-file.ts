@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { mergedTables } from './kept-tables.ts'
+import { mergedTables, readMerged } from './kept-tables.ts'
 import { keyTrailerBytes, levelChecksum, readManifest } from './level-manifest.ts'
 import { Varints } from './varints.ts'
 
@@ -109,21 +109,29 @@ export async function damagedTable(dir: string): Promise<string | null> {
 }
 
 /** The same for the merged ones alone. */
-export async function damagedMergedTable(dir: string): Promise<string | null> {
-  return firstDamaged(dir, await mergedTables(dir), true)
+export async function damagedMergedTable(
+  dir: string,
+  onUnreadable?: (error: unknown) => void,
+): Promise<string | null> {
+  for (const name of await mergedTables(dir)) {
+    const file = await readMerged(join(dir, name), onUnreadable)
+    const fault = file && firstFault(file, true)
+    if (fault !== null) return `${name}: ${fault}`
+  }
+  return null
 }
 
 /** The same for these files in `dir`. */
-export async function firstDamaged(
-  dir: string,
-  names: readonly string[],
-  wereInUse = false,
-): Promise<string | null> {
+export async function firstDamaged(dir: string, names: readonly string[]): Promise<string | null> {
   for (const name of names) {
-    for (const fault of checkTable(await readFile(join(dir, name)), wereInUse)) {
-      if (fault !== null) return `${name}: ${fault}`
-    }
+    const fault = firstFault(await readFile(join(dir, name)), false)
+    if (fault !== null) return `${name}: ${fault}`
   }
+  return null
+}
+
+function firstFault(file: Buffer, wasInUse: boolean): string | null {
+  for (const fault of checkTable(file, wasInUse)) if (fault !== null) return fault
   return null
 }
 

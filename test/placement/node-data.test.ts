@@ -30,7 +30,7 @@ import {
 } from '../../src/placement/stopped-node.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { forgetStart, maxAsides } from '../../src/store/damage.ts'
-import { keepTables, keptTables, mergedTables } from '../../src/store/kept-tables.ts'
+import { keepTables, keptName, keptTables, mergedTables } from '../../src/store/kept-tables.ts'
 import { groupRange } from '../../src/store/keys.ts'
 import { LevelStore } from '../../src/store/level-store.ts'
 import { sweepEveryMs, sweepsToKeep } from '../../src/store/scrub.ts'
@@ -40,6 +40,7 @@ import { firstDamaged } from '../../src/store/table-file.ts'
 import { realSystem } from '../../src/node/system.ts'
 import { until } from '../e2e/cluster.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { makeUnreadable } from '../store/unreadable-file.ts'
 
 let dir = ''
 beforeEach(() => (dir = mkdtempSync(join(tmpdir(), 'flotilla-node-data-'))))
@@ -237,6 +238,18 @@ test('the only node keeps no tables from a run in which it had others', async ()
   const kept = await keptTables(join(dir, 'data'))
   await closeNodeData(alone)
   expect(kept).toEqual([])
+})
+
+test('a merged table that the disk fails to read is told of, and lets the node start', async () => {
+  await write(1)
+  const path = join(dir, 'data', keptName(999))
+  mkdirSync(join(path, '..'))
+  writeFileSync(path, '')
+  makeUnreadable(path)
+  const warnings: object[] = []
+  const logger = { ...silentLogger, warn: (facts: object) => void warnings.push(facts) }
+  await closeNodeData(await open(3, { logger }))
+  expect([asides(), warnings]).toEqual([[], [{ error: 'Error: EIO' }]])
 })
 
 test('a log that is older than the rows is refused: nobody knows what was promised since', async () => {

@@ -28,6 +28,7 @@ import { spoiledByMerge } from '../../src/store/table-file.ts'
 import { TableList } from '../../src/store/table-list.ts'
 import { until } from '../e2e/cluster.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { makeUnreadable } from './unreadable-file.ts'
 
 let data = ''
 let dir = ''
@@ -103,6 +104,21 @@ describe('a table that was written while the node runs', () => {
     expect(String(fatal[0]?.cause)).toMatch(/ldb: the checksum of the block at 0 is wrong/)
     await store.close()
     await expect(refuseMergedDamage(dir)).rejects.toThrow(StoreDamaged)
+  })
+
+  test('is told of and let go if it is merged, and the disk fails to read it', async () => {
+    const warnings: object[] = []
+    const { store, sweep } = await scrubbed({
+      ...silentLogger,
+      warn: (it) => void warnings.push(it),
+    })
+    const path = await fill(store, [1])
+    await sweep(sweepsToKeep)
+    await merge(store, path)
+    makeUnreadable(join(dir, (await mergedTables(dir))[0]!))
+    await sweep()
+    expect([await mergedTables(dir), warnings]).toEqual([[], [{ error: 'Error: EIO' }]])
+    await store.close()
   })
 
   test('is verified when the store closes, if no sweep came', async () => {
