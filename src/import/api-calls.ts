@@ -160,6 +160,11 @@ export class ApiCalls {
       const made = request(options, resolve)
       allowEarlyAnswer(made)
       made.on('error', (error) => reject(tlsFault(error, made.socket, address) ?? error))
+      // After status 101 Node tells of neither an answer nor an error.
+      made.on('upgrade', (_answer, socket) => {
+        socket.destroy()
+        reject(notTheApi(address, 101))
+      })
       made.on('timeout', () => {
         made.destroy(Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' }))
       })
@@ -177,7 +182,11 @@ function answerOf(address: string, status: number, body: string): ApiAnswer {
   if (status < 300 && value !== undefined) return { value }
   if (typeof (value as Problem | null)?.retry === 'string') return { problem: value as Problem }
   if (gatewayStatuses.has(status)) return { problem: { detail: `${address} answers ${status}` } }
-  throw new Error(
+  throw notTheApi(address, status)
+}
+
+function notTheApi(address: string, status: number): Error {
+  return new Error(
     `${address} answers with ${status}, but not as the API does. Name the API address of a node with --api, or look at the proxy before it`,
   )
 }

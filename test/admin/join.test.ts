@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import {
   existsSync,
   mkdirSync,
@@ -8,9 +9,11 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { adminCall } from '../../src/admin/admin-call.ts'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
@@ -293,4 +296,14 @@ test('a join that is repeated gets its first answer, though all nodes have a zon
   }
   expect(await joinCluster(wished, around({ call: losesAnswer }))).toMatchObject({ index: 4 })
   expect(meta.state().members.map(({ zone }) => zone)).toEqual(['a', 'a', 'a', ''])
+})
+
+test('a call ends if the server switches to another protocol', async () => {
+  const headers = { connection: 'upgrade', upgrade: 'websocket' }
+  const server = createServer((_, answer) => answer.writeHead(101, headers).end())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const call = adminCall(address, { method: 'GET', path: '/', timeoutMs: 1_000 })
+  await expect(call).rejects.toThrow('no admin address')
 })

@@ -70,3 +70,9 @@ test.for([
   const calls = await callsTo((_, response) => response.writeHead(status).end(body))
   await expect(calls.call('GET', '/')).rejects.toThrow(`with ${status}, but not as the API does`)
 })
+
+test('a server that switches to another protocol is not the API', async () => {
+  const headers = { connection: 'upgrade', upgrade: 'websocket' }
+  const calls = await callsTo((_, response) => response.writeHead(101, headers).end())
+  await expect(calls.call('GET', '/')).rejects.toThrow('with 101, but not as the API does')
+})
