@@ -1,7 +1,7 @@
 import { request } from 'node:http'
 import { request as requestTls } from 'node:https'
 import { buffer } from 'node:stream/consumers'
-import { allowEarlyAnswer } from '../../src/tcp/early-answer.ts'
+import { allowEarlyAnswers } from '../../src/tcp/early-answer.ts'
 import type { ClientAddress } from './connection.ts'
 import { tlsOptions } from './trust.ts'
 
@@ -36,7 +36,7 @@ export async function askByHttp(
   }
   return new Promise((resolve, reject) => {
     const asking = isTls === true ? requestTls({ ...options, ...tlsOptions() }) : request(options)
-    allowEarlyAnswer(asking)
+    allowEarlyAnswers()
     asking.on('error', reject)
     asking.once('response', (answer) => {
       buffer(answer).then((body) => resolve({ status: answer.statusCode ?? 0, body }), reject)

@@ -1,7 +1,7 @@
 import { request } from 'node:http'
 import type { Agent, ClientRequest } from 'node:http'
 import { splitAddress } from '../config/address.ts'
-import { allowEarlyAnswer } from '../tcp/early-answer.ts'
+import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { afterLookup, machineTimers, sharedLookup } from '../tcp/name-lookups.ts'
 import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
 
@@ -99,7 +99,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
       }
       sent.on('close', () => cancel())
     })
-    allowEarlyAnswer(sent)
+    allowEarlyAnswers()
     endIfFrozen(address, sent)
     // After status 101 Node tells of neither an answer nor an error.
     sent.on('upgrade', (_answer, socket) => {

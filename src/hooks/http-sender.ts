@@ -4,7 +4,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
 import type { LookupFunction } from 'node:net'
 import ipaddr from 'ipaddr.js'
-import { allowEarlyAnswer } from '../tcp/early-answer.ts'
+import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { lookupWithoutThreads, sharedLookup } from '../tcp/name-lookups.ts'
 
 /** So much of an answer is read, bytes. Above: it is cut off, and its status counts. */
@@ -132,7 +132,7 @@ export class HttpSender {
       url.protocol === 'https:' ? [httpsRequest, this.#https] : [httpRequest, this.#http]
     return new Promise((resolve, reject) => {
       const sent = request(url, { method: options.method, headers: options.headers, signal, agent })
-      allowEarlyAnswer(sent)
+      allowEarlyAnswers()
       let isAnswered = false
       sent.once('response', (answer) => {
         isAnswered = true

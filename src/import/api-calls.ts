@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../config/address.ts'
-import { allowEarlyAnswer } from '../tcp/early-answer.ts'
+import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 
 /** Where nodes serve the API, and with which key. */
 export interface ApiPlace {
@@ -158,7 +158,7 @@ export class ApiCalls {
       }
       const request = this.#agent instanceof TlsAgent ? tlsRequest : plainRequest
       const made = request(options, resolve)
-      allowEarlyAnswer(made)
+      allowEarlyAnswers()
       made.on('error', (error) => reject(tlsFault(error, made.socket, address) ?? error))
       // After status 101 Node tells of neither an answer nor an error.
       made.on('upgrade', (_answer, socket) => {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Context, Tracer } from '@opentelemetry/api'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { Clock } from '../ports.ts'
-import { allowAllEarlyAnswers } from '../tcp/early-answer.ts'
+import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { TopicMessage } from '../wire/topic-messages.ts'
 
@@ -127,8 +127,7 @@ export async function openSpanSource(
       generateSpanId: () => next?.spanId ?? random.generateSpanId(),
     },
   })
-  // An agent of our own would lack the certificates that OpenTelemetry's environment variables name.
-  const stopAllowing = allowAllEarlyAnswers()
+  allowEarlyAnswers()
   return {
     tracer: provider.getTracer('flotilla'),
     context: (ids, as) => {
@@ -137,6 +136,6 @@ export async function openSpanSource(
       const parent = { ...ids, traceFlags: api.TraceFlags.SAMPLED, isRemote: true }
       return api.trace.setSpanContext(api.ROOT_CONTEXT, parent)
     },
-    close: () => provider.shutdown().finally(stopAllowing),
+    close: () => provider.shutdown(),
   }
 }
