@@ -36,7 +36,7 @@ export interface MeListDeps {
  * user. The chat with the newest message comes first. With `ims` the oldest change comes first, so that
  * a client that is cut off can continue from its last row. Gives undefined if some rows did not come
  * before the deadline; they are asked for again with the next step. `until`: the deadline for the first
- * rows, monotonic ms.
+ * rows, monotonic ms. If their order is not known by then, the list ends.
  */
 export async function* meList(
   part: ListPart,
@@ -44,11 +44,8 @@ export async function* meList(
   until: number,
 ): AsyncGenerator<readonly Json[] | undefined, void> {
   const { ims, hidden = false } = part
-  let chosen = await inOrder(part, deps, until)
-  while (chosen === undefined) {
-    yield undefined
-    chosen = await inOrder(part, deps)
-  }
+  const chosen = await inOrder(part, deps, until)
+  if (chosen === undefined) return yield undefined
   let deadline: number | undefined = until
   for (let at = 0; at < chosen.length;) {
     const items = chosen.slice(at, at + rowsAtOnce)
@@ -66,7 +63,7 @@ export async function* meList(
 export async function inOrder(
   { topics, ims, limit, hidden = false }: ListPart,
   deps: MeListDeps,
-  until?: number,
+  until: number,
 ): Promise<Item[] | undefined> {
   if (topics.length < 2) return topics.slice(0, limit)
   const found: { readonly item: Item; readonly at: number }[] = []
