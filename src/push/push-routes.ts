@@ -8,10 +8,12 @@ import { isPublic } from '../hooks/http-sender.ts'
 import type { Clock } from '../ports.ts'
 import { claimDevice } from '../session/devices.ts'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
+import { readMessageBody } from '../session/message-body.ts'
 import { isRefusal } from '../session/refusal.ts'
 import { isIP } from 'node:net'
 
 const maxBodyBytes = 8 * 1024
+const bodyBounds = { maxBytes: maxBodyBytes, maxSkippedBytes: maxBodyBytes }
 const maxEndpoint = 1_024
 const maxLang = 35
 /** An uncompressed point of P-256, and 16 random bytes (RFC 8291), base64url. */
@@ -47,12 +49,13 @@ export function pushRoutes(deps: PushRoutesDeps): HttpRoute[] {
 async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
   const refuse = (error: ErrorCode): void => answer(call, deps, errors[error].ctrl, {}, error)
   // Whoever sends slowly may have lost the login meanwhile.
-  const body = await bodyOf(call)
+  const body = await readMessageBody(call.request, bodyBounds, () => {}).catch(() => null)
+  if (body === null) return // its connection has broken
   const who = await call.who()
   if (who === null) return refuse('auth-required')
   if (isRefusal(who)) return refuse(who.error)
-  if (body === 'too-large') return refuse(body)
-  const device = deviceIn(body, deps)
+  if (body.kind !== 'message') return refuse('too-large')
+  const device = deviceIn(body.bytes.toString('utf8'), deps)
   if (device === null) return refuse('malformed')
   const isRemoval = call.request.method === 'DELETE'
   const done = await (isRemoval
@@ -62,17 +65,6 @@ async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
   if (done === 'taken') return refuse(done)
   if (done === null) return refuse('denied') // the account is suspended, or the login was revoked just now
   answer(call, deps, 200, {})
-}
-
-async function bodyOf({ request }: HttpCall): Promise<string> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    bytes += chunk.length
-    if (bytes > maxBodyBytes) return 'too-large'
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks).toString('utf8')
 }
 
 /** Reads what `PushSubscription.toJSON()` gives, and `lang`. Null: it is something else, or names a private address. */

@@ -21,7 +21,9 @@ export async function readMessageBody(
   let parts: Buffer[] = []
   let length = 0
   let id: ReturnType<typeof codecs.json.requestId> | null = null
-  for await (const part of request as AsyncIterable<Buffer>) {
+  // A destroyed request would stall its connection: nobody could read and drop the rest.
+  const arriving: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false })
+  for await (const part of arriving) {
     length += part.length
     if (length > maxSkippedBytes) return { kind: 'endless' }
     if (length > maxBytes && id === null) {

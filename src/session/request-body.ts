@@ -19,8 +19,11 @@ export function watchTransfer(
   tooSlow: () => void,
   linger = shortLinger,
 ): void {
-  const { socket } = request
-  cutIfUnread(response)
+  const { socket } = request // a request that is destroyed may lose it
+  // The `timeout` of the server cuts a client that takes nothing of this response, but not one that waits for it.
+  response.on('timeout', () => {
+    if (response.writableLength > 0) socket.destroy()
+  })
   if (!hasBody(request)) return
   let heard = socket.bytesRead
   let cancel: Cancel = () => {}
@@ -49,13 +52,6 @@ export function watchTransfer(
     const breakOff = (): void => void request.destroy()
     socket.once('close', breakOff)
     request.once('close', () => socket.off('close', breakOff))
-  })
-}
-
-/** The `timeout` of the server cuts a client that takes nothing of this response, but not one that waits for it. */
-function cutIfUnread(response: ServerResponse): void {
-  response.on('timeout', () => {
-    if (response.writableLength > 0) response.req.socket.destroy()
   })
 }
 

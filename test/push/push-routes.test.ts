@@ -6,6 +6,7 @@ import { pushRoutes } from '../../src/push/push-routes.ts'
 import type { HttpCall } from '../../src/session/http-route.ts'
 import { refusal } from '../../src/session/refusal.ts'
 import { eventually, stockKey, TestEdge } from '../session/edge-fixture.ts'
+import { RawClient } from '../session/raw-client.ts'
 
 test('a subscription of another user is refused, and so is one whose login ended while it was sent', async () => {
   const orders: unknown[] = []
@@ -51,4 +52,24 @@ test('a subscription of another user is refused, and so is one whose login ended
   expect(await send(() => (result = 'taken'))).toContain(' 409 ')
   expect(await send(() => (isRevoked = true))).toContain(' 401 ')
   expect(orders).toHaveLength(1)
+})
+
+test('a body that is too large or breaks off is the fault of its client alone', async () => {
+  const { clock } = realSystem(() => {})
+  const topics = { order: () => Promise.resolve(true) }
+  const [, route] = pushRoutes({ topics, clock, publicKey: '', allowsPrivate: false })
+  const handled: (void | Promise<void>)[] = []
+  const handle = (call: HttpCall): void => void handled.push(route?.handle(call))
+  await using edge = await TestEdge.open({}, [{ ...route!, handle }])
+  const token = edge.token(await edge.user('ann'))
+  const head =
+    `POST /v0/push/subscription?apikey=${stockKey} HTTP/1.1\r\nhost: x\r\n` +
+    `authorization: Token ${token}\r\ncontent-length: 1000000\r\n\r\n`
+  const client = await RawClient.open(edge.port)
+  client.socket.write(`${head}${'x'.repeat(1_000_000)}`)
+  expect(await client.status()).toBe(413)
+  client.socket.write(`${head}{`)
+  await eventually(() => handled.length === 2)
+  client.close()
+  await expect(handled[1]).resolves.toBeUndefined()
 })

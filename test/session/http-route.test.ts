@@ -262,6 +262,22 @@ describe('a transfer', () => {
     client.socket.destroy()
   })
 
+  test('a response that nobody takes is cut, also if its handler has given up the body', async () => {
+    let isCut = false
+    const impatient = said('', {
+      methods: ['POST'],
+      handle: async ({ request, response }) => {
+        for await (const _ of request) break
+        response.once('close', () => (isCut = true)).end(Buffer.alloc(30_000_000))
+      },
+    })
+    await using edge = await TestEdge.open({ stallMs: 200 }, [impatient])
+    const { socket } = await post(edge, '/', 2)
+    socket.pause().write('x')
+    await eventually(() => isCut)
+    socket.destroy()
+  })
+
   test('a response is cut when its client takes nothing, and not when it takes little', async () => {
     const length = 30_000_000
     const edge = await TestEdge.open({ stallMs: 1_000 }, [counting(length)])

@@ -5,6 +5,7 @@ import { WebSocket } from 'ws'
 import { ServerMessage } from '../../src/edge/server-message.ts'
 import type { PollRelay } from '../../src/session/long-polling.ts'
 import { eventually, group, stockKey, TestEdge } from './edge-fixture.ts'
+import { RawClient } from './raw-client.ts'
 
 /** A client that polls in a chain, as stock ones do. */
 class Poller {
@@ -84,6 +85,20 @@ describe('a session without a WebSocket', () => {
     const numbers = client.heard.filter((m) => m.data).map((m) => m.data.n)
     expect(numbers).toEqual(Array.from({ length: 200 }, (_, n) => n))
     client.close()
+  })
+
+  test('a body without end is refused, and its connection stays of use', async () => {
+    await using edge = await TestEdge.open()
+    const client = await RawClient.open(edge.port)
+    const body = Buffer.alloc(17 * 1024 * 1024)
+    const path = `/v0/channels/lp?apikey=${stockKey}&sid=any`
+    client.socket.write(
+      `POST ${path} HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n`,
+    )
+    client.socket.write(body)
+    client.socket.write('GET /nowhere HTTP/1.1\r\nhost: x\r\n\r\n')
+    await client.until(() => client.received.indexOf('HTTP/1.1 404'), 30_000)
+    expect(await client.status()).toBe(413)
   })
 
   test('has the limits of any other: size, time, nonsense', async () => {
