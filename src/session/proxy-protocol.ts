@@ -11,7 +11,7 @@ import { readProxyHeader } from './proxy-header.ts'
  * it, because it is no HTTP.
  */
 export class ProxyProtocol {
-  /** The clients, by the proxy's end of the connection, while it is open. */
+  /** The clients, by the ends of the connection, while it is open. */
   readonly #clients = new Map<string, string>()
   readonly #trusted: TrustedProxies
   readonly #timers: Timers
@@ -49,12 +49,13 @@ export class ProxyProtocol {
    * connection.
    */
   sourceOf(socket: Socket): string {
-    return this.#clients.get(endOf(socket)) ?? canonicalAddress(socket.remoteAddress ?? '')
+    const named = this.#clients.size === 0 ? undefined : this.#clients.get(endsOf(socket))
+    return named ?? canonicalAddress(socket.remoteAddress ?? '')
   }
 
   #read(socket: Socket, serve: () => void): void {
     let head = Buffer.alloc(0)
-    const end = endOf(socket)
+    const ends = endsOf(socket)
     const refuse = (): void => {
       this.#refused()
       socket.destroy()
@@ -69,7 +70,7 @@ export class ProxyProtocol {
       if (header === 'none') return refuse()
       cancel()
       socket.off('readable', onReadable).off('error', refuse)
-      if (header.source !== null) this.#clients.set(end, canonicalAddress(header.source))
+      if (header.source !== null) this.#clients.set(ends, canonicalAddress(header.source))
       if (head.length > header.length) socket.unshift(head.subarray(header.length))
       serve()
     }
@@ -77,11 +78,12 @@ export class ProxyProtocol {
     socket.on('error', refuse)
     socket.once('close', () => {
       cancel()
-      this.#clients.delete(end)
+      this.#clients.delete(ends)
     })
   }
 }
 
-function endOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`
+/** Both count: a proxy may use one port of its own for connections to several listeners. */
+function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`
 }

@@ -1,7 +1,10 @@
-import { connect } from 'node:net'
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { isNetwork, TrustedProxies } from '../../src/session/client-address.ts'
 import { readProxyHeader } from '../../src/session/proxy-header.ts'
+import { ProxyProtocol } from '../../src/session/proxy-protocol.ts'
 import { UntrustedProxies } from '../../src/session/untrusted-proxies.ts'
 import { Seen } from '../peer/surroundings.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
@@ -163,6 +166,30 @@ describe('behind a trusted proxy', () => {
     const silent = await RawClient.open(edge.port)
     await silent.ended
     expect(edge.counts.get('session_bad_proxy_headers_total')).toBe(2)
+  })
+
+  test('connections from one port of the proxy to two listeners keep their own clients', async () => {
+    const protocol = new ProxyProtocol(new TrustedProxies(trusted), new VirtualTime(), 1, () => {})
+    const open = async (client: string, localPort = 0): Promise<Socket> => {
+      const server = createServer()
+      const served = new Promise<Socket>((resolve) => server.on('connection', resolve))
+      protocol.guard(server)
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      const { port } = server.address() as AddressInfo
+      connect({ host: '127.0.0.1', port, localAddress: '127.0.0.1', localPort })
+        .resume()
+        .write(`PROXY TCP4 ${client} 10.0.0.1 1 2\r\n`)
+      return served.finally(() => server.close())
+    }
+    const first = await open('203.0.113.1')
+    const second = await open('203.0.113.2', first.remotePort)
+    expect([first, second].map((it) => protocol.sourceOf(it))).toEqual([
+      '203.0.113.1',
+      '203.0.113.2',
+    ])
+    await once(second.destroy(), 'close')
+    expect(protocol.sourceOf(first)).toBe('203.0.113.1')
+    first.destroy()
   })
 
   test('a connection that waits for its header does not hold up a stop', async () => {
