@@ -58,8 +58,8 @@ const surrogate = /\\ud[89a-f]/i
 const pairOrHalf = /\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)/gi
 
 /**
- * Half of a surrogate pair becomes U+FFFD. JSON can carry it, as an escape, but UTF-8 cannot: msgpackr would write it
- * all the same, and strict readers would lose the whole frame.
+ * Half of a surrogate pair becomes U+FFFD. JSON can carry it, as an escape, but UTF-8 cannot. So a node that got a
+ * text over a link would have another one than the node of the client.
  */
 export function withWholeCharacters(json: string): string {
   if (!surrogate.test(json)) return json

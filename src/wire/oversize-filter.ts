@@ -62,7 +62,7 @@ export class OversizeFilter {
   #maskAt = 0
   /** Memory that the frame reader needs for a message whose end has not come, bytes. */
   #kept = 0
-  /** The current chunk is counted in that. The reader keeps all of it, however small the part that it needs. */
+  /** The current chunk is counted in that. The reader may keep all of it, however small the part that it needs. */
   #isChunkKept = false
   /** The filter is ending a message of which the frame reader has the beginning. */
   #isCutting = false

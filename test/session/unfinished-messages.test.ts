@@ -59,7 +59,7 @@ test('the same for clients that poll', async () => {
   await eventually(() => held(edge) === 0)
 })
 
-test('a small fragment counts with the read in which it came, because it keeps that', async () => {
+test('a small fragment counts with the read in which it came, because it may keep that', async () => {
   await using edge = await openEdge()
   const client = await upgradedFrom(edge, hoarder)
   const pongs = Buffer.concat(Array(400).fill(maskedFrame(0x8a, 'x'.repeat(125))))
