@@ -7,6 +7,7 @@ import { work } from '../edge/work-debts.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { HttpCall } from '../session/http-route.ts'
 import type { FormFields } from '../session/http-who.ts'
+import { joinSmallParts } from '../wire/small-parts.ts'
 import type { Intake } from './intake.ts'
 
 /** Fields of a form, and bytes of one field. Above: malformed. */
@@ -183,6 +184,7 @@ class Pieces extends Transform {
   override _transform(chunk: Uint8Array, _encoding: string, done: TransformCallback): void {
     this.#intake.pass(() => {
       this.#chunks.push(chunk)
+      joinSmallParts(this.#chunks)
       this.#bytes += chunk.length
       if (this.#bytes >= this.#leastBytes) this.#pass(done)
       else done()

@@ -4,6 +4,7 @@ import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js'
 import { Shares } from '../limits.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import type { UnfinishedMessages } from '../session/unfinished-messages.ts'
+import { joinSmallParts } from '../wire/small-parts.ts'
 import { grpcStatus } from './grpc-stream.ts'
 
 /** Calls for files whose user is not known yet, half of them from one address. Above: UNAVAILABLE. */
@@ -150,6 +151,12 @@ function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
 /** Whole messages that the library has not passed on. Private as well, and watched by the same test. */
 function queuedMessages(call: ServerInterceptingCallInterface): number {
   return (call as unknown as { readonly readQueue: readonly unknown[] }).readQueue.length
+}
+
+/** Our bounds count the bytes of an unfinished message, not its parts. Their list is private, and the same test watches it. */
+export function keepPartsJoined(call: ServerInterceptingCallInterface): void {
+  const { decoder } = call as unknown as { readonly decoder: { readPartialMessage: Buffer[] } }
+  streamOf(call).on('data', () => joinSmallParts(decoder.readPartialMessage))
 }
 
 /**

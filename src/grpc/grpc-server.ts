@@ -19,7 +19,7 @@ import type { ConnectionServer, ConnectionServerDeps } from '../session/client-p
 import { listenAt } from '../session/listen-at.ts'
 import { tlsServer } from '../session/tls-server.ts'
 import { cutIfGone } from '../tcp/cut-if-gone.ts'
-import { CallGate, ignoreDeadline, refuseCompressed } from './call-gate.ts'
+import { CallGate, ignoreDeadline, keepPartsJoined, refuseCompressed } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
@@ -83,6 +83,7 @@ export class GrpcServer implements ConnectionServer {
     const gate: ServerInterceptor = ({ path }, call) => {
       refuseCompressed(call)
       ignoreDeadline(call)
+      keepPartsJoined(call)
       const addressOf = (metadata: Metadata): string =>
         this.#callerOf({ getPeer: () => call.getPeer(), metadata })?.address ?? ''
       if (path === MessageLoop.path) return this.#gate.ofSession(call, addressOf)

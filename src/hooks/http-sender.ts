@@ -6,6 +6,7 @@ import type { LookupFunction } from 'node:net'
 import ipaddr from 'ipaddr.js'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { lookupWithoutThreads, sharedLookup } from '../tcp/name-lookups.ts'
+import { joinSmallParts } from '../wire/small-parts.ts'
 
 /** So much of an answer is read, bytes. Above: it is cut off, and its status counts. */
 const answerStartBytes = 64 * 1024
@@ -180,6 +181,7 @@ async function bodyOf(answer: IncomingMessage, maxBytes: number | undefined): Pr
   for await (const chunk of answer as AsyncIterable<Buffer>) {
     bytes += chunk.length
     chunks.push(chunk)
+    joinSmallParts(chunks)
     if (bytes <= (maxBytes ?? answerStartBytes)) continue
     if (maxBytes !== undefined) throw new Error(`the answer is longer than ${maxBytes} bytes`)
     return Buffer.concat(chunks, answerStartBytes).toString('utf8')

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { MessageBounds } from '../wire/oversize-filter.ts'
 import { codecs } from '../wire/client-codec.ts'
 import type { RequestIdentity } from '../wire/request-id.ts'
+import { joinSmallParts } from '../wire/small-parts.ts'
 
 /** What a client sent as the body of a request. */
 export type MessageBody =
@@ -33,6 +34,7 @@ export async function readMessageBody(
     }
     if (id === null) parts.push(part)
     else id.take(part)
+    joinSmallParts(parts)
     holds(id === null ? length : 0)
   }
   return id === null

@@ -9,6 +9,7 @@ import type { ConnectionServerDeps, SessionConnection } from '../../src/session/
 import { UnfinishedMessages } from '../../src/session/unfinished-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
+import { liveHeap } from '../session/heap.ts'
 import { definition, noFiles } from './stock-client.ts'
 
 /** Clients without a login, which write HTTP/2 by hand. */
@@ -102,6 +103,16 @@ test.for([
   const next = call(method, bytes)
   await seen()
   expect(next.status).toBe(null)
+})
+
+test('a message that comes in small parts takes little memory', async () => {
+  const { stream } = call('LargeFileServe', unfinished)
+  await seen()
+  const before = liveHeap()
+  for (let n = 0; n < 20_000; n++) await new Promise((sent) => stream.write('x', sent))
+  await seen()
+  expect(liveHeap() - before).toBeLessThan(1_000_000)
+  expect(stream.closed).toBe(false)
 })
 
 test('many addresses together have a bound, too', async () => {

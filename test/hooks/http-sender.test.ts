@@ -2,9 +2,11 @@ import { createHook } from 'node:async_hooks'
 import { createSocket } from 'node:dgram'
 import { createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
+import { setImmediate as turn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { HttpSender, PrivateAddress } from '../../src/hooks/http-sender.ts'
 import { lookupWithoutThreads } from '../../src/tcp/name-lookups.ts'
+import { liveHeap } from '../session/heap.ts'
 
 const created = 'HTTP/1.1 201 Created\r\ncontent-length: 0\r\n\r\n'
 
@@ -35,6 +37,24 @@ function poster() {
 test('a server that changes the protocol has not answered', async () => {
   const url = await saying('HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n')
   await expect(poster()(url, 50)).rejects.toThrow('no answer within 50 ms')
+})
+
+test('an answer that comes in small parts takes little memory', async () => {
+  const text = 'a slow line '.repeat(2_000)
+  let take: (socket: Socket) => void
+  const asked = new Promise<Socket>((resolve) => (take = resolve))
+  const answer = poster()(await serving((socket) => take(socket)), 60_000)
+  const socket = (await asked).setNoDelay()
+  socket.write(`HTTP/1.1 400 Bad Request\r\ncontent-length: ${text.length + 1}\r\n\r\n`)
+  const before = liveHeap()
+  for (const letter of text) {
+    socket.write(letter)
+    await turn()
+  }
+  const grown = liveHeap() - before
+  socket.write('.')
+  expect((await answer).body).toBe(`${text}.`)
+  expect(grown).toBeLessThan(2_000_000)
 })
 
 test('the time of a request runs while it waits for a connection', async () => {
