@@ -20,11 +20,12 @@ export function metaSteps(scene: Scene, led: Led): readonly ConfStep[] | null {
   if (isInJointPhase(conf))
     return conf.autoLeave || !isHealthy(scene, led, conf.outgoing) ? null : []
   const members = liveMembers(scene.state).map((member) => member.index)
-  const target = new Set(chooseVoters(scene, led))
-  if (!isHealthy(scene, led, [...target])) return null
+  const chosen = chooseVoters(scene, led)
+  // While the voters cannot change, new members must still learn: the change may be waiting for them.
+  const target = new Set(isHealthy(scene, led, chosen) ? chosen : conf.voters)
   const added = [...target].filter((node) => !conf.voters.includes(node))
   const learning = members.filter((node) => !target.has(node) && !conf.learners.includes(node))
-  const gone = [...confMembers(conf)].filter((node) => !members.includes(node))
+  const gone = [...confMembers(conf)].filter((node) => !members.includes(node) && !target.has(node))
   const all = [
     ...steps('add-voter', added),
     ...steps('add-learner', learning),

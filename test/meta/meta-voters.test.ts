@@ -54,6 +54,18 @@ test.each<[string, MetaState, Change, string]>([
   ['one restarts: stays', members('aaa'), { confs: { 0: threeAnd() }, dead: [3] }, ''],
   ['a joiner learns', members('aaaj'), { confs: { 0: threeAnd() } }, '~4'],
   ['also one that does not report', members('aaaj'), { confs: { 0: threeAnd() }, dead: [4] }, '~4'],
+  [
+    'also while a drain waits for a dead voter',
+    members('adaj'),
+    { confs: { 0: threeAnd() }, dead: [3] },
+    '~4',
+  ],
+  [
+    'and takes the vote of the draining one when it is active',
+    members('adaa'),
+    { confs: { 0: threeAnd(4) }, dead: [3] },
+    '+4 ~2',
+  ],
   ['a joiner does not vote', members('aaj'), { confs: { 0: conf([1, 2], [3]) } }, ''],
   ['a fourth goes on learning', members('aaaa'), { confs: { 0: threeAnd(4) } }, ''],
   ['a fourth and a fifth vote', members('aaaaa'), { confs: { 0: threeAnd(4, 5) } }, '+4 +5'],
