@@ -159,5 +159,6 @@ function awaitsHandover(
 ): boolean {
   const preferred = assigned[0]
   if (preferred === undefined || !target.includes(preferred)) return false
-  return isCaughtUp(scene, led, preferred)
+  // A node with a full disk gets no leadership (placement/handover.ts).
+  return takesCopies(scene, preferred) && isCaughtUp(scene, led, preferred)
 }

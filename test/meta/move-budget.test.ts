@@ -48,6 +48,13 @@ test.for<[string, number[], number[], Change, string[]]>([
     { confs: { 1: conf([1, 2, 3], [4]) } },
     ['1: add-voter 4', '1: remove 3'],
   ],
+  [
+    'is not waited for by a leader that must go, because it takes no leadership',
+    [4, 2, 3],
+    [1, 2, 3],
+    { confs: { 1: conf([1, 2, 3, 4]) } },
+    ['1: remove 1'],
+  ],
 ])('a node with a full disk %s', ([, first, second, change, steps]) => {
   expect(stepsWithFull4(first, second, change)).toEqual(steps)
 })
