@@ -267,7 +267,7 @@ export const adminRefusals: Readonly<Record<AdminRefusal, AdminRefusalRow>> = {
     status: 409,
     passing: true,
     says: (what) =>
-      `without ${what} some partitions would have no majority, or nobody leads them now. Bring the other nodes up first (flotilla nodes, flotilla ring); if too many are gone for good: docs/operating/lost-majority.md`,
+      `without ${what} some partitions would have no majority, or nobody leads them now, or their voters are changing. If this lasts, bring the other nodes up (flotilla nodes, flotilla ring); if too many are gone for good: docs/operating/lost-majority.md`,
   },
   'endangers-files': {
     status: 409,

@@ -4,7 +4,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { isMajority } from '../majority.ts'
 import { placed } from '../ring/table.ts'
 import type { MetaCommand } from './command.ts'
-import { confMembers, isUp, memberOf, sceneOf } from './group-scene.ts'
+import { confMembers, isBusy, isUp, memberOf, sceneOf } from './group-scene.ts'
 import type { Led, PlacementView, Scene } from './group-scene.ts'
 import { dataMembers, memberAt } from './meta-state.ts'
 import type { ClusterMember } from './meta-state.ts'
@@ -118,6 +118,8 @@ export function endangeredBy(view: RemovalView, node: NodeIndex): GroupId[] {
 function maySoonNeed(scene: Scene, led: Led, node: NodeIndex): boolean {
   const { group, conf, pending } = led.group
   if (!pending && !scene.reports.has(node) && memberOf(led, node)?.active !== true) return false
+  // The change may be for an earlier table, or from before a drain. Then nothing tells where it leads.
+  if (isBusy(scene, led) && confMembers(conf).has(node)) return true
   const isMeta = group === metaGroup
   const wanted = isMeta ? chooseVoters(scene, led) : placed(scene.state.table, group).replicas
   const mayFillIn = isMeta
@@ -126,7 +128,8 @@ function maySoonNeed(scene: Scene, led: Led, node: NodeIndex): boolean {
   if (!wanted.includes(node) && !mayFillIn) return false
   const others = conf.voters.filter((it) => it !== node)
   const fewest = Math.min(wanted.length, others.length + 1)
-  const dead = others.filter((it) => !isUp(scene, led, it))
+  const promoted = conf.learners.filter((it) => it !== node && wanted.includes(it))
+  const dead = [...others, ...promoted].filter((it) => !isUp(scene, led, it))
   return !isMajority(fewest - dead.length - 1, fewest)
 }
 

@@ -86,7 +86,7 @@ export class PlacementLink {
         'Partitions whose members are not what the table says, as last reported',
       ),
     }
-    deps.meta.removals.judgeBy(() => this.reports())
+    deps.meta.removals.judgeBy(() => this.#reportsOfNow())
     this.#ticking = deps.timers.every(reportEveryMs, () => this.#turn())
   }
 
@@ -118,6 +118,13 @@ export class PlacementLink {
       else this.#forget(node)
     }
     return fresh
+  }
+
+  /** With a new one of this node, which may have begun to change the voters of meta since its last turn. */
+  #reportsOfNow(): Map<NodeIndex, NodeReport> {
+    this.#quiet = null
+    this.#hear(this.#deps.self, this.#report(false))
+    return this.reports()
   }
 
   #turn(): void {

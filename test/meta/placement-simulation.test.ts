@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { changed } from '../../src/raft/confchange.ts'
 import type { ConfState } from '../../src/raft/entry.ts'
 import type { LedGroup, Order, PlacementView } from '../../src/meta/placement.ts'
-import { liveMembers } from '../../src/meta/meta-state.ts'
+import { liveMembers, memberAt } from '../../src/meta/meta-state.ts'
+import { removalFault } from '../../src/meta/removal.ts'
 import { seeded } from './seeded.ts'
 import { ToyCluster } from './toy-cluster.ts'
 
@@ -100,7 +101,6 @@ function settle(cluster: ToyCluster, rounds: number): void {
 /** Something happens to the cluster. */
 function disturb(cluster: ToyCluster, random: () => number): void {
   const pick = <T>(from: readonly T[]): T | undefined => from[Math.floor(random() * from.length)]
-  const { members } = cluster.state
   const live = cluster.live()
   const down = live.filter((it) => !cluster.nodes.get(it)!.isUp)
   const dice = random()
@@ -122,11 +122,38 @@ function disturb(cluster: ToyCluster, random: () => number): void {
     cluster.submit({ kind: 'set-state', index, expect: 'draining', state: 'active' })
   } else {
     const index = pick(random() < 0.5 && down.length > 0 ? down : live)!
-    const expectState = members.find((it) => it.index === index)!.state
-    if (!cluster.canLose([index])) return
-    const force = down.includes(index)
-    cluster.submit({ kind: 'remove-member', index, expect: expectState, force })
+    remove(cluster, index, down.includes(index) || random() < 0.2)
   }
+}
+
+/** Asks for a removal. If the leader of meta lets it pass, no group may need the node. */
+function remove(cluster: ToyCluster, index: number, force: boolean): void {
+  const { state } = memberAt(cluster.state, index)!
+  const command = { kind: 'remove-member', index, expect: state, force } as const
+  const view = cluster.judgedBy()
+  if (view === null || removalFault(view, command) !== null) return
+  cluster.submit(command)
+  must(cluster.canLose([]), 'removed though it is needed', command)
+}
+
+/** The nodes that are down stay so, if every group can do without them: a new one joins, and they are removed. */
+function replaceTheDead(cluster: ToyCluster): void {
+  const until = (what: string, isDone: () => boolean): void => {
+    for (let i = 0; !isDone(); i++) {
+      must(i < 1_000, `never ${what}`, cluster.state.members)
+      cluster.round()
+    }
+  }
+  const dead = () => cluster.live().filter((it) => !cluster.nodes.get(it)!.isUp)
+  cluster.isQuiet = true
+  if (dead().length === 0 || !cluster.canLose(dead())) return
+  let fresh: number | null = null
+  until('joined', () => (fresh = cluster.join()) !== null)
+  until('active', () => memberAt(cluster.state, fresh!)?.state === 'active')
+  until('removed', () => {
+    for (const index of dead()) remove(cluster, index, true)
+    return dead().length === 0
+  })
 }
 
 const blocks = [0, 1, 2, 3]
@@ -144,6 +171,7 @@ describe('a cluster that is disturbed all the time', () => {
         const seed = block * seedsPerBlock + i
         try {
           const cluster = disturbed(seed)
+          if (seed % 2 === 0) replaceTheDead(cluster)
           settle(cluster, 8_000)
           copies += cluster.copies
           dropped += cluster.dropped

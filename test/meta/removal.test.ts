@@ -50,6 +50,7 @@ describe('a node that a change of voters may be about to need', () => {
   const moving = { confs: { 1: conf([1, 2], [5]) } }
   const growing = { confs: { 1: conf([1], [4, 5]) } }
   const ofThree = { confs: { 1: conf([1, 2, 3], [5]) } }
+  const settled = { confs: { 1: conf([1, 2, 5]) } }
   const pending = { led: { 1: { pending: true } } }
   const stillHeard = { lag: { '1:5': { active: true } } }
   test.each<[string, number[], Change, number[]]>([
@@ -64,11 +65,29 @@ describe('a node that a change of voters may be about to need', () => {
     ['dead, and no change can count on it', [1, 5], { ...moving, dead: [5] }, []],
     ['the second on the way to three', [1, 4, 5], growing, [1]],
     ['one of three that become two', [1, 5], { confs: { 1: conf([1, 2, 5]) } }, [1]],
-    ['one of the next three', [1, 2, 5], { ...ofThree, ...pending }, []],
+    ['one of the next three', [1, 2, 5], ofThree, []],
+    [
+      'one of three, while a change for any table is in the log',
+      [1, 2, 5],
+      { ...settled, ...pending },
+      [1],
+    ],
+    [
+      'one of three, whose leader still obeys an earlier table',
+      [6, 2, 5],
+      { confs: { 1: conf([6, 2, 5]) }, reports: { 6: { tableVersion: 6 } } },
+      [1],
+    ],
     [
       'one of the next three, with another dead',
       [1, 4, 5],
       { confs: { 1: conf([1, 2, 4], [5]) }, dead: [4] },
+      [1],
+    ],
+    [
+      'one of three, beside a dead learner that may have got its vote',
+      [1, 2, 4],
+      { confs: { 1: conf([1, 2, 5], [4]) }, dead: [4] },
       [1],
     ],
     ['no part of the change', [1, 4], { confs: { 1: conf([1, 2], [4]) }, ...pending }, []],
@@ -120,6 +139,11 @@ describe('a drained node that still votes in meta', () => {
     ['half of the outgoing ones', { confs: { 0: conf([1], [], [1, 5]) } }, 'endangers'],
     ['one of three', { confs: { 0: conf([1, 2, 5]) } }, null],
     ['no longer', { confs: { 0: conf([1], [5]) } }, null],
+    [
+      'perhaps, by a change from before the drain',
+      { confs: { 0: conf([1], [5]) }, led: { 0: { pending: true } } },
+      'endangers',
+    ],
   ])('%s', (_what, change, fault) => {
     expect(removalFault(viewOf({ ...state, members }, change), remove)).toBe(fault)
   })

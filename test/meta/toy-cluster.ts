@@ -116,6 +116,15 @@ export class ToyCluster {
     return result
   }
 
+  /** What the leader of meta would judge a removal by. Null: nobody leads. */
+  judgedBy(): PlacementView | null {
+    const leader = this.#deciders.find((it) => it.node === this.groups[0]!.leader)
+    if (leader === undefined) return null
+    const report = this.#reportOf(this.nodes.get(leader.node)!)
+    leader.reports.set(leader.node, { report, at: this.#round })
+    return { ...this.#viewOf(leader), state: this.state }
+  }
+
   /** A node with an empty disk comes. Its index, or null: not now. */
   join(): number | null {
     const { nextIndex } = this.state
@@ -280,11 +289,8 @@ export class ToyCluster {
   #report(): void {
     for (const node of this.up()) {
       if (!this.isQuiet && this.#random() < 0.4) continue
-      const { index, bootId, tableVersion } = node
-      const leads = this.groups
-        .filter((group) => group.leader === index)
-        .map((group) => group.seenByLeader(this.#random))
-      const report = { node: index, bootId, tableVersion, holds: [...node.copies.keys()], leads }
+      const { index } = node
+      const report = this.#reportOf(node)
       for (const { reports, node: to } of this.#deciders) {
         if (to === index) reports.set(index, { report, at: this.#round })
         else this.#post(() => reports.set(index, { report, at: this.#round }))
@@ -292,14 +298,26 @@ export class ToyCluster {
     }
   }
 
-  #decide({ node, state, reports }: Decider): void {
-    if (!this.#applied.has(node) || this.#random() < 0.4) return
+  #reportOf({ index, bootId, tableVersion, copies }: ToyNode): NodeReport {
+    const leads = this.groups
+      .filter((group) => group.leader === index)
+      .map((group) => group.seenByLeader(this.#random))
+    return { node: index, bootId, tableVersion, holds: [...copies.keys()], leads }
+  }
+
+  #viewOf({ state, reports }: Decider): PlacementView {
     const fresh = [...reports].filter(([, { at }]) => this.#round - at <= freshRounds)
-    const view: PlacementView = {
+    return {
       state: state(),
       reports: new Map(fresh.map(([from, { report }]) => [from, report])),
       limits: this.#options.limits,
     }
+  }
+
+  #decide(decider: Decider): void {
+    const { node } = decider
+    if (!this.#applied.has(node) || this.#random() < 0.4) return
+    const view = this.#viewOf(decider)
     const { commands, orders } = decide(view, this.#wishedTable(view.state))
     this.#options.check(view, orders)
     if (node === this.groups[0]!.leader) {

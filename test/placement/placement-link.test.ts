@@ -98,3 +98,30 @@ test.each<[string, number[], number[], ConfStep['kind'], number, boolean]>([
   expect(proposed).toEqual(isDone ? steps : [])
   link.close()
 })
+
+test('a removal is judged by what the groups of this node are now, not at its last report', () => {
+  const time = new VirtualTime()
+  const status = { id: 1, term: 2, config: conf([1], [2]), progress: {}, confPending: false }
+  const meta = { id: 0, isLeader: true, isQuiescent: true, log: {}, status: () => status }
+  let judgedBy = (): ReadonlyMap<number, NodeReport> => new Map()
+  const deps = {
+    self: 1,
+    meta: {
+      removals: { judgeBy: (reports: typeof judgedBy) => (judgedBy = reports) },
+      state: () => ({ members: [{ index: 1, state: 'active' }] }),
+    },
+    replicas: { groups: () => [meta], get: () => undefined },
+    others: () => [],
+    files: () => ({}),
+    secrets: { accepted: [] },
+    space: {},
+    clock: time,
+    timers: time,
+    metrics: noMetrics,
+  }
+  const link = new PlacementLink(deps as unknown as PlacementLinkDeps)
+  time.advance(1_000)
+  status.confPending = true
+  expect(judgedBy().get(1)?.leads).toMatchObject([{ group: 0, pending: true }])
+  link.close()
+})
