@@ -87,6 +87,23 @@ test('one new node replaces only one of two, though both see it at the same mome
   expect((await Promise.all(both)).map(({ name }) => name).toSorted()).toEqual(['n3', 'n4'])
 })
 
+test('a removal whose answer was lost is not repeated for a new node of the same name', async () => {
+  let nodes = [member(1, 1), member(2, 1, { up: false })]
+  const { error, says } = refusalOf('no-answer')
+  const { change } = through({
+    nodes: async () => ({ nodes }),
+    remove: async (name: string) => {
+      const isFirst = nodes.some(({ index }) => index === 2)
+      nodes = nodes.filter((it) => it.name !== name)
+      if (!isFirst) return
+      nodes.push(member(3, 0, { name }))
+      throw new AdminRefused(error, says)
+    },
+  })
+  await change.remove('n2', true)
+  expect(nodes.map(({ index }) => index)).toEqual([1, 3])
+})
+
 test('nobody is advised to lose files before the wait for them has lasted', async () => {
   const { error, says } = refusalOf('endangers-files', 'n1')
   const now = vi.spyOn(performance, 'now').mockReturnValue(0)

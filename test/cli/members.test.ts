@@ -262,14 +262,13 @@ test.for([
 })
 
 test('a removal outlasts a restart of all nodes, at whichever step', async () => {
-  let calls = 0
-  const flaky = (answer: object) => async () => {
+  const flaky = (answer: object, calls: number) => async () => {
     if (++calls % 2 === 0) throw new Error('nobody listens there')
     return answer
   }
   const client = {
-    nodes: flaky({ nodes: [{ name: 'n2' }] }),
-    remove: flaky({}),
+    nodes: flaky({ nodes: [{ name: 'n2' }] }, 0),
+    remove: flaky({}, 1),
   } as unknown as AdminClient
   const change = new ClusterChange([{ name: 'n1', admin: client }], { progress() {} })
   await change.report()

@@ -197,8 +197,14 @@ export class ClusterChange {
   /** Removes a node for ever, unless that is done already. Throws RemovalUnconfirmed if nobody tells. */
   async remove(name: string, force: boolean, loseFiles = false): Promise<void> {
     const { index } = await this.member(name)
+    const isSuccessor = (it: MemberProgress): boolean => it.name === name && it.index > index
+    let attempts = 0
     try {
-      await this.ask((admin) => admin.remove(name, force, loseFiles))
+      await this.ask(async (admin) => {
+        // An attempt without an answer may have freed the name for a node that was waiting for it.
+        if (attempts++ > 0 && (await admin.nodes()).nodes.some(isSuccessor)) return
+        await admin.remove(name, force, loseFiles)
+      })
     } catch (error) {
       if (!(error instanceof CommandFailed)) throw error
       // The answer may have been lost, so look at the state.
