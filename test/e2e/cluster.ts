@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { agreeOnIndexes } from '../../jepsen-lite/world/admin-view.ts'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
-import type { DigestReport } from '../../src/admin/facts.ts'
+import type { DigestReport, MemberProgress } from '../../src/admin/facts.ts'
 import { secretsFile } from '../../src/config/secret-versions.ts'
 
 /** What `npm run build` made; FLOTILLA_DIST names another folder that was built into. */
@@ -168,6 +168,7 @@ export class TestCluster implements AsyncDisposable {
   async join(options: readonly string[] = []): Promise<number> {
     const name = `n${this.nodes.length + 1}`
     const made = await this.flotilla('token', 'new', '--json')
+    if (made.code !== 0) throw new Error(`no token for ${name}: ${made.error}`)
     const { token } = JSON.parse(made.out) as { token: string }
     const [peer, client, admin] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
     const data = join(this.dir, name)
@@ -200,10 +201,12 @@ export class TestCluster implements AsyncDisposable {
         const { body } = await this.admin(by, '/v1/nodes')
         // Nodes that join at the same time get their numbers in any order.
         const found = body.nodes.map((it: { name: string }) => it.name).toSorted()
-        const isThere = body.nodes.every(
-          (it: { preferred: object; actual: object; state: string }) =>
-            it.state !== 'joining' && JSON.stringify(it.preferred) === JSON.stringify(it.actual),
-        )
+        const isThere = body.nodes.every(({ state, role, preferred, actual }: MemberProgress) => {
+          // A node is active a moment before the table gives it anything.
+          const isNew = state === 'active' && role !== 'edge' && preferred.replicas === 0
+          const isSame = JSON.stringify(preferred) === JSON.stringify(actual)
+          return state !== 'joining' && !isNew && isSame
+        })
         if (found.join() === names.toSorted().join() && body.moving === 0 && isThere) return true
         throw new Error(JSON.stringify(body))
       },
