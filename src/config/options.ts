@@ -5,6 +5,7 @@ import { fileOptions } from './file-options.ts'
 import { integrationOptions } from './integration-options.ts'
 import type { OptionRow } from './option-row.ts'
 import { protocolOptions } from './protocol-options.ts'
+import { shownUrl } from './url-password.ts'
 
 const kib = 1024
 const mib = 1024 * 1024
@@ -367,4 +368,10 @@ export function changedOptions(options: Options): Partial<Options> {
   const standard = defaultOptions()
   const changed = optionNames.filter((name) => options[name] !== standard[name])
   return Object.fromEntries(changed.map((name) => [name, options[name]]))
+}
+
+/** For logs and screens: the address of a collector may hold a password. */
+export function shownOptions<T extends Partial<Options>>(options: T): T {
+  const collectors = options['trace-collectors']?.map(shownUrl)
+  return collectors === undefined ? options : { ...options, 'trace-collectors': collectors }
 }

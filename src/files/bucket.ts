@@ -4,6 +4,7 @@ import { S3NetworkError, S3ServiceError } from 's3mini'
 import type { S3mini } from 's3mini'
 import { readSettingsFile } from '../config/settings-file.ts'
 import { tlsCureFor } from '../config/tls-cure.ts'
+import { shownUrl, withoutPassword } from '../config/url-password.ts'
 import { boundsOf, sentInSteps, unlessSilent, Silent, tooLong, watched } from './bucket-pace.ts'
 import { clientOf, rootsOf } from './s3-client.ts'
 import type { Root } from './s3-client.ts'
@@ -31,10 +32,11 @@ export function readS3Settings(path: string): S3Settings {
   const { endpoint } = settings
   if (!namesBucket(endpoint)) {
     throw new Error(
-      `the endpoint in ${path} is ${endpoint}, but must be a URL with the bucket, such as https://s3.example.org/bucket`,
+      `the endpoint in ${path} is ${shownUrl(endpoint)}, but must be a URL with the bucket, such as https://s3.example.org/bucket`,
     )
   }
-  return settings
+  // Keys in the endpoint count for nothing, and many messages name it.
+  return { ...settings, endpoint: withoutPassword(endpoint) }
 }
 
 /** The bucket is the path, or the first label of a name such as `bucket.s3.example.org`. */

@@ -15,7 +15,7 @@ import { openLog } from './log.ts'
 import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
 import { MetricRegistry } from '../admin/metrics.ts'
-import { changedOptions } from '../config/options.ts'
+import { changedOptions, shownOptions } from '../config/options.ts'
 import type { RunningNode, StartNode } from './running-node.ts'
 import { ClusterSecrets, refuseOtherFirst } from '../config/secret-versions.ts'
 import { createSecretFile, lastingKeys, readSecret } from '../config/secrets.ts'
@@ -329,7 +329,7 @@ export class NodeRun {
         peer: self.peer,
         admin: this.#admin!.address,
         data: self.data,
-        options: changedOptions(options),
+        options: shownOptions(changedOptions(options)),
         shares: this.#shares,
         startMs,
       },

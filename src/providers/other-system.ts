@@ -1,3 +1,4 @@
+import { requestTo } from '../config/url-password.ts'
 import { HttpSender } from '../hooks/http-sender.ts'
 
 /** Connections to one other system. Above: requests wait, and their time runs. */
@@ -12,5 +13,5 @@ type Fetch = (url: string, init: object) => Promise<Response>
  */
 export function otherSystem(withinMs: number, maxAnswerBytes = 1024 * 1024): Fetch {
   const sender = new HttpSender({ allowsPrivate: true, perHost: atOnce, inAll: atOnce })
-  return async (url, init) => sender.fetch(new Request(url, init), { withinMs, maxAnswerBytes })
+  return async (url, init) => sender.fetch(requestTo(url, init), { withinMs, maxAnswerBytes })
 }

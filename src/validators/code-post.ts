@@ -1,4 +1,5 @@
 import { tlsCureFor } from '../config/tls-cure.ts'
+import { requestTo } from '../config/url-password.ts'
 import type { CodeMessage, CodeSender } from '../session/codes.ts'
 import type { Logger, Metrics, Timers } from '../ports.ts'
 import type { CodeSettings } from './settings.ts'
@@ -145,13 +146,13 @@ function byWebhook(
   return async (message) => {
     const { val: to, code, purpose, lang } = message
     const { text } = textFor(texts, message)
-    const answer = await fetch(webhook, {
+    const request = requestTo(webhook, {
       method: 'POST',
       headers: { 'content-type': 'application/json', ...headers },
       body: JSON.stringify({ to, text, code, purpose, lang }),
       redirect: 'error',
-      signal: AbortSignal.timeout(answerMs),
     })
+    const answer = await fetch(request, { signal: AbortSignal.timeout(answerMs) })
     await answer.body?.cancel()
     const { ok, status } = answer
     if (!ok) throw Object.assign(new Error('the webhook refused it'), { status })

@@ -320,7 +320,8 @@ test('a secret is never printed', async () => {
   const secret = 'S'.repeat(43)
   const file = join(dir, 'inline.json')
   const { nodes } = JSON.parse(readFileSync(three, 'utf8'))
-  writeFileSync(file, JSON.stringify({ cluster: { name: 'c', secret }, nodes }))
+  const options = { 'trace-collectors': [`https://chat:${secret}@example.org/v1/traces`] }
+  writeFileSync(file, JSON.stringify({ cluster: { name: 'c', secret }, nodes, options }))
   for (const json of [[], ['--json']]) {
     const { code, out } = await flotilla(['config', 'print', '--config', file, ...json])
     expect(code).toBe(0)

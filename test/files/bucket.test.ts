@@ -386,3 +386,14 @@ test.for([
   if (isTaken) expect(readS3Settings(path).endpoint).toBe(endpoint)
   else expect(() => readS3Settings(path)).toThrow('must be a URL with the bucket')
 })
+
+test('keys in an endpoint get into no message', () => {
+  const path = join(folder, 's3.json')
+  const read = (endpoint: string): string => {
+    writeFileSync(path, JSON.stringify({ endpoint, accessKeyId: 'a', secretAccessKey: 'b' }))
+    return readS3Settings(path).endpoint
+  }
+  expect(read('https://id:key@s3.example.org/bucket/a@b')).toBe('https://s3.example.org/bucket/a@b')
+  expect(() => read('https://id:k/e@y@s3.test/b')).toThrow('is https://[redacted]@s3.test/b,')
+  expect(() => read('id:key@s3.example.org/b')).toThrow('is [redacted]@s3.example.org/b,')
+})

@@ -16,3 +16,22 @@ test.for([
   const logins = new RestLogins({ url }, silentLogger)
   expect(await logins.check(Buffer.from('secret'), '192.0.2.7')).toMatchObject(expected)
 })
+
+test.for([
+  [{}, `Basic ${btoa('chat:a/b%c')}`],
+  [{ Authorization: 'Bearer x' }, 'Bearer x'],
+] as const)(
+  'a password in the URL is sent, unless a header is named: %j',
+  async ([headers, sent]) => {
+    const heard: unknown[] = []
+    await using server = createServer((request, response) => {
+      heard.push(request.headers.authorization)
+      response.end('{"newacc":{}}')
+    })
+    await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+    const url = `http://chat:a%2Fb%c@127.0.0.1:${(server.address() as AddressInfo).port}`
+    const logins = new RestLogins({ url, headers }, silentLogger)
+    expect(await logins.check(Buffer.from('secret'), '192.0.2.7')).toHaveProperty('profile')
+    expect(heard).toEqual([sent])
+  },
+)

@@ -72,7 +72,10 @@ test('a code goes by e-mail, in the language of the user; who is refused is not 
   server.close()
 })
 
-test('a phone number is reached by the webhook', async () => {
+test.for([
+  ['', { authorization: 'Bearer x' }, 'Bearer x'],
+  ['chat:word@', {}, `Basic ${btoa('chat:word')}`],
+] as const)('a phone number is reached by the webhook: %s %j', async ([user, headers, sent]) => {
   const heard: [string | undefined, unknown][] = []
   const server = createServer((request, response) => {
     let body = ''
@@ -84,11 +87,11 @@ test('a phone number is reached by the webhook', async () => {
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address() as AddressInfo
-  const tel = { webhook: `http://127.0.0.1:${port}/sms`, headers: { authorization: 'Bearer x' } }
+  const tel = { webhook: `http://${user}127.0.0.1:${port}/sms`, headers }
   new CodePost({ tel }, deps(new Map())).send({ ...message, meth: 'tel', val: '+49301234567' })
   await until('the request', () => heard.length === 1)
   expect(heard[0]).toEqual([
-    'Bearer x',
+    sent,
     {
       to: '+49301234567',
       text: expect.stringContaining('042042'),

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CommandModule } from 'yargs'
-import { environmentName, optionNames, optionRow } from '../../config/options.ts'
+import { environmentName, optionNames, optionRow, shownOptions } from '../../config/options.ts'
 import { minKeyBytes } from '../../backup/seal.ts'
 import { checkCertificates } from '../../config/certificates.ts'
 import type { CertificateRemark } from '../../config/certificates.ts'
@@ -166,7 +166,8 @@ const printCommand: CommandModule<object, ConfigArguments> = {
   builder: (y) =>
     y.option('config', fileOption).option('json', jsonOption).options(optionFlags()) as never,
   handler: (argv) => {
-    const resolved = loadCluster(argv.config, overridesOf({ ...argv }))
+    const loaded = loadCluster(argv.config, overridesOf({ ...argv }))
+    const resolved = { ...loaded, options: shownOptions(loaded.options) }
     if (argv.json) printJson(shown(resolved))
     else show(resolved)
   },
