@@ -4,6 +4,7 @@ import type { ClusterFile, Complaint, NodeSeed, Profile } from './cluster-file.t
 import { isEveryNetwork } from './address.ts'
 import type { Options } from './options.ts'
 import { protocolContradictions, protocolDangers } from './protocol-contradictions.ts'
+import { shownUrl } from './url-password.ts'
 import { isIceUrl } from '../session/ice-servers.ts'
 import { isNetwork } from '../session/client-address.ts'
 
@@ -149,14 +150,7 @@ export function optionContradictions(options: Options): Complaint[] {
       cure: 'make it at least max-message-size',
     })
   }
-  for (const url of options['ice-servers']) {
-    if (isIceUrl(url)) continue
-    found.push({
-      at: 'options.ice-servers',
-      says: `${url} is no address of a STUN or TURN server`,
-      cure: 'write stun:HOST:PORT or turn:HOST:PORT?transport=udp',
-    })
-  }
+  found.push(...badUrls(options))
   const canSend = options['code-delivery'] !== '' || options['debug-code'] !== 0
   for (const method of options['required-credentials']) {
     if (canSend && ['email', 'tel'].includes(method)) continue
@@ -174,6 +168,23 @@ export function optionContradictions(options: Options): Complaint[] {
     })
   }
   return [...found, ...tlsContradictions(options)]
+}
+
+function badUrls(options: Options): Complaint[] {
+  const servers = options['ice-servers'].filter((url) => !isIceUrl(url))
+  const collectors = options['trace-collectors'].filter((url) => !URL.canParse(url))
+  return [
+    ...servers.map((url) => ({
+      at: 'options.ice-servers',
+      says: `${shownUrl(url)} is no address of a STUN or TURN server`,
+      cure: 'write stun:HOST:PORT or turn:HOST:PORT?transport=udp, without user and password',
+    })),
+    ...collectors.map((url) => ({
+      at: 'options.trace-collectors',
+      says: `${shownUrl(url)} is no URL`,
+      cure: 'write it as http://HOST:4318/v1/traces; in a password write / as %2F, ? as %3F and # as %23',
+    })),
+  ]
 }
 
 function tlsContradictions(options: Options): Complaint[] {

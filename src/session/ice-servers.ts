@@ -11,9 +11,9 @@ export interface IceOptions {
   readonly lifetimeS: number
 }
 
-const address = /^(stuns?|turns?):[^\s/?]+(\?transport=(udp|tcp))?$/
+const address = /^(stuns?|turns?):[^\s/?@]+(\?transport=(udp|tcp))?$/
 
-/** True for the address of a server that browsers accept as such. */
+/** True for the address of a server that browsers accept as such. They refuse `user:password@`, which every client would be told. */
 export function isIceUrl(url: string): boolean {
   return address.test(url)
 }

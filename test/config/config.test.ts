@@ -169,6 +169,14 @@ describe('a bad file is refused with its place and a cure', () => {
     expect(found).toEqual([expect.objectContaining({ at, cure: expect.stringContaining(cure) })])
   })
 
+  test.for([
+    ['ice-servers', 'turn:chat:word@example.org'],
+    ['trace-collectors', 'https://chat:word/@example.org'],
+  ])('a bad address in %s is refused without its password', ([name = '', url]) => {
+    const [found] = complaints(() => load(changed((f) => (f.options = { [name]: [url] }))))
+    expect(found?.says).toMatch(/^(https:..)?\[redacted\]@example.org is no /)
+  })
+
   test('text that is not JSON', () => {
     const at = 'line 1, column 2'
     expect(complaints(() => parseClusterFile('{', 'f'))).toEqual([

@@ -33,6 +33,7 @@ test.each([
   ['turn:[::1]:3478', true],
   ['https://turn.example.org', false],
   ['stun:a b', false],
+  ['turn:chat:word@turn.example.org', false],
   ['stun:', false],
 ])('%s: %s', (url, is) => expect(isIceUrl(url)).toBe(is))
 
