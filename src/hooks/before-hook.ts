@@ -121,7 +121,7 @@ export class BeforeHook {
  */
 export function verdictOf(said: string, command: PubCommand): HookVerdict {
   const text = said.trim() === '' ? '{}' : said
-  const answer: unknown = JSON.parse(text)
+  const answer = parsedAnswer(text)
   if (typeof answer !== 'object' || answer === null || Array.isArray(answer))
     throw new Error('its answer is no JSON object')
   if (measure(text, clientObjectLimits) !== null)
@@ -138,4 +138,13 @@ export function verdictOf(said: string, command: PubCommand): HookVerdict {
     content: content === null ? command.content : (members.get('content') as string),
   }
   return { kind: 'accept', command: changed }
+}
+
+/** The parser's error is dropped: it quotes the answer, which may hold the message. */
+function parsedAnswer(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new Error('its answer is no JSON')
+  }
 }

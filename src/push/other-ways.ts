@@ -47,7 +47,9 @@ export class PushWebhook implements PushWay {
       body,
     )
     const options = { headers: { ...headers, ...signed }, body, withinMs: answerMs }
-    return sentOf(await this.#sender.post(url, options), isRefusing)
+    const answer = await this.#sender.post(url, options)
+    // Many frameworks repeat the request when they refuse it, and the notice must not get into the log.
+    return sentOf({ ...answer, body: '' }, isRefusing)
   }
 
   close(): void {

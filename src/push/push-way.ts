@@ -42,5 +42,5 @@ function isFinalAtService(status: number): boolean {
 
 /** For operators, with what the push service says about it. */
 export function whyRefused({ status, body }: HttpAnswer): string {
-  return `it answered ${status}: ${body.slice(0, 200)}`
+  return body === '' ? `it answered ${status}` : `it answered ${status}: ${body.slice(0, 200)}`
 }

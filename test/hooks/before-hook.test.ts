@@ -44,3 +44,7 @@ test('null in an answer says nothing', () => {
   const verdict = verdictOf('{"refuse":null,"content": null ,"head":null}', sent)
   expect(verdict).toEqual({ kind: 'accept', command: sent })
 })
+
+test('the error about an answer that is no JSON does not quote it: it may be the message', () => {
+  expect(() => verdictOf('{"content": private}', command)).toThrow(/^its answer is no JSON$/)
+})

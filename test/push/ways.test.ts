@@ -171,6 +171,9 @@ test("the operator's webhook gets signed notices, and says which devices are gon
     hook.answer = () => Number(status)
     expect(await way.send(user, device, notice), status).toMatchObject({ kind })
   }
+  // Many frameworks repeat the request in such an answer, and `why` is logged.
+  hook.answer = () => ({ status: 422, body: JSON.stringify({ input: notice }) })
+  expect(await way.send(user, device, notice)).toEqual({ kind: 'refused', why: 'it answered 422' })
   way.close()
 })
 
