@@ -5,7 +5,7 @@ import { isIP } from 'node:net'
 import type { LookupFunction } from 'node:net'
 import ipaddr from 'ipaddr.js'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
-import { lookupWithoutThreads, sharedLookup } from '../tcp/name-lookups.ts'
+import { lookupWithoutThreads, sharedLookup, withEachAttempt } from '../tcp/name-lookups.ts'
 import { joinSmallParts } from '../wire/small-parts.ts'
 
 /** So much of an answer is read, bytes. Above: it is cut off, and its status counts. */
@@ -115,7 +115,7 @@ export class HttpSender {
       return await read(await this.#send(url, options, signal, true))
     } catch (error) {
       if (signal.aborted) throw new Error(`no answer within ${options.withinMs} ms`)
-      throw error
+      throw withEachAttempt(error)
     }
   }
 

@@ -9,6 +9,7 @@ import { TLSSocket } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../config/address.ts'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
+import { withEachAttempt } from '../tcp/name-lookups.ts'
 
 /** Where nodes serve the API, and with which key. */
 export interface ApiPlace {
@@ -111,7 +112,7 @@ export class ApiCalls {
       } catch (error) {
         if (error instanceof ApiRefused || (error as { code?: string }).code === undefined)
           throw error
-        why = (error as Error).message
+        why = withEachAttempt(error as Error).message
         this.#failed.set(address, performance.now())
       }
       giveUpAt ??= performance.now() + patienceMs

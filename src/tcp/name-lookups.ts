@@ -29,6 +29,14 @@ export function sharing(lookUp: LookupFunction): LookupFunction {
 /** For the option `lookup` of connections that all ask in the same way: they name no `family` and no `hints`. */
 export const sharedLookup = sharing(lookup)
 
+/** If a name has several addresses and none answers, Node's error has no message. This gives it those of all attempts. */
+export function withEachAttempt<T>(error: T): T {
+  if (error instanceof AggregateError && error.message === '') {
+    error.message = (error.errors as Error[]).map(({ message }) => message).join('; ')
+  }
+  return error
+}
+
 /** How long `lookupWithoutThreads` waits before it asks again, and in all, ms. */
 const askMs = { again: 1_000, inAll: 5_000 }
 

@@ -1,9 +1,10 @@
 import { createHook } from 'node:async_hooks'
 import { createSocket } from 'node:dgram'
-import { createServer } from 'node:net'
-import type { AddressInfo, Socket } from 'node:net'
+import { Agent } from 'node:http'
+import { connect, createServer } from 'node:net'
+import type { AddressInfo, LookupFunction, Socket } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { HttpSender, PrivateAddress } from '../../src/hooks/http-sender.ts'
 import { lookupWithoutThreads } from '../../src/tcp/name-lookups.ts'
 import { liveHeap } from '../session/heap.ts'
@@ -181,4 +182,18 @@ test('a server may answer before it has read the body, and then reset the connec
   expect((await post(Buffer.alloc(32 * 1024 * 1024))).status).toBe(201)
   expect((await post(Buffer.alloc(1))).status).toBe(201)
   expect(uncaught).toEqual([])
+})
+
+test('if no address of a name answers, the error tells of each', async () => {
+  const both = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ]
+  const lookup: LookupFunction = (_name, _options, found) => setImmediate(found, null, both)
+  const dial = vi.spyOn(Agent.prototype, 'createConnection')
+  dial.mockImplementation(() => connect({ host: 'both.test', port: 1, lookup }))
+  onTestFinished(() => dial.mockRestore())
+  await expect(poster()('http://both.test:1/')).rejects.toMatchObject({
+    message: expect.stringMatching(/::1:1.*; connect ECONNREFUSED 127.0.0.1:1$/),
+  })
 })
