@@ -117,11 +117,14 @@ function serveCluster({ request, response }: HttpCall, deps: WebAppDeps): void {
 
 /**
  * The nodes to which the page may connect, in this order. Only pages that were loaded from this
- * node's own address get them: behind a proxy, the proxy chooses the node.
+ * node's own address get them: behind a proxy, the proxy chooses the node. A content security policy
+ * cannot name an IPv6 address, so of such nodes the page can reach only its own.
  */
 function nodesFor({ headers }: IncomingMessage, deps: WebAppDeps): string[] {
   const host = headers.host?.replace(/^localhost:/, '127.0.0.1:')
-  return host === deps.address ? [...new Set([...deps.best(), ...deps.addresses()])] : []
+  if (host !== deps.address) return []
+  const all = new Set([...deps.best(), ...deps.addresses()])
+  return [...all].filter((node) => node === host || !node.startsWith('['))
 }
 
 /** Nothing from elsewhere may run in the page, and no other page may frame it. */

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import {
   existsSync,
   mkdirSync,
@@ -7,10 +8,12 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
+import { request } from 'node:http'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { text } from 'node:stream/consumers'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { webAppRoutes } from '../../src/web/web-app.ts'
 import { TestEdge } from '../session/edge-fixture.ts'
 
@@ -37,7 +40,7 @@ beforeAll(async () => {
   })
   edge = await TestEdge.open({}, routes)
   address = `127.0.0.1:${edge.port}`
-  nodes.push(address, '10.0.0.2:6060', ...best)
+  nodes.push(address, '10.0.0.2:6060', '[fd00::4]:6060', '[fd00::5]:6060', ...best)
 })
 afterAll(async () => {
   await edge.edge.close()
@@ -83,6 +86,15 @@ test('the page is told the key, and the nodes, the best one first, when it was a
   } finally {
     address = own
   }
+})
+
+test('of nodes with IPv6 addresses a page knows only its own', async () => {
+  const own = address
+  address = '[fd00::4]:6060'
+  onTestFinished(() => void (address = own))
+  const asked = request(`http://${own}/cluster.js`, { headers: { host: address } }).end()
+  const [answer] = await once(asked, 'response')
+  expect(await text(answer)).toContain('"10.0.0.2:6060","[fd00::4]:6060"]')
 })
 
 test.for(['/nothing', '/../package.json', '/%2e%2e/package.json', '/umd', '/.hidden'])(
