@@ -57,8 +57,10 @@ export class Attachment implements Reader, KnownReader {
   invited: Map<TopicName, number> | undefined
   /** Events between the session's request and the answer; null once it is live. */
   #held: TopicEvent[] | null = []
-  /** News for `me` that wait until the session is live. */
+  /** News for `me` that wait until the session is live, and news of who is online that wait for a list. */
   #notices: (() => void)[] = []
+  /** Lists that are being written to the session. */
+  #lists = 0
   /** The value of ProxyTopic.announcements when the session last asked to enter. */
   announcements = 0
   /** How many `{sub}` requests of the session have no answer yet. */
@@ -108,10 +110,26 @@ export class Attachment implements Reader, KnownReader {
     return true
   }
 
-  /** The session is not live yet: news for `me` follow the answer to its `{sub}`. */
+  /** The news follows the answer to the session's `{sub}`, or its lists. If too many wait, a live session gets the oldest now. */
   holdNotice(tell: () => void): void {
     this.#notices.push(tell)
-    if (this.#notices.length > maxHeldEvents) this.#notices.shift()
+    const oldest = this.#notices.length > maxHeldEvents ? this.#notices.shift() : undefined
+    if (this.live) oldest?.()
+  }
+
+  /** True while news of who is online must wait. Rows are older than they arrive, and apps believe what comes last. */
+  get isListing(): boolean {
+    return this.#lists > 0
+  }
+
+  /** A list with `online` in its rows is under way until `written` settles. */
+  async listing(written: Promise<void>): Promise<void> {
+    this.#lists++
+    try {
+      await written
+    } finally {
+      if (--this.#lists === 0 && this.live) this.tellNotices()
+    }
   }
 
   /** To be called when the session is live and has its events. */

@@ -175,7 +175,7 @@ export class FanOut {
         const here = this.#sessions.get(me.subscriber.sid)
         if (here?.live === true && event.evenAttached !== true) continue
         const tell = (): void => this.#tellPres(me, event, { uid, level: me.level, asChan }, true)
-        if (me.live) tell()
+        if (me.live && !(me.isListing && isPresence(event))) tell()
         else me.holdNotice(tell)
       }
     }
@@ -242,7 +242,10 @@ export class FanOut {
     if (asChan && isPresence(event)) return
     const there = event.unlessAttachedTo
     if (there !== undefined && this.#deps.isAttached(subscriber.sid, there)) return
-    this.#tellPres(attachment, event, attachment, kindOf(this.#name) === 'me')
+    const tell = (): void =>
+      this.#tellPres(attachment, event, attachment, kindOf(this.#name) === 'me')
+    if (attachment.isListing && isPresence(event)) attachment.holdNotice(tell)
+    else tell()
   }
 
   #tellPres({ subscriber }: Attachment, event: PresEvent, reader: Reader, onMe: boolean): void {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { Attachment, maxHeldEvents } from '../../src/edge/attachment.ts'
 import type { Calls, OnAnswer } from '../../src/edge/calls.ts'
 import { maxWatchCalls, WatchCalls } from '../../src/edge/watch-calls.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
@@ -331,4 +332,55 @@ test('who is hidden does not learn by muting a chat that the other one is online
   await a.ask(chat, { kind: 'set', sub: { mode: 'JRWA' } })
   await world.settle()
   expect(told()).toEqual(['acs'])
+})
+
+test.for([
+  ['contacts', 'on'],
+  ['contacts', 'off'],
+  ['members', 'on'],
+  ['members', 'off'],
+] as const)('a list of %s that is under way does not undo an `%s`', async ([list, what]) => {
+  const { world, a, b, onMe } = await contacts()
+  const [asker, topic] = list === 'contacts' ? [onMe, meTopic(a.uid)] : [a, group]
+  const visited = list === 'contacts' ? meTopic(b.uid) : group
+  const comes = () => b.sub(visited)
+  const goes = () => b.ask(visited, { kind: 'leave', unsub: false })
+  await (what === 'on' ? goes() : comes())
+  await world.settle(graceMs + 200)
+  const post = world.post.bind(world)
+  const cards: (() => void)[] = []
+  world.post = (from, to, m) =>
+    m[0] === topicKinds.entityRequest && m[3].kind === 'card'
+      ? cards.push(() => post(from, to, m)) > 0
+      : post(from, to, m)
+  asker.got.length = 0
+  asker.send(topic, { kind: 'get', query: { what: ['sub'] } })
+  await world.settle(50)
+  await (what === 'on' ? comes() : goes())
+  await world.settle(graceMs + 200)
+  world.post = post
+  for (const send of cards) send()
+  await world.settle()
+  const told = asker.got.flatMap(({ meta, pres }) => {
+    const row = meta?.sub.find((it: any) => (it.user ?? it.topic) === b.uid)
+    if (row !== undefined) return [row.online === true ? 'row on' : 'row off']
+    return pres?.src === b.uid ? [pres.what] : []
+  })
+  expect(told).toEqual([what === 'on' ? 'row off' : 'row on', what])
+})
+
+test('news that waits for lists is told in order behind the last one, and above its bound at once', async () => {
+  const attachment = new Attachment((await contacts()).onMe, false)
+  attachment.enter(0)
+  const ends: (() => void)[] = []
+  const lists = [0, 1].map(() => attachment.listing(new Promise((end) => ends.push(end))))
+  const news = Array.from({ length: maxHeldEvents + 1 }, (_, n) => n)
+  const told: number[] = []
+  for (const n of news) attachment.holdNotice(() => told.push(n))
+  ends[0]!()
+  await lists[0]
+  expect(told).toEqual([0])
+  ends[1]!()
+  await lists[1]
+  expect(told).toEqual(news)
 })
