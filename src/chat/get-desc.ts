@@ -26,7 +26,9 @@ export function getDesc(t: Turn, member: Member, ims: number | undefined): void 
   const reads = (member.mode & R) !== 0
   put(value, 'touched', reads ? head.touched : updated)
   if (kind === 'grp') {
-    if ((member.mode & P) !== 0 && !member.reader) put(value, 'online', env.active())
+    // Who makes or joins the group with this request may be the first one there, and misses the `on` on `me` that says so.
+    const comes = d.attach !== undefined && d.attach.isVisit !== true && member.created === env.now
+    if ((member.mode & P) !== 0 && !member.reader) put(value, 'online', comes || env.active())
     put(value, 'chan', description.channel)
     put(value, 'subcnt', shownCount(s))
   }
