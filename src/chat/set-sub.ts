@@ -10,7 +10,7 @@ import { changeOwnMode } from './own-mode.ts'
 import { acs, groupIsFull, ok, policy, replies, unreadableRights } from './replies.ts'
 import type { CtrlPart } from './replies.ts'
 import { asPeer, offerTo } from './rights.ts'
-import { listed, setRights, tellModes } from './turn.ts'
+import { listed, pres, setRights, tellModes } from './turn.ts'
 import type { Turn } from './turn.ts'
 import { takeOut } from './unsubscribe.ts'
 import { maxInvited } from './user-record.ts'
@@ -225,6 +225,8 @@ function invite(
   setRights(t, member, { want, given })
   tellModes(t, member, undefined)
   listed(t, member)
+  // The answer has no card, and apps take its time for their next `ims`. So they would not get the name with the list.
+  t.d.events.push(pres('attached', 'upd', { src: user, onlyUser: caller.uid }))
   return ok({ acs: acs(want, given), user })
 }
 
