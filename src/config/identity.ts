@@ -3,8 +3,10 @@ import { createHmac, randomBytes } from 'node:crypto'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { makeFolder } from '../store/make-folder.ts'
 import { ConfigRefused } from './cluster-file.ts'
+import type { Complaint } from './cluster-file.ts'
 import type { NodeConfig } from './config.ts'
 import { overwriteDurably, readIfThere, writeDurably } from './durable-file.ts'
+import { readMembership } from './membership.ts'
 import { readStoredJson } from './stored-json.ts'
 
 const lostCure =
@@ -63,9 +65,14 @@ export function takeIdentity(config: NodeConfig, clusterKey: Uint8Array, nowMs: 
   const clusterId = joined?.clusterId ?? clusterIdOf(config, clusterKey)
   const position = config.nodes.findIndex((node) => node.name === self.name) + 1
   const stored = storedIdentity(self.data)
-  const index = joined?.index ?? position
-  const own = { name: self.name, clusterId, index }
-  const fault = stored === undefined ? missing(config) : misfit(stored, own, joined !== null)
+  // A founder may have been removed, have joined again under its name, and still be started by the cluster file.
+  const given = (joined ?? readMembership(self.data))?.index
+  const hasJoined = given !== undefined
+  const own = { name: self.name, clusterId, index: given ?? position }
+  const fault =
+    stored === undefined
+      ? missing(hasJoined)
+      : (foreign(stored, config, clusterId) ?? damaged(stored, own, hasJoined))
   if (fault !== null) throw new ConfigRefused(identityPath(self.data), [fault])
   const previousBoot = stored?.previousBoot ?? stored?.bootId ?? 0
   const identity = {
@@ -121,30 +128,38 @@ function identityPath(data: string): string {
 /**
  * A node that joins has its identity before it is a member. If it is missing, somebody removed it.
  */
-function missing({ joined }: NodeConfig): { at: string; says: string; cure: string } | null {
-  if (joined === null) return null
+function missing(hasJoined: boolean): Complaint | null {
+  if (!hasJoined) return null
   const says = 'it is missing, while the folder says that the node has joined a cluster'
   return { at: 'identity', says, cure: lostCure }
 }
 
-/** `own`: what the cluster file says of the node, or membership.json if it `hasJoined`. */
-function misfit(
+function foreign(
   stored: StoredIdentity,
-  own: Pick<Identity, 'name' | 'clusterId' | 'index'>,
-  hasJoined: boolean,
-): { at: string; says: string; cure: string } | null {
-  if (stored.name !== own.name) {
+  { self, joined }: NodeConfig,
+  clusterId: string,
+): Complaint | null {
+  if (stored.name !== self.name) {
     const says = `the folder belongs to node "${stored.name}"`
     return { at: 'identity', says, cure: 'give each node a data folder of its own' }
   }
-  if (stored.clusterId !== own.clusterId && !hasJoined) {
-    return {
-      at: 'identity',
-      says: 'the folder belongs to a cluster that was founded with another secret, name, founders, partitions, replicationFactor or virtualNodes',
-      cure: 'start it with the file and the secret it was founded with, or give the new cluster an empty folder; a running cluster grows by flotilla token new and serve --join, not by its file. If none of these has changed, this file is damaged',
-    }
+  if (stored.clusterId === clusterId || joined !== null) return null
+  return {
+    at: 'identity',
+    says: 'the folder belongs to a cluster that was founded with another secret, name, founders, partitions, replicationFactor or virtualNodes',
+    cure: 'start it with the file and the secret it was founded with, or give the new cluster an empty folder; a running cluster grows by flotilla token new and serve --join, not by its file. If none of these has changed, this file is damaged',
   }
-  // A join writes both files, and the id of a cluster covers the order of its founders. So only damage makes these differ.
+}
+
+/**
+ * `own`: what the cluster file says of the node, or membership.json if it `hasJoined`. A join writes both files, and the id of a
+ * cluster covers the order of its founders. So only damage makes them differ.
+ */
+function damaged(
+  stored: StoredIdentity,
+  own: Pick<Identity, 'clusterId' | 'index'>,
+  hasJoined: boolean,
+): Complaint | null {
   const key = (['clusterId', 'index'] as const).find((it) => stored[it] !== own[it])
   if (key === undefined) return null
   return {

@@ -10,6 +10,7 @@ import {
   takeIdentity,
   takeStartBack,
 } from '../../src/config/identity.ts'
+import { writeMembership } from '../../src/config/membership.ts'
 
 const key = new Uint8Array(32).fill(1)
 let dir: string
@@ -126,4 +127,19 @@ test.for([
   expect(() => takeIdentity({ ...config(), joined }, key, 2_000)).toThrow(says)
   storeIdentity(data, sound)
   expect(takeIdentity({ ...config(), joined }, key, 2_000).index).toBe(sound.index)
+})
+
+test('a founder that has joined again under its name keeps its new index, also by the cluster file', () => {
+  const { cluster, self } = config()
+  const identity = { ...takeIdentity(config(), key, 1_000), index: 4 }
+  const rest = { cluster, self: { ...self, zone: '' }, members: [], options: {} }
+  writeMembership(self.data, { format: 1, clusterId: identity.clusterId, index: 4, ...rest })
+  storeIdentity(self.data, identity)
+  expect(takeIdentity(config(), key, 2_000).index).toBe(4)
+  expect(() => takeIdentity(config(['n2', 'n1']), key, 3_000)).toThrow('founded with another')
+
+  storeIdentity(self.data, { ...identity, index: 2 })
+  expect(() => takeIdentity(config(), key, 3_000)).toThrow('should be 4 by membership.json')
+  rmSync(join(self.data, 'identity.json'))
+  expect(() => takeIdentity(config(), key, 3_000)).toThrow('it is missing')
 })
