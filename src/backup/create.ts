@@ -28,6 +28,8 @@ export interface BackupSource {
   readonly partitions: number
   /** Rows in the order of their keys, without the partition's prefix. */
   rows(partition: GroupId): AsyncIterable<readonly Effect[]>
+  /** Damage with which a store behind the rows has gone on. Ask after they are read: that read may find it. */
+  damage?(): Promise<string | undefined>
   /** Parts of a file. They end early if it cannot be read. */
   file(file: FileId, facts: FileFacts): AsyncIterable<Buffer>
   /**
@@ -102,6 +104,7 @@ export async function createBackup(
     listener.progress(counts, ++done, partitions.length)
   })
   refuseEmpty(counts, before, to)
+  const damage = await source.damage?.()
   const wanted = [...found.values()].filter((file) => !isErasedFile(file, erased))
   const { files, missingFiles } = await storeFiles(wanted, {
     source,
@@ -126,6 +129,7 @@ export async function createBackup(
     erased: [...erased].sort(),
     ...(unreadable.size > 0 && { unreadable: [...unreadable].sort() }),
     ...(source.isRescued === true && { isRescued: true }),
+    ...(damage !== undefined && { damage }),
   }
   const cleaned = await withoutErased(manifest, erased, before, [...found.values()], to)
   await to.refuseGaps(cleaned)

@@ -56,6 +56,8 @@ export interface BackupManifest {
   readonly erased?: readonly UserId[]
   /** It was made of what a lost cluster had left, so its partitions may be of different moments. Missing: false. */
   readonly isRescued?: boolean
+  /** Rows may be wrong: the store that they come from had gone on with this damage. Missing: none was known, or the program was too old. */
+  readonly damage?: string
 }
 
 export interface ClusterName {

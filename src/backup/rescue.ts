@@ -90,6 +90,10 @@ export class Rescue implements BackupSource {
     return new Rescue(at, choices, copies, bucket)
   }
 
+  async damage(): Promise<string | undefined> {
+    return this.#choices.flatMap(({ source }) => source?.rows?.store.damage ?? [])[0]
+  }
+
   /** Partitions in which log and store of that folder do not fit together. */
   misfitsIn(data: string): GroupId[] {
     return this.#where(({ misfits }) => misfits.includes(data))

@@ -1,5 +1,6 @@
 import {
   copyFileSync,
+  existsSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -7,8 +8,11 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import type { BackupManifest } from '../../src/backup/manifest.ts'
+import { Repository } from '../../src/backup/repository.ts'
+import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { program } from '../../src/cli/program.ts'
 import { blockBytes } from '../../src/files/copy-format.ts'
@@ -40,6 +44,11 @@ async function begin() {
     return join(copy.parentPath, copy.name)
   }
   const printed = vi.spyOn(process.stdout, 'write').mockImplementation(() => true)
+  /** For commands that ask no node. */
+  const offline = async (...words: string[]): Promise<unknown> => {
+    await program([...words, '--json']).parseAsync()
+    return JSON.parse(String(printed.mock.lastCall![0]))
+  }
   return {
     place: join(data, 'backups'),
     upload: async (text: string) => (await post('/users/shop:1/files', text, 'text/plain')).url,
@@ -51,18 +60,17 @@ async function begin() {
       return answer.ok ? text : answer.status
     },
     /** `between` gets the folder of the store. */
-    restart: async (between: (store: string) => void) => {
+    restart: async <T>(between: (store: string) => T) => {
       await node.close()
-      between(join(data, 'data'))
+      const result = await between(join(data, 'data'))
       node = await start()
+      return result
     },
     copyOf,
     lose: (url: string) => rmSync(copyOf(url)),
-    flotilla: async (...words: string[]): Promise<unknown> => {
-      const where = ['--admin', node.admin, '--secret-file', join(data, 'secret')]
-      await program([...words, ...where, '--json']).parseAsync()
-      return JSON.parse(String(printed.mock.lastCall![0]))
-    },
+    offline,
+    flotilla: (...words: string[]) =>
+      offline(...words, '--admin', node.admin, '--secret-file', join(data, 'secret')),
   }
 }
 
@@ -106,29 +114,68 @@ test('a file that is damaged in the backup holds up no other, and the command fa
   expect((await Promise.all(urls.map(download))).filter((it) => it === 503)).toHaveLength(1)
 })
 
+/** Returns what puts the old bytes back. Then no table shows the damage, as after a merge. */
+function damageTables(store: string): () => void {
+  const paths = readdirSync(store).flatMap((it) => (it.endsWith('.ldb') ? join(store, it) : []))
+  const before = new Map(paths.map((path) => [path, readFileSync(path)]))
+  // Before the footer stands the checksum of the last block, which LevelDB does not look at.
+  before.forEach((bytes, path) => writeFileSync(path, bytes.with(-49, bytes.at(-49)! ^ 1)))
+  return () => before.forEach((bytes, path) => writeFileSync(path, bytes))
+}
+
 test('the only node pushes out no backup once it has found its store damaged, until somebody ends that', async () => {
   const { place, restart, flotilla } = await begin()
   const create = () => flotilla('backup', 'create', place, '--keep', '1')
   const ids = () => openRepository(place, undefined).ids()
   await create()
   const [sound] = await ids()
-  const before = new Map<string, Buffer>()
-  await restart((store) => {
-    for (const name of readdirSync(store).filter((it) => it.endsWith('.ldb'))) {
-      const [path, bytes] = [join(store, name), readFileSync(join(store, name))]
-      before.set(path, bytes)
-      // Before the footer stands the checksum of the last block, which LevelDB does not look at.
-      writeFileSync(path, bytes.with(-49, bytes.at(-49)! ^ 1))
-    }
-  })
+  const hideDamage = await restart(damageTables)
   await expect(create()).rejects.toThrow(/is saved, but.*checksum.*No backup is removed/)
 
-  // No table shows it any more, as after a merge.
-  await restart(() => before.forEach((bytes, path) => writeFileSync(path, bytes)))
+  await restart(hideDamage)
   await expect(create()).rejects.toThrow('No backup is removed')
   expect(await ids()).toEqual([sound, expect.anything(), expect.anything()])
+
+  const said = vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  const full = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' })
+  const save = vi.spyOn(Repository.prototype, 'save').mockRejectedValue(full)
+  await expect(create()).rejects.toThrow('no room left')
+  expect(said.mock.calls.join()).toContain('may be the only sound')
+  expect(await ids()).toHaveLength(3)
+  save.mockRestore()
 
   await restart((store) => rmSync(join(store, 'SUSPECT')))
   await create()
   expect(await ids()).toHaveLength(1)
+})
+
+test('a backup of a damaged store says so, and is restored only by its id', async () => {
+  const { place, restart, flotilla, offline } = await begin()
+  await flotilla('backup', 'create', place)
+  const hideDamage = await restart(damageTables)
+  await expect(flotilla('backup', 'create', place)).rejects.toThrow('is saved, but')
+  await restart((store) => {
+    hideDamage()
+    return offline('backup', 'rescue', place, '--data', dirname(store))
+  })
+  const { backups } = (await offline('backup', 'list', place)) as { backups: BackupManifest[] }
+  const marked = expect.stringContaining('checksum')
+  expect(backups.map((it) => it.damage)).toEqual([undefined, marked, marked])
+  await expect(offline('backup', 'verify', place)).rejects.toThrow('may have wrong rows')
+
+  const restore = (...words: string[]) => flotilla('backup', 'restore', place, ...words)
+  await expect(restore()).rejects.toThrow('Name the backup')
+  await expect(restore('--user', 'ann')).rejects.toThrow('Name the backup')
+  await expect(restore(backups[1]!.id)).rejects.toThrow('not empty')
+  expect(await restore('--files')).toMatchObject({ faults: [] })
+})
+
+test('a backup that is saved does not fail because the node is slow to tell its status', async () => {
+  const { place, flotilla } = await begin()
+  const status = Reflect.get(AdminClient.prototype, 'status')
+  vi.spyOn(AdminClient.prototype, 'status').mockImplementation(function (this: AdminClient) {
+    const isSaved = existsSync(join(place, 'backups'))
+    return isSaved ? Promise.reject(new Error('no answer within 2 s')) : status.call(this)
+  })
+  expect(await flotilla('backup', 'create', place, '--keep', '1')).toMatchObject({ removed: [] })
 })

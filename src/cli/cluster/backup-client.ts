@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { Agent } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
 import { adminRefusals } from '../../admin/admin-refusals.ts'
+import type { NodeStatus } from '../../admin/facts.ts'
 import type { NewCut, PreparedRestore } from '../../backup/backups.ts'
 import type { BackupSource } from '../../backup/create.ts'
 import type { StoredFile } from '../../backup/manifest.ts'
@@ -95,6 +96,11 @@ export class ClusterCut implements BackupSource {
       if (next === null) return
       after = `?after=${next}`
     }
+  }
+
+  async damage(): Promise<string | undefined> {
+    const { body } = await this.#parts.call('GET', '/v1/status')
+    return (body as NodeStatus).damage
   }
 
   async *file(file: FileId, { size }: FileFacts): AsyncGenerator<Buffer> {

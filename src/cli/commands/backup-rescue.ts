@@ -15,7 +15,14 @@ import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import { aloneIn, explained, openRepository, withPlace } from './backup-place.ts'
 import type { PlaceArguments } from './backup-place.ts'
-import { contentOf, counted, firstFaults, shownOn, summaryOf } from './backup-texts.ts'
+import {
+  contentOf,
+  counted,
+  firstFaults,
+  shownOn,
+  summaryOf,
+  tellWrongRows,
+} from './backup-texts.ts'
 
 interface RescueArguments extends PlaceArguments {
   readonly data: readonly string[]
@@ -91,6 +98,7 @@ export const rescueCommand: CommandModule<object, RescueArguments> = {
         return aloneIn(to, () => createBackup(rescue, to, about, shownOn(line)))
       })
       line.end()
+      tellWrongRows(manifest)
       tellWithoutCopy(manifest.missingFiles, keepers, fileS3)
       if (rescue.outdated.length > 0) say(outdated)
       if (rescue.doubtful.length > 0)

@@ -35,11 +35,13 @@ import {
   firstFaults,
   refuseDamagedFiles,
   refuseFaults,
+  refuseWrongRows,
   shownOn,
   tellDamagedFiles,
   tellMissingFiles,
   tellUnreadable,
   tellWrongFiles,
+  tellWrongRows,
   tellRestored,
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
@@ -97,6 +99,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const { manifest, counts, damaged } = await explained(async () => {
       const from = openRepository(place, keyFile)
       const found = await from.named(id, realClock)
+      acceptRows(found, id)
       tellMissingFiles(found)
       const admin = await nodeOf(where)
       await tellOrigin(found, admin)
@@ -155,6 +158,7 @@ export const drillCommand: CommandModule<
     const verdict = await explained(async () => {
       const from = openRepository(place, keyFile)
       const manifest = await from.named(id, realClock)
+      tellWrongRows(manifest)
       tellMissingFiles(manifest)
       return drill(manifest, from, { nodes, partitions }, shownOn(line))
     })
@@ -172,6 +176,12 @@ export const drillCommand: CommandModule<
       say(`${verdict.id} can be restored: ${contentOf(verdict)}, the same as in the backup`)
     }
   },
+}
+
+/** Rows of a damaged store come back only if somebody has named their backup. Files need no such care: they have hashes. */
+function acceptRows(manifest: BackupManifest, name: string): void {
+  if (name === 'latest') refuseWrongRows(manifest)
+  tellWrongRows(manifest)
 }
 
 function restoreUser(
@@ -240,9 +250,10 @@ async function restoreOne(
 ): Promise<void> {
   const { place, json } = options
   const line = new ProgressLine()
-  const { found, restored } = await intoClusterInUse(options, (manifest, from, to) =>
-    restore(new SingleRestore(manifest, from, to, shownOn(line))),
-  )
+  const { found, restored } = await intoClusterInUse(options, (manifest, from, to) => {
+    acceptRows(manifest, options.id)
+    return restore(new SingleRestore(manifest, from, to, shownOn(line)))
+  })
   line.end()
   if (restored === null) {
     throw new CommandFailed(

@@ -27,11 +27,13 @@ export function summaryOf({
   files,
   missingFiles,
   unreadable,
+  damage,
 }: BackupManifest) {
   const of = {
     files: files.length,
     missingFiles: missingFiles.length,
     ...(unreadable && { unreadable }),
+    ...(damage !== undefined && { damage }),
     // Enough for people to tell a cluster from its copy.
     ...(cluster?.disks && { cluster: cluster.disks[0]?.slice(0, 8) }),
   }
@@ -118,6 +120,32 @@ export function refuseMissingFiles(manifest: BackupManifest): void {
 export function damagedStoreText(damage: string | undefined): string {
   if (damage === undefined) return ''
   return `the new backup is saved, but it may have wrong rows: the store of the node is damaged (${damage}). No backup is removed while that lasts. Restore one that had ended before that time: docs/operating/running.md`
+}
+
+/** For a full place. Its usual cure would cost the last sound backups. */
+export function tellKeptForDamage(damage: string | undefined): void {
+  if (damage === undefined) return
+  say(
+    `the store of the node is damaged (${damage}), so no backup is removed. Those from before that time may be the only sound copies: copy them away before you make room`,
+  )
+}
+
+type Marked = Pick<BackupManifest, 'id' | 'damage'>
+
+function wrongRowsText({ id, damage }: Marked): string {
+  return `${id} may have wrong rows, because it comes from a damaged store (${damage})`
+}
+
+export function tellWrongRows(backup: Marked): void {
+  if (backup.damage !== undefined) say(wrongRowsText(backup))
+}
+
+export function refuseWrongRows(backup: Marked): void {
+  if (backup.damage === undefined) return
+  throw new CommandFailed(
+    'failed',
+    `${wrongRowsText(backup)}. Name the backup to restore by its id: one from before that time, or this one all the same (docs/operating/running.md)`,
+  )
 }
 
 /** Empty: there are none. `unusable`: reasons, by backup. */

@@ -34,13 +34,16 @@ import {
   refuseDamagedFiles,
   refuseFaults,
   refuseMissingFiles,
+  refuseWrongRows,
   shownOn,
   sizeText,
   summaryOf,
+  tellKeptForDamage,
   tellSpared,
   tellUnreadable,
   tellRotten,
   tellWrongFiles,
+  tellWrongRows,
   unusableText,
 } from './backup-texts.ts'
 import { anyNumber, wholeNumber } from '../whole-number.ts'
@@ -74,19 +77,23 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           const ofOthers = await backupsOfOthers(to, cluster, cut.at)
           const spared = ofOthers.map(({ id }) => id)
           const removed: string[] = []
-          // Asked after the rows are read: the node may find the damage only then.
-          const damage = async () => (await admin.status()).damage
-          const prune = async (): Promise<void> => {
-            const kept = keep === undefined || (await damage()) !== undefined ? Infinity : keep
+          const prune = async (damage: string | undefined): Promise<void> => {
+            const kept = keep === undefined || damage !== undefined ? Infinity : keep
             removed.push(...(await to.prune(kept, backupId(cut.at), spared)))
           }
-          const manifest = await withRoom(() => createBackup(cut, to, about, shownOn(line)), prune)
-          const { erased = [] } = manifest
-          const erasedFrom = await withRoom(() => eraseFromAll(erased, to, spared), prune)
+          const makeRoom = async (): Promise<void> => {
+            const damage = await cut.damage()
+            tellKeptForDamage(damage)
+            await prune(damage)
+          }
+          const create = () => createBackup(cut, to, about, shownOn(line))
+          const manifest = await withRoom(create, makeRoom)
+          const { erased = [], damage } = manifest
+          const erasedFrom = await withRoom(() => eraseFromAll(erased, to, spared), makeRoom)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
-          if (keep !== undefined || erased.length > 0) await prune()
+          if (keep !== undefined || erased.length > 0) await prune(damage)
           const faults = [
-            damagedStoreText(await damage()),
+            damagedStoreText(damage),
             missingFilesText(manifest, cut.fileProblems),
             unusableText(to.unusable),
             notErasedText(erased, ofOthers),
@@ -200,6 +207,7 @@ const listCommand: CommandModule<object, PlaceArguments> = {
         it.cluster ?? null,
       ]),
     )
+    for (const backup of backups) tellWrongRows(backup)
   },
 }
 
@@ -225,6 +233,7 @@ const verifyCommand: CommandModule<object, OneBackup> = {
     refuseFaults(manifest, faults)
     refuseDamagedFiles(damagedFiles)
     refuseMissingFiles(manifest)
+    refuseWrongRows(manifest)
     const verdict = manifest.missingFiles.length === 0 ? 'is complete' : 'has all else'
     if (!json) say(`${manifest.id} ${verdict}: ${contentOf(manifest.counts)}`)
   },
