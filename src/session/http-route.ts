@@ -13,7 +13,7 @@ export interface HttpCall {
   /** The address of the client, for rate limits. */
   readonly address: string
   /**
-   * Finds who sends the request (protocol.md 10.1). Null if it does not say. `form`: the fields of
+   * Finds who sends the request (protocol.md 10.1). Null for a stranger. `form`: the fields of
    * the body, if the handler has read it; clients may identify themselves there, too.
    */
   who(form?: FormFields): Promise<Person | Refusal | null>

@@ -16,9 +16,12 @@ export interface Claim {
   readonly secret: string
 }
 
+const unproved = refusal('denied')
+
 /**
  * Finds who sends a plain HTTP request (protocol.md 10.1). The first place with credentials counts:
- * header, query, form, cookies. Null if there are none.
+ * header, query, form, cookies. Null if there are none, or if the user has yet to prove an address:
+ * who has mistyped it signs up again, and apps send the first token with the new photo.
  */
 export async function whoSends(
   deps: SessionDeps,
@@ -28,7 +31,8 @@ export async function whoSends(
   address: string,
 ): Promise<Person | Refusal | null> {
   const claim = claimOf(request, query, form)
-  return claim === null ? null : whoClaims(deps, claim, address)
+  const who = claim === null ? null : await whoClaims(deps, claim, address)
+  return who === unproved ? null : who
 }
 
 /** The same for somebody who sends a scheme and the base64 of a secret in another way. */
@@ -42,7 +46,7 @@ export async function whoClaims(
   if (secret === null || (scheme !== 'basic' && scheme !== 'token'))
     return malformed('say Token or Basic, and the base64 of the secret')
   const found = await checkSecret(deps, scheme, secret, address)
-  return !isRefusal(found) && stillUnproved(deps, found).length > 0 ? refusal('denied') : found
+  return !isRefusal(found) && stillUnproved(deps, found).length > 0 ? unproved : found
 }
 
 function claimOf(

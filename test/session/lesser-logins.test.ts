@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { whoClaims } from '../../src/session/http-who.ts'
+import { whoClaims, whoSends } from '../../src/session/http-who.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import { TestClient, TestEdge } from './edge-fixture.ts'
 import { annasWorld, nodeOf, passwordIn } from './login-scene.ts'
@@ -52,11 +52,17 @@ test('who has not proved a required address is nobody for requests by HTTP', asy
   await using edge = await TestEdge.open()
   const uid = await edge.user('ann')
   edge.topics.cards.set(uid, { ...edge.topics.cards.get(uid)!, unproved: ['email'] })
-  const who = (required: string[]) => {
-    const deps = { topics: edge.topics, tokens: edge.tokens, clock: Date, codes: { required } }
-    const claim = { scheme: 'Token', secret: edge.token(uid) }
-    return whoClaims(deps as unknown as SessionDeps, claim, '')
-  }
-  expect(await who([])).toMatchObject({ uid })
-  expect(await who(['email'])).toMatchObject({ error: 'denied' })
+  const { topics, tokens } = edge
+  const deps = (required: string[]) =>
+    ({ topics, tokens, clock: Date, codes: { required } }) as unknown as SessionDeps
+  const claim = { scheme: 'Token', secret: edge.token(uid) }
+  expect(await whoClaims(deps([]), claim, '')).toMatchObject({ uid })
+  expect(await whoClaims(deps(['email']), claim, '')).toMatchObject({ error: 'denied' })
+
+  // Apps send this token with the photo of the next sign-up, which strangers may upload.
+  const request = { headers: { 'x-tinode-auth': `Token ${claim.secret}` } } as never
+  const sender = () => whoSends(deps(['email']), request, new URLSearchParams(), undefined, '')
+  expect(await sender()).toBeNull()
+  topics.cards.set(uid, { ...topics.cards.get(uid)!, state: 'susp' })
+  expect(await sender()).toMatchObject({ error: 'denied' })
 })
