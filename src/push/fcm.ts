@@ -2,6 +2,7 @@ import { importPKCS8, SignJWT } from 'jose'
 import type { Device } from '../chat/devices.ts'
 import { HttpSender } from '../hooks/http-sender.ts'
 import type { HttpAnswer } from '../hooks/http-sender.ts'
+import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
 import type { Notice } from './notice.ts'
@@ -124,7 +125,9 @@ function isGone({ status, body }: HttpAnswer): boolean {
  * a notice without `xfrom` back for 30 s.
  */
 export function fcmMessage(token: string, notice: Notice): object {
-  const { topic, title, text, badge, from, at, seq, mime, webrtc } = notice
+  const { topic, title, text, badge, at, seq, mime, webrtc } = notice
+  // Without `xfrom` Android says "Unknown". A chat of two has the name of who wrote, so this tells Google nothing more.
+  const from = parseUserId(topic) ?? notice.from
   const data = {
     what: 'msg',
     topic,

@@ -10,6 +10,7 @@ import { realSystem } from '../../src/node/system.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { DeviceSender } from '../../src/push/device-sender.ts'
 import { Fcm } from '../../src/push/fcm.ts'
+import { withoutText } from '../../src/push/notice.ts'
 import type { Notice } from '../../src/push/notice.ts'
 import { PushWebhook } from '../../src/push/other-ways.ts'
 import { deviceIn } from '../../src/push/push-routes.ts'
@@ -106,6 +107,14 @@ test('the app for Android gets the text without the name, which it puts in front
   await fcm.send(user, device, { ...notice, text: 'hello' })
   const contents = messages.slice(-2).map(({ message }) => message.data.content)
   expect(contents).toEqual(['who is hungry?', 'hello'])
+})
+
+test('without text, the app for Android still learns who wrote in a chat of two', async () => {
+  for (const topic of [user, 'grpAAAAAAAAAAE', 'chnAAAAAAAAAAE']) {
+    await fcm.send(user, device, withoutText({ ...notice, topic }, 'en'))
+  }
+  const senders = messages.slice(-3).map(({ message }) => message.data.xfrom)
+  expect(senders).toEqual([user, undefined, undefined])
 })
 
 test('a call wakes the app for iOS, which rings only if it runs', async () => {
