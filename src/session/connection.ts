@@ -61,3 +61,10 @@ export interface ConnectionListener {
   /** The connection is gone. Called once, and last. `code`: 1006 if it broke. */
   closed(code: number): void
 }
+
+/** A client sends the single character `1` to ask whether its connection lives. */
+export function isProbe(payload: Buffer): boolean {
+  return payload.length === 1 && payload[0] === 0x31
+}
+
+export const probeAnswer = '0'

@@ -6,6 +6,7 @@ import type { Clock, Timers } from '../ports.ts'
 import { timeText } from '../edge/times.ts'
 import type { MessageBounds } from '../wire/oversize-filter.ts'
 import type { RequestIdentity } from '../wire/request-id.ts'
+import { isProbe, probeAnswer } from './connection.ts'
 import type { HttpCall, HttpRoute } from './http-route.ts'
 import { LongPoll } from './long-poll.ts'
 import type { QueueLimits } from './long-poll.ts'
@@ -112,6 +113,7 @@ export class LongPolling {
     if (!poll.isOpen) return 'gone'
     poll.listener?.heardBytes()
     if (tooLarge !== undefined) poll.listener?.heardTooLarge(tooLarge)
+    else if (message !== null && isProbe(message)) poll.push(Buffer.from(probeAnswer))
     else if (message !== null) poll.listener?.heardMessage(message, 'json')
     return null
   }

@@ -8,6 +8,7 @@ import { keptCopy, readChunks } from '../tcp/read-chunks.ts'
 import { readWholeMessages } from './whole-messages.ts'
 import type { MessageTaker } from './whole-messages.ts'
 import type { Encoding, FrameRun } from '../edge/server-message.ts'
+import { isProbe, probeAnswer } from './connection.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { Socket } from 'node:net'
 import { WebSocket } from 'ws'
@@ -127,7 +128,7 @@ export class ClientSocket
 
   takeMessage(payload: Buffer, isBinary: boolean): void {
     const codec = isBinary ? this.codec : 'json'
-    if (codec === 'json' && payload.length === 1 && payload[0] === probe) this.push(probeAnswer)
+    if (codec === 'json' && isProbe(payload)) this.push(probeFrame)
     else this.listener?.heardMessage(payload, codec)
   }
 
@@ -192,11 +193,7 @@ export class ClientSocket
 
 /** The status of the close frame (RFC 6455, 7.4.1). */
 const tooLargeCode = 1009
-/**
- * A client sends the single character `1` to ask whether the connection lives. The answer is `0`.
- */
-const probe = 0x31
-const probeAnswer = frameText('0')
+const probeFrame = frameText(probeAnswer)
 
 /** Complete WebSocket frames, by codec. */
 export const websocketEncodings = Object.fromEntries(

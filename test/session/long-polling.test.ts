@@ -87,6 +87,15 @@ describe('a session without a WebSocket', () => {
     client.close()
   })
 
+  test('answers the probe, as a WebSocket does', async () => {
+    await using edge = await TestEdge.open()
+    const client = await Poller.open(edge.port)
+    await fetch(client.url, { method: 'POST', body: '1' })
+    await eventually(() => client.heard.length > 0)
+    expect(client.heard).toEqual([0])
+    client.close()
+  })
+
   test('a body without end is refused, and its connection stays of use', async () => {
     await using edge = await TestEdge.open()
     const client = await RawClient.open(edge.port)
