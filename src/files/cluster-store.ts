@@ -104,7 +104,7 @@ export class ClusterStore implements FileStore {
       ...named('damaged files that no node could mend', damaged),
     ]
     if (all.length === 0) return ''
-    return `${all.join('; ')}; the log names all. Bring them back from a backup (flotilla backup restore PLACE --files) or the folder of a removed node, or give them up: flotilla file delete`
+    return `${all.join('; ')}; the log names all. If this lasts, bring them back from a backup (flotilla backup restore PLACE --files) or the folder of a removed node, or give them up: flotilla file delete`
   }
 
   /** True if there are copies to fetch or to remove. */
