@@ -7,6 +7,7 @@ import { work } from '../edge/work-debts.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { HttpCall } from '../session/http-route.ts'
 import type { FormFields } from '../session/http-who.ts'
+import { joinWhilePaused } from '../session/paused-input.ts'
 import { joinSmallParts } from '../wire/small-parts.ts'
 import type { Intake } from './intake.ts'
 
@@ -98,6 +99,7 @@ export function readForm(
     request.on('close', () => {
       if (isBrokenOff(request)) end('aborted')
     })
+    joinWhilePaused(request)
     request.pipe(pieces).pipe(form)
   })
 }
@@ -121,6 +123,7 @@ export async function* sentBody(
   body.on('close', () => {
     if (isBrokenOff(body)) pieces.destroy(new BrokenOff())
   })
+  joinWhilePaused(body)
   try {
     yield* body.pipe(pieces)
   } finally {
@@ -175,7 +178,7 @@ class Pieces extends Transform {
 
   /** `admits`: false drops the piece. */
   constructor(intake: Intake, payer: Payer, admits: (piece: Buffer) => boolean = () => true) {
-    super()
+    super({ writableHighWaterMark: 1 }) // what has to wait stays in the body, where it is joined
     this.#admits = admits
     this.#intake = intake
     this.#payer = payer

@@ -3,6 +3,7 @@ import { ServerInterceptingCall } from '@grpc/grpc-js'
 import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js'
 import { Shares } from '../limits.ts'
 import type { Cancel, Timers } from '../ports.ts'
+import { joinWhilePaused } from '../session/paused-input.ts'
 import type { UnfinishedMessages } from '../session/unfinished-messages.ts'
 import { joinSmallParts } from '../wire/small-parts.ts'
 import { grpcStatus } from './grpc-stream.ts'
@@ -156,6 +157,7 @@ function queuedMessages(call: ServerInterceptingCallInterface): number {
 /** Our bounds count the bytes of an unfinished message, not its parts. Their list is private, and the same test watches it. */
 export function keepPartsJoined(call: ServerInterceptingCallInterface): void {
   const { decoder } = call as unknown as { readonly decoder: { readPartialMessage: Buffer[] } }
+  joinWhilePaused(streamOf(call))
   streamOf(call).on('data', () => joinSmallParts(decoder.readPartialMessage))
 }
 

@@ -17,6 +17,7 @@ import type {
   ConnectionServerDeps,
   ProtocolServices,
 } from './client-protocol.ts'
+import { joinWhilePaused } from './paused-input.ts'
 import { listenAt } from './listen-at.ts'
 import { readListener } from './listener-text.ts'
 import { tlsServer } from './tls-server.ts'
@@ -172,6 +173,7 @@ export class ProtocolServer implements ConnectionServer {
     const { protocol, flusher, services, requestMemory } = this.#deps
     network.setKeepAlive(true, keepAliveMs)
     network.on('error', () => {}) // `close` follows
+    joinWhilePaused(network)
     this.#open.add(network)
     network.on('close', () => this.#open.delete(network))
     const client = new TranslatedClient(

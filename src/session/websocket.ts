@@ -12,6 +12,7 @@ import { isProbe, probeAnswer } from './connection.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { Socket } from 'node:net'
 import { WebSocket } from 'ws'
+import { joinWhilePaused } from './paused-input.ts'
 import { SendQueue } from './send-queue.ts'
 import type { TurnFlusher } from './send-queue.ts'
 
@@ -96,6 +97,12 @@ export class ClientSocket
     if (bytes === this.#held) return
     this.#held = bytes
     this.onHeld?.(bytes)
+  }
+
+  override pause(): void {
+    // Only now, because it takes memory, and most connections are never paused.
+    if (this.#network !== null) joinWhilePaused(this.#network)
+    super.pause()
   }
 
   /** Closing would leave the client time, and us the bytes. */

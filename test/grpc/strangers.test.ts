@@ -105,8 +105,11 @@ test.for([
   expect(next.status).toBe(null)
 })
 
-test('a message that comes in small parts takes little memory', async () => {
-  const { stream } = call('LargeFileServe', unfinished)
+test.for([
+  ['is read', unfinished],
+  ['waits', Buffer.concat([claim('n'), claim('n'), unfinished])],
+] as const)('a message in small parts takes little memory while it %s', async ([, first]) => {
+  const { stream } = call('LargeFileReceive', first)
   await seen()
   const before = liveHeap()
   for (let n = 0; n < 20_000; n++) await new Promise((sent) => stream.write('x', sent))

@@ -10,7 +10,7 @@ import { Duplex } from 'node:stream'
 import { connect, createServer as createTlsServer } from 'node:tls'
 import type { TLSSocket } from 'node:tls'
 import { credentials } from '@grpc/grpc-js'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import type { ClientOptions } from 'ws'
 import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
 import { trusting } from '../../src/cli/cluster/client-target.ts'
@@ -22,10 +22,12 @@ import type { CertificateSource, TlsCredentials } from '../../src/ports.ts'
 import type { ConnectionServerDeps, SessionConnection } from '../../src/session/client-protocol.ts'
 import { TurnFlusher } from '../../src/session/send-queue.ts'
 import { tlsServer } from '../../src/session/tls-server.ts'
+import { ClientSocket } from '../../src/session/websocket.ts'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { definition, noFiles, StockGrpcClient } from '../grpc/stock-client.ts'
 import { group, TestClient, TestEdge } from './edge-fixture.ts'
+import { liveHeap } from './heap.ts'
 import { RawClient, upgradeRequest } from './raw-client.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'flotilla-tls-'))
@@ -72,6 +74,28 @@ test('a session by TLS outlives the certificate under which it began', async () 
   const content = 'x'.repeat(100_000)
   expect((await client.ask({ pub: { topic: group(1), content } })).code).toBe(202)
   await client.until((m) => m.data?.content === content)
+})
+
+test('small records take little memory while their session is paused', async () => {
+  await using edge = await TestEdge.open({}, [], new Replaceable())
+  using attach = vi.spyOn(ClientSocket.prototype, 'attach')
+  const secure = connect({ port: edge.port, host: '127.0.0.1', rejectUnauthorized: false })
+  onTestFinished(() => void secure.destroy())
+  secure.write(upgradeRequest())
+  await once(secure, 'data')
+  const socket = attach.mock.contexts[0] as ClientSocket
+  const network = attach.mock.calls[0]![1]
+  socket.pause()
+  const text = '{"hi":{"id":"slow","ver":"0.22"}}'.padEnd(15_000)
+  const head = [0x81, 0xfe, text.length >> 8, text.length & 255, 0, 0, 0, 0]
+  const before = liveHeap()
+  for (const byte of [...head, ...Buffer.from(text)]) {
+    await new Promise((sent) => secure.write(Buffer.of(byte), sent))
+  }
+  await expect.poll(() => network.bytesRead).toBe(secure.bytesWritten)
+  expect(liveHeap() - before).toBeLessThan(1_000_000)
+  socket.resume()
+  expect(String(await once(secure, 'data'))).toContain('"id":"slow"')
 })
 
 test('a client without TLS gets no answer, and is counted', async () => {
