@@ -22,7 +22,7 @@ interface Question {
 
 /**
  * The public cards of users, fetched from their partitions. Requests for one user at the same time
- * share an answer. Nothing is kept longer, so a change is visible to everyone who asks after it.
+ * share an answer. Nothing is kept longer, so a card is at most one question old.
  */
 export class Cards {
   readonly #ask: AskEntity
