@@ -126,7 +126,7 @@ export class Answering {
       if (part.kind === 'ctrl') subscriber.deliver(replyMessage(to, part, ts))
       else if (part.kind === 'history') await this.#writeMessages(answer, part, page)
       else if (part.kind === 'list') await this.#writeList(answer, part)
-      else if (part.cards === true) await this.#writeRows(answer, this.#members(answer, part))
+      else if (part.cards === true) await this.#write(answer, this.#members(answer, part))
       else subscriber.deliver(await this.#described(answer, part))
     }
   }
@@ -135,15 +135,8 @@ export class Answering {
     return this.#long.write(reader.subscriber, steps, frames?.isStale)
   }
 
-  #writeRows(answer: Answer, steps: Steps): Promise<void> {
-    const { topic, subscriber } = answer.reader
-    const attachment = this.#deps.proxies.get(topic)?.sessions.get(subscriber.sid)
-    const written = this.#write(answer, steps)
-    return attachment?.listing(written) ?? written
-  }
-
   #writeList(answer: Answer, part: ListPart): Promise<void> {
-    if (answer.search === undefined) return this.#writeRows(answer, this.#list(answer, part))
+    if (answer.search === undefined) return this.#write(answer, this.#list(answer, part))
     const frames = new PageFrames()
     return this.#write(answer, this.#inAll(answer, part, answer.search, frames), frames)
   }

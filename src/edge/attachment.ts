@@ -1,7 +1,9 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
+import type { Timers } from '../ports.ts'
 import { HeardDeletions } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
+import { HeldNews } from './held-news.ts'
 import type { KnownReader } from './member-rights.ts'
 import type { Reader } from './render.ts'
 import type { Subscriber } from './topics.ts'
@@ -57,10 +59,10 @@ export class Attachment implements Reader, KnownReader {
   invited: Map<TopicName, number> | undefined
   /** Events between the session's request and the answer; null once it is live. */
   #held: TopicEvent[] | null = []
-  /** News for `me` that wait until the session is live, and news of who is online that wait for a list. */
+  /** News for `me` that wait until the session is live. */
   #notices: (() => void)[] = []
-  /** Lists that are being written to the session. */
-  #lists = 0
+  /** Null until an answer makes news wait. */
+  #news: HeldNews | null = null
   /** The value of ProxyTopic.announcements when the session last asked to enter. */
   announcements = 0
   /** How many `{sub}` requests of the session have no answer yet. */
@@ -83,8 +85,9 @@ export class Attachment implements Reader, KnownReader {
     return this.#held === null
   }
 
-  /** The owner has detached the session. A later `{sub}` may be on its way. */
+  /** The session is detached. A later `{sub}` may be on its way, and must get no news of this stay. */
   leave(): void {
+    this.#news?.tellAll()
     this.#held ??= []
     this.past = []
     this.isBehind = false
@@ -110,26 +113,17 @@ export class Attachment implements Reader, KnownReader {
     return true
   }
 
-  /** The news follows the answer to the session's `{sub}`, or its lists. If too many wait, a live session gets the oldest now. */
-  holdNotice(tell: () => void): void {
-    this.#notices.push(tell)
-    const oldest = this.#notices.length > maxHeldEvents ? this.#notices.shift() : undefined
-    if (this.live) oldest?.()
+  /** News waits for an answer that says how things were. Call the result when that is written. */
+  holdNews(timers: Timers): () => void {
+    this.#news ??= new HeldNews()
+    return this.#news.begin(timers)
   }
 
-  /** True while news of who is online must wait. Rows are older than they arrive, and apps believe what comes last. */
-  get isListing(): boolean {
-    return this.#lists > 0
-  }
-
-  /** A list with `online` in its rows is under way until `written` settles. */
-  async listing(written: Promise<void>): Promise<void> {
-    this.#lists++
-    try {
-      await written
-    } finally {
-      if (--this.#lists === 0 && this.live) this.tellNotices()
-    }
+  /** Calls `tell` when the session is live. `isUndoable`: and when it has the answers that are older. */
+  notice(tell: () => void, isUndoable: boolean): void {
+    if (this.live) return isUndoable && this.#news !== null ? this.#news.add(tell) : tell()
+    this.#notices.push(() => this.notice(tell, isUndoable))
+    if (this.#notices.length > maxHeldEvents) this.#notices.shift()
   }
 
   /** To be called when the session is live and has its events. */

@@ -174,9 +174,7 @@ export class FanOut {
         if (!isAllowed && me.subscriber.isTranslated !== true) continue
         const here = this.#sessions.get(me.subscriber.sid)
         if (here?.live === true && event.evenAttached !== true) continue
-        const tell = (): void => this.#tellPres(me, event, { uid, level: me.level, asChan }, true)
-        if (me.live && !(me.isListing && isPresence(event))) tell()
-        else me.holdNotice(tell)
+        this.#tellPres(me, event, { uid, level: me.level, asChan }, true)
       }
     }
   }
@@ -228,8 +226,7 @@ export class FanOut {
       if (!this.#rights.has(uid, R | P) || this.#rights.reads(uid)) continue
       for (const me of this.#deps.meSessions(uid)) {
         if (me.subscriber.sid === event.skipSid || this.#sessions.has(me.subscriber.sid)) continue
-        if (me.live) this.#tellInfo(me, event, true)
-        else me.holdNotice(() => this.#tellInfo(me, event, true))
+        this.#tellInfo(me, event, true)
       }
     }
   }
@@ -242,24 +239,38 @@ export class FanOut {
     if (asChan && isPresence(event)) return
     const there = event.unlessAttachedTo
     if (there !== undefined && this.#deps.isAttached(subscriber.sid, there)) return
-    const tell = (): void =>
-      this.#tellPres(attachment, event, attachment, kindOf(this.#name) === 'me')
-    if (attachment.isListing && isPresence(event)) attachment.holdNotice(tell)
-    else tell()
+    this.#tellPres(attachment, event, attachment, kindOf(this.#name) === 'me')
   }
 
-  #tellPres({ subscriber }: Attachment, event: PresEvent, reader: Reader, onMe: boolean): void {
+  #tellPres(attachment: Attachment, event: PresEvent, reader: Reader, onMe: boolean): void {
+    const { subscriber } = attachment
     if (event.what === 'react' && subscriber.knowsReactions !== true) return
     const frame = (): ServerMessage => presMessage(this.#name, event, reader, onMe)
-    if (subscriber.isSlow) subscriber.keep(presKey(this.#place(onMe), event), frame)
-    else subscriber.deliver(frame())
+    const isOutdated = this.#outdated(subscriber.sid, event)
+    const tell = (): void => {
+      if (isOutdated?.() === true) return
+      if (subscriber.isSlow) subscriber.keep(presKey(this.#place(onMe), event), frame)
+      else subscriber.deliver(frame())
+    }
+    attachment.notice(tell, event.what !== 'del' && event.what !== 'react')
+  }
+
+  /** While news waits on `me`, the session may open the topic: it gets later messages, or joins again. The result says so. */
+  #outdated(sid: SessionId, { what, seq = 0, src }: PresEvent): (() => boolean) | undefined {
+    if (what === 'msg') return () => (this.#sessions.get(sid)?.since ?? 0) > seq
+    if (what !== 'gone') return undefined
+    const isAttached = (): boolean => this.#deps.isAttached(sid, src as TopicName)
+    return isAttached() ? undefined : isAttached
   }
 
   #tellInfo(attachment: Attachment, event: InfoEvent, onMe: boolean): void {
     const { subscriber } = attachment
     const frame = (): ServerMessage => infoMessage(this.#name, event, attachment, onMe)
-    if (subscriber.isSlow) subscriber.keep(infoKey(this.#place(onMe), event), frame)
-    else subscriber.deliver(frame())
+    const tell = (): void => {
+      if (subscriber.isSlow) subscriber.keep(infoKey(this.#place(onMe), event), frame)
+      else subscriber.deliver(frame())
+    }
+    attachment.notice(tell, event.what === 'read' || event.what === 'recv')
   }
 
   #place(onMe: boolean): string {

@@ -274,6 +274,7 @@ export class Proxies {
     const proxy = kindOf(topic) === 'me' ? this.used(topic) : this.#proxies.get(topic)
     const attachment = proxy?.leave(sid)
     if (attachment === undefined) return
+    attachment.leave()
     // Also when it was not let in yet: an earlier `{sub}` of its may have been.
     this.#dropped(topic, attachment.subscriber)
     this.#detached(sid, attachment.uid, topic)

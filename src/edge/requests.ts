@@ -35,6 +35,7 @@ export class Requests {
   readonly #cards: Cards
   readonly #answering: Answering
   readonly #clock: Clock
+  readonly #timers: Timers
   readonly #logger: Logger
   readonly #debts: WorkDebts
 
@@ -59,6 +60,7 @@ export class Requests {
     const ask = deps.askIfReadable
     this.#answering = new Answering({ ...deps, ask, cards: new Cards(ask) })
     this.#clock = deps.clock
+    this.#timers = deps.timers
     this.#logger = deps.logger
     this.#debts = deps.debts
   }
@@ -272,6 +274,7 @@ export class Requests {
       attach?.[3] === true,
     )
     const rest = this.#answering.writeNow(from, to, ts, parts)
+    const tellNews = this.#holdNews(from, request, rest)
     if (attach === null) this.#notEntered(from, request, place)
     else if (typeof place === 'object') this.#proxies.entered(from, request, place, attach)
     if (detach) this.#proxies.expelled(from.sid, request.topic)
@@ -293,7 +296,22 @@ export class Requests {
         this.#logger.error({ error: String(error) }, 'an answer could not be written')
         this.fail(from, request, 'internal')
       })
-      .finally(written)
+      .finally(() => {
+        tellNews?.()
+        written?.()
+      })
+  }
+
+  /** Undefined if no part could undo news. Messages cannot, whether history or a search brings them. */
+  #holdNews(
+    { sid }: Subscriber,
+    { topic, command }: TopicRequest,
+    parts: readonly ReplyPart[],
+  ): (() => void) | undefined {
+    const isSearch = searchOf(command) !== undefined
+    if (!parts.some(({ kind }) => kind === 'meta' || (kind === 'list' && !isSearch)))
+      return undefined
+    return this.#proxies.get(topic)?.sessions.get(sid)?.holdNews(this.#timers)
   }
 
   #notEntered(from: Subscriber, { topic }: TopicRequest, place: Attachment | boolean): void {

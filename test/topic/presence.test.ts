@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { Attachment, maxHeldEvents } from '../../src/edge/attachment.ts'
 import type { Calls, OnAnswer } from '../../src/edge/calls.ts'
 import { maxWatchCalls, WatchCalls } from '../../src/edge/watch-calls.ts'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
@@ -367,20 +366,4 @@ test.for([
     return pres?.src === b.uid ? [pres.what] : []
   })
   expect(told).toEqual([what === 'on' ? 'row off' : 'row on', what])
-})
-
-test('news that waits for lists is told in order behind the last one, and above its bound at once', async () => {
-  const attachment = new Attachment((await contacts()).onMe, false)
-  attachment.enter(0)
-  const ends: (() => void)[] = []
-  const lists = [0, 1].map(() => attachment.listing(new Promise((end) => ends.push(end))))
-  const news = Array.from({ length: maxHeldEvents + 1 }, (_, n) => n)
-  const told: number[] = []
-  for (const n of news) attachment.holdNotice(() => told.push(n))
-  ends[0]!()
-  await lists[0]
-  expect(told).toEqual([0])
-  ends[1]!()
-  await lists[1]
-  expect(told).toEqual(news)
 })

@@ -1,0 +1,156 @@
+import { expect, test } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import { HeldNews, maxHeldNews, maxHoldMs } from '../../src/edge/held-news.ts'
+import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { group, Scene } from '../conformance/topic.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
+
+// Apps believe what comes last. So no answer may come behind news that is newer than it.
+
+const list: Command = { kind: 'get', query: { what: ['sub'] } }
+
+/** The group has one message. The member chats with its admin, and has a session on `me`, where cards come when `letGo` says so. */
+async function scene() {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: (i) => i + 2 }, 2)
+  const [admin, member] = [clients[0]!, clients[1]!]
+  const [me, chat] = [meTopic(member.uid), p2pName(admin.uid, member.uid)]
+  admin.publish(group, 'first')
+  await admin.sub(chat)
+  const app = member.beside('app')
+  await app.me()
+  await world.settle()
+  const post = world.post.bind(world)
+  const cards: (() => void)[] = []
+  world.post = (from, to, m) =>
+    from === 3 && m[0] === topicKinds.entityRequest && m[3].kind === 'card'
+      ? cards.push(() => post(from, to, m)) > 0
+      : post(from, to, m)
+  const letGo = () => {
+    world.post = post
+    for (const send of cards) send()
+    return world.settle()
+  }
+  app.got.length = 0
+  const told = (): string[] =>
+    app.got.flatMap(({ meta, pres, info }) => {
+      if (meta !== undefined) return ['desc', 'sub', 'aux'].filter((part) => part in meta)
+      return (pres ?? info)?.what ?? []
+    })
+  return { world, admin, member, app, me, chat, letGo, told }
+}
+type It = Awaited<ReturnType<typeof scene>>
+
+const changes = {
+  gone: ({ admin, member }) =>
+    admin.send(group, { kind: 'del', what: 'sub', user: member.uid, hard: false }),
+  acs: ({ admin, member }) =>
+    admin.send(group, { kind: 'set', sub: { user: member.uid, mode: 'JRP' } }),
+  upd: ({ admin }) => admin.send(group, { kind: 'set', desc: { public: { fn: 'New' } } }),
+  aux: ({ admin }) => admin.send(group, { kind: 'set', aux: { pins: [1] } }),
+  msg: ({ admin }) => admin.publish(group, 'more'),
+  read: ({ member }) => member.send(group, { kind: 'note', what: 'read', seq: 1 }),
+  kp: ({ admin }) => admin.send(group, { kind: 'note', what: 'kp', seq: 0 }),
+  del: ({ admin }) =>
+    admin.send(group, { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true }),
+} satisfies { [what: string]: (it: It) => unknown }
+
+async function change(it: It, what: keyof typeof changes): Promise<void> {
+  await it.world.settle(50)
+  changes[what](it)
+  await it.world.settle()
+}
+
+test.for([
+  ['chats', 'gone'],
+  ['chats', 'acs'],
+  ['chats', 'upd'],
+  ['chats', 'msg'],
+  ['chats', 'read'],
+  ['members', 'acs'],
+  ['members', 'aux'],
+  ['members', 'read'],
+] as const)('a list of %s comes before a newer `%s`', async ([rows, what]) => {
+  const it = await scene()
+  if (rows === 'chats') it.app.send(it.me, list)
+  else it.app.send(group, { kind: 'sub', get: { what: ['sub'] } })
+  await change(it, what)
+  await it.letGo()
+  expect([...new Set(it.told())]).toEqual(['sub', what])
+})
+
+test('so does the description of a chat, which waits for the other one’s card', async () => {
+  const { world, admin, member, app, chat, letGo, told } = await scene()
+  app.send(chat, { kind: 'sub', get: { what: ['desc'] } })
+  await world.settle(50)
+  await admin.ask(chat, { kind: 'set', sub: { user: member.uid, mode: 'JRPA' } })
+  await letGo()
+  expect(told()).toEqual(['desc', 'acs'])
+})
+
+test.for(['kp', 'del'] as const)('no list undoes `%s`, so it does not wait', async (what) => {
+  const it = await scene()
+  it.app.send(group, { kind: 'sub', get: { what: ['sub'] } })
+  await change(it, what)
+  expect(it.told()).toContain(what)
+})
+
+test('a list that is stuck holds news back only for a while', async () => {
+  const it = await scene()
+  it.app.send(it.me, list)
+  await change(it, 'msg')
+  await it.world.settle(maxHoldMs)
+  expect(it.told()).toEqual(['msg'])
+})
+
+test('what has waited is told before the session leaves, and not in its next stay', async () => {
+  const it = await scene()
+  it.app.send(group, { kind: 'sub', get: { what: ['sub'] } })
+  await change(it, 'acs')
+  await it.app.ask(group, { kind: 'leave', unsub: false })
+  expect(it.told()).toEqual(['acs'])
+  await it.letGo()
+  expect(it.told()).toEqual(['acs', 'sub'])
+})
+
+test('news of a message is dropped if the session has got a later one meanwhile', async () => {
+  const it = await scene()
+  it.app.send(it.me, list)
+  await change(it, 'msg')
+  await it.app.sub(group)
+  await change(it, 'msg')
+  await it.letGo()
+  expect(it.app.data(group)).toEqual([[3, 'more']])
+  expect(it.told()).toEqual(['sub'])
+})
+
+test('so is a `gone`, if the session has joined again', async () => {
+  const it = await scene()
+  it.app.send(it.me, list)
+  await change(it, 'gone')
+  expect(await it.app.sub(group)).toMatchObject({ code: 200 })
+  await it.letGo()
+  expect(it.told()).not.toContain('gone')
+})
+
+test('news waits for all earlier answers, and for no later one', () => {
+  const [held, time, told] = [new HeldNews(), new VirtualTime(), [] as number[]]
+  const ends = [0, 1, 2].map((n) => {
+    const end = held.begin(time)
+    held.add(() => told.push(n))
+    return end
+  })
+  ends[1]!()
+  expect(told).toEqual([])
+  ends[0]!()
+  expect(told).toEqual([0, 1])
+  expect(time.waiting).toBe(1)
+})
+
+test('too much news waits no longer, and keeps its order', () => {
+  const [held, told] = [new HeldNews(), [] as number[]]
+  held.begin(new VirtualTime())
+  const news = Array.from({ length: maxHeldNews + 1 }, (_, n) => n)
+  for (const n of news) held.add(() => told.push(n))
+  expect(told).toEqual(news)
+})
