@@ -55,3 +55,20 @@ test('a connection on which too many requests wait is cut, and begins no more', 
   expect(edge.counts.get('session_crowded_connections_total')).toBe(1)
   expect((await fetch(`http://127.0.0.1:${edge.port}/none`)).status).toBe(404)
 })
+
+test.for([
+  ['of ours', 'PUT /slow HTTP/1.1\r\nhost: here\r\n\r\n'],
+  ['of Node', 'GET /slow HTTP/1.1\r\n\r\n'],
+] as const)('no request begins behind a refusal %s that ends the connection', async ([, first]) => {
+  let begun = 0
+  const route: HttpRoute = {
+    path: '/slow',
+    methods: ['GET'],
+    needsKey: false,
+    handle: () => void begun++,
+  }
+  await using edge = await TestEdge.open({}, [route])
+  const { socket } = pipeline(edge.port, [first, request('/slow')])
+  await eventually(() => socket.destroyed)
+  expect(begun).toBe(0)
+})
