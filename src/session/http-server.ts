@@ -31,6 +31,7 @@ import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
 import { tlsServer } from './tls-server.ts'
 import { UntrustedProxies } from './untrusted-proxies.ts'
+import { takeUpgrades } from './upgrades.ts'
 import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Where stock clients open their WebSocket (protocol.md 1.1). */
@@ -114,7 +115,7 @@ export class HttpServer {
       () => deps.metrics.crowded.add(),
     )
     this.#server.on('request', serve)
-    this.#server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head))
+    takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
     this.guard(this.#server)
@@ -234,9 +235,8 @@ export class HttpServer {
 
   // --- upgrades ---
 
-  #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const network = socket as Socket
-    this.#untrusted.notice(this.#proxyProtocol.sourceOf(network), request.headers)
+  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+    this.#untrusted.notice(this.#proxyProtocol.sourceOf(socket), request.headers)
     const address = this.addressOf(request)
     const status = this.#upgradeStatus(request, address)
     if (status !== 101) return this.#refuse(socket, status)
@@ -247,7 +247,7 @@ export class HttpServer {
       const client = websocket as ClientSocket
       this.#open.add(client)
       client.onGone = this.#left
-      this.#deps.opened(client, network, sid, address)
+      this.#deps.opened(client, socket, sid, address)
     })
   }
 

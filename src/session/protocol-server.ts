@@ -3,7 +3,6 @@ import type { IncomingMessage, Server as HttpServer } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import { createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
-import type { Duplex } from 'node:stream'
 import { WebSocketServer } from 'ws'
 import type { WebSocket } from 'ws'
 import type { CertificateSource } from '../ports.ts'
@@ -23,6 +22,7 @@ import { readListener } from './listener-text.ts'
 import { tlsServer } from './tls-server.ts'
 import { TranslatedClient } from './translated-client.ts'
 import type { Carrier } from './translated-client.ts'
+import { takeUpgrades } from './upgrades.ts'
 import { maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Time for the request that opens a WebSocket, and for a client's part of a close, ms. */
@@ -117,11 +117,11 @@ export class ProtocolServer implements ConnectionServer {
         ? createHttpServer(times)
         : tlsServer((tls) => createHttpsServer({ ...times, ...tls }), certificate, handshakeMs)
     server.on('request', (_request, response) => response.writeHead(404).end())
-    server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head))
+    takeUpgrades(server, handshakeMs, (...upgrade) => this.#upgrade(...upgrade))
     return server
   }
 
-  #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const { protocol } = this.#deps
     const address = this.#deps.addressOf(request)
     const [path] = (request.url ?? '').split('?')
@@ -135,7 +135,7 @@ export class ProtocolServer implements ConnectionServer {
       return
     }
     this.#websockets.handleUpgrade(request, socket, head, (websocket) =>
-      this.#opened(websocket, socket as Socket, address, request.headers.cookie),
+      this.#opened(websocket, socket, address, request.headers.cookie),
     )
   }
 

@@ -1,10 +1,11 @@
 import { once } from 'node:events'
+import type { ServerResponse } from 'node:http'
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { HttpRoute } from '../../src/session/http-route.ts'
 import { eventually, stockKey, TestClient, TestEdge } from './edge-fixture.ts'
-import { RawClient } from './raw-client.ts'
+import { RawClient, upgradeRequest } from './raw-client.ts'
 
 const open: TestEdge[] = []
 afterEach(async () => {
@@ -187,6 +188,28 @@ describe('a transfer', () => {
     await client.ended
     expect(edge.counts.get('session_slow_bodies_total')).toBe(1)
   })
+
+  test.for([
+    ['is refused', 'GET /elsewhere HTTP/1.1'],
+    ['opens a WebSocket', undefined],
+  ] as const)(
+    'a client that takes nothing and half-closes is cut, also if its upgrade %s',
+    async ([, line]) => {
+      let response: ServerResponse | undefined
+      const large = said('', {
+        handle: (call) => void (response = call.response.end(Buffer.alloc(30_000_000))),
+      })
+      await using edge = await TestEdge.open({ stallMs: 200 }, [large])
+      const { socket } = await RawClient.open(edge.port)
+      const upgrade = upgradeRequest({}, line)
+      socket.pause().end(`GET / HTTP/1.1\r\nHost: x\r\n\r\n${upgrade}`)
+      try {
+        await eventually(() => response?.closed === true)
+      } finally {
+        socket.destroy()
+      }
+    },
+  )
 
   test.for([408, 413])(
     'after an early %i, whoever reads the body hears of its end',

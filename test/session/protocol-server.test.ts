@@ -46,6 +46,20 @@ test('a refused upgrade gives its place back, whatever the client sends after it
   await edge.edge.close()
 })
 
+test.for(['Content-Length: 5', 'Transfer-Encoding: chunked'])(
+  'P10: an upgrade with %s is cut',
+  async (header) => {
+    await using edge = await open({})
+    const own = await RawClient.open(edge.port)
+    const other = await RawClient.open(portOf(edge))
+    const withBody = (head: string): string => `${head.trimEnd()}\r\n${header}\r\n\r\n`
+    own.socket.write(withBody(upgradeRequest()))
+    other.socket.write(withBody(upgradeRequest({}, 'GET /sub HTTP/1.1')))
+    await expect(own.status()).rejects.toThrow('not received')
+    await expect(other.status()).rejects.toThrow('not received')
+  },
+)
+
 test('half a request does not keep the server from closing', async () => {
   const edge = await open({})
   const client = await RawClient.open(portOf(edge))
