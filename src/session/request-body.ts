@@ -5,6 +5,8 @@ import type { Cancel, Timers } from '../ports.ts'
 const minBodyBytes = 64 * 1024
 /** After the answer, the rest of a body is read and dropped: so many bytes, for so long. Then the connection is cut. */
 const shortLinger = { ms: 10_000, bytes: 64 * 1024 * 1024 }
+/** Node 20 obeys all headers of a request, but shows only so many. */
+const maxShownHeaders = 1_000
 
 /**
  * Limits how slow a body or a response may be, not how long it takes. Only the pace of the client
@@ -28,6 +30,7 @@ export function watchTransfer(
   let heard = socket.bytesRead
   let cancel: Cancel = () => {}
   const look = (): void => {
+    if (socket.destroyed) return // with an upgrade behind it, the request does not hear of that
     const isOurTurn = request.readableLength > 0
     if (!isOurTurn && socket.bytesRead - heard < minBodyBytes) return tooSlow()
     heard = socket.bytesRead
@@ -55,7 +58,8 @@ export function watchTransfer(
   })
 }
 
-export function hasBody({ headers }: IncomingMessage): boolean {
+export function hasBody({ headers, rawHeaders }: IncomingMessage): boolean {
+  if (rawHeaders.length >= 2 * maxShownHeaders) return true // a later one may announce it
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
 }
 

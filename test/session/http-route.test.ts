@@ -1,9 +1,12 @@
 import { once } from 'node:events'
+import { createServer } from 'node:http'
 import type { ServerResponse } from 'node:http'
 import { connect } from 'node:net'
-import type { Socket } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { HttpRoute } from '../../src/session/http-route.ts'
+import { watchTransfer } from '../../src/session/request-body.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, stockKey, TestClient, TestEdge } from './edge-fixture.ts'
 import { RawClient, upgradeRequest } from './raw-client.ts'
 
@@ -189,6 +192,14 @@ describe('a transfer', () => {
     expect(edge.counts.get('session_slow_bodies_total')).toBe(1)
   })
 
+  test('a body that drips ends, also if a thousand headers hide its length', async () => {
+    await using edge = await TestEdge.open({ stallMs: 200 }, [counting()])
+    const client = await RawClient.open(edge.port)
+    const many = 'a: b\r\n'.repeat(1_100)
+    client.socket.write(`POST /count HTTP/1.1\r\nHost: x\r\n${many}Content-Length: 9\r\n\r\n`)
+    expect([408, 431]).toContain(await client.status()) // later versions of Node refuse so many
+  })
+
   test.for([
     ['is refused', 'GET /elsewhere HTTP/1.1'],
     ['opens a WebSocket', undefined],
@@ -210,6 +221,23 @@ describe('a transfer', () => {
       }
     },
   )
+
+  test('the watch of an unread body ends with its connection, also behind an upgrade', async () => {
+    const time = new VirtualTime()
+    const server = createServer((request, response) =>
+      watchTransfer(request, response, time, 1_000, () => {}),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const client = await RawClient.open((server.address() as AddressInfo).port)
+    client.socket.write(
+      `POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx${upgradeRequest()}`,
+    )
+    const [, socket] = await once(server, 'upgrade')
+    await once(socket.destroy(), 'close')
+    server.close()
+    time.advance(1_000)
+    expect(time.waiting).toBe(0)
+  })
 
   test.for([408, 413])(
     'after an early %i, whoever reads the body hears of its end',
