@@ -16,6 +16,7 @@ import type { NodeFacts, Readiness } from './facts.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import { compiledLater } from '../session/late-schema.ts'
 import { dropIdleType } from '../session/request-body.ts'
+import { inTurn } from '../session/requests-in-turn.ts'
 import { tracedMessages } from './trace.ts'
 import type { People } from './people.ts'
 import { profileRoutes } from './profile.ts'
@@ -98,8 +99,13 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   changes(app, options)
   const refused = options.metrics.counter(
     'admin_refused_connections_total',
-    'Connections to the admin address that were closed because too many were open',
+    'Connections to the admin address that were closed because too many were open, or too many requests waited on them',
   )
+  const serve = inTurn(
+    (request, response) => app.routing(request, response),
+    () => refused.add(),
+  )
+  app.server.removeAllListeners('request').on('request', serve)
   boundConnections(app.server, (request) => hasToken(request, options), refused)
   hurryStrangers(app.server, (request) => hasToken(request, options), requestTimeoutMs)
   const { host, port } = splitAddress(options.listen)

@@ -323,6 +323,18 @@ test('connections on which an administrator sends stay; one more is closed', asy
   expect(String(await once(oldest!, 'data'))).toContain('200 OK')
 })
 
+test('P10: requests that are sent without waiting for answers take turns, and too many end the connection', async () => {
+  let begun = 0
+  const digest = () => new Promise<never>(() => void begun++)
+  facts = { ...fakeFacts(state), digest }
+  const socket = connect(splitAddress(admin.address)).on('error', () => {})
+  onTestFinished(() => void socket.destroy())
+  socket.resume().write(head('GET /v1/digest').repeat(100))
+  await expect.poll(() => begun > 1 || socket.closed).toBe(true)
+  expect(begun).toBeLessThan(2)
+  expect((await call('GET', '/metrics')).body).toContain('admin_refused_connections_total 1')
+})
+
 test('a connection that waits for its answer stays, though it is the oldest', async () => {
   const work = new EventEmitter()
   const digest = () => new Promise<never>((answer) => void work.emit('asked', answer))
