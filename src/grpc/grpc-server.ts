@@ -19,6 +19,7 @@ import type { ConnectionServer, ConnectionServerDeps } from '../session/client-p
 import { listenAt } from '../session/listen-at.ts'
 import { tlsServer } from '../session/tls-server.ts'
 import { cutIfGone } from '../tcp/cut-if-gone.ts'
+import { socketName } from '../tcp/socket-name.ts'
 import { CallGate, ignoreDeadline, keepPartsJoined, refuseCompressed } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
@@ -53,8 +54,10 @@ export class GrpcServer implements ConnectionServer {
   readonly #gate: CallGate
   readonly #listeners: Server[] = []
   readonly #streams = new Set<GrpcStream>()
-  /** Open connections, by the name that the library has for them. */
+  /** Open connections, by their ends. */
   readonly #sockets = new Map<string, Socket>()
+  /** The connection of a call, by its headers. Handlers are told only one of its ends. */
+  readonly #socketOf = new WeakMap<Metadata, Socket | undefined>()
   #rpc: RpcServer | null = null
   #injector: ConnectionInjector | null = null
   /** Clients were told to make their next calls elsewhere. */
@@ -84,8 +87,10 @@ export class GrpcServer implements ConnectionServer {
       refuseCompressed(call)
       ignoreDeadline(call)
       keepPartsJoined(call)
-      const addressOf = (metadata: Metadata): string =>
-        this.#callerOf({ getPeer: () => call.getPeer(), metadata })?.address ?? ''
+      const addressOf = (metadata: Metadata): string => {
+        this.#socketOf.set(metadata, this.#sockets.get(socketName(call.getConnectionInfo())))
+        return this.#callerOf({ metadata })?.address ?? ''
+      }
       if (path === MessageLoop.path) return this.#gate.ofSession(call, addressOf)
       return this.#gate.ofFile(call, addressOf)
     }
@@ -147,7 +152,7 @@ export class GrpcServer implements ConnectionServer {
     socket.on('error', () => {}) // `close` follows
     if (!this.#deps.takesClients()) return void socket.destroy()
     this.#isLeft = false
-    const name = `${socket.remoteAddress}:${socket.remotePort}`
+    const name = socketName(socket)
     this.#sockets.set(name, socket)
     socket.on('close', () => this.#sockets.delete(name))
     // Pings do not end a connection whose write hangs.
@@ -195,10 +200,10 @@ export class GrpcServer implements ConnectionServer {
   }
 
   /** Null: the client has gone. */
-  #callerOf(call: { getPeer(): string; readonly metadata: Metadata }): Caller | null {
+  #callerOf(call: { readonly metadata: Metadata }): Caller | null {
     this.#sendNextElsewhere()
-    const socket = this.#sockets.get(call.getPeer())
-    if (socket === undefined) return null
+    const socket = this.#socketOf.get(call.metadata)
+    if (socket === undefined || socket.destroyed) return null
     const headers = call.metadata.getMap() as Readonly<Record<string, string>>
     const address = this.#deps.addressOf({ socket, headers })
     return { socket, address, proven: () => this.#gate.proven(call.metadata) }

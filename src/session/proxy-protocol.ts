@@ -1,5 +1,6 @@
 import type { Server, Socket } from 'node:net'
 import type { Timers } from '../ports.ts'
+import { socketName } from '../tcp/socket-name.ts'
 import { canonicalAddress } from './client-address.ts'
 import type { TrustedProxies } from './client-address.ts'
 import { cutAtClose } from './cut-at-close.ts'
@@ -49,13 +50,13 @@ export class ProxyProtocol {
    * connection.
    */
   sourceOf(socket: Socket): string {
-    const named = this.#clients.size === 0 ? undefined : this.#clients.get(endsOf(socket))
+    const named = this.#clients.size === 0 ? undefined : this.#clients.get(socketName(socket))
     return named ?? canonicalAddress(socket.remoteAddress ?? '')
   }
 
   #read(socket: Socket, serve: () => void): void {
     let head = Buffer.alloc(0)
-    const ends = endsOf(socket)
+    const ends = socketName(socket)
     const refuse = (): void => {
       this.#refused()
       socket.destroy()
@@ -81,9 +82,4 @@ export class ProxyProtocol {
       this.#clients.delete(ends)
     })
   }
-}
-
-/** Both count: a proxy may use one port of its own for connections to several listeners. */
-function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`
 }

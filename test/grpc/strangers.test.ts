@@ -1,5 +1,7 @@
 import { connect } from 'node:http2'
 import type { ClientHttp2Session } from 'node:http2'
+import { connect as connectTcp } from 'node:net'
+import type { Socket } from 'node:net'
 import { deflateSync, gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
@@ -21,12 +23,16 @@ let refusal: 503 | null
 let sessions: SessionConnection[]
 /** Bytes of messages that no session has taken. */
 let held: number
+let ports: readonly number[]
+/** The port of the connection of each call that was asked for its address. */
+let askedAt: Set<number | undefined>
 
 beforeEach(async () => {
   time = new VirtualTime()
   refusal = 503
   sessions = []
   held = 0
+  askedAt = new Set()
   const memory = new MemoryShare(1_000, { set: (bytes) => void (held = bytes) })
   const deps = {
     unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
@@ -38,15 +44,23 @@ beforeEach(async () => {
     withFile: (_: string, use: () => unknown) => use(),
     takesClients: () => true,
     admits: () => refusal,
-    addressOf: ({ headers }: { headers: { from?: string } }) => headers.from ?? 'here',
+    addressOf: ({ headers, socket }: { headers: { from?: string }; socket: Socket }) => {
+      askedAt.add(socket.localPort)
+      return headers.from ?? 'here'
+    },
     who: ({ secret }: { secret: string }) =>
       secret === 'y' ? Promise.resolve({}) : new Promise(() => {}),
   } as unknown as ConnectionServerDeps
   const files = { ...noFiles, uploads: { takeFor: () => new Promise<never>(() => {}) } }
-  const options = { listen: ['127.0.0.1:0'], definition, maxMessageBytes: 1_024, files }
+  const options = {
+    listen: ['127.0.0.1:0', '127.0.0.1:0'],
+    definition,
+    maxMessageBytes: 1_024,
+    files,
+  }
   server = new GrpcServer(options, deps)
-  const [port] = await server.listen()
-  connection = connect(`http://127.0.0.1:${port}`).on('error', () => {})
+  ports = await server.listen()
+  connection = connect(`http://127.0.0.1:${ports[0]}`).on('error', () => {})
 })
 
 afterEach(async () => {
@@ -116,6 +130,23 @@ test.for([
   await seen()
   expect(liveHeap() - before).toBeLessThan(1_000_000)
   expect(stream.closed).toBe(false)
+})
+
+test('connections from one port to two listeners are not taken for each other', async () => {
+  const open = async (port: number, localPort = 0) => {
+    const socket = connectTcp({ host: '127.0.0.1', port, localAddress: '127.0.0.1', localPort })
+    connection = connect('http://here', { createConnection: () => socket }).on('error', () => {})
+    await seen()
+    return { socket, session: connection }
+  }
+  connection.destroy()
+  const first = await open(ports[0]!)
+  const second = await open(ports[1]!, first.socket.localPort)
+  connection = first.session
+  const made = call('MessageLoop', Buffer.alloc(0))
+  await eventually(() => made.status !== null)
+  second.session.destroy()
+  expect([...askedAt]).toEqual([ports[0]])
 })
 
 test('many addresses together have a bound, too', async () => {
