@@ -1,6 +1,6 @@
 import type { Http2Stream } from 'node:http2'
 import { ServerInterceptingCall } from '@grpc/grpc-js'
-import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js'
+import type { Metadata, Server, ServerInterceptingCallInterface } from '@grpc/grpc-js'
 import { Shares } from '../limits.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import { joinWhilePaused } from '../session/paused-input.ts'
@@ -177,4 +177,16 @@ export function refuseCompressed(call: ServerInterceptingCallInterface): void {
 export function ignoreDeadline(call: ServerInterceptingCallInterface): void {
   const { deadlineTimer } = call as unknown as { readonly deadlineTimer: NodeJS.Timeout | null }
   clearTimeout(deadlineTimer ?? undefined)
+}
+
+/**
+ * A call may have ended before the library sees it. The library does not expect that, and its error would end the process.
+ * The method is private, and the same test watches it.
+ */
+export function skipEndedCalls(rpc: Server): void {
+  const handle = rpc['_streamHandler'].bind(rpc) as (...call: unknown[]) => void
+  rpc['_streamHandler'] = (interceptors: unknown, stream: Http2Stream, headers: unknown): void => {
+    if (stream.closed || stream.destroyed) stream.on('error', () => {}).destroy()
+    else handle(interceptors, stream, headers)
+  }
 }

@@ -20,7 +20,13 @@ import { listenAt } from '../session/listen-at.ts'
 import { tlsServer } from '../session/tls-server.ts'
 import { cutIfGone } from '../tcp/cut-if-gone.ts'
 import { socketName } from '../tcp/socket-name.ts'
-import { CallGate, ignoreDeadline, keepPartsJoined, refuseCompressed } from './call-gate.ts'
+import {
+  CallGate,
+  ignoreDeadline,
+  keepPartsJoined,
+  refuseCompressed,
+  skipEndedCalls,
+} from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
@@ -105,6 +111,7 @@ export class GrpcServer implements ConnectionServer {
       'grpc-node.max_session_memory': maxConnectionMb,
       'grpc.enable_channelz': 0,
     })
+    skipEndedCalls(rpc)
     const asBytes = { requestDeserialize: bytesOf, responseSerialize: bytesOf }
     rpc.addService(
       {

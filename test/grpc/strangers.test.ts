@@ -2,8 +2,11 @@ import { connect } from 'node:http2'
 import type { ClientHttp2Session } from 'node:http2'
 import { connect as connectTcp } from 'node:net'
 import type { Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
 import { deflateSync, gzipSync } from 'node:zlib'
+import { Server } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { skipEndedCalls } from '../../src/grpc/call-gate.ts'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
@@ -147,6 +150,21 @@ test('connections from one port to two listeners are not taken for each other', 
   await eventually(() => made.status !== null)
   second.session.destroy()
   expect([...askedAt]).toEqual([ports[0]])
+})
+
+test.for([
+  [{ closed: true }, 0],
+  [{ destroyed: true }, 0],
+  [{}, 1],
+] as const)('P10: the library gets only calls that have not ended: %o', ([state, expected]) => {
+  const rpc = new Server()
+  expect(rpc['_streamHandler']).toHaveLength(3)
+  let handled = 0
+  rpc['_streamHandler'] = () => void handled++
+  skipEndedCalls(rpc)
+  const stream = { on: () => new PassThrough(), ...state }
+  rpc['_streamHandler']([], stream, {})
+  expect(handled).toBe(expected)
 })
 
 test('many addresses together have a bound, too', async () => {
