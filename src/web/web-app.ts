@@ -92,8 +92,15 @@ async function servePage(
 ): Promise<void> {
   protect(response, nodesFor(request, deps))
   response.once('pipe', (file) => tie(file, response))
+  if (!isPlainRange(request.headers.range ?? '')) delete request.headers.range
   files(request, response)
   if (!response.closed) await new Promise((ended) => response.once('close', ended))
+}
+
+/** The library throws at some other ranges, or sends the wrong part. They get the whole file, as HTTP allows. */
+function isPlainRange(range: string): boolean {
+  const [, from, to] = /^bytes=(\d{1,15})-(\d{0,15})$/.exec(range) ?? []
+  return to === '' || Number(to) >= Math.max(1, Number(from))
 }
 
 /** The library neither closes a file when its client has gone, nor listens for its errors, which would end the process. */

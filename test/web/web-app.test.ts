@@ -104,6 +104,16 @@ test.for(['/nothing', '/../package.json', '/%2e%2e/package.json', '/umd', '/.hid
   },
 )
 
+test.for([
+  ['bytes=1-1', 206, 'p'],
+  ['bytes=1-', 206, 'pp'],
+  ['bytes=0-0', 200, 'app'],
+  ['bytes=-1', 200, 'app'],
+] as const)('%s gets that part, or all of the file', async ([range, status, text]) => {
+  const response = await get('/umd/app.js', { headers: { range } })
+  expect([response.status, await response.text()]).toEqual([status, text])
+})
+
 /** How often this process has the file open. */
 function timesOpen(name: string): number {
   const links = readdirSync('/proc/self/fd').map((fd) => `/proc/self/fd/${fd}`)
