@@ -169,6 +169,12 @@ const memberChanges = [
   ],
 ]
 
+/** The SDK took a member's message for their read mark, also an earlier one. So history took ticks away: `[of the SDK, ours]`. */
+const markChange = ['t[e.what]=e.seq,', 't[e.what]=Math.max(t[e.what]|0,e.seq),']
+
+/** A member whose rights changed counted as offline from then on: `[of the SDK, ours]`. */
+const onlineChange = ['[{user:s,updated:', '[{user:s,online:t.online,updated:']
+
 export const sdkChanges = [
   ...contactChanges,
   ...writtenChanges,
@@ -186,4 +192,6 @@ export const sdkChanges = [
   patienceChange,
   returnSoonChange,
   rangeChange,
+  markChange,
+  onlineChange,
 ]

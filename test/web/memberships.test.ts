@@ -113,3 +113,27 @@ test.for<[string, string[], (chat: any) => unknown]>([
   await befall(chat)
   expect([Object.keys(chat._users), chat.subcnt]).toEqual([members, members.length])
 })
+
+/** The open group has Ben, who is there and has read three messages. */
+async function groupWithBen() {
+  const { chat } = await pageWith([{ topic: 'grpA' }])
+  const acs = chat.setAccessMode({ want: 'JRW', given: 'JRW' })
+  const ben = { user: 'usrBen', acs, updated: new Date(), read: 3, recv: 3, online: true }
+  chat._processMetaSubs([ben])
+  return chat
+}
+
+test('earlier messages of a member do not take back what they have read', async () => {
+  const chat = await groupWithBen()
+  const comes = (seq: number) => chat._routeData({ seq, ts: new Date(), from: 'usrBen' })
+  comes(1)
+  expect(chat.msgReadCount(3)).toBe(1)
+  comes(5)
+  expect(chat.msgReadCount(4)).toBe(1)
+})
+
+test('a member whose rights change stays online', async () => {
+  const chat = await groupWithBen()
+  chat._routePres(rightsOfBen({ given: '+P' }))
+  expect(chat.subscriber('usrBen').online).toBe(true)
+})
