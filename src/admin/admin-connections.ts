@@ -10,8 +10,8 @@ export const maxAdminConnections = 32
  * Browsers keep connections that they do not use, and anybody may open some. Those must not lock out a probe of
  * `/healthz`, which would restart a healthy node.
  *
- * A connection is idle unless the node owes it an answer, or it is sending a body with the admin token. A new one
- * is idle, too: if all others are busy, it is the one that is closed.
+ * A connection is busy while the node works on its answer. With the admin token it is also busy while it sends its
+ * body or takes its answer. All others are idle. A new one is idle, too: if all others are busy, it is the one that is closed.
  */
 export function boundConnections(
   server: Server,
@@ -20,14 +20,17 @@ export function boundConnections(
 ): void {
   /** The unanswered request of each connection. The one that was opened or answered last comes last. */
   const open = new Map<Socket, IncomingMessage | null>()
-  const isIdle = (request: IncomingMessage | null) =>
-    request === null || !(request.complete || hasToken(request))
+  const isIdle = ([socket, request]: [Socket, IncomingMessage | null]): boolean => {
+    if (request === null) return true
+    const waitsForClient = !request.complete || socket.writableLength > 0
+    return waitsForClient && !hasToken(request)
+  }
 
   server.on('connection', (socket: Socket) => {
     open.set(socket, null)
     socket.on('close', () => open.delete(socket))
     if (open.size <= maxAdminConnections) return
-    const [oldest] = [...open].find(([, request]) => isIdle(request))!
+    const [oldest] = [...open].find(isIdle)!
     open.delete(oldest)
     oldest.destroy()
     closed.add()

@@ -315,6 +315,19 @@ test.each([
   expect(sockets.filter((socket) => socket.closed)).toHaveLength(1)
 })
 
+test.for([
+  ['makes room for a probe', [], true],
+  ['stays if it has the token', [`Authorization: Bearer ${token}`], false],
+] as const)('P10: a connection that does not take its answer %s', async ([, headers, isRoom]) => {
+  const large = Buffer.alloc(64 * 1024 * 1024) // more than the kernel takes
+  facts = { ...fakeFacts(state), digest: async () => large as never }
+  await crowd(head('GET /v1/digest', ...headers), (socket) => once(socket, 'readable'))
+  const probe = call('GET', '/healthz')
+  await (isRoom
+    ? expect(probe).resolves.toMatchObject({ code: 200 })
+    : expect(probe).rejects.toThrow())
+})
+
 test('connections on which an administrator sends stay; one more is closed', async () => {
   const says = head('POST /v1/drain', `Authorization: Bearer ${token}`, ...unsentBody)
   const [oldest] = await crowd(says, (socket) => once(socket, 'data'))
