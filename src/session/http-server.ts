@@ -31,7 +31,7 @@ import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
 import { tlsServer } from './tls-server.ts'
 import { UntrustedProxies } from './untrusted-proxies.ts'
-import { takeUpgrades } from './upgrades.ts'
+import { OnlyWebSocketsUpgrade, takeUpgrades } from './upgrades.ts'
 import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 
 /** Where stock clients open their WebSocket (protocol.md 1.1). */
@@ -364,6 +364,7 @@ const httpTexts: Readonly<Record<number, string>> = {
 
 function serverFor(options: SessionOptions, certificate: CertificateSource | undefined): Server {
   const common = {
+    IncomingMessage: OnlyWebSocketsUpgrade,
     maxHeaderSize: options.maxHeaderBytes,
     headersTimeout: options.handshakeMs,
     // Bodies have no time limit: `watchTransfer` demands a minimum rate.

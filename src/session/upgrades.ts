@@ -1,6 +1,25 @@
-import type { IncomingMessage, Server } from 'node:http'
+import { IncomingMessage } from 'node:http'
+import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { hasBody } from './request-body.ts'
+
+/**
+ * For the option `IncomingMessage` of a server. Java's HttpClient and `curl --http2` offer HTTP/2 in the header `Upgrade` of
+ * plain requests, and go on without it if we do. Node takes each offer for an upgrade, by this field of the request.
+ * Node 20 lacks the option `shouldUpgradeCallback`, which would do the same.
+ */
+export class OnlyWebSocketsUpgrade extends IncomingMessage {
+  declare private isOffered: boolean | null // only declared, because the constructor of Node sets it
+
+  get upgrade(): boolean {
+    if (this.isOffered !== true) return false
+    return this.method === 'CONNECT' || this.headers.upgrade?.toLowerCase() === 'websocket'
+  }
+
+  set upgrade(isOffered: boolean | null) {
+    this.isOffered = isOffered
+  }
+}
 
 /**
  * Calls `take` for each request that wants another protocol. It accepts or refuses at once. `stallMs`: how long a client

@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import type { ServerResponse } from 'node:http'
 import { connect } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { HttpRoute } from '../../src/session/http-route.ts'
 import { watchTransfer } from '../../src/session/request-body.ts'
@@ -44,6 +45,21 @@ test('the longest path that fits is served, others and other methods are refused
   expect((await get('/about', 'POST'))[0]).toBe(405)
   expect((await get('/broken'))[0]).toBe(500)
   expect(await get('/about')).toEqual([200, 'one /about'])
+})
+
+test('a request that offers HTTP/2, as those of Java and `curl --http2` do, is served without it', async () => {
+  const echo = said('', {
+    methods: ['GET', 'POST'],
+    handle: async ({ request, response }) => void response.end(`<${await text(request)}>`),
+  })
+  await using edge = await TestEdge.open({}, [echo])
+  const client = await RawClient.open(edge.port)
+  const offer = 'Host: x\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: '
+  client.socket.write(`GET / HTTP/1.1\r\n${offer}\r\n\r\n`)
+  expect(await client.status()).toBe(200)
+  client.socket.write(`POST / HTTP/1.1\r\n${offer}\r\nContent-Length: 5\r\n\r\nhello`)
+  await eventually(() => client.received.includes('<hello>'))
+  client.socket.destroy()
 })
 
 test('a slash at the end makes no difference, and a page does not hide where WebSockets open', async () => {

@@ -60,6 +60,14 @@ test.for(['Content-Length: 5', 'Transfer-Encoding: chunked'])(
   },
 )
 
+test('an upgrade may have Content-Length: 0, which some proxies add', async () => {
+  await using edge = await open({})
+  const client = await RawClient.open(edge.port)
+  client.socket.write(upgradeRequest({ 'Content-Length': '0', Upgrade: 'WebSocket' }))
+  expect(await client.status()).toBe(101)
+  client.socket.destroy()
+})
+
 test('half a request does not keep the server from closing', async () => {
   const edge = await open({})
   const client = await RawClient.open(portOf(edge))
