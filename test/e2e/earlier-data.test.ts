@@ -37,6 +37,7 @@ const versions = [
   '0.3.19',
   '0.3.20',
   '0.3.21',
+  '0.3.22',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
