@@ -1,23 +1,45 @@
 import { Unanswered } from '../edge/topics.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { refuseRevoked } from './accounts.ts'
-import { malformed, refusal } from './refusal.ts'
+import { cardOf, deadlineOf, passwordToStore, refuseRevoked } from './accounts.ts'
+import { cures } from './cures.ts'
+import { malformed, policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
+import { replacePassword } from './reset-password.ts'
+import { faultOfPassword, loginAndPassword, secretOf } from './secret.ts'
 import type { Session } from './session.ts'
 import type { AccBody } from './verbs/acc.ts'
 
-const onlyStatus = refusal('not-implemented', {
-  cure: 'root changes only the status of another account, and by itself. For the rest: flotilla users reset-password, flotilla admin grant',
+const notOffered = refusal('not-implemented', {
+  cure: 'root changes either the status or the password of another account. For the rest: flotilla users reset-password --login, flotilla admin grant',
+})
+const ofAdministrator = refusal('denied', {
+  reason: 'root sets no password for an administrator; use flotilla users reset-password',
+})
+const withoutLogin = refusal('denied', {
+  reason: 'this account has no login name, and so no password',
+})
+const nameOfAnother = refusal('denied', {
+  reason: 'the login name does not lead to this account; use flotilla users reset-password',
 })
 
-/** `{acc}` for more than one's own login: root suspends or resumes a user (protocol.md 2.4). */
+/** `{acc}` for more than one's own login: root suspends or resumes a user, or sets their password (protocol.md 2.4). */
 export async function administerAccount(
   session: Session,
   uid: UserId,
-  { id, status, scheme, cred, authlevel }: AccBody,
+  body: AccBody,
 ): Promise<Refusal | void> {
+  const { status, scheme, cred, authlevel } = body
   if (session.level !== 'root') return refusal('denied')
-  if (!status || scheme || authlevel || cred?.length) return onlyStatus
+  if (authlevel || cred?.length) return notOffered
+  if (status && !scheme) return setStatus(session, uid, body)
+  return !status && scheme?.toLowerCase() === 'basic' ? setPassword(session, uid, body) : notOffered
+}
+
+async function setStatus(
+  session: Session,
+  uid: UserId,
+  { id, status }: AccBody,
+): Promise<Refusal | void> {
   if (status !== 'ok' && status !== 'susp') return malformed('status is susp or ok')
   if (uid === session.uid) return malformed('say in user whose status changes; not your own')
   const revoked = await refuseRevoked(session)
@@ -28,4 +50,30 @@ export async function administerAccount(
   if (answer === null) return refusal('user-not-found')
   if (answer === false) session.reply(id ?? undefined, undefined, 304, 'not modified')
   else session.reply(id ?? undefined, undefined, 200, 'ok')
+}
+
+/** A reset, as an operator makes it, but with the password that root has chosen (protocol.md 8.6). */
+async function setPassword(session: Session, uid: UserId, body: AccBody): Promise<Refusal | void> {
+  const { deps } = session
+  const bytes = secretOf(body.secret)
+  const said = bytes === null ? null : loginAndPassword(bytes)
+  if (said === null) return cures.notBasic
+  const fault = faultOfPassword(said.password, deps.options.minPasswordLength)
+  if (fault !== null) return policyRefusal(fault, { what: 'auth' })
+  const secret = await passwordToStore(deps, said.password, session.address, deadlineOf(deps))
+  if (secret === undefined) return refusal('queue-full')
+  const revoked = await refuseRevoked(session)
+  if (revoked !== null) return revoked
+  const card = await cardOf(deps, uid)
+  if (card === undefined) return refusal('no-owner')
+  if (card === null || card.state === 'del') return refusal('user-not-found')
+  // With the password of another administrator, root would keep the level after losing it, and under that one's name.
+  if (card.level === 'root') return ofAdministrator
+  const { login } = card
+  if (!login) return withoutLogin
+  if (said.login !== '' && said.login !== login) return notOffered
+  const change = { uid, login, secret, admin: session.uid }
+  const why = await replacePassword(deps.topics, change, nameOfAnother)
+  if (why !== null) return why
+  session.reply(body.id ?? undefined, undefined, 200, 'ok')
 }

@@ -1,6 +1,7 @@
 import { Unanswered } from '../edge/topics.ts'
-import { uniqueNameKey } from '../ids/routing-key.ts'
-import { deadlineOf, endLogins, passwordToStore } from './accounts.ts'
+import type { Topics } from '../edge/topics.ts'
+import type { UserId } from '../ids/user-id.ts'
+import { deadlineOf, endLogins, loginKey, passwordToStore } from './accounts.ts'
 import { isRefusal, malformed, policyRefusal, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
 import { faultOfPassword, loginAndPassword, secretOf } from './secret.ts'
@@ -35,11 +36,22 @@ export async function resetPassword(
   const who = await codes.whoResets(text.toString('utf8'), session.sid)
   if (isRefusal(who)) return who
   if (parts.login !== '' && parts.login !== who.login) return failed
-  const order = { kind: 'login-change', uid: who.uid, secret: hashed, by: '' } as const
-  const changed = await topics.order(uniqueNameKey(`basic:${who.login}`), order)
+  return replacePassword(topics, { uid: who.uid, login: who.login, secret: hashed }, failed)
+}
+
+/**
+ * Gives `secret` to the login name, and ends all logins of its user. `admin`: who does it, for the audit log. `notTheirs`: the
+ * answer if the name does not lead to that user.
+ */
+export async function replacePassword(
+  topics: Pick<Topics, 'order'>,
+  { login, ...change }: { uid: UserId; login: string; secret: string; admin?: UserId },
+  notTheirs: Refusal,
+): Promise<Refusal | null> {
+  const changed = await topics.order(loginKey(login), { kind: 'login-change', ...change, by: '' })
   if (changed instanceof Unanswered) return refusal(changed.why)
-  if (changed !== 'ok') return failed
-  const login = await endLogins(topics, { ...who, secret: hashed })
-  if (login === false) return refusal('denied', { reason: resetMeanwhile })
-  return login === null ? refusal('no-answer') : null
+  if (changed !== 'ok') return notTheirs
+  const name = await endLogins(topics, { ...change, login })
+  if (name === false) return refusal('denied', { reason: resetMeanwhile })
+  return name === null ? refusal('no-answer') : null
 }

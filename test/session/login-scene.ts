@@ -12,7 +12,7 @@ import type { Session } from '../../src/session/session.ts'
 import { defaultSessionOptions } from '../../src/session/session-options.ts'
 import { SignUpPolicy } from '../../src/session/sign-up.ts'
 import { acc } from '../../src/session/verbs/acc.ts'
-import { anna, dora, World } from '../chat/world.ts'
+import { anna, carl, dora, World } from '../chat/world.ts'
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -30,6 +30,13 @@ export async function annasWorld(login = 'anna', shadowed = true): Promise<World
       .then(() => codes.beginReset('basic:email:a@b.com', '192.0.2.7', ''))
   })
   return w
+}
+
+/** Carl is an administrator. */
+export function addRoot(w: World): void {
+  const [defacs, login] = [{ auth: 0, anon: 0 }, 'carl']
+  const account = { uid: carl, level: 'root', at: w.now, login, defacs, tags: [] } as const
+  w.ask('nam:basic:carl', { kind: 'login-create', account, secret: 'his own', key: 'k' })
 }
 
 export const cardIn = (w: World) => w.ask(anna, { kind: 'card' }) as UserCard
@@ -114,6 +121,15 @@ export function nodeOf(
       async administrator() {
         const answer = await operator.resetPassword(anna, 'operator')
         return answer.ok ? answer.value.password : answer
+      },
+      async root() {
+        const root = { ...session, uid: carl, level: 'root', login: 'carl', sid: 'desk' }
+        const answer = await say(root, {
+          user: anna,
+          scheme: 'basic',
+          secret: base64(':from root'),
+        })
+        return answer === 'ok' ? 'from root' : answer
       },
     },
   }

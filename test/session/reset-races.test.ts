@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
+import { auditName } from '../../src/chat/audit.ts'
 import { codeHeldMs } from '../../src/chat/proved-addresses.ts'
 import { isRefusal } from '../../src/session/refusal.ts'
-import { anna } from '../chat/world.ts'
+import { anna, carl } from '../chat/world.ts'
 import type { World } from '../chat/world.ts'
-import { annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
+import { addRoot, annasWorld, cardIn, nodeOf, passwordIn } from './login-scene.ts'
 
 type Node = ReturnType<typeof nodeOf>
 
@@ -51,6 +52,7 @@ async function race(
   [a, b, c]: readonly [number, number, number],
 ): Promise<string[] | null> {
   const w = await annasWorld('anna', false)
+  if (way === 'root') addRoot(w)
   await nodeOf(w).codes.begin(anna, { meth: 'email', val: 'thief@b.com' }, '')
   if (isLate) w.late.add(anna)
   const thief = stepwise(w, thefts[theft]!)
@@ -71,9 +73,10 @@ async function race(
   ]
 }
 
-/** Both ways end with the same steps. */
+/** All ways end with the same steps. */
 const cases = [
   ['code', 'sets a password'] as const,
+  ['root', 'sets a password'] as const,
   ...Object.keys(thefts).map((theft) => ['administrator', theft] as const),
 ]
 
@@ -131,4 +134,24 @@ test.each([
   expect(await resets.code('lost on the way', 'phone')).toMatchObject({ error: 'no-owner' })
   w.now += ms
   expect(await nodeOf(w).resets.code('hers again', sid)).toBe('hers again')
+})
+
+test('a password that root sets stands in the audit log', async () => {
+  const w = await annasWorld()
+  addRoot(w)
+  expect(await nodeOf(w).resets.root()).toBe('from root')
+  const log = w.ask(auditName(w.now), { kind: 'audit-list', skip: 0, below: 0, limit: 9 })
+  expect(log).toMatchObject([{ by: carl, what: 'set password', whom: anna }])
+})
+
+test.each([
+  ['whose login was revoked', carl, { kind: 'revoke', by: '' }, 'denied'],
+  ['for an administrator', anna, { kind: 'set-level', level: 'root', admin: 'op' }, 'denied'],
+  ['for a deleted user', anna, { kind: 'close', admin: 'op' }, 'user-not-found'],
+] as const)('root %s sets no password', async (_, whom, order, error) => {
+  const w = await annasWorld()
+  addRoot(w)
+  w.ask(whom, order)
+  expect(await nodeOf(w).resets.root()).toMatchObject({ error })
+  expect(passwordIn(w, 'anna')).not.toBe('from root')
 })

@@ -319,7 +319,7 @@ describe('no verb ignores obo', () => {
     hi: [[{ dev: 'phone' }, 400]],
     login: [[{ scheme: 'reset', secret }, 400]],
     acc: [
-      [{ scheme: 'basic', secret }, 501],
+      [{ scheme: 'basic', secret: btoa(':short') }, 422],
       [{ cred: [{ meth: 'email', val: 'a@b.com' }] }, 501],
     ],
     sub: [[{ topic }], [{ topic: 'new' }]],
