@@ -192,7 +192,9 @@ export function bringBackAccount(
   const writes = before.takeWrites()
   if (account.state === 'del') account.state = 'ok'
   if (account.level === 'root') account.level = before.account?.level ?? 'root'
-  account.serial = Math.max(account.serial, before.account?.serial ?? 0) + 1
+  // A cluster that a restore has replaced may have made tokens with serials that neither of the two knows.
+  const aboveLost = Math.floor(env.now / 1_000)
+  account.serial = Math.max(account.serial, before.account?.serial ?? 0, aboveLost) + 1
   account.updated = env.now
   account.privateUpdated = env.now
   account.epoch = Math.max(account.epoch ?? 0, before.account?.epoch ?? 0) + 1

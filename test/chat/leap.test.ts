@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { Row } from '../../src/chat/entity.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
@@ -6,6 +7,7 @@ import { withoutSpans } from '../../src/chat/seq-ranges.ts'
 import { p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { anna, ben, chat, limits, people, pub, team, World } from './world.ts'
 
 const usual = 1_000_000
@@ -162,4 +164,29 @@ test('logins of the backup stay, and whoever ends them makes no token of the los
   const serials = [endLogins(w), endLogins(w)]
   expect(new Set([1, ...lost, ...serials]).size).toBe(5)
   expect(serials[1]).toBeLessThan(2 ** 32)
+})
+
+/** Brings the account back into `w`, after the lost cluster has ended its logins twice. */
+function expectNoLostSerial(w: World, lost: World, uid: UserId, rows: readonly Row[]): void {
+  lost.ask(uid, { kind: 'revoke', by: '' })
+  const last = lost.ask(uid, { kind: 'revoke', by: '' }) as number
+  w.ask(uid, { kind: 'restore-account', rows, claimed: [], admin: 'root' })
+  expect(w.ask(uid, { kind: 'serial' })).toBeGreaterThan(last)
+}
+
+test('no token of the lost cluster is valid for an account that comes from a later backup', () => {
+  const lost = people()
+  const w = restoredFrom(lost)
+  const newcomer = userIdFromHalves(0, 55)
+  lost.account(newcomer)
+  expectNoLostSerial(w, lost, newcomer, [...lost.rows.get(newcomer)!.values()])
+})
+
+test('nor for a deleted one that the lost cluster had brought back, too', () => {
+  const lost = people()
+  const rows = [...lost.rows.get(ben)!.values()]
+  lost.ask(ben, { kind: 'close', admin: 'root' })
+  const w = restoredFrom(lost)
+  lost.ask(ben, { kind: 'restore-account', rows, claimed: [], admin: 'root' })
+  expectNoLostSerial(w, lost, ben, rows)
 })
