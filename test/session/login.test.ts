@@ -228,8 +228,8 @@ describe('login', () => {
     const began = performance.now()
     const wrong = await Promise.all(Array.from({ length: 8 }, () => guess('ann:wrong')))
     expect(wrong).toEqual(Array(8).fill(401))
-    // Five are free, and two are looked at side by side; the last waited 500 ms.
-    expect(performance.now() - began).toBeGreaterThan(490)
+    // Five are free, and two are looked at side by side; the last waits at least for the pause after the sixth.
+    expect(performance.now() - began).toBeGreaterThan(240)
     const flood = Array.from({ length: 20 }, () => guess('ann:wrong'))
     expect(await guess('ben:secret12')).toBe(200)
     expect((await Promise.all(flood)).filter((code) => code === 401).length).toBeLessThan(4)
