@@ -10,6 +10,8 @@ import { json } from 'node:stream/consumers'
 
 /** What the load needs of a notice (docs/operating/push.md). */
 interface Notice {
+  /** Missing: it is about a message. */
+  readonly what?: string
   readonly topic: string
   readonly seq: number
   readonly badge: number
@@ -34,7 +36,8 @@ export class NoticeSink {
 
   async #take(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { data } = (await json(request)) as { data: { user: string; notice: Notice } }
-    this.#expected.get(`${data.user} ${data.notice.topic}`)?.(data.notice)
+    const { user, notice } = data
+    if (notice.what === undefined) this.#expected.get(`${user} ${notice.topic}`)?.(notice)
     response.end()
   }
 

@@ -7,15 +7,18 @@ import { HookReceiver } from '../hooks/hook-receiver.ts'
 import type { HookDeps } from '../hooks/hook-receiver.ts'
 import { readHookSettings } from '../hooks/settings.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import type { Overhear } from '../owner/owner-topics.ts'
 import type { TopicOwner } from '../owner/topic-owner.ts'
 import type { DeliveryOptions } from '../partition/deliveries.ts'
 import type { Receiver } from '../partition/receiver.ts'
 import { DeviceSender } from '../push/device-sender.ts'
 import { Fcm } from '../push/fcm.ts'
+import { NewChats } from '../push/new-chats.ts'
 import { PrintedPush, PushWebhook } from '../push/other-ways.ts'
 import { pushRoutes } from '../push/push-routes.ts'
 import { PushReceiver } from '../push/push-receiver.ts'
 import type { PushWay } from '../push/push-way.ts'
+import type { Ask } from '../push/questions.ts'
 import { readPushSettings, readServiceAccount } from '../push/settings.ts'
 import type { PushSettings } from '../push/settings.ts'
 import { vapidKeys } from '../push/vapid.ts'
@@ -34,6 +37,7 @@ export interface DeliverySideDeps {
   readonly node: NodeDeps
   readonly hub: Hub
   readonly owner: TopicOwner
+  readonly overhearers: Overhear[]
   readonly partitions: number
 }
 
@@ -76,7 +80,7 @@ interface PushSide extends Pick<DeliverySide, 'routes' | 'webPushKey'> {
 }
 
 function pushOf(deps: DeliverySideDeps): PushSide | null {
-  const { config, node, hub, owner, partitions } = deps
+  const { config, node, hub, owner, overhearers, partitions } = deps
   const { push: path, 'presence-grace-ms': graceMs, 'idle-timeout-ms': idleMs } = config.options
   if (path === '') return null
   const settings = readPushSettings(path)
@@ -89,14 +93,13 @@ function pushOf(deps: DeliverySideDeps): PushSide | null {
     isOf: (uid, device) => isDeviceOf(hub, uid, device),
     gone: async (uid, { id, at }) => void (await hub.order(uid, { kind: 'device-remove', id, at })),
   })
+  const ask: Ask = (entity, question) => hub.askIfReadable(entity, question)
+  const shared = { ...node, logger, sender, ask, hasContent: settings.content !== false }
+  overhearers.push(new NewChats(shared).hear)
   const receiver = new PushReceiver({
-    timers: node.timers,
-    logger,
-    sender,
-    hasContent: settings.content !== false,
+    ...shared,
     settleMs: graceMs + reportMs,
     idleMs: idleMs + noticeMs,
-    ask: (entity, question) => hub.askIfReadable(entity, question),
     reads: (topic, uid) => owner.reads(topic, uid),
     owns: (topic) => owner.owns(partitionOf(topic, partitions)),
   })

@@ -121,8 +121,8 @@ export class FlotillaNode implements RunningNode {
     metaLink.connect(meta, (to, m) => this.#peers.post(to, m))
     this.#groups = this.#makeGroups()
     this.#topics = this.#makeTopics(opened.partitions)
-    const { hub, owner } = this.#topics
-    this.#deliveries = deliverySideOf({ ...opened, config, node: deps, hub, owner })
+    const { hub, owner, overhearers } = this.#topics
+    this.#deliveries = deliverySideOf({ ...opened, config, node: deps, hub, owner, overhearers })
     this.#replicas = new Replicas({
       ...deps,
       ...opened,

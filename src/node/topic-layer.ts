@@ -3,6 +3,7 @@ import { Hub } from '../edge/hub.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
+import type { Overhear } from '../owner/owner-topics.ts'
 import { TopicOwner } from '../owner/topic-owner.ts'
 import { MainWriters } from '../placement/main-writers.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
@@ -47,6 +48,8 @@ export class TopicLayer {
   readonly trace: TopicTrace
   readonly busy: BusyTopics
   readonly writers = new MainWriters()
+  /** Add to it to hear what happens in the partitions that this node owns. */
+  readonly overhearers: Overhear[] = []
   readonly #self: NodeIndex
   readonly #partitions: number
   readonly #spans: PublishSpans | null
@@ -71,6 +74,7 @@ export class TopicLayer {
       post,
       nodes: () => deps.nodes(),
       mayGrow: (partition) => deps.mayGrow(partition),
+      overhearers: this.overhearers,
       graceMs: deps.presenceGraceMs,
       ownerOf: (partition) => ({
         node: this.hub.ownerOf(partition),

@@ -13,6 +13,14 @@ import { Grace } from './grace.ts'
 import { OwnerTopic } from './owner-topic.ts'
 import type { OwnerTopicDeps } from './owner-topic.ts'
 
+/** Hears an event of a topic or user once, after its commit. It must not throw. */
+export type Overhear = (name: TopicName, event: TopicEvent) => void
+
+export interface Overhearers {
+  /** They hear the events of all but publishes, also where no session listens. */
+  readonly overhearers: readonly Overhear[]
+}
+
 /** A partition that this node owns. */
 interface Owned {
   readonly term: Term
@@ -31,6 +39,7 @@ export class OwnerTopics {
   readonly #post: Post
   readonly #timers: Timers
   readonly #topicDeps: OwnerTopicDeps
+  readonly #overhearers: readonly Overhear[]
   readonly #owned = new Map<GroupId, Owned>()
   #gathered = new Set<OwnerTopic>()
   #planned = false
@@ -41,6 +50,7 @@ export class OwnerTopics {
     clock: Clock
     timers: Timers
     graceMs: number
+    overhearers: readonly Overhear[]
     /** The last session of a user has left their `me`. */
     seen: (uid: UserId, userAgent: string | null) => void
     /** A call between the two users of a topic must end. */
@@ -49,6 +59,7 @@ export class OwnerTopics {
     this.#count = deps.partitions
     this.#post = deps.post
     this.#timers = deps.timers
+    this.#overhearers = deps.overhearers
     this.#topicDeps = {
       timers: deps.timers,
       graceMs: deps.graceMs,
@@ -113,6 +124,11 @@ export class OwnerTopics {
 
   tell(name: string, events: readonly TopicEvent[]): void {
     if (events.length > 0) this.heard(name)?.publish(events)
+    this.overhear(name, events)
+  }
+
+  overhear(name: string, events: readonly TopicEvent[]): void {
+    for (const hear of this.#overhearers) for (const event of events) hear(name as TopicName, event)
   }
 
   /** The topic, if its next events must go to some node. */

@@ -44,6 +44,7 @@ export class Talk {
         const reach = listened?.presence.listeners ?? 0
         this.#post(from, talkMessage(call, this.#clock.now(), outcome, partition.term, reach))
         listened?.publish(events)
+        if (command.kind === 'note') this.#topics.overhear(topic, events)
       },
       refused: (why) => this.#refuse(from, call, topic, why),
     })

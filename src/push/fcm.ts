@@ -125,11 +125,11 @@ function isGone({ status, body }: HttpAnswer): boolean {
  * a notice without `xfrom` back for 30 s.
  */
 export function fcmMessage(token: string, notice: Notice): object {
-  const { topic, title, text, badge, at, seq, mime, webrtc } = notice
+  const { what = 'msg', topic, title, text, badge, at, seq, mime, webrtc } = notice
   // Without `xfrom` Android says "Unknown". A chat of two has the name of who wrote, so this tells Google nothing more.
   const from = parseUserId(topic) ?? notice.from
   const data = {
-    what: 'msg',
+    what,
     topic,
     ts: new Date(at).toISOString(),
     seq: String(seq),
@@ -141,10 +141,15 @@ export function fcmMessage(token: string, notice: Notice): object {
   const alert = text === '' ? { title } : { title, body: text }
   // The app for iOS rings when it has fetched the call, and fetches only if it is woken.
   const wake = webrtc === undefined ? {} : { 'content-available': 1 }
+  // The app for Android shows next to no new chat by itself, so the system does. Tag and channel are those of the app's own notices.
+  const shown = what === 'sub' && {
+    notification: { ...alert, tag: topic, channel_id: 'new_message' },
+  }
+  const waiting = webrtc === undefined ? { collapse_key: topic } : forCall
   return {
     token,
     data,
-    android: { priority: 'high', ...(webrtc === undefined ? { collapse_key: topic } : forCall) },
+    android: { priority: 'high', ...waiting, ...shown },
     apns: {
       headers: { 'apns-priority': '10', 'apns-collapse-id': topic },
       payload: {

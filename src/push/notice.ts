@@ -14,6 +14,8 @@ const headWord = /^[ -~]{0,128}$/
 
 /** What a device shows about a message. */
 export interface Notice {
+  /** Missing: it is about a message. `sub`: somebody has brought the user into the topic, whose last message is `seq`. */
+  readonly what?: 'sub'
   /** The same for each attempt, so that a receiver can recognise a repetition. */
   readonly id: string
   /** By the name that the user knows. A later notice about the same topic replaces this one. */
@@ -82,18 +84,19 @@ export function wording(
   return { title: group, text: `${sender}: ${text}`, content: text }
 }
 
-/** What a notice says that may not say more, by language. */
-const waiting: Readonly<Record<string, string>> = {
-  en: 'New message',
-  de: 'Neue Nachricht',
-  es: 'Mensaje nuevo',
-  fr: 'Nouveau message',
-  ru: 'Новое сообщение',
+/** Titles that name nobody, by language. */
+const plainTitles = {
+  en: { message: 'New message', chat: 'New chat' },
+  de: { message: 'Neue Nachricht', chat: 'Neuer Chat' },
+  es: { message: 'Mensaje nuevo', chat: 'Chat nuevo' },
+  fr: { message: 'Nouveau message', chat: 'Nouvelle discussion' },
+  ru: { message: 'Новое сообщение', chat: 'Новый чат' },
 }
 
-export function plainTitle(lang: string): string {
+export function plainTitle(lang: string, about: 'message' | 'chat' = 'message'): string {
   const language = lang.toLowerCase().split(/[-_]/)[0] ?? ''
-  return (Object.hasOwn(waiting, language) ? waiting[language] : undefined) ?? 'New message'
+  const known = Object.hasOwn(plainTitles, language) ? language : 'en'
+  return plainTitles[known as keyof typeof plainTitles][about]
 }
 
 /** Says only that something is unread. */

@@ -1,8 +1,5 @@
-import { J, P, R } from '../chat/access-mode.ts'
-import type { EntityRequest, EntityResponse, MeRow } from '../chat/ask.ts'
-import type { UserCard } from '../chat/command.ts'
 import type { DeliveryEvent } from '../chat/delivery-event.ts'
-import type { Device, NoticeReader, NoticeReaders, NoticeTargets } from '../chat/devices.ts'
+import type { Device, NoticeReader, NoticeReaders } from '../chat/devices.ts'
 import type { StoredMessage } from '../chat/message-row.ts'
 import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -15,6 +12,8 @@ import { leaveToLater, NoticeLook } from './look.ts'
 import type { Worth } from './look.ts'
 import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
+import { shownNameOf, memberRowOf, targetsOf, unreadElsewhere, wantsNotices } from './questions.ts'
+import type { Ask } from './questions.ts'
 import { SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
 import { askAgainMs, askedAtOnce, SilentAccounts } from './silent-accounts.ts'
@@ -28,8 +27,7 @@ export interface PushDeps {
   readonly settleMs: number
   /** A session that says nothing for so long is gone, ms. Its user may not have got the message. */
   readonly idleMs: number
-  /** Asks an entity, wherever it lives. Undefined: no answer. Null also if it cannot be read: to wait for that would hold up all others. */
-  ask(entity: string, ask: EntityRequest): Promise<EntityResponse | undefined>
+  readonly ask: Ask
   /** True if the user has a session attached to the topic. Only its owner knows. */
   reads(topic: TopicName, uid: UserId): boolean
   owns(topic: TopicName): boolean
@@ -51,12 +49,6 @@ interface News {
 }
 
 type Words = ReturnType<typeof wording>
-
-/** True if the member wants to hear of the topic, and something there is unread. */
-function hasNews({ acs, seq, read, visits }: MeRow): boolean {
-  const needed = J | R | P
-  return visits !== true && (acs.want & acs.given & needed) === needed && read < seq
-}
 
 /** Tells the devices of members about messages that they are not reading right now. */
 export class PushReceiver implements Receiver {
@@ -168,7 +160,7 @@ export class PushReceiver implements Receiver {
 
   /** The member is released only in a turn: the looks before it may add later messages. */
   async #catchUp(topic: TopicName, uid: UserId, { delivery, seq }: Published): Promise<void> {
-    if ((await this.#deps.ask(uid, { kind: 'notice', topic, seen: [] })) === undefined) return
+    if ((await targetsOf(this.#deps.ask, uid, topic)) === undefined) return
     const look = new NoticeLook(delivery, seq, new Map())
     await this.#inTurn(look, async () => {
       await this.#silent.release(topic, uid, (it) => this.#tellOne(uid, it.messages, it.errand))
@@ -187,7 +179,7 @@ export class PushReceiver implements Receiver {
     if (readers.length === 0) return []
     const isGroup = kindOf(topic) === 'grp'
     const group = isGroup ? shownName(found.public) : null
-    const sender = this.#deps.hasContent ? await this.#nameOf(message.from) : ''
+    const sender = this.#deps.hasContent ? await shownNameOf(this.#deps.ask, message.from) : ''
     const worded = new Map<boolean, Words>()
     const words = (asChan: boolean): Words => {
       const known = worded.get(asChan) ?? wording(message.content, group, asChan ? '' : sender)
@@ -255,12 +247,11 @@ export class PushReceiver implements Receiver {
   async #notify(news: News, reader: NoticeReader, errand: Errand): Promise<Promise<boolean>[]> {
     const { uid } = reader
     const { topic } = news
-    const question = { kind: 'notice', topic, seen: [] } as const
-    const found = this.#silent.has(topic, uid) ? undefined : await this.#deps.ask(uid, question)
-    if (found === undefined) return [this.#silent.add(topic, uid, news.standsFor, errand)]
-    const targets = found as NoticeTargets | null
+    const { ask } = this.#deps
+    const targets = this.#silent.has(topic, uid) ? undefined : await targetsOf(ask, uid, topic)
+    if (targets === undefined) return [this.#silent.add(topic, uid, news.standsFor, errand)]
     if (targets === null || targets.devices.length === 0) return []
-    const badge = reader.unread + (await this.#unreadElsewhere(uid, topic, targets.noticed))
+    const badge = reader.unread + (await unreadElsewhere(ask, uid, topic, targets.noticed))
     const { delivery } = news
     return targets.devices.map((device) => {
       const whole = this.#noticeFor(news, reader, device, badge)
@@ -275,8 +266,9 @@ export class PushReceiver implements Receiver {
     return async () => {
       const { entity: topic } = delivery
       const { seq } = notice
-      const row = await this.#rowOf(topic, uid)
-      if (row === null || (row !== undefined && !hasNews(row))) return null
+      const row = await memberRowOf(this.#deps.ask, topic, uid)
+      if (row === null || (row !== undefined && (!wantsNotices(row) || row.read >= row.seq)))
+        return null
       const question = { kind: 'notice-readers', seq, from: '', only: uid } as const
       const found = (await this.#deps.ask(topic, question)) as NoticeReaders | null | undefined
       if (found === null) return null
@@ -288,30 +280,6 @@ export class PushReceiver implements Receiver {
       // If it is gone, it may have replaced the notice about an earlier message, which is still unread.
       return isSame ? notice : withoutText(notice, lang)
     }
-  }
-
-  /** Null: the user is no member. Undefined: no answer. */
-  async #rowOf(topic: TopicName, uid: UserId): Promise<MeRow | null | undefined> {
-    const row = await this.#deps.ask(topic, { kind: 'row', uid, mayBeStale: true })
-    return row as MeRow | null | undefined
-  }
-
-  /** What waits in the other topics about which the user had notices. */
-  async #unreadElsewhere(
-    uid: UserId,
-    topic: TopicName,
-    noticed: readonly TopicName[],
-  ): Promise<number> {
-    const counts = await Promise.all(
-      noticed.map(async (name) => {
-        const row = await this.#rowOf(name, uid)
-        // Whoever has left a topic has nothing to read there. No answer: it counts next time.
-        return { name, unread: row === undefined ? null : row === null ? 0 : row.seq - row.read }
-      }),
-    )
-    const seen = counts.filter(({ unread }) => unread === 0).map(({ name }) => name)
-    if (seen.length > 0) await this.#deps.ask(uid, { kind: 'notice', topic, seen })
-    return counts.reduce((sum, { unread }) => sum + (unread ?? 0), 0)
   }
 
   #noticeFor(news: News, reader: NoticeReader, device: Device, badge: number): Notice {
@@ -332,14 +300,5 @@ export class PushReceiver implements Receiver {
       ...(head.mime === undefined ? {} : { mime: head.mime }),
       ...(head.webrtc === undefined ? {} : { webrtc: head.webrtc }),
     }
-  }
-
-  async #nameOf(uid: UserId | ''): Promise<string> {
-    if (uid === '') return ''
-    const card = (await this.#deps.ask(uid, { kind: 'card', mayBeStale: true })) as
-      | UserCard
-      | null
-      | undefined
-    return shownName(card?.public)
   }
 }

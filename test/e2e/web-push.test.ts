@@ -37,7 +37,10 @@ test.runIf(hasBrowser)(
       // A member of the group who is at the page, but does not read this chat.
       await ben.page.locator('.contact-box li', { hasText: 'Lunch' }).waitFor()
       await anna.publish(group, 'who is hungry?')
-      const notice = await until('the notice', () => service.notices(subscription)[0])
+      // On a slow machine that of the new chat comes before it.
+      const notice = await until('the notice', () =>
+        service.notices(subscription).find(({ seq }) => seq === 1),
+      )
 
       await deliver(notice)
       const shown = await until('what is shown', () =>

@@ -22,7 +22,7 @@ function receiverOf(world: World) {
   const system = { ...realSystem(() => {}), logger: silentLogger, metrics: noMetrics }
   const node = { ...system, clock: time, timers: time, keys: { pushKey: Buffer.alloc(32, 1) } }
   const config = { options: { hooks: '', push, 'idle-timeout-ms': 60_000 } }
-  const deps = { config, node, hub, owner, partitions }
+  const deps = { config, node, hub, owner, overhearers: [], partitions }
   const side = deliverySideOf(deps as unknown as DeliverySideDeps)
   onTestFinished(() => {
     side.close()

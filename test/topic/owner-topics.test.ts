@@ -20,6 +20,7 @@ function owner() {
     clock: time,
     timers: time,
     graceMs: 0,
+    overhearers: [],
     endCall() {},
     seen() {},
   })
