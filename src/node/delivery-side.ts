@@ -11,6 +11,7 @@ import type { Overhear } from '../owner/owner-topics.ts'
 import type { TopicOwner } from '../owner/topic-owner.ts'
 import type { DeliveryOptions } from '../partition/deliveries.ts'
 import type { Receiver } from '../partition/receiver.ts'
+import { Badges } from '../push/badges.ts'
 import { DeviceSender } from '../push/device-sender.ts'
 import { Fcm } from '../push/fcm.ts'
 import { NewChats } from '../push/new-chats.ts'
@@ -96,8 +97,12 @@ function pushOf(deps: DeliverySideDeps): PushSide | null {
   const ask: Ask = (entity, question) => hub.askIfReadable(entity, question)
   const shared = { ...node, logger, sender, ask, hasContent: settings.content !== false }
   overhearers.push(new NewChats(shared).hear)
+  // Only Firebase brings silent notices, and it takes all tokens of apps.
+  const badges = settings.fcm === undefined ? null : new Badges(shared)
+  if (badges !== null) overhearers.push(badges.hear)
   const receiver = new PushReceiver({
     ...shared,
+    ...(badges && { onNotice: badges.raised }),
     settleMs: graceMs + reportMs,
     idleMs: idleMs + noticeMs,
     reads: (topic, uid) => owner.reads(topic, uid),

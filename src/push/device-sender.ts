@@ -8,6 +8,7 @@ import { UserPlaces } from '../hooks/user-places.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
+import { isSilent } from './notice.ts'
 import type { Notice } from './notice.ts'
 import { anyServerAttempts } from './push-way.ts'
 import type { PushWay, Sent } from './push-way.ts'
@@ -140,7 +141,8 @@ export class DeviceSender {
     if (way === undefined) return Promise.resolve(true)
     return new Promise((settle, reject) => {
       // An earlier user of the device may still list it. Their notice must not replace that of its user.
-      const line = `${uid} ${device.id} ${notice.topic}`
+      // Nor must a silent one replace one that people see.
+      const line = `${uid} ${device.id} ${notice.topic} ${isSilent(notice)}`
       const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
       const what = { uid, device, notice, update }
       const open = { ...what, way, errand, since, stop, settle, isParked: false }

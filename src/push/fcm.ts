@@ -125,6 +125,7 @@ function isGone({ status, body }: HttpAnswer): boolean {
  * a notice without `xfrom` back for 30 s.
  */
 export function fcmMessage(token: string, notice: Notice): object {
+  if (notice.what === 'read') return { token, ...readMark(notice) }
   const { what = 'msg', topic, title, text, badge, at, seq, mime, webrtc } = notice
   // Without `xfrom` Android says "Unknown". A chat of two has the name of who wrote, so this tells Google nothing more.
   const from = parseUserId(topic) ?? notice.from
@@ -155,6 +156,17 @@ export function fcmMessage(token: string, notice: Notice): object {
       payload: {
         aps: { alert, badge, sound: 'default', 'thread-id': topic, ...wake },
       },
+    },
+  }
+}
+
+/** The system sets the badge. The app keeps the mark, or it would set the old number again. APNs counts a badge as an alert. */
+function readMark({ topic, seq, badge }: Notice): object {
+  return {
+    data: { what: 'read', topic, seq: String(seq), silent: 'true' },
+    apns: {
+      headers: { 'apns-priority': '5', 'apns-push-type': 'alert' },
+      payload: { aps: { badge, 'content-available': 1 } },
     },
   }
 }

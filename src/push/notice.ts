@@ -14,8 +14,11 @@ const headWord = /^[ -~]{0,128}$/
 
 /** What a device shows about a message. */
 export interface Notice {
-  /** Missing: it is about a message. `sub`: somebody has brought the user into the topic, whose last message is `seq`. */
-  readonly what?: 'sub'
+  /**
+   * Missing: it is about a message. `sub`: somebody has brought the user into the topic, whose last message is `seq`.
+   * `read`: the user has read up to `seq`, and nothing is shown.
+   */
+  readonly what?: 'sub' | 'read'
   /** The same for each attempt, so that a receiver can recognise a repetition. */
   readonly id: string
   /** By the name that the user knows. A later notice about the same topic replaces this one. */
@@ -36,6 +39,10 @@ export interface Notice {
   /** Of the message's head, as apps expect them (protocol.md 9.6). */
   readonly mime?: string
   readonly webrtc?: string
+}
+
+export function isSilent({ what }: Notice): boolean {
+  return what !== undefined && what !== 'sub'
 }
 
 /** What the head of a message says to a notice. */

@@ -31,6 +31,8 @@ export interface PushDeps {
   /** True if the user has a session attached to the topic. Only its owner knows. */
   reads(topic: TopicName, uid: UserId): boolean
   owns(topic: TopicName): boolean
+  /** Hears of each notice that is on its way. */
+  onNotice?(topic: TopicName, uid: UserId, device: Device, notice: Notice): void
   readonly logger: Logger
 }
 
@@ -257,6 +259,7 @@ export class PushReceiver implements Receiver {
       const whole = this.#noticeFor(news, reader, device, badge)
       const notice = news.isEdited ? withoutText(whole, device.lang) : whole
       const update = this.#updateOf(delivery, uid, device, notice)
+      this.#deps.onNotice?.(topic, uid, device, notice)
       return this.#deps.sender.send(uid, device, notice, errand, update)
     })
   }
