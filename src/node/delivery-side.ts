@@ -20,6 +20,7 @@ import { pushRoutes } from '../push/push-routes.ts'
 import { PushReceiver } from '../push/push-receiver.ts'
 import type { PushWay } from '../push/push-way.ts'
 import type { Ask } from '../push/questions.ts'
+import { Ringing } from '../push/ringing.ts'
 import { readPushSettings, readServiceAccount } from '../push/settings.ts'
 import type { PushSettings } from '../push/settings.ts'
 import { vapidKeys } from '../push/vapid.ts'
@@ -99,7 +100,7 @@ function pushOf(deps: DeliverySideDeps): PushSide | null {
   overhearers.push(new NewChats(shared).hear)
   // Only Firebase brings silent notices, and it takes all tokens of apps.
   const badges = settings.fcm === undefined ? null : new Badges(shared)
-  if (badges !== null) overhearers.push(badges.hear)
+  if (badges !== null) overhearers.push(badges.hear, new Ringing(shared).hear)
   const receiver = new PushReceiver({
     ...shared,
     ...(badges && { onNotice: badges.raised }),

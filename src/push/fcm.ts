@@ -126,6 +126,7 @@ function isGone({ status, body }: HttpAnswer): boolean {
  */
 export function fcmMessage(token: string, notice: Notice): object {
   if (notice.what === 'read') return { token, ...readMark(notice) }
+  if (notice.what === 'call-end') return { token, ...callEnd(notice) }
   const { what = 'msg', topic, title, text, badge, at, seq, mime, webrtc } = notice
   // Without `xfrom` Android says "Unknown". A chat of two has the name of who wrote, so this tells Google nothing more.
   const from = parseUserId(topic) ?? notice.from
@@ -168,5 +169,13 @@ function readMark({ topic, seq, badge }: Notice): object {
       headers: { 'apns-priority': '5', 'apns-push-type': 'alert' },
       payload: { aps: { badge, 'content-available': 1 } },
     },
+  }
+}
+
+/** As an edit of the message that began the call. With the `seq` of that message the app has nothing to fetch. */
+function callEnd({ topic, seq, webrtc }: Notice): object {
+  return {
+    data: { what: 'msg', topic, seq: String(seq), replace: `:${seq}`, webrtc, silent: 'true' },
+    android: { priority: 'high', ...forCall },
   }
 }

@@ -16,9 +16,9 @@ const headWord = /^[ -~]{0,128}$/
 export interface Notice {
   /**
    * Missing: it is about a message. `sub`: somebody has brought the user into the topic, whose last message is `seq`.
-   * `read`: the user has read up to `seq`, and nothing is shown.
+   * `read`: the user has read up to `seq`. `call-end`: the call `seq` rings no longer. These two show nothing.
    */
-  readonly what?: 'sub' | 'read'
+  readonly what?: 'sub' | 'read' | 'call-end'
   /** The same for each attempt, so that a receiver can recognise a repetition. */
   readonly id: string
   /** By the name that the user knows. A later notice about the same topic replaces this one. */

@@ -76,3 +76,68 @@ test('other ways than Firebase get nothing silent', async () => {
   await read(group, 1)
   expect(printed.mock.calls.map(([, , notice]) => notice.title)).toEqual(['Team', 'Team'])
 })
+
+/** Ann calls Ben; `before` happens first. `note` is about that call. */
+async function calling(before: (it: Awaited<ReturnType<typeof people>>) => unknown = () => {}) {
+  const it = await people()
+  await before(it)
+  const head = '{"webrtc":"started"}'
+  const call = { producer: '', n: 0, hash: 1, head, content: '""', noecho: true }
+  const { seq } = (await it.ann.ask(it.chat, { kind: 'pub', ...call })).params
+  const note = async (who: 'ann' | 'android' | 'iphone' | 'laptop', event: string) => {
+    it[who].send(it.chat, { kind: 'note', what: 'call', seq, event })
+    await it.world.settle()
+  }
+  return { ...it, note }
+}
+
+test.for([
+  ['ann', 'hang-up', 'missed'],
+  ['laptop', 'hang-up', 'missed'],
+  ['laptop', 'accept', 'accepted'],
+] as const)(
+  'an Android phone that rings is told once when %s sends %s',
+  async ([who, event, webrtc]) => {
+    const { ann, note, silent } = await calling()
+    for (const each of ['android', 'iphone', 'laptop'] as const) await note(each, 'ringing')
+    await note(who, event)
+    await note('ann', 'hang-up')
+    const data = { what: 'msg', topic: ann.uid, seq: '1', replace: ':1', webrtc, silent: 'true' }
+    expect(silent()).toEqual([
+      { token: 'android', data, android: { priority: 'high', ttl: '10s' } },
+    ])
+  },
+)
+
+test('and when nobody answers in time', async () => {
+  const { world, note, silent } = await calling()
+  await note('android', 'ringing')
+  await world.settle(30_000)
+  expect(silent()).toMatchObject([{ data: { webrtc: 'missed' } }])
+})
+
+// The app would end the call that it has.
+test.for([
+  ['it has accepted the call', 'android', 'android', 'accept'],
+  ['it may be the one that accepts, by a new session', 'android', 'laptop', 'accept'],
+  ['it is busy, and does not ring', 'laptop', 'ann', 'hang-up'],
+] as const)('a phone is not told if %s', async ([, ringing, who, event]) => {
+  const { note, silent } = await calling()
+  await note(ringing, 'ringing')
+  await note(who, event)
+  await note('ann', 'hang-up')
+  expect(silent()).toEqual([])
+})
+
+test('the end of a call does not replace the notice of a message that still waits', async () => {
+  const { world, phones, note } = await calling((it) => {
+    it.phones.isDown = true
+    return it.write(it.chat, 1)
+  })
+  await note('android', 'ringing')
+  await note('ann', 'hang-up')
+  phones.isDown = false
+  await world.settle(10_000)
+  const shown = phones.got.filter(({ data }) => data.silent === undefined)
+  expect(shown.map(({ token }) => token)).toContain('android')
+})
