@@ -119,6 +119,11 @@ export class Attachment implements Reader, KnownReader {
     return this.#news.begin(timers)
   }
 
+  /** True while an answer is under way that may be older than what the session learns now. */
+  get awaitsAnswer(): boolean {
+    return this.#news?.isHolding === true
+  }
+
   /** Calls `tell` when the session is live. `isUndoable`: and when it has the answers that are older. */
   notice(tell: () => void, isUndoable: boolean): void {
     if (this.live) return isUndoable && this.#news !== null ? this.#news.add(tell) : tell()

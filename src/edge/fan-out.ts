@@ -170,10 +170,11 @@ export class FanOut {
       if (isPresence(event) && (asChan || (!reachesHidden && !this.#deps.seesOthers(uid)))) continue
       if ((what === 'on' || what === 'off') && !this.#topic.hears(uid, what)) continue
       for (const me of this.#deps.meSessions(uid)) {
-        if (me.subscriber.sid === event.skipSid) continue
         if (!isAllowed && me.subscriber.isTranslated !== true) continue
         const here = this.#sessions.get(me.subscriber.sid)
-        if (here?.live === true && event.evenAttached !== true) continue
+        const hearsHere = here?.live === true && event.evenAttached !== true
+        const knows = hearsHere || me.subscriber.sid === event.skipSid
+        if (knows && !mayForget(me, event)) continue
         this.#tellPres(me, event, { uid, level: me.level, asChan }, true)
       }
     }
@@ -234,7 +235,8 @@ export class FanOut {
   #presTo(attachment: Attachment, event: PresEvent): void {
     const { uid, asChan, subscriber } = attachment
     if (event.onlyUser !== undefined && event.onlyUser !== uid) return
-    if (event.exceptUser === uid || event.skipSid === subscriber.sid) return
+    if (event.exceptUser === uid) return
+    if (event.skipSid === subscriber.sid && !mayForget(attachment, event)) return
     if (!this.#rights.allows(uid, event.needs, event.anyOf)) return
     if (asChan && isPresence(event)) return
     const there = event.unlessAttachedTo
@@ -252,15 +254,17 @@ export class FanOut {
       if (subscriber.isSlow) subscriber.keep(presKey(this.#place(onMe), event), frame)
       else subscriber.deliver(frame())
     }
-    attachment.notice(tell, event.what !== 'del' && event.what !== 'react')
+    attachment.notice(tell, isUndoable(event))
   }
 
   /** While news waits on `me`, the session may open the topic: it gets later messages, or joins again. The result says so. */
-  #outdated(sid: SessionId, { what, seq = 0, src }: PresEvent): (() => boolean) | undefined {
+  #outdated(sid: SessionId, event: PresEvent): (() => boolean) | undefined {
+    const { what, seq = 0, src, skipSid } = event
     if (what === 'msg') return () => (this.#sessions.get(sid)?.since ?? 0) > seq
     if (what !== 'gone') return undefined
     const isAttached = (): boolean => this.#deps.isAttached(sid, src as TopicName)
-    return isAttached() ? undefined : isAttached
+    // It may come before the eviction. But a session that has left by itself was detached at once.
+    return isAttached() && skipSid !== sid ? undefined : isAttached
   }
 
   #tellInfo(attachment: Attachment, event: InfoEvent, onMe: boolean): void {
@@ -276,6 +280,16 @@ export class FanOut {
   #place(onMe: boolean): string {
     return onMe ? `me ${this.#name}` : this.#name
   }
+}
+
+/** True if an older list or description says otherwise. */
+function isUndoable({ what }: PresEvent): boolean {
+  return what !== 'del' && what !== 'react'
+}
+
+/** The session knows this from an answer or another topic. True: an older list may undo that, so it is told again behind the list. */
+function mayForget(attachment: Attachment, event: PresEvent): boolean {
+  return attachment.awaitsAnswer && isUndoable(event)
 }
 
 /** True for news about who comes and goes. Readers of channels do not get it. */

@@ -19,6 +19,10 @@ export class HeldNews {
   readonly #stretches: Stretch[] = []
   #count = 0
 
+  get isHolding(): boolean {
+    return this.#stretches.length > 0
+  }
+
   /** An answer is begun. Call the result when it is written. */
   begin(timers: Timers): () => void {
     const stretch: Stretch = { isOver: false, news: [] }

@@ -121,7 +121,7 @@ test('news of a message is dropped if the session has got a later one meanwhile'
   await change(it, 'msg')
   await it.letGo()
   expect(it.app.data(group)).toEqual([[3, 'more']])
-  expect(it.told()).toEqual(['sub'])
+  expect(it.app.got.flatMap(({ pres }) => (pres?.what === 'msg' ? pres.seq : []))).toEqual([3])
 })
 
 test('so is a `gone`, if the session has joined again', async () => {
@@ -131,6 +131,74 @@ test('so is a `gone`, if the session has joined again', async () => {
   expect(await it.app.sub(group)).toMatchObject({ code: 200 })
   await it.letGo()
   expect(it.told()).not.toContain('gone')
+})
+
+const ownChanges = {
+  acs: { kind: 'set', sub: { mode: 'JRWP' } },
+  upd: { kind: 'set', desc: { private: { arch: true } } },
+  read: { kind: 'note', what: 'read', seq: 1 },
+  gone: { kind: 'leave', unsub: true },
+} satisfies { [what: string]: Command }
+
+test.for(Object.entries(ownChanges))(
+  'a session hears of its own `%s` behind a list that is older, and only then',
+  async ([what, command]) => {
+    for (const isListed of [true, false]) {
+      const { world, app, me, letGo } = await scene()
+      await app.sub(group)
+      if (isListed) app.send(me, list)
+      await world.settle(50)
+      app.send(group, command)
+      await world.settle()
+      app.got.length = 0
+      await letGo()
+      const onMe = app.got.map(({ meta, pres }) => (meta === undefined ? pres?.what : 'sub'))
+      expect(onMe).toEqual(isListed ? ['sub', what] : [])
+    }
+  },
+)
+
+test.for(['msg', 'acs'] as const)(
+  'the `%s` that an open topic has told comes again behind a list of chats',
+  async (what) => {
+    const it = await scene()
+    await it.app.sub(group)
+    it.app.send(it.me, list)
+    await change(it, what)
+    await it.letGo()
+    expect(it.app.got.at(-1)?.pres).toMatchObject({ topic: 'me', what })
+  },
+)
+
+test('a session that has left and joined again does not hear of its own `gone`', async () => {
+  const { world, app, me, letGo, told } = await scene()
+  await app.sub(group)
+  app.send(me, list)
+  await world.settle(50)
+  const post = world.post.bind(world)
+  const late: (() => void)[] = []
+  world.post = (from, to, m) =>
+    m[0] === topicKinds.events && m[1] === me
+      ? late.push(() => post(from, to, m)) > 0
+      : post(from, to, m)
+  await app.ask(group, { kind: 'leave', unsub: true })
+  await app.sub(group)
+  await world.settle()
+  expect(late).not.toEqual([])
+  for (const send of late) send()
+  await world.settle()
+  await letGo()
+  expect(told()).not.toContain('gone')
+})
+
+test('a change of rights that has waited is followed by the session’s own later one', async () => {
+  const { world, member, app, letGo } = await scene()
+  app.send(group, { kind: 'sub', get: { what: ['sub'] } })
+  await world.settle(50)
+  await member.ask(group, { kind: 'set', sub: { mode: 'JRWS' } })
+  expect(await app.ask(group, { kind: 'set', sub: { mode: 'JRWPS' } })).toMatchObject({ code: 200 })
+  await letGo()
+  expect(app.got.flatMap(({ pres }) => pres?.dacs ?? [])).toEqual([{ want: '-P' }, { want: '+P' }])
 })
 
 test('news waits for all earlier answers, and for no later one', () => {
