@@ -3,6 +3,7 @@ import type { Agent, ClientRequest } from 'node:http'
 import { splitAddress } from '../config/address.ts'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { afterLookup, machineTimers, sharedLookup } from '../tcp/name-lookups.ts'
+import { answerAtUpgrade } from '../tcp/switched-protocol.ts'
 import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
 
 /** One request to the admin address of a node. */
@@ -101,11 +102,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
     })
     allowEarlyAnswers()
     endIfFrozen(address, sent)
-    // After status 101 Node tells of neither an answer nor an error.
-    sent.on('upgrade', (_answer, socket) => {
-      socket.destroy()
-      reject(new Error(noAdminAddress))
-    })
+    answerAtUpgrade(sent)
     sent.on('error', (error: NodeJS.ErrnoException) => {
       // The node had closed a connection that nobody used, so it has not seen the request.
       const isUnseen = sent.reusedSocket && error.code === 'ECONNRESET'
@@ -138,11 +135,10 @@ function endIfFrozen(address: string, sent: ClientRequest): void {
   })
 }
 
-const noAdminAddress = 'this is no admin address of a node'
 const unanswered: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'nobody listens there',
   ECONNRESET: 'whoever listens there hangs up: is this the admin address of a node?',
-  HPE_INVALID_CONSTANT: noAdminAddress,
+  HPE_INVALID_CONSTANT: 'this is no admin address of a node',
   ENOTFOUND: 'no machine has this name',
   EAI_AGAIN: 'no machine has this name, as far as this one can find out',
   EHOSTUNREACH: 'no way leads to this machine',

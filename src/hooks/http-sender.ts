@@ -6,6 +6,7 @@ import type { LookupFunction } from 'node:net'
 import ipaddr from 'ipaddr.js'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { lookupWithoutThreads, sharedLookup, withEachAttempt } from '../tcp/name-lookups.ts'
+import { answerAtUpgrade } from '../tcp/switched-protocol.ts'
 import { joinSmallParts } from '../wire/small-parts.ts'
 
 /** So much of an answer is read, bytes. Above: it is cut off, and its status counts. */
@@ -134,6 +135,7 @@ export class HttpSender {
     return new Promise((resolve, reject) => {
       const sent = request(url, { method: options.method, headers: options.headers, signal, agent })
       allowEarlyAnswers()
+      answerAtUpgrade(sent)
       let isAnswered = false
       sent.once('response', (answer) => {
         isAnswered = true
@@ -145,7 +147,7 @@ export class HttpSender {
         endIdle(agent, sent.host)
         resolve(this.#send(url, options, signal, false))
       })
-      // A request tells of no error while it waits for a connection, nor after status 101.
+      // A request tells of no error while it waits for a connection.
       const late = (): void => reject(new Error('too late'))
       signal.addEventListener('abort', late)
       const forget = (): void => signal.removeEventListener('abort', late)

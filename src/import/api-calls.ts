@@ -10,6 +10,7 @@ import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../config/address.ts'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
 import { withEachAttempt } from '../tcp/name-lookups.ts'
+import { answerAtUpgrade } from '../tcp/switched-protocol.ts'
 
 /** Where nodes serve the API, and with which key. */
 export interface ApiPlace {
@@ -161,11 +162,7 @@ export class ApiCalls {
       const made = request(options, resolve)
       allowEarlyAnswers()
       made.on('error', (error) => reject(tlsFault(error, made.socket, address) ?? error))
-      // After status 101 Node tells of neither an answer nor an error.
-      made.on('upgrade', (_answer, socket) => {
-        socket.destroy()
-        reject(notTheApi(address, 101))
-      })
+      answerAtUpgrade(made)
       made.on('timeout', () => {
         made.destroy(Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' }))
       })
@@ -180,14 +177,10 @@ export class ApiCalls {
 /** Throws if it is neither the API that has answered, nor a proxy that waits for it. */
 function answerOf(address: string, status: number, body: string): ApiAnswer {
   const value = jsonOf(body || 'null')
-  if (status < 300 && value !== undefined) return { value }
+  if (status >= 200 && status < 300 && value !== undefined) return { value }
   if (typeof (value as Problem | null)?.retry === 'string') return { problem: value as Problem }
   if (gatewayStatuses.has(status)) return { problem: { detail: `${address} answers ${status}` } }
-  throw notTheApi(address, status)
-}
-
-function notTheApi(address: string, status: number): Error {
-  return new Error(
+  throw new Error(
     `${address} answers with ${status}, but not as the API does. Name the API address of a node with --api, or look at the proxy before it`,
   )
 }

@@ -305,5 +305,5 @@ test('a call ends if the server switches to another protocol', async () => {
   onTestFinished(() => void server.close())
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
   const call = adminCall(address, { method: 'GET', path: '/', timeoutMs: 1_000 })
-  await expect(call).rejects.toThrow('no admin address')
+  expect(await call).toMatchObject({ code: 101, body: '' })
 })

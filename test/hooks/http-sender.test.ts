@@ -35,9 +35,13 @@ function poster() {
   return (url: string, withinMs = 3_000) => sender.post(url, { headers: {}, body: '{}', withinMs })
 }
 
-test('a server that changes the protocol has not answered', async () => {
+test('a server that changes the protocol has answered, and frees its connection', async () => {
   const url = await saying('HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n')
-  await expect(poster()(url, 50)).rejects.toThrow('no answer within 50 ms')
+  const post = poster()
+  expect(await Promise.all([post(url), post(url)])).toMatchObject([
+    { status: 101 },
+    { status: 101 },
+  ])
 })
 
 test('an answer that comes in small parts takes little memory', async () => {
