@@ -4,6 +4,7 @@ import { BrokenInvariant } from '../assert.ts'
 import { ConfigRefused } from '../config/cluster-file.ts'
 import { withCure } from '../config/machine-cure.ts'
 import { lastingFault, StepFailed } from '../node/lifecycle.ts'
+import { allowFarHosts } from '../tcp/name-lookups.ts'
 import { CommandFailed, exitCodes } from './exit-codes.ts'
 import type { ExitName } from './exit-codes.ts'
 import { endWithReader, say } from './output.ts'
@@ -15,6 +16,7 @@ const bugs = [TypeError, ReferenceError, RangeError, BrokenInvariant]
 async function main(): Promise<void> {
   const words = hideBin(process.argv)
   endWithReader(words[0] === 'serve' || words[0] === 'up')
+  allowFarHosts()
   try {
     await commandLine(words, await commandsFor(words[0])).parseAsync()
   } catch (error) {
