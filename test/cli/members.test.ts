@@ -233,6 +233,14 @@ test('a new node is sent to members of now, and not to the one that it replaces'
   expect(await joins('n1')).toBe(`flotilla serve --join ${second} --token join-x`)
 })
 
+test('an IPv6 address in the command for a new node is quoted for the shell', async () => {
+  const second = nodes[1]!
+  nodes[1] = { ...second, address: '[fd00::2]:7000' }
+  const known = [{ name: 'n1', admin: new AdminClient(nodes[0]!.address) }]
+  const command = await joinCommand(known, 'join-x').finally(() => (nodes[1] = second))
+  expect(command).toContain(' --join "[fd00::2]:7000" ')
+})
+
 const removal = ['nodes', 'remove', 'n1', '--admin-token', 't']
 
 test('a node is removed through another one, though only its own address is known', async () => {

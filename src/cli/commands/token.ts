@@ -120,7 +120,10 @@ export async function joinCommand(
   const members = (await allMembers(known)).filter(({ name }) => name !== leaving)
   const live = members.toSorted((a, b) => Number(a.vitals === null) - Number(b.vitals === null))
   const addresses = live.flatMap(({ admins }) => admins.slice(0, 1)).slice(0, maxJoinAddresses)
-  const joins = addresses.map(({ address }) => `--join ${address}`)
+  // Shells take the brackets of an IPv6 address for a pattern of file names, and zsh then refuses the command.
+  const joins = addresses.map(
+    ({ address }) => `--join ${address.startsWith('[') ? `"${address}"` : address}`,
+  )
   const { nodes } = await askForNodes(known)
   return `flotilla serve ${joins.join(' ')} --token ${token}${zoneFlag(nodes, leaving)}`
 }
