@@ -1,5 +1,9 @@
+import dns from 'node:dns'
+import { once } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
-import type { Socket } from 'node:net'
+import { createServer } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
+import { promisify } from 'node:util'
 import type { Counter } from '../ports.ts'
 import { hasBody } from '../session/request-body.ts'
 
@@ -57,4 +61,27 @@ export function hurryStrangers(
     const late = setTimeout(() => request.complete || request.socket.destroy(), withinMs).unref()
     request.once('close', () => clearTimeout(late))
   })
+}
+
+/**
+ * `localhost` may have an address of each family. Fastify would serve the second by a server of its own, which lacks our bounds.
+ * So `listen` gets only the first, and connections to the others are passed to `server`. Returns what closes the others.
+ */
+export async function listenAtEach(
+  server: Server,
+  host: string,
+  listen: (host: string) => Promise<unknown>,
+): Promise<() => void> {
+  const found = host === 'localhost' ? await promisify(dns.lookup)(host, { all: true }) : []
+  const [first = host, ...others] = new Set(found.map(({ address }) => address))
+  await listen(first)
+  const { port } = server.address() as AddressInfo
+  const pass = (socket: Socket): void => void server.emit('connection', socket)
+  const listeners = others.map((other) =>
+    createServer({ allowHalfOpen: true, noDelay: true }, pass)
+      .on('error', () => {}) // the machine may lack that family, and the first address is enough
+      .listen({ host: other, port, exclusive: true }),
+  )
+  await Promise.allSettled(listeners.map((listener) => once(listener, 'listening')))
+  return () => listeners.forEach((listener) => listener.close())
 }

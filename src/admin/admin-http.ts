@@ -8,7 +8,7 @@ import { splitAddress } from '../config/address.ts'
 import type { Backups } from '../backup/backups.ts'
 import { backupRoutes } from './backup-routes.ts'
 import { changeRoutes } from './admin-changes.ts'
-import { boundConnections, hurryStrangers } from './admin-connections.ts'
+import { boundConnections, hurryStrangers, listenAtEach } from './admin-connections.ts'
 import { adminRefusals } from './admin-refusals.ts'
 import type { Administration } from './administration.ts'
 import { consoleRoutes } from './console.ts'
@@ -109,11 +109,16 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   boundConnections(app.server, (request) => hasToken(request, options), refused)
   hurryStrangers(app.server, (request) => hasToken(request, options), requestTimeoutMs)
   const { host, port } = splitAddress(options.listen)
-  await app.listen({ host, port, exclusive: true })
+  const closeOthers = await listenAtEach(app.server, host, (first) =>
+    app.listen({ host: first, port, exclusive: true }),
+  )
   const at = app.server.address() as AddressInfo
   return {
     address: `${at.family === 'IPv6' ? `[${at.address}]` : at.address}:${at.port}`,
-    close: () => app.close(),
+    close: () => {
+      closeOthers()
+      return app.close()
+    },
   }
 }
 

@@ -1,4 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import dns from 'node:dns'
 import { EventEmitter, once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
@@ -19,14 +20,14 @@ let admin: AdminHttp
 let facts: NodeFacts | undefined
 const state = { readiness: { ready: true, reasons: [] as readonly string[] }, drains: 0 }
 
-beforeEach(async () => {
+async function open(listen: string): Promise<void> {
   state.readiness = { ready: true, reasons: [] }
   state.drains = 0
   facts = fakeFacts(state)
   const metrics = new MetricRegistry({})
   metrics.counter('things_total', 'Things.').add()
   admin = await openAdminHttp({
-    listen: '127.0.0.1:0',
+    listen,
     token: () => token,
     clusterName: 'c',
     facts: () => facts,
@@ -35,7 +36,8 @@ beforeEach(async () => {
     backups: () => undefined,
     metrics,
   })
-})
+}
+beforeEach(() => open('127.0.0.1:0'))
 afterEach(() => admin.close())
 
 function call(
@@ -313,6 +315,24 @@ test.each([
   expect((await call('GET', '/metrics')).body).toContain('admin_refused_connections_total 1')
   await closed
   expect(sockets.filter((socket) => socket.closed)).toHaveLength(1)
+})
+
+test('each address of localhost is served, within the same bounds', async () => {
+  // No machine has the second one.
+  const all = ['127.0.0.1', '192.0.2.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
+  type Found = (error: null, ...found: unknown[]) => void
+  const lookup = vi.spyOn(dns, 'lookup').mockImplementation(((name: string, ...rest: unknown[]) => {
+    const found = name === 'localhost' ? all : [{ address: name, family: 4 }]
+    const answer = (rest[0] as { all?: boolean }).all ? [found] : [found[0]!.address, 4]
+    process.nextTick(rest.at(-1) as Found, null, ...answer)
+  }) as never)
+  await admin.close()
+  await open('localhost:0').finally(() => lookup.mockRestore())
+  admin = { ...admin, address: admin.address.replace('127.0.0.1', '127.0.0.2') }
+  await crowd(head('GET /healthz'), (socket) => once(socket, 'data'))
+  expect((await call('GET', '/metrics')).body).toContain('admin_refused_connections_total 1')
+  await admin.close()
+  await expect(call('GET', '/healthz')).rejects.toThrow('ECONNREFUSED')
 })
 
 test.for([
