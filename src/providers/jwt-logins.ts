@@ -10,6 +10,7 @@ import type { ProvedLogin } from '../session/login-providers.ts'
 import { malformed, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import { otherSystem } from './other-system.ts'
+import { SeldomLines } from './seldom-lines.ts'
 import type { JwtSettings } from './settings.ts'
 
 /** Longest token that is looked at, bytes. */
@@ -20,8 +21,6 @@ const defaultSkewS = 30
 const keySetAgeMs = 600_000
 const keySetPauseMs = 10_000
 const fetchMs = 3_000
-/** Anybody can send tokens, so the log says only this often that the keys of one issuer cannot be used, ms. */
-const warnEveryMs = 60_000
 /** Keys that are tried for one token. Further ones that fit it do not count. */
 const maxTriedKeys = 4
 
@@ -38,7 +37,7 @@ interface Issuer extends JwtSettings {
 /** Checks tokens that other systems have signed (RFC 7519), with the keys of each (RFC 7517). */
 export class JwtLogins {
   readonly #issuers = new Map<string, Issuer>()
-  readonly #warnedAt = new Map<Issuer, number>()
+  readonly #lines: SeldomLines
   readonly #clock: Clock
   readonly #logger: Logger
 
@@ -46,6 +45,7 @@ export class JwtLogins {
   constructor(settings: readonly JwtSettings[], clock: Clock, logger: Logger) {
     this.#clock = clock
     this.#logger = logger
+    this.#lines = new SeldomLines(clock)
     for (const one of settings) {
       const find = isUrl(one.keys) ? keysAt(one.keys) : keysIn(one.keys, clock, logger)
       this.#issuers.set(one.issuer, { ...one, find })
@@ -85,9 +85,7 @@ export class JwtLogins {
   }
 
   #warn(issuer: Issuer, { message, code }: NodeJS.ErrnoException): void {
-    const now = this.#clock.monotonic()
-    if (now - (this.#warnedAt.get(issuer) ?? -Infinity) < warnEveryMs) return
-    this.#warnedAt.set(issuer, now)
+    if (!this.#lines.isDue(issuer)) return
     // A URL may hold a secret.
     const why = isUrl(issuer.keys) ? message.replaceAll(issuer.keys, 'keys') : message
     const facts = { source: issuer.source, why, code, cure: tlsCureFor(code) }

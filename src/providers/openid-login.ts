@@ -2,13 +2,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ClientAuth, Configuration, IDToken } from 'openid-client'
 import type { Json } from '../chat/command.ts'
 import { errors } from '../errors.ts'
-import type { Logger } from '../ports.ts'
+import type { Clock, Logger } from '../ports.ts'
 import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { isRefusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import { provedBy } from './jwt-logins.ts'
 import { otherSystem } from './other-system.ts'
+import { SeldomLines } from './seldom-lines.ts'
 import type { OpenIdSettings } from './settings.ts'
 
 /** Where people are sent to log in, and where the other system sends them back. */
@@ -39,6 +40,7 @@ interface Begun {
 export interface OpenIdDeps {
   /** The params of a login, with a token; or why the user is not let in. */
   admit(proved: ProvedLogin): Promise<{ readonly [key: string]: Json } | Refusal>
+  readonly clock: Clock
   readonly logger: Logger
 }
 
@@ -47,6 +49,7 @@ export class OpenIdLogin {
   readonly routes: readonly HttpRoute[]
   readonly #settings: OpenIdSettings
   readonly #deps: OpenIdDeps
+  readonly #lines: SeldomLines
   /** The path below which browsers see this node, or ''. A proxy takes it off their requests. */
   readonly #base: string
   /** Loaded at the start: a package that Node once could not open, for lack of descriptors, stays missing. */
@@ -57,6 +60,7 @@ export class OpenIdLogin {
   constructor(settings: OpenIdSettings, deps: OpenIdDeps) {
     this.#settings = settings
     this.#deps = deps
+    this.#lines = new SeldomLines(deps.clock)
     this.#base = new URL(settings.page).pathname.replace(/\/$/, '')
     const route = (path: string, handle: HttpRoute['handle']): HttpRoute => {
       return { path, methods: ['GET'], needsKey: false, handle }
@@ -157,10 +161,16 @@ export class OpenIdLogin {
     } catch (error) {
       const { AuthorizationResponseError } = await this.#library
       if (error instanceof AuthorizationResponseError && error.error === 'access_denied') {
-        this.#deps.logger.info(faultOf(error), 'a login by OpenID Connect was cancelled or refused')
+        if (this.#lines.isDue('refused'))
+          this.#deps.logger.info(
+            faultOf(error),
+            'a login by OpenID Connect was cancelled or refused',
+          )
         return this.#refuse(response, 403, 'The login was cancelled or refused.')
       }
-      this.#deps.logger.warn(faultOf(error), 'a login by OpenID Connect failed')
+      // The code is of the library or of Node. By it, nonsense of strangers hides no outage.
+      if (this.#lines.isDue((error as NodeJS.ErrnoException).code))
+        this.#deps.logger.warn(faultOf(error), 'a login by OpenID Connect failed')
       this.#refuse(response, 502, 'The login did not succeed.')
     }
   }

@@ -17,11 +17,11 @@ export class Providers implements LoginProviders {
   readonly #checks: ReadonlyMap<string, Check>
 
   readonly #openid: OpenIdSettings | undefined
-  readonly #logger: Logger
+  readonly #deps: Omit<OpenIdDeps, 'admit'>
 
   constructor(settings: ProviderSettings, deps: { clock: Clock; logger: Logger }) {
     this.#openid = settings.openid
-    this.#logger = deps.logger
+    this.#deps = deps
     const checks: [string, Check][] = []
     const { jwt = [], rest } = settings
     if (jwt.length > 0) {
@@ -29,7 +29,7 @@ export class Providers implements LoginProviders {
       checks.push(['jwt', (secret) => logins.check(secret)])
     }
     if (rest !== undefined) {
-      const logins = new RestLogins(rest, deps.logger)
+      const logins = new RestLogins(rest, deps.clock, deps.logger)
       checks.push(['rest', (secret, address) => logins.check(secret, address)])
     }
     this.#checks = new Map(checks)
@@ -46,7 +46,7 @@ export class Providers implements LoginProviders {
   /** What the chat page needs for logins with OpenID Connect. */
   routes(admit: OpenIdDeps['admit']): readonly HttpRoute[] {
     if (this.#openid === undefined) return []
-    return new OpenIdLogin(this.#openid, { admit, logger: this.#logger }).routes
+    return new OpenIdLogin(this.#openid, { ...this.#deps, admit }).routes
   }
 
   async check(scheme: string, secret: Buffer, address: string): Promise<ProvedLogin | Refusal> {

@@ -3,11 +3,12 @@ import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { parseUserId } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
-import type { Logger } from '../ports.ts'
+import type { Clock, Logger } from '../ports.ts'
 import type { ProvedLogin } from '../session/login-providers.ts'
 import { policyRefusal, refusal } from '../session/refusal.ts'
 import type { Refusal } from '../session/refusal.ts'
 import { otherSystem } from './other-system.ts'
+import { SeldomLines } from './seldom-lines.ts'
 import type { RestSettings } from './settings.ts'
 
 /** How long the service may take, ms. */
@@ -43,11 +44,13 @@ const refusals: Readonly<Record<string, ErrorCode>> = {
 export class RestLogins {
   readonly #settings: RestSettings
   readonly #logger: Logger
+  readonly #lines: SeldomLines
   readonly #fetch = otherSystem(answerMs, maxAnswerBytes)
 
-  constructor(settings: RestSettings, logger: Logger) {
+  constructor(settings: RestSettings, clock: Clock, logger: Logger) {
     this.#settings = settings
     this.#logger = logger
+    this.#lines = new SeldomLines(clock)
   }
 
   /** The service names the user, or lets a new account begin and is told its id. */
@@ -103,7 +106,8 @@ export class RestLogins {
 
   /** It may be well again in a moment, so the client keeps its secret. */
   #nonsense(why: string): Refusal {
-    this.#logger.warn({ why }, 'the login service gave no usable answer')
+    if (this.#lines.isDue('nonsense'))
+      this.#logger.warn({ why }, 'the login service gave no usable answer')
     return refusal('provider-away')
   }
 }

@@ -4,11 +4,13 @@ import type { RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { expect, onTestFinished, test } from 'vitest'
+import { realClock } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { JwtLogins } from '../../src/providers/jwt-logins.ts'
 import { OpenIdLogin } from '../../src/providers/openid-login.ts'
 import { RestLogins } from '../../src/providers/rest-logins.ts'
 import type { HttpCall } from '../../src/session/http-route.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 
 // Anybody can make a node ask the other system, so that must cost little, however it answers.
 
@@ -51,12 +53,41 @@ test.for(paddings)('OpenID Connect with $bytes bytes more is taken: $isTaken', a
   )
   const { routes } = new OpenIdLogin(
     { source: 'corp', issuer, page: 'http://chat.example', clientId: 'chat' },
-    { logger: silentLogger, admit: async () => ({}) },
+    { clock: realClock, logger: silentLogger, admit: async () => ({}) },
   )
   const page = await serving(
     (request, response) => void routes[0]!.handle({ request, response } as HttpCall),
   )
   expect((await fetch(page, { redirect: 'manual' })).status).toBe(it.isTaken ? 302 : 502)
+})
+
+test('logins of strangers that fail get one line of the log each minute, for each kind', async () => {
+  const time = new VirtualTime()
+  const lines: string[] = []
+  const note = (_: object, line: string): void => void lines.push(line)
+  const logger = { ...silentLogger, info: note, warn: note }
+  const issuer: string = await serving(padded(() => ({ issuer, err: 'odd' }), 0))
+  const { routes } = new OpenIdLogin(
+    { source: 'corp', issuer, page: 'http://chat.example', clientId: 'chat' },
+    { clock: time, logger, admit: async () => ({}) },
+  )
+  const page = await serving(
+    (request, response) => void routes[1]!.handle({ request, response } as HttpCall),
+  )
+  const rest = new RestLogins({ url: issuer }, time, logger)
+  const begun = Buffer.from('{"state":"s","verifier":"v","nonce":"n"}').toString('base64url')
+  const headers = { cookie: `flotilla-openid=${begun}` }
+  for (const [pauseMs, count] of [
+    [0, 3],
+    [59_000, 3],
+    [1_000, 6],
+  ] as const) {
+    time.advance(pauseMs)
+    for (const query of ['state=wrong', 'state=s&error=access_denied'])
+      await fetch(new URL(`/?${query}`, page), { headers })
+    await rest.check(Buffer.from('a'), '192.0.2.7')
+    expect(lines).toHaveLength(count)
+  }
 })
 
 test('a crowd of logins takes one lookup and 256 connections', async () => {
@@ -66,7 +97,11 @@ test('a crowd of logins takes one lookup and 256 connections', async () => {
   const hook = createHook({ init: (_, type) => (lookups += Number(type === 'GETADDRINFOREQWRAP')) })
   onTestFinished(() => void hook.disable())
   hook.enable()
-  const logins = new RestLogins({ url: url.replace('127.0.0.1', 'localhost') }, silentLogger)
+  const logins = new RestLogins(
+    { url: url.replace('127.0.0.1', 'localhost') },
+    realClock,
+    silentLogger,
+  )
   const checks = Array.from({ length: 300 }, () => logins.check(Buffer.from('a'), '192.0.2.7'))
   await expect.poll(() => ports.size, { timeout: 9_000 }).toBeGreaterThan(0)
   expect(lookups).toBe(1)

@@ -11,6 +11,7 @@ import { FlotillaClient } from '../../src/client/client.ts'
 import { splitAddress } from '../../src/config/address.ts'
 import { hasBrowser, openBrowser } from '../e2e/browser.ts'
 import { startNode } from '../../src/node/start-node.ts'
+import { realClock } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { OpenIdLogin } from '../../src/providers/openid-login.ts'
 import { readProviderSettings } from '../../src/providers/settings.ts'
@@ -195,6 +196,7 @@ async function logIn({ claims, clientAuthMethods, clientSecret = 'right', ...sce
   const { routes } = new OpenIdLogin(
     { source: 'corp', issuer: page, page, clientId: 'chat', clientSecret },
     {
+      clock: realClock,
       logger: { ...silentLogger, warn: (fields) => seen.warnings.push(fields) },
       admit: async (proved) => (
         seen.admitted.push(proved),

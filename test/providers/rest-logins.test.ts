@@ -1,6 +1,7 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
+import { realClock } from '../../src/node/system.ts'
 import { silentLogger } from '../../src/ports.ts'
 import { RestLogins } from '../../src/providers/rest-logins.ts'
 
@@ -13,7 +14,7 @@ test.for([
   await using server = createServer((_, response) => response.end(JSON.stringify(answer)))
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const logins = new RestLogins({ url }, silentLogger)
+  const logins = new RestLogins({ url }, realClock, silentLogger)
   expect(await logins.check(Buffer.from('secret'), '192.0.2.7')).toMatchObject(expected)
 })
 
@@ -30,7 +31,7 @@ test.for([
     })
     await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
     const url = `http://chat:a%2Fb%c@127.0.0.1:${(server.address() as AddressInfo).port}`
-    const logins = new RestLogins({ url, headers }, silentLogger)
+    const logins = new RestLogins({ url, headers }, realClock, silentLogger)
     expect(await logins.check(Buffer.from('secret'), '192.0.2.7')).toHaveProperty('profile')
     expect(heard).toEqual([sent])
   },
