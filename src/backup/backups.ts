@@ -28,8 +28,8 @@ const readAnswerMs = 10_000
 const keepEveryMs = 30_000
 /** Cuts that this node remembers to have coordinated. Above: the oldest is forgotten. */
 const maxKnown = 16
-/** A put tries so many leaders. */
-const maxHops = 6
+/** A put may have to ask all members who leads: in a large cluster most do not hold the partition. It asks so many times more. */
+const maxExtraHops = 3
 
 /** The state of the whole cluster at one moment. */
 export interface NewCut {
@@ -195,7 +195,7 @@ export class Backups {
     this.#leaders.delete(partition) // it is put back when it has answered
     const isThere = known !== undefined && members.includes(known)
     let node = isThere ? known : (members[partition % members.length] ?? 0)
-    for (let hop = 0; hop < maxHops; hop++) {
+    for (let hop = 0; hop < members.length + maxExtraHops; hop++) {
       const result = (await this.#askOne(
         node,
         ['put', partition, rows, run],

@@ -240,3 +240,16 @@ test('the leap covers 100 messages a second for a week since the backup, and one
   expect(leapAfter(0, 365 * day)).toBe(1_000_000 + 7 * 8_640_000 + 358 * 86_400)
   expect(leapAfter(day, 0)).toBe(1_000_000)
 })
+
+test.for([3, 7, 12, 40])('a restore finds each leader among %i nodes', async (count) => {
+  const members = Array.from({ length: count }, (_, i) => i + 1)
+  for (const leader of members) {
+    const followers = [leader - 1, leader - 2]
+    const backups = new Backups({
+      members: () => members,
+      nameOf: String,
+      ask: async (to: number) => to === leader || (followers.includes(to) ? leader : 0),
+    } as never)
+    for (const id of ids) await expect(backups.put(id, encodeEffects([]))).resolves.toBeUndefined()
+  }
+})
