@@ -1,6 +1,6 @@
 import { createHash, createHmac } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
-import { keyEntities } from '../chat/idempotency-keys.ts'
+import { keyEntities, keyEntityName } from '../chat/idempotency-keys.ts'
 import type { KeyedRequest } from '../chat/idempotency-keys.ts'
 import { crc32 } from 'node:zlib'
 import type { Json } from '../chat/command.ts'
@@ -56,7 +56,7 @@ export class OnceOnly {
     const { app, idempotencyKey, text, appSecret } = request
     if (idempotencyKey === undefined) return { answer: await carryOut(mint()), repeated: false }
     const key = hashOf(`${app} ${idempotencyKey}`)
-    const entity = `idk:${murmur3(key, 0) % keyEntities}`
+    const entity = keyEntityName(murmur3(key, 0) % keyEntities)
     const own = { key, request: hashOf(text, appSecret), id: mint(), at: this.#clock.now() }
     const first = await this.#topics.order(entity, { kind: 'key-begin', first: own })
     if (first instanceof Unanswered) throw new Problem(first.why)

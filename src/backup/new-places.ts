@@ -3,6 +3,7 @@ import { appKeysName } from '../chat/app-keys.ts'
 import { auditName } from '../chat/audit.ts'
 import { usageOfAll } from '../chat/file-manifest.ts'
 import { namesInFact, namesInRow, senderOf } from '../chat/held-names.ts'
+import { keyEntities, keyEntityName } from '../chat/idempotency-keys.ts'
 import { invitationsName } from '../chat/invitations.ts'
 import type { OutboxItem } from '../chat/outcome.ts'
 import { ifReadable } from '../chat/row-bytes.ts'
@@ -61,6 +62,7 @@ export class NewPlaces {
     this.#to = to
     if (!this.#grows) return
     for (const name of [usageOfAll, invitationsName, appKeysName]) this.#know(name)
+    for (let n = 0; n < keyEntities; n++) this.#know(keyEntityName(n))
     for (let at = 0; at <= now + monthMs; at += monthMs / 2) this.#know(auditName(at))
   }
 

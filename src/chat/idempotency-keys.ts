@@ -14,6 +14,11 @@ export const maxKeysKept = 1_024
 /** Calls are spread over so many entities. Stored keys are where this number says: never change it. */
 export const keyEntities = 4_096
 
+/** `n`: below {@link keyEntities}. */
+export function keyEntityName(n: number): string {
+  return `idk:${n}`
+}
+
 /** A request to the server's API that writes something, by its idempotency key. */
 export interface KeyedRequest {
   /** Hash of the idempotency key and whose it is. */

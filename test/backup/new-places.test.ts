@@ -33,6 +33,8 @@ const appKey = {
   createdAt: 1,
 } as const
 
+const keyed = { key: 'k', request: 'r', id: 'of the first attempt' }
+
 /** Everything at a moment at which Anna's list and the tags have not heard of all her groups. */
 async function backup(): Promise<Effect[][]> {
   const world = await new World(1).start(1)
@@ -45,9 +47,10 @@ async function backup(): Promise<Effect[][]> {
   const made = [
     beginAccount(hub, account42, 'k'),
     hub.ask(appKeysName, { kind: 'app-key-create', key: appKey, admin: 'root' }),
+    hub.ask('idk:4095', { kind: 'key-begin', first: { ...keyed, at: world.time.now() } }),
   ]
   await world.settle(200)
-  expect(await Promise.all(made)).toEqual(['ok', expect.anything()])
+  expect(await Promise.all(made)).toEqual(['ok', expect.anything(), expect.anything()])
   for (const [n, group] of groups.entries()) {
     client.send(group, { kind: 'sub', create: 'grp', tags: ['chess'] } as never, `new${n}`)
   }
@@ -94,6 +97,8 @@ describe.each([1, 2, 4, 16, 64])('a backup of 4 partitions in a cluster of %i', 
     expect(await ask('nam:basic:anna', { kind: 'login-find' })).toMatchObject({ uid: anna })
     expect(await ask('nam:shop:42', { kind: 'login-find' })).toMatchObject({ uid: ben })
     expect(await ask(appKeysName, { kind: 'app-key-list' })).toMatchObject([{ id: 'a1' }])
+    const again = { ...keyed, id: 'of a repetition', at: world.time.now() }
+    expect(await ask('idk:4095', { kind: 'key-begin', first: again })).toMatchObject(keyed)
     expect(await ask('nam:alias:annie', { kind: 'name-find' })).toBe(anna)
     expect(await ask('tag:travel', { kind: 'tag-find', limit: 9 })).toEqual([meTopic(anna)])
     const client = new Client(world, 1, anna, 'tablet')
