@@ -12,11 +12,13 @@ const maxOpen = 16
 export class StoredFiles {
   readonly #copies: Copies
   readonly #store: FileStore
+  readonly #space: { readonly isFull: boolean }
   readonly #open = new Map<FileId, CopyWriter>()
 
-  constructor(copies: Copies, store: FileStore) {
+  constructor(copies: Copies, store: FileStore, space: { readonly isFull: boolean }) {
     this.#copies = copies
     this.#store = store
+    this.#space = space
   }
 
   /** The bytes [from, to). Rejects with FileUnavailable if no node has them. */
@@ -30,8 +32,22 @@ export class StoredFiles {
     return bytes
   }
 
-  /** Adds `part` at its place. At 0 the file begins anew. False: an earlier part is missing here. */
+  /**
+   * Adds `part` at its place. At 0 the file begins anew. False: an earlier part is missing here. If it rejects, as on a full disk,
+   * nothing of the file stays.
+   */
   async write(file: FileId, at: number, part: Uint8Array): Promise<boolean> {
+    try {
+      return await this.#write(file, at, part)
+    } catch (error) {
+      await this.#giveUp(file)
+      throw error
+    }
+  }
+
+  async #write(file: FileId, at: number, part: Uint8Array): Promise<boolean> {
+    if (this.#space.isFull)
+      throw new Error('the disk of this node is full. Make room, and run the same restore again')
     if (at === 0) {
       await this.#giveUp(file)
       const [oldest] = this.#open.keys()

@@ -218,3 +218,43 @@ test('a restore whose sync fails leaves the copy that was there', async () => {
   expect(await stored.finish(file, { hash, type: '' })).toBe(false)
   expect(await world.holders(url)).toEqual([1])
 })
+
+test('a full disk takes no file of a restore, and keeps no part of one', async () => {
+  const file = parseFileUrl(await upload())!
+  const { stored } = world.nodes.get(1)!.files
+  await stored.write(file, 0, randomBytes(9))
+  world.space.isFull = true
+  await expect(stored.write(file, 9, randomBytes(9))).rejects.toThrow('Make room')
+  await expect(stored.write(file, 0, randomBytes(9))).rejects.toThrow('Make room')
+  await expect.poll(() => world.unfinished(), soon).toEqual([])
+})
+
+/** No write to a file finds space from now on. */
+async function fillDisk(): Promise<void> {
+  await using handle = await open(import.meta.filename)
+  const all = Object.getPrototypeOf(handle) as FileHandle
+  vi.spyOn(all, 'writev').mockRejectedValue(refusal('ENOSPC'))
+}
+
+test('a file of a restore that finds no space gives back what it has taken', async () => {
+  const file = parseFileUrl(await upload())!
+  const { stored } = world.nodes.get(1)!.files
+  const part = Buffer.alloc(4 * 1024 * 1024)
+  await expect.poll(() => world.unfinished(), soon).toEqual([])
+  await fillDisk()
+  const send = async (): Promise<void> => {
+    for (const at of [0, part.length]) await stored.write(file, at, part)
+  }
+  await expect(send()).rejects.toThrow('ENOSPC')
+  expect(world.unfinished()).toEqual([])
+})
+
+test.for([9, 2_900_000])('an upload of %i bytes that finds no space gets 507', async (size) => {
+  await fillDisk()
+  const body = new FormData()
+  body.append('file', new Blob([Buffer.alloc(size)]), 'a')
+  const headers = { 'x-tinode-apikey': 'key', 'x-tinode-auth': 'Token x' }
+  const answer = await fetch(world.url(1, '/v0/file/u/'), { method: 'POST', headers, body })
+  expect(answer.status).toBe(507)
+  await expect.poll(() => world.unfinished(), soon).toEqual([])
+})
