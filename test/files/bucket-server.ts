@@ -1,6 +1,10 @@
 import { createServer } from 'node:http'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { S3Settings } from '../../src/files/bucket.ts'
+import { S3Store } from '../../src/files/s3-store.ts'
+import type { S3StoreDeps } from '../../src/files/s3-store.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
 
 /** What an S3 server of a test does with a request. */
 export type Answer = (request: IncomingMessage, response: ServerResponse) => void
@@ -45,3 +49,21 @@ export const emptyOf =
     response
       .setHeader('etag', '"e"')
       .end(url!.includes('list-type') ? '<ListBucketResult></ListBucketResult>' : owner())
+
+export function storeOf(
+  settings: S3Settings,
+  disks = ['us'],
+  logger = silentLogger,
+  ask: S3StoreDeps['ask'] = async () => null,
+): S3Store {
+  return new S3Store({
+    settings,
+    clusterId: 'us',
+    incarnations: () => disks,
+    partitionOf: () => 1,
+    ask,
+    clock: { now: Date.now, monotonic: () => 1 },
+    logger,
+    metrics: noMetrics,
+  })
+}

@@ -8,11 +8,17 @@ import { afterAll, afterEach, expect, test } from 'vitest'
 import { openStorage } from '../../src/backup/storage.ts'
 import { BackupUnusable } from '../../src/backup/seal.ts'
 import { Bucket, readS3Settings } from '../../src/files/bucket.ts'
-import type { S3Settings } from '../../src/files/bucket.ts'
-import { S3Store } from '../../src/files/s3-store.ts'
 import { fileIdFromBytes } from '../../src/ids/file-id.ts'
-import { noMetrics, silentLogger } from '../../src/ports.ts'
-import { closeServers, emptyOf, listening, says, serverOf, takes } from './bucket-server.ts'
+import { silentLogger } from '../../src/ports.ts'
+import {
+  closeServers,
+  emptyOf,
+  listening,
+  says,
+  serverOf,
+  storeOf,
+  takes,
+} from './bucket-server.ts'
 import type { Answer } from './bucket-server.ts'
 import { FileWorld } from './file-world.ts'
 
@@ -30,19 +36,6 @@ const begins: Answer = (_, response) =>
   response.end(
     '<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>',
   )
-
-function storeOf(settings: S3Settings, disks = ['us'], logger = silentLogger): S3Store {
-  return new S3Store({
-    settings,
-    clusterId: 'us',
-    incarnations: () => disks,
-    partitionOf: () => 1,
-    ask: async () => null,
-    clock: { now: Date.now, monotonic: () => 1 },
-    logger,
-    metrics: noMetrics,
-  })
-}
 
 async function* parts(): AsyncGenerator<Buffer> {
   yield Buffer.from('part')
@@ -221,7 +214,11 @@ test.each([
   },
 )
 
-test('a file that came and went between two looks at the bucket is removed there', async () => {
+test.for([
+  ['came and went between two looks at the bucket is removed there', null, true],
+  ['is still coming stays in the bucket', 'coming', false],
+  ['has no owner to ask about stays in the bucket', undefined, false],
+] as const)('a file that %s', async ([, found, isRemoved]) => {
   const asked: string[] = []
   const settings = {
     endpoint: await serverOf((request, response) => {
@@ -231,10 +228,10 @@ test('a file that came and went between two looks at the bucket is removed there
     accessKeyId: 'a',
     secretAccessKey: 'b',
   }
-  const store = storeOf(settings)
+  const store = storeOf(settings, ['us'], silentLogger, async () => found)
   await store.tend(1, new Map(), true, [])
   await store.tend(1, new Map(), true, [fileIdFromBytes(Buffer.alloc(16))])
-  expect(asked.at(-1)).toBe('DELETE /files/1/AAAAAAAAAAAAAAAAAAAAAA')
+  expect(asked.includes('DELETE /files/1/AAAAAAAAAAAAAAAAAAAAAA')).toBe(isRemoved)
 })
 
 const file = fileIdFromBytes(Buffer.alloc(16))

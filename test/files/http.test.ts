@@ -59,6 +59,7 @@ describe('uploads', () => {
     ['a field that is too long', [['id', 'x'.repeat(10_000)], file('x')], signedIn, 400],
     ['nobody', [file('x')], keyed, 401],
     ['a token that is void', [file('x'), avatar], loggedOut, 401],
+    ['a void token behind the file', [file('x'), ['secret', 'Token void']], keyed, 401],
     ['no key', [file('x')], { 'x-tinode-auth': 'Token x' }, 403],
     ['too large', [file(Buffer.alloc(3_000_001))], signedIn, 413],
     ['too large for a stranger', [file(Buffer.alloc(1_100_000)), avatar], keyed, 413],
