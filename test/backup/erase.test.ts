@@ -14,6 +14,7 @@ import { verifyBackup } from '../../src/backup/verify.ts'
 import { usageOfAll } from '../../src/chat/file-manifest.ts'
 import { fileIdFromBytes, filePath } from '../../src/ids/file-id.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
+import { meTopic } from '../../src/ids/topic-name.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import { decodeOutboxItem } from '../../src/partition/outbox.ts'
 import { entityKey, entityOf, readMailRow, rowKeyOffset } from '../../src/partition/rows.ts'
@@ -118,6 +119,21 @@ test('who was erased is taken out of older backups, and nobody else', async () =
   // It is done once: the next backup has nothing left to do.
   await backup(w)
   expect(await eraseFromAll([ben], at)).toEqual([])
+})
+
+test('their notes on a group and their place in a tag go, and those of others stay', async () => {
+  const w = people()
+  w.run(anna, team, { kind: 'sub', create: 'grp' })
+  w.run(ben, team, { kind: 'sub' })
+  for (const uid of [anna, ben]) {
+    w.run(uid, team, { kind: 'set', desc: { private: `a note of ${uid}` } })
+    w.fact('tag:chess', { kind: 'tag', target: meTopic(uid), gone: false })
+  }
+  const { id } = await backup(w)
+  await eraseFromAll([ben], at)
+  expect((await textOf(id)).match(/a note of [\w-]+/g)).toEqual([`a note of ${anna}`])
+  const found = (await restored(id, w)).ask('tag:chess', { kind: 'tag-find', limit: 9 })
+  expect(found).toEqual([meTopic(anna)])
 })
 
 test('a place has the backups of one cluster', async () => {
