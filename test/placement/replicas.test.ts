@@ -14,7 +14,9 @@ afterEach(() => {
 })
 
 /** Node 3 is down while group 1 moves away from it, and comes back without the end of its log. */
-async function backWithLostTail(): Promise<{ replicas: Replicas; order: DropOrder }> {
+async function backWithLostTail(
+  table = { version: 2, partitions: [{ replicas: [1, 2] }] },
+): Promise<{ replicas: Replicas; order: DropOrder }> {
   cluster = await Cluster.start({ losable: 5 })
   cluster.group(1).campaign()
   for (const text of ['a', 'b', 'c']) await cluster.write(text)
@@ -26,7 +28,7 @@ async function backWithLostTail(): Promise<{ replicas: Replicas; order: DropOrde
   await cluster.time.advance(1_000)
   const { host, log, store } = await cluster.boot(3, left, [])
   const machine = await ListMachine.open(1, store)
-  const state = { partitions: 1, table: { version: 2, partitions: [{ replicas: [1, 2] }] } }
+  const state = { partitions: 1, table }
   const deps = {
     self: 3,
     seed: null,
@@ -67,6 +69,17 @@ test('but not once a leader has begun to refill it', async () => {
   const steps = [{ kind: 'add-learner', id: 3 }] as const
   cluster.group(1).proposeConfChange({ transition: 'auto', steps, context: new Uint8Array(0) })
   await cluster.time.advance(5_000)
+  replicas.drop(order)
+  await cluster.time.advance(1_000)
+  expect(replicas.held).toEqual([0, 1])
+})
+
+test.for([
+  ['is of another table', 3, [1, 2]],
+  ['names a group that the table gives it', 2, [1, 2, 3]],
+] as const)('nor by an order that %s', async ([, version, holders]) => {
+  const table = { version, partitions: [{ replicas: [...holders] }] }
+  const { replicas, order } = await backWithLostTail(table)
   replicas.drop(order)
   await cluster.time.advance(1_000)
   expect(replicas.held).toEqual([0, 1])
