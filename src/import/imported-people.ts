@@ -265,7 +265,7 @@ export class ImportedPeople {
       } catch (error) {
         if (!(error instanceof ApiRefused)) throw error
         if (error.error === 'policy' && !wanted.startsWith('user_')) {
-          wanted = `user_${wanted}` // it is shorter than this cluster allows
+          wanted = `user_${wanted}` // it looks like the id of a user or group
           number = 0
           continue
         }
@@ -315,5 +315,9 @@ export function loginFrom(name: string): string {
     .slice(0, 28)
     .join('')
     .replace(/[_.]+$/, '')
-  return login.length >= 2 ? login : `user_${login || '1'}`
+  if (login.length >= 2) return login
+  // Beside such a letter, `user` would be a second script.
+  return /[\p{Script=Cyrillic}\p{Script=Greek}]/u.test(login)
+    ? `${login}_1`
+    : `user_${login || '1'}`
 }

@@ -79,6 +79,12 @@ test('people whose login names become the same here do not share an account', as
   expect(new Set(Object.values(here)).size).toBe(4)
 })
 
+test('names that cannot be login names here stop no import', async () => {
+  const users = ['x', 'я', 'α', 'grp_of_friends'].map((name, i) => ({ id: `odd${i}`, name }))
+  await bring('odd', { 'users.json': users, 'channels.json': [] })
+  expect(report.people).toBe(users.length)
+})
+
 test('an external id that is the same for everybody is refused', async () => {
   const files = { 'users.json': people('F1', 'F2'), 'channels.json': [] }
   await expect(bring('typo', files, { externalId: 'corp:{mail}' })).rejects.toThrow('same account')
