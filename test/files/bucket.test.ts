@@ -27,10 +27,14 @@ const folder = mkdtempSync(join(tmpdir(), 'flotilla-bucket-'))
 afterEach(closeServers)
 afterAll(() => rmSync(folder, { recursive: true }))
 
-async function bucketOf(...answers: readonly Answer[]): Promise<Bucket> {
+async function bucketWith(answerMs: number, answers: readonly Answer[]): Promise<Bucket> {
   const settings = { endpoint: await serverOf(...answers), accessKeyId: 'a', secretAccessKey: 'b' }
-  return new Bucket(settings, { answerMs: 300, byteMs: 0, pausesMs: [1, 1] })
+  return new Bucket(settings, { answerMs, byteMs: 0, pausesMs: [1, 1] })
 }
+
+const bucketOf = (...answers: Answer[]): Promise<Bucket> => bucketWith(10_000, answers)
+/** Only for tests of the deadline: on a busy machine a sound answer may take longer. */
+const impatientBucketOf = (...answers: Answer[]): Promise<Bucket> => bucketWith(300, answers)
 
 const begins: Answer = (_, response) =>
   response.end(
@@ -68,10 +72,10 @@ test('a request that is refused for the moment is sent again', async () => {
 })
 
 test('a server that falls silent is given up, before it answers and in the middle', async () => {
-  const silent = await bucketOf(() => undefined)
+  const silent = await impatientBucketOf(() => undefined)
   await expect(silent.read('a', 0, 9).next()).rejects.toThrow('Is the S3 server up')
   await expect(silent.put('a', Buffer.from('x'), 'text/plain')).rejects.toThrow('silent')
-  const half = await bucketOf((_, response) => {
+  const half = await impatientBucketOf((_, response) => {
     response.writeHead(206, { 'content-length': 9 }).write('half')
   })
   const content = half.read('a', 0, 9)
@@ -80,7 +84,7 @@ test('a server that falls silent is given up, before it answers and in the middl
 })
 
 test.for([200, 403, 503])('an answer %i that stalls in its body is given up', async (status) => {
-  const bucket = await bucketOf((_, response) => {
+  const bucket = await impatientBucketOf((_, response) => {
     response.writeHead(status, { 'content-length': 9 }).write('<')
   })
   const asked: Promise<unknown>[] = [bucket.list('1/'), bucket.putParts('a', parts(), 'text/plain')]
@@ -102,16 +106,16 @@ const drips =
   }
 
 test.for([200, 403])('an answer %i that drips is given up', { timeout: 9_000 }, async (status) => {
-  const bucket = await bucketOf(drips(status, ' '))
+  const bucket = await impatientBucketOf(drips(status, ' '))
   const asked = [bucket.list('1/'), bucket.readWhole('a'), buffer(bucket.read('a', 0, 9_999))]
   await Promise.all(asked.map((one) => expect(one).rejects.toThrow('silent')))
 })
 
 test('an object that keeps coming may take long, and so may putting parts together', async () => {
-  const steady = await bucketOf(drips(200, 'x'.repeat(20_000), 60))
+  const steady = await impatientBucketOf(drips(200, 'x'.repeat(20_000), 60))
   expect(await steady.readWhole('a')).toHaveLength(1_200_000)
   const done = '<CompleteMultipartUploadResult><ETag>e</ETag></CompleteMultipartUploadResult>'
-  const busy = await bucketOf(begins, takes, drips(200, ' ', 60, done))
+  const busy = await impatientBucketOf(begins, takes, drips(200, ' ', 60, done))
   await busy.putParts('a', parts(), 'text/plain')
 })
 
@@ -135,10 +139,10 @@ test.for([302, 303, 307])('a page to which %i leads is not the bucket', async (s
 
 test('a reader may pause for longer than the server may', async () => {
   const size = 8_000_000
-  const bucket = await bucketOf((_, response) => response.end(Buffer.alloc(size)))
+  const bucket = await impatientBucketOf((_, response) => response.end(Buffer.alloc(size)))
   const content = bucket.read('a', 0, size)
   const first = await content.next()
-  await expect((await bucketOf(() => undefined)).remove('a')).rejects.toThrow('silent')
+  await expect((await impatientBucketOf(() => undefined)).remove('a')).rejects.toThrow('silent')
   expect(first.value!.length + (await buffer(content)).length).toBe(size)
 })
 
