@@ -12,6 +12,8 @@ import type { Strain } from './pressure.ts'
 export const work = {
   /** Any request, also one that is refused. */
   request: 0.1,
+  /** A ping, pong or probe of a WebSocket. */
+  signOfLife: 2e-3,
   /** A small message that is stored. */
   publish: 0.4,
   /** A session that gets a message. */
@@ -37,7 +39,7 @@ export const work = {
   /** A byte of a file: kept on several nodes, or sent. */
   fileByteIn: 10e-6,
   fileByteOut: 2e-6,
-  /** A byte of a large request. */
+  /** A byte of a large request, or any byte of a client that speaks another protocol. */
   byteIn: 65e-6,
 } as const
 

@@ -5,6 +5,7 @@ import { createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
 import { WebSocketServer } from 'ws'
 import type { WebSocket } from 'ws'
+import { work } from '../edge/work-debts.ts'
 import type { CertificateSource } from '../ports.ts'
 import { codecs } from '../wire/client-codec.ts'
 import { OversizeFilter } from '../wire/oversize-filter.ts'
@@ -151,7 +152,6 @@ export class ProtocolServer implements ConnectionServer {
     websocket.on('message', (payload) => client?.heard(payload as Buffer))
     websocket.on('close', (code) => client?.gone(code))
     websocket.on('error', () => {}) // `close` follows
-    network.on('data', () => client?.listener?.heardBytes())
     this.#countUnfinished(websocket, network, address)
   }
 
@@ -193,6 +193,8 @@ export class ProtocolServer implements ConnectionServer {
       return null
     }
     client.sid = sid
+    // Much of what comes never reaches the session: heartbeats, pings, frames that are skipped.
+    network.on('data', ({ length }) => client.listener?.heardBytes(length * work.byteIn))
     return client
   }
 }

@@ -17,8 +17,7 @@ import { passing } from '../edge/news-key.ts'
 import { KeptNews } from './kept-news.ts'
 import { refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
-import { RequestQueue } from './request-queue.ts'
-import type { RequestOwner } from './request-queue.ts'
+import { RequestQueue, type RequestOwner } from './request-queue.ts'
 import type { NamedBody } from './schema.ts'
 import type { SessionDeps } from './session-deps.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
@@ -300,7 +299,8 @@ export class Session
 
   // --- life and death ---
 
-  heardBytes(): void {
+  heardBytes(workMs = 0): void {
+    if (workMs > 0 && !this.#hasEnded) this.#requests.chargeReading(workMs)
     this.#hasSent = false
     this.deps.heartbeat.heard(this.#pulse)
   }

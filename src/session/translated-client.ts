@@ -117,9 +117,7 @@ export class TranslatedClient implements ClientConnection {
 
   /** Bytes came: a part of a stream, or a message. */
   heard(bytes: Buffer): void {
-    if (!this.#isOpen) return
-    this.listener?.heardBytes()
-    this.#translator.heard(bytes)
+    if (this.#isOpen) this.#translator.heard(bytes)
   }
 
   /** The socket is gone. `code`: as in ConnectionListener. */

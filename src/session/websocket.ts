@@ -8,6 +8,7 @@ import { keptCopy, readChunks } from '../tcp/read-chunks.ts'
 import { readWholeMessages } from './whole-messages.ts'
 import type { MessageTaker } from './whole-messages.ts'
 import type { Encoding, FrameRun } from '../edge/server-message.ts'
+import { work } from '../edge/work-debts.ts'
 import { isProbe, probeAnswer } from './connection.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { Socket } from 'node:net'
@@ -41,6 +42,8 @@ export class ClientSocket
   /** Called with the bytes of an unfinished message that are held, when that changes. */
   onHeld: ((bytes: number) => void) | null = null
   #held = 0
+  /** Pings, pongs and probes in the current read. */
+  signsOfLife = 0
   encoding: Encoding = websocketEncodings.json
   /** The codec of binary messages. Text is always JSON. */
   codec: ClientCodec = 'json'
@@ -85,9 +88,13 @@ export class ClientSocket
     readChunks(network, (bytes) => {
       this.listener?.heardBytes()
       const end = filter.isBetweenMessages ? readWholeMessages(bytes, bounds.maxBytes, this) : 0
-      if (end === bytes.length) return
-      filter.take(keptCopy(bytes.subarray(end)))
-      this.#holds(filter.keptBytes)
+      if (end < bytes.length) {
+        filter.take(keptCopy(bytes.subarray(end)))
+        this.#holds(filter.keptBytes)
+      }
+      // One is free: a client that only answers our pings must not wait for the debts of its user.
+      if (this.signsOfLife > 1) this.listener?.heardBytes(this.signsOfLife * work.signOfLife)
+      this.signsOfLife = 0
     })
     this.#filter = filter
     this.#read = read.bind(network)
@@ -135,8 +142,9 @@ export class ClientSocket
 
   takeMessage(payload: Buffer, isBinary: boolean): void {
     const codec = isBinary ? this.codec : 'json'
-    if (codec === 'json' && isProbe(payload)) this.push(probeFrame)
-    else this.listener?.heardMessage(payload, codec)
+    if (codec !== 'json' || !isProbe(payload)) return this.listener?.heardMessage(payload, codec)
+    this.signsOfLife++
+    this.push(probeFrame)
   }
 
   get isOpen(): boolean {
@@ -176,9 +184,10 @@ export class ClientSocket
 
   /**
    * Answers a ping at the end of the turn: of several pings only the last (RFC 6455, 5.5.3), and
-   * none from a client that does not read. So a flood of pings costs nothing.
+   * none from a client that does not read. So a flood of pings takes no memory.
    */
   pongSoon(payload: Buffer): void {
+    this.signsOfLife++
     const isPlanned = this.#ping !== null
     this.#ping = payload
     if (!isPlanned) this.#flusher?.soon(() => this.#pong())
@@ -232,6 +241,7 @@ function onPing(this: WebSocket, payload: Buffer): void {
 
 function onPong(this: WebSocket, payload: Buffer): void {
   const socket = this as ClientSocket
+  socket.signsOfLife++
   if (isProgressPong(payload)) socket.tookMore()
   else socket.listener?.heardPong()
 }

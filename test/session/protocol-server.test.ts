@@ -146,3 +146,34 @@ test('a ping is a sign of life', async () => {
   }
   expect(await silent.closeCode()).toBe(1001)
 })
+
+test.for([
+  ['pings', 'our', maskedFrame(0x89, ''), 500],
+  ['pongs', 'our', maskedFrame(0x8a, ''), 500],
+  ['probes', 'our', maskedFrame(0x81, '1'), 500],
+  ['pongs', 'another', maskedFrame(0x8a, 'x'.repeat(125)), 100],
+  ['messages that are no requests', 'another', maskedFrame(0x82, 'x'.repeat(125)), 100],
+] as const)(
+  'P10: a flood of %s in %s protocol is charged, and is not read until that is paid',
+  async ([, protocol, frame, length]) => {
+    await using edge = await open({})
+    const client = await (protocol === 'our' ? RawClient.upgraded(edge.port) : upgraded(edge))
+    const { debts, pressure } = edge.topics
+    pressure.all = { isLate: true, isWaitedFor: true }
+    const flood = Buffer.concat(Array.from({ length }, () => frame))
+    await eventually(() => {
+      client.socket.write(flood)
+      return debts.isInDebt('127.0.0.1')
+    })
+    debts.charge('127.0.0.1', 1e6) // more than the node pays while this test lasts
+    client.socket.write(flood)
+    await eventually(() => debts.waitingOf('127.0.0.1') === 1)
+    client.socket.write(maskedFrame(0x89, 'the last'))
+    const other = await RawClient.upgraded(edge.port)
+    other.socket.write(maskedFrame(0x89, 'alone'))
+    await other.until(() => other.received.indexOf('alone'))
+    expect(client.received.includes('the last')).toBe(false)
+    pressure.all = { isLate: false, isWaitedFor: false }
+    await client.until(() => client.received.indexOf('the last'))
+  },
+)
