@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib'
 import { errors } from '../errors.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Cancel } from '../ports.ts'
@@ -233,7 +234,8 @@ export class KimClient implements Translator {
       return this.#answer(header, answer, kimResultOf(entered, false))
     }
     // Some clients repeat a request with the same sequence. For a minute that is the same message.
-    const id = `${this.#client.sid}-kim-${header.sequence}`
+    // Others give all their requests one sequence, and each needs its own answer.
+    const id = `${this.#client.sid}-kim-${header.sequence}-${crc32(body, crc32(topic))}`
     const answered: Answered = ({ code, params, ts }) => {
       const seq = params?.['seq']
       if (code >= 300 || typeof seq !== 'number') {

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { MeRow } from '../../src/chat/ask.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { bodies } from '../../src/kim/bodies.ts'
+import { bodies, decodeBody, encodeBody } from '../../src/kim/bodies.ts'
 import { kimProtocol } from '../../src/kim/kim-protocol.ts'
-import { statuses } from '../../src/kim/packets.ts'
+import { statuses, writePacket } from '../../src/kim/packets.ts'
 import { liveHeap } from '../session/heap.ts'
 import { LiveWorld } from '../session/live-world.ts'
 import { kimSecret, StockKimClient } from './stock-client.ts'
@@ -66,4 +66,24 @@ test('a connection keeps nothing of the groups that it could not enter', async (
   }
   const before = await heapAfter(0, 5)
   expect(((await heapAfter(5, 40)) - before) / 40).toBeLessThan(length / 2)
+})
+
+test('different messages with one sequence get their own answers, also if they are under way together', async () => {
+  // An id is not looked up, so the session gets all three at once.
+  const found = await live.world.node(1).hub.ask('nam:basic:bob', { kind: 'login-find' })
+  const header = {
+    command: 'chat.user.talk',
+    dest: (found as { uid: UserId }).uid,
+    sequence: 1_000,
+  }
+  await ann.talk('user', header.dest, 'before')
+  for (const body of ['first', 'second', long]) {
+    ann.write(writePacket(header, encodeBody(bodies.talk, { type: 1, body })))
+  }
+  const answers = () => ann.heard.filter((it) => it.header.sequence === header.sequence)
+  await ann.holds('all answers', () => answers().length === 3)
+  expect(answers().map((it) => it.header.status)).toEqual([0, 0, statuses.malformed])
+  await bob.holds('the second', () => bob.pushes.at(-1)?.body === 'second')
+  const ids = [0, 1].map((n) => decodeBody(bodies.talked, answers()[n]!.body)!.messageId)
+  expect(ids).toEqual(bob.pushes.slice(-2).map(({ messageId }) => messageId))
 })
