@@ -174,6 +174,15 @@ test('nobody logs in as somebody else, or with a token that was changed', async 
   expect((await calm.ask(2)).operation).toBe(3)
 })
 
+test('the token may be the key, and frames behind the first need not wait for its answer', async () => {
+  const client = await open()
+  const first = frame(7, 2, `{${auth.replace('token', 'key')},"room_id":"live://early"}`)
+  client.write(Buffer.concat([frame(2, 1), first, frame(4, 3, 'early'), frame(2, 4)]))
+  await client.until('the last answer', ({ sequence }) => sequence === 4)
+  const answers = client.heard.map(({ operation, body }) => `${operation} ${body.toString('hex')}`)
+  expect(answers).toEqual(['8 ', '4 ', '3 00000001'])
+})
+
 test('a port that another node has taken is named with its option', async () => {
   const listen = [`tcp://127.0.0.1:${port}`]
   const other = LiveWorld.open(1, {}, () => [goimProtocol({ listen, trustsMids: false })])

@@ -87,3 +87,22 @@ test('different messages with one sequence get their own answers, also if they a
   const ids = [0, 1].map((n) => decodeBody(bodies.talked, answers()[n]!.body)!.messageId)
   expect(ids).toEqual(bob.pushes.slice(-2).map(({ messageId }) => messageId))
 })
+
+test('who is banned from a chat or a group is refused, and a stranger to a group changes no members', async () => {
+  const tina = await live.client('tina')
+  await ann.talk('user', 'tina', 'hello')
+  const found = await live.world.node(1).hub.ask('nam:basic:ann', { kind: 'login-find' })
+  const { uid } = found as { uid: UserId }
+  const groupId = (await tina.createGroup({})).subscription!.topic
+  const change = async (command: string, account: string): Promise<number> =>
+    (await ann.ask(`chat.group.${command}`, '', bodies.groupMember, { account, groupId })).header
+      .status
+  expect([await change('join', 'bob'), await change('quit', 'tina')]).toEqual([105, 105])
+  expect([await change('join', 'nobody'), await change('join', '')]).toEqual([100, 0])
+  await tina.set(groupId, { sub: { user: uid, mode: 'N' } })
+  await tina.subscribe(uid)
+  await tina.set(uid, { sub: { user: uid, mode: 'N' } })
+  expect(await change('join', '')).toBe(105)
+  const again = await ann.ask('chat.user.talk', 'tina', bodies.talk, { type: 1, body: 'again' })
+  expect(again.header.status).toBe(105)
+})

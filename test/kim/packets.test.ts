@@ -5,6 +5,7 @@ import type { Schema } from '../../src/kim/bodies.ts'
 import { kimContentOf, kimPublishOf } from '../../src/kim/contents.ts'
 import { messageIdOf, sendTimeOf, timeIn } from '../../src/kim/message-id.ts'
 import { pong, readPacket, writePacket } from '../../src/kim/packets.ts'
+import { kimResultOf } from '../../src/kim/results.ts'
 import { oddContent, oddHead } from '../chat/odd-content.ts'
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
@@ -248,4 +249,11 @@ test('a header and a body come out as they went in', () => {
 test('lines of other clients stay lines', () => {
   const content = { txt: 'Cups: 2 10 eggs', fmt: [{ at: 7, len: 1, tp: 'BR' }] }
   expect(kimContentOf({ topic: '', ts: '', seq: 1, content }).body).toBe('Cups: 2\n10 eggs')
+})
+
+test('fact 5: a change whose fate nobody knows gets no answer; 300 says that it was not done', () => {
+  const codes = [429, 500, 503, 504]
+  const statusesIf = (changes: boolean) => codes.map((code) => kimResultOf(code, changes)?.status)
+  expect(statusesIf(true)).toEqual([300, undefined, 300, undefined])
+  expect(statusesIf(false)).toEqual([300, 300, 300, 300])
 })

@@ -143,3 +143,9 @@ test.for([true, false])(
     expect([sent.length, closed]).toEqual(pages ? [1, []] : [0, [1013]])
   },
 )
+
+test('a ping gets its pong, and other basic packets are skipped', async () => {
+  const { kim, sent, closed } = await loggedIn()
+  for (const code of ['0002', '0001']) kim.heard(Buffer.from(`c315a765${code}0000`, 'hex'))
+  expect([sent.map((it) => it.toString('hex')), closed]).toEqual([['c315a76500020000'], []])
+})

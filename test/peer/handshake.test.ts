@@ -250,6 +250,24 @@ describe('tampering', () => {
     expect([dialer?.peer ?? null, acceptor?.peer ?? null]).toEqual([null, null])
   })
 
+  test.for([
+    [1, 2, 'no version', 'acceptor', 'malformed'],
+    [1, 2, 0, 'acceptor', 'other-version'],
+    [1, 8, 2, 'acceptor', 'malformed'],
+    [1, 9, Buffer.alloc(31), 'acceptor', 'malformed'],
+    [2, 1, 255, 'dialer', 'other-version'],
+    [2, 5, Buffer.alloc(31), 'dialer', 'malformed'],
+    [3, 0, 4, 'acceptor', 'malformed'],
+    [3, 2, [1, 2], 'acceptor', 'malformed'],
+    [3, 2, [1, 2, 3], 'acceptor', 'bad-proof'],
+    [4, 0, 3, 'dialer', 'malformed'],
+  ] as const)('message %i, field %i becomes %j: the %s says %s', ([kind, at, value, by, why]) => {
+    const ended = run({}, {}, (message) =>
+      message[0] === kind ? Object.assign([...message] as const, { [at]: value }) : message,
+    )
+    expect(ended[by]).toMatchObject({ refusal: why, byPeer: false, peer: null })
+  })
+
   test('a proof cannot be reflected or replayed', () => {
     const acceptor = new AcceptorHandshake(context({ index: 2 }), nonce(2))
     const dialer = new DialerHandshake(context({ index: 1 }), 2, 'link', nonce(1))
