@@ -100,7 +100,7 @@ export interface ListNotice {
   readonly what: 'acs' | 'gone'
   readonly act?: UserId
   readonly dacs?: { readonly want?: string; readonly given?: string }
-  /** The session that did it, which is not told. */
+  /** The session that did it, which is not told. None for a program or a restore, and push then says nothing. */
   readonly skipSid?: string
 }
 

@@ -224,7 +224,7 @@ function invite(
     member.taken |= s.description.defaults.auth & ~(asked | J)
   setRights(t, member, { want, given })
   tellModes(t, member, undefined)
-  listed(t, member)
+  listed(t, member, command.byProgram === true ? '' : t.actor.sid)
   // The answer has no card, and apps take its time for their next `ims`. So they would not get the name with the list.
   t.d.events.push(pres('attached', 'upd', { src: user, onlyUser: caller.uid }))
   return ok({ acs: acs(want, given), user })

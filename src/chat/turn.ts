@@ -111,9 +111,9 @@ function tellOthers(
 }
 
 /** The topic enters the list of `target`. The user's other sessions learn their full rights. */
-export function listed(t: Turn, target: Member): void {
+export function listed(t: Turn, target: Member, skipSid: string = t.actor.sid): void {
   const dacs = dacsOf(undefined, target)
-  toList(t, target, false, { what: 'acs', act: t.actor.uid, dacs, skipSid: t.actor.sid })
+  toList(t, target, false, { what: 'acs', act: t.actor.uid, dacs, skipSid })
 }
 
 /** The topic leaves the list of `target`. */

@@ -50,9 +50,9 @@ export class NewChats {
 
   readonly hear = (name: string, event: TopicEvent): void => {
     if (event.kind !== 'pres' || event.what !== 'acs' || !name.startsWith('usr')) return
-    const { src, act: by } = event
-    // A restore has nobody who did it.
-    if (src === undefined || !by || by === name) return
+    const { src, act: by, skipSid: session } = event
+    // Without a session it was a restore or a program, such as an import. Then `by` has done nothing.
+    if (src === undefined || session === undefined || by === undefined || by === name) return
     this.#work.run(() => this.#tell({ topic: src as TopicName, uid: name as UserId, by }))
   }
 

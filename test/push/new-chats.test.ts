@@ -84,6 +84,10 @@ test.for<[string, (it: People) => Promise<unknown>]>([
     },
   ],
   [
+    'a program adds him, as an import does',
+    ({ ann, ben }) => ann.ask(group, { kind: 'set', sub: { user: ben.uid }, byProgram: true }),
+  ],
+  [
     'he had muted the group when he left it',
     async ({ ben, invite }) => {
       await ben.sub(group, { mode: 'JRW' })
