@@ -1,3 +1,4 @@
+import { W } from '../chat/access-mode.ts'
 import type { MeRow } from '../chat/ask.ts'
 import type { TopicEvent } from '../chat/event.ts'
 import { lruCache } from '../edge/lru-cache.ts'
@@ -63,6 +64,7 @@ export class NewChats {
     await new Promise<void>((resolve) => timers.after(waitMs, resolve))
     const row = await memberRowOf(ask, topic, uid)
     if (!isStillNew(row)) return
+    if (kindOf(topic) === 'p2p' && !(await this.#hasBegun(chat, row))) return
     if (!this.#allows(chat)) return this.#work.drop()
     const targets = await targetsOf(ask, uid, topic)
     if (!targets || targets.devices.length === 0) return
@@ -92,6 +94,16 @@ export class NewChats {
       )
     })
     await Promise.all(sending)
+  }
+
+  /**
+   * Who has left a chat of two is in it again when the other one only opens it, and that is no news. And who may not
+   * write there must not bring a text to the screen as their name.
+   */
+  async #hasBegun({ topic, by }: NewChat, { touched, joined }: MeRow): Promise<boolean> {
+    if (touched !== joined) return false
+    const theirs = await memberRowOf(this.#deps.ask, topic, by)
+    return ((theirs?.acs.given ?? 0) & W) !== 0
   }
 
   /** Counts the notice, if it may be sent. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { grpTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -81,6 +81,22 @@ test.for<[string, (it: People) => Promise<unknown>]>([
       await ann.sub(chat)
       await ben.ask(chat, { kind: 'leave', unsub: true })
       ann.publish(chat, 'hello')
+    },
+  ],
+  [
+    'she only opens a chat that he has left',
+    async ({ world, ann, ben, chat }) => {
+      await ben.sub(chat)
+      await ben.ask(chat, { kind: 'leave', unsub: true })
+      await world.settle(10)
+      await ann.sub(chat)
+    },
+  ],
+  [
+    'he lets strangers begin a chat, but not write',
+    async ({ ann, ben, chat }) => {
+      await ben.ask(meTopic(ben.uid), { kind: 'set', desc: { defacs: { auth: 'JRP' } } })
+      await ann.sub(chat)
     },
   ],
   [
