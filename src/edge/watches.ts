@@ -223,7 +223,7 @@ export class Watches {
         if (changed.has(topic)) return
         if (watching.isListed && !watching.topics.has(topic))
           this.#deps.lostChanges.add({ uid, topic, gone: false })
-        this.#add(uid, watching, topic, watching.since)
+        this.#add(uid, watching, topic, watching.since, watching.isListed)
       },
       done: () => {
         watching.isListed = true
@@ -233,12 +233,13 @@ export class Watches {
     })
   }
 
+  /** `isNew`: the user's sessions have had their list without this topic, so the owner must say who is online. */
   #add(
     uid: UserId,
     watching: Watching,
     topic: TopicName,
     since: number | undefined,
-    isNew = false,
+    isNew: boolean,
   ): void {
     if (watching.topics.has(topic) && this.#deps.isWatching(uid, topic)) return
     watching.topics.add(topic)

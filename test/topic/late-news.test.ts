@@ -252,3 +252,13 @@ test('a change whose news come behind the list is told once', async () => {
   await world.settle()
   expect(told()).toMatchObject([{ src: group, what: 'gone' }])
 })
+
+test.for(ways)('who has begun a chat unheard is shown online when %s', async (way) => {
+  const { world, admin, reader, onMe } = await listScene()
+  await admin.me()
+  await world.settle(2_000)
+  const chat = p2pName(admin.uid, reader.uid)
+  world.groupOf(chat).elect(2)
+  await unheard(world, () => admin.sub(chat), way)
+  expect(onMe.pres('on').filter(({ src }) => src === admin.uid)).toHaveLength(1)
+})
