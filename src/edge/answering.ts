@@ -324,7 +324,7 @@ export class Answering {
   async #seesOthers(subscriber: Subscriber, until: number): Promise<boolean> {
     const { uid, sid } = subscriber
     const me = this.#deps.proxies.get(meTopic(uid))
-    if (me?.sessions.get(sid)?.live === true) return me.hasRight(uid, P)
+    if (me?.sessions.get(sid)?.live === true) return me.rights.has(uid, P)
     const answer = await this.#deps.ask(uid, { kind: 'row', uid }, until, payerOf(subscriber))
     return (((answer as MeRow | null | undefined)?.acs.want ?? 0) & P) !== 0
   }

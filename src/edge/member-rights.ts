@@ -51,6 +51,11 @@ export class MemberRights {
     return this.#members.get(uid)?.reader === true
   }
 
+  /** Undefined if the user is no member, or nothing was said of them. */
+  of(uid: UserId): Member | undefined {
+    return this.#members.get(uid)
+  }
+
   /** True if the user has all these rights. */
   has(uid: UserId, bits: number): boolean {
     const member = this.#members.get(uid)

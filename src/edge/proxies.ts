@@ -18,7 +18,7 @@ import { topicKinds, expandData } from '../wire/topic-messages.ts'
 import { newsOf } from './fan-out.ts'
 import { LostChanges } from './lost-changes.ts'
 import { LostDeletions } from './lost-deletions.ts'
-import { repeatLastOffs } from './lost-offs.ts'
+import { tellLostRights } from './lost-rights.ts'
 import { ProxyTopic } from './proxy-topic.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import { pullPage } from './reads.ts'
@@ -91,7 +91,7 @@ export class Proxies {
       answered: (proxy, [, , term, seq, modes]) => {
         if (proxy.isUnconfirmed) {
           lostDeletions.compare(proxy, modes) // nothing else loses news
-          repeatLastOffs(proxy, modes)
+          tellLostRights(proxy, modes)
         }
         proxy.attached(term, seq, modes)
         if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
@@ -130,7 +130,7 @@ export class Proxies {
       listChanged: (uid, { topic, gone, at }) => this.#watches.changed(uid, topic, gone, at),
       agentChanged: (uid, ua) => this.#watches.agentChanged(uid, ua),
       ownRights: (uid, mode) => this.#watches.hide(uid, (mode & P) === 0),
-      seesOthers: (uid) => this.#proxies.get(meTopic(uid))?.hasRight(uid, P) === true,
+      seesOthers: (uid) => this.#proxies.get(meTopic(uid))?.rights.has(uid, P) === true,
       evicted: (subscriber, topic) => this.#evicted(subscriber, topic),
       idle: (topic) => {
         if (this.#isCurrent(topic)) this.#proxies.delete(topic.name)

@@ -38,7 +38,7 @@ export class ProxyTopic {
   lastUse = 0
   /** Set by Reports: the rights here may be old until a new owner has answered. */
   isUnconfirmed = false
-  readonly #rights = new MemberRights()
+  readonly rights = new MemberRights()
   readonly #fanOut: FanOut
   readonly #deps: ProxyDeps
   /** The last message that was passed on. Null until the owner has said where the stream begins. */
@@ -57,7 +57,7 @@ export class ProxyTopic {
     this.name = name
     this.partition = partition
     this.#deps = deps
-    this.#fanOut = new FanOut(this, this.#rights, deps)
+    this.#fanOut = new FanOut(this, this.rights, deps)
   }
 
   hears(uid: UserId, what: string): boolean {
@@ -82,16 +82,11 @@ export class ProxyTopic {
     return this.#cursor ?? 0
   }
 
-  /** Does the user have all these rights, as far as the stream has said? */
-  hasRight(uid: UserId, bits: number): boolean {
-    return this.#rights.has(uid, bits)
-  }
-
   // --- who listens ---
 
   /** The owner lets the user in with these rights. What still waits here about them is older. */
   grant(uid: UserId, want: number, given: number, reader: boolean): void {
-    const turns = this.#rights.set(uid, want, given, true, reader)
+    const turns = this.rights.set(uid, want, given, true, reader)
     const others = turns ? this.sessions.ofUser(uid) : []
     for (const other of others) other.asChan ||= reader // they may be of the user's time as a member
     this.#fanOut.pauseOrGoOn(others)
@@ -143,7 +138,7 @@ export class ProxyTopic {
   leave(sid: SessionId): Attachment | undefined {
     const attachment = this.sessions.get(sid)
     this.sessions.delete(sid)
-    this.#rights.trim(this.sessions.size + this.watchers.size, () => this.#users())
+    this.rights.trim(this.sessions.size + this.watchers.size, () => this.#users())
     if (!this.#hasReaders()) this.#present.forget()
     if (this.isIdle) this.#deps.idle(this)
     return attachment
@@ -187,7 +182,7 @@ export class ProxyTopic {
     for (const [uid, want, given, member, reader] of modes) {
       this.#modes(uid, want, given, member, reader)
       if (this.watchers.has(uid)) this.#known.confirm(uid)
-      if (!this.#rights.has(uid, J)) this.#evict({ kind: 'evict', uid, unsub: false })
+      if (!this.rights.has(uid, J)) this.#evict({ kind: 'evict', uid, unsub: false })
     }
     const from = (this.#cursor ??= seq)
     if (seq > from) {
@@ -303,7 +298,7 @@ export class ProxyTopic {
   #isRead(): boolean {
     if (this.watchers.size > 0) return true
     for (const attachment of this.sessions.values()) {
-      if (!attachment.live || this.#rights.mayRead(attachment)) return true
+      if (!attachment.live || this.rights.mayRead(attachment)) return true
     }
     return false
   }
@@ -389,8 +384,8 @@ export class ProxyTopic {
   }
 
   #modes(uid: UserId, want: number, given: number, member: boolean, reader: boolean): void {
-    const changed = this.#rights.reads(uid) !== reader
-    const turns = this.#rights.set(uid, want, given, member, reader)
+    const changed = this.rights.reads(uid) !== reader
+    const turns = this.rights.set(uid, want, given, member, reader)
     if (turns) this.#fanOut.pauseOrGoOn(this.sessions.ofUser(uid))
     if ((this.name as string) === uid) this.#deps.ownRights(uid, want & given)
     if (!changed || !member) return

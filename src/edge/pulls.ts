@@ -184,7 +184,7 @@ export class Pulls {
     // The user has lost the right at the owner, and the stream will say so at the right place. Only
     // then may the denied messages be skipped. Otherwise the reader would see later messages
     // without earlier ones.
-    const isEarly = page === 'denied' && pull.topic.hasRight(pull.attachment.uid, J | R)
+    const isEarly = page === 'denied' && pull.topic.rights.has(pull.attachment.uid, J | R)
     if (page === 'no-answer' || isEarly) return this.#rest(sid)
     if (page === 'too-large') {
       pull.size = Math.max(1, Math.floor(pull.size / 2))

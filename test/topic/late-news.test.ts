@@ -262,3 +262,22 @@ test.for(ways)('who has begun a chat unheard is shown online when %s', async (wa
   await unheard(world, () => admin.sub(chat), way)
   expect(onMe.pres('on').filter(({ src }) => src === admin.uid)).toHaveLength(1)
 })
+
+test.for(ways)('rights that changed unheard are told once and in full when %s', async (way) => {
+  const { world, admin, reader, onMe } = await listScene()
+  const give = (mode: string) => admin.ask(group, { kind: 'set', sub: { user: reader.uid, mode } })
+  await unheard(world, () => give('JRP'), way)
+  await unheard(world, async () => {}, ways[1])
+  const dacs = { want: 'JRWPS', given: 'JRP' }
+  expect(reader.pres('acs')).toEqual([{ topic: group, what: 'acs', dacs }])
+  expect(onMe.pres('acs')).toEqual([{ topic: 'me', src: group, what: 'acs', dacs }])
+})
+
+test('who has blocked a topic unheard is told that, but not what others do there', async () => {
+  const { world, admin, reader, elsewhere, onMe } = await listScene()
+  await unheard(world, () => elsewhere.ask(group, { kind: 'set', sub: { mode: 'RW' } }))
+  await unheard(world, () =>
+    admin.ask(group, { kind: 'set', sub: { user: reader.uid, mode: 'JRP' } }),
+  )
+  expect(onMe.pres('acs')).toMatchObject([{ dacs: { want: 'RW' } }])
+})

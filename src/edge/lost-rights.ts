@@ -1,0 +1,42 @@
+import { J, P } from '../chat/access-mode.ts'
+import { dacsOf, pres } from '../chat/turn.ts'
+import { kindOf } from '../ids/topic-name.ts'
+import type { MemberModes } from '../wire/topic-messages.ts'
+import type { ProxyTopic } from './proxy-topic.ts'
+
+/**
+ * Tells users what a change of their rights would have told them, if its news were lost with a link or an owner. To be called
+ * before the proxy takes the rights in the answer to its report.
+ */
+export function tellLostRights(proxy: ProxyTopic, all: readonly MemberModes[]): void {
+  const kind = kindOf(proxy.name)
+  if (kind !== 'p2p' && kind !== 'grp') return
+  for (const modes of all) {
+    const [, , , isMember] = modes
+    if (!isMember) continue
+    tellRights(proxy, modes)
+    repeatLastOff(proxy, modes)
+  }
+}
+
+/** In full: apps apply each `acs` to the rights that they know, so no later one would mend them. */
+function tellRights(proxy: ProxyTopic, [uid, want, given]: MemberModes): void {
+  const known = proxy.rights.of(uid)
+  if (known === undefined) return
+  // Who blocks a topic hears nothing of what others do there.
+  if (known.want === want && (known.given === given || (want & J) === 0)) return
+  const news = { onlyUser: uid, dacs: dacsOf(undefined, { want, given }) }
+  proxy.receive(pres('attached', 'acs', news))
+  proxy.receive(pres('watchers', 'acs', news))
+}
+
+/**
+ * Whoever hides or mutes gets a last `off`. If that is lost, what owners repeat does not reach them any more. So it is said here,
+ * whoever is online: otherwise it would tell that.
+ */
+function repeatLastOff(proxy: ProxyTopic, [uid, want, given]: MemberModes): void {
+  const watcher = proxy.watchers.get(uid)
+  if (watcher === undefined || !proxy.rights.has(uid, J | P)) return
+  if (watcher[2] === 'hidden' || (want & given & (J | P)) !== (J | P))
+    proxy.receive(pres('watchers', 'off', { onlyUser: uid, evenAttached: true }))
+}
