@@ -236,8 +236,8 @@ export class ProxyTopic {
 
   /** Missed messages from `low` on, ascending. `more`: the page was full, so there are more. */
   caughtUp(messages: readonly DataEvent[], high: number, more: boolean, low = 0): void {
-    if (low > this.cursor + 1 && this.#hasReaders()) {
-      // A session has entered meanwhile that needs earlier messages, too.
+    if (low > this.cursor + 1 && (this.#hasReaders() || messages.length === 0)) {
+      // A session has entered meanwhile that needs earlier messages, too. Or the last one is gone, and watchers must hear of the others.
       return this.#deps.catchUp(this, this.cursor + 1, high)
     }
     for (const message of messages) {

@@ -281,3 +281,21 @@ test('who has blocked a topic unheard is told that, but not what others do there
   )
   expect(onMe.pres('acs')).toMatchObject([{ dacs: { want: 'RW' } }])
 })
+
+test.for(ways)(
+  'a missed message is told on `me` although the last is gone when %s',
+  async (way) => {
+    const { world, reader, publish, remove } = await scene()
+    await reader.ask(group, { kind: 'leave', unsub: false })
+    await reader.me()
+    await unheard(
+      world,
+      () =>
+        publish()
+          .then(publish)
+          .then(() => remove(5)),
+      way,
+    )
+    expect(reader.pres('msg')).toMatchObject([{ src: group, seq: 4 }])
+  },
+)
