@@ -40,6 +40,8 @@ export class Attachment implements Reader, KnownReader {
   isPaused = false
   /** The session was told of the delete transactions up to this one, or came after them. Null: its owner did not say. */
   clear: number | null = null
+  /** The session's own messages before this one come back to it in spite of `noecho`. */
+  #echoesBefore = 0
   /** Null until the session asks for a page. */
   deletions: HeardDeletions | null = null
   /**
@@ -159,10 +161,20 @@ export class Attachment implements Reader, KnownReader {
     if (this.#held === null && !this.isBehind) this.since = seq
   }
 
+  /** Nobody knows what has become of a publish of the session. If it is still stored, only the stream can say so. */
+  unanswered(): void {
+    this.#echoesBefore = Infinity
+  }
+
+  /** The session was told the number of its publish. Those before it are stored by now, or will never be. */
+  accepted(seq: number): void {
+    if (this.#echoesBefore === Infinity) this.#echoesBefore = seq
+  }
+
   /** Returns true if the session does not have the message yet, and counts it as delivered. */
   takes(event: DataEvent): boolean {
     if (event.seq <= this.since) return false
     this.since = event.seq
-    return event.skipSid !== this.subscriber.sid
+    return event.skipSid !== this.subscriber.sid || event.seq < this.#echoesBefore
   }
 }

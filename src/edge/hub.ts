@@ -139,7 +139,7 @@ export class Hub implements Topics {
     const attached = attachment?.live === true
     this.#proxies.acts(from)
     if (command.kind === 'pub') {
-      return this.#publishes.publish(from, request, command, attached, done)
+      return this.#publishes.publish(from, request, command, attached && attachment, done)
     }
     if (command.kind === 'leave' && !command.unsub) {
       if (kindOf(topic) === 'fnd') this.#search.forget(from.sid)

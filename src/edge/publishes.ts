@@ -13,6 +13,7 @@ import type { Clock, Counter, Metrics } from '../ports.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { Publish } from '../wire/topic-messages.ts'
 import { addressee, payerOf, principalOf } from './addressee.ts'
+import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import { EndedProducers } from './ended-producers.ts'
 import { Numbering } from './numbering.ts'
@@ -61,16 +62,16 @@ export class Publishes {
     )
   }
 
-  /** `attached`: the session is attached to the topic. Only `sys` takes publishes without it. */
+  /** `place`: where the session is attached to the topic; true if it need not be. Only `sys` takes publishes without it. */
   publish(
     from: Subscriber,
     request: TopicRequest,
     command: PubCommand,
-    attached: boolean,
+    place: Attachment | boolean,
     done: () => void,
   ): void {
     const to = addressee(from, request)
-    if (!attached && kindOf(request.topic) !== 'sys') {
+    if (place === false && kindOf(request.topic) !== 'sys') {
       from.deliver(replyMessage(to, replies.attachFirst, this.#clock.now()))
       return done()
     }
@@ -84,6 +85,7 @@ export class Publishes {
     }
     const first = numbers === null ? command.producer : numbers.producer
     let producer = first
+    const attachment = typeof place === 'object' ? place : null
     const n = numbers === null ? command.n : numbers.begin()
     this.#calls.call(
       partitionOf(request.topic, this.#count),
@@ -93,6 +95,7 @@ export class Publishes {
       (m, isLast, isDoubtful) => {
         if (m[0] === topicKinds.accepted) {
           this.#stored.add()
+          attachment?.accepted(m[2])
           this.#debts.charge(payerOf(from), (m[4] ?? 0) * work.delivery)
           // After a doubtful attempt nobody knows which one stored it.
           const repeated = m[5] === true && !isDoubtful
@@ -118,7 +121,9 @@ export class Publishes {
         return 'done'
       },
       (why) => {
-        numbers?.giveUp(n, !errors[why].definite)
+        const isUnknown = !errors[why].definite
+        numbers?.giveUp(n, isUnknown)
+        if (isUnknown) attachment?.unanswered()
         from.deliver(errorMessage(to, why, this.#clock.now()))
         done()
       },
