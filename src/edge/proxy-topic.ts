@@ -197,6 +197,7 @@ export class ProxyTopic {
   watched(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (term < this.#term) return
     for (const [uid, want, given, member, reader] of modes) {
+      if (this.#known.has(uid)) continue // the stream tells their rights, or the next report finds what it has lost
       this.#modes(uid, want, given, member, reader)
       if (this.watchers.has(uid)) this.#known.confirm(uid)
     }

@@ -202,13 +202,20 @@ test('a reader is told so of a channel by its `chn` name', async () => {
   ])
 })
 
-test('who has left unheard and is back is not told `gone`, although the list lags behind', async () => {
-  const { world, admin, reader, elsewhere, onMe } = await listScene()
+/** The reader is also in a group of another partition than their `me`. */
+async function farScene() {
+  const made = await listScene()
+  const { world, admin, reader, elsewhere } = made
   const far = [1, 2, 3, 4]
     .map((n) => grpTopic(77, n))
     .find((topic) => world.groupOf(topic) !== world.groupOf(reader.uid))!
   await admin.sub(far, { create: 'grp' }, 'new2')
   await elsewhere.sub(far)
+  return { ...made, far }
+}
+
+test('who has left unheard and is back is not told `gone`, although the list lags behind', async () => {
+  const { world, elsewhere, onMe, far } = await farScene()
   const post = world.post.bind(world)
   await unheard(world, async () => {
     await elsewhere.ask(far, { kind: 'leave', unsub: true })
@@ -271,6 +278,17 @@ test.for(ways)('rights that changed unheard are told once and in full when %s', 
   const dacs = { want: 'JRWPS', given: 'JRP' }
   expect(reader.pres('acs')).toEqual([{ topic: group, what: 'acs', dacs }])
   expect(onMe.pres('acs')).toEqual([{ topic: 'me', src: group, what: 'acs', dacs }])
+})
+
+test('they are told although the answer to a watch brings them first', async () => {
+  const { world, admin, reader, elsewhere, onMe, far } = await farScene()
+  world.groupOf(reader.uid).elect(2)
+  await elsewhere.me()
+  await unheard(world, async () => {
+    await admin.ask(far, { kind: 'set', sub: { user: reader.uid, mode: 'JRP' } })
+    await elsewhere.ask(meTopic(reader.uid), { kind: 'set', sub: { mode: 'JS' } }) // renews all watches
+  })
+  expect(onMe.pres('acs').at(-1)).toMatchObject({ src: far, dacs: { given: 'JRP' } })
 })
 
 test('who has blocked a topic unheard is told that, but not what others do there', async () => {
