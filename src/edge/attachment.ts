@@ -5,6 +5,7 @@ import { HeardDeletions } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import { HeldNews } from './held-news.ts'
 import type { KnownReader } from './member-rights.ts'
+import type { OwnNews } from './own-news.ts'
 import type { Reader } from './render.ts'
 import type { Subscriber } from './topics.ts'
 
@@ -42,6 +43,8 @@ export class Attachment implements Reader, KnownReader {
   clear: number | null = null
   /** The session's own messages before this one come back to it in spite of `noecho`. */
   #echoesBefore = 0
+  /** Null until the session asks for a change: in this topic, or on `me` in any. */
+  ownNews: OwnNews | null = null
   /** Null until the session asks for a page. */
   deletions: HeardDeletions | null = null
   /**

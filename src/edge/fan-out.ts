@@ -173,8 +173,7 @@ export class FanOut {
         if (!isAllowed && me.subscriber.isTranslated !== true) continue
         const here = this.#sessions.get(me.subscriber.sid)
         const hearsHere = here?.live === true && event.evenAttached !== true
-        const knows = hearsHere || me.subscriber.sid === event.skipSid
-        if (knows && !mayForget(me, event)) continue
+        if (hearsHere && !mayForget(me, event)) continue
         this.#tellPres(me, event, { uid, level: me.level, asChan }, true)
       }
     }
@@ -236,7 +235,6 @@ export class FanOut {
     const { uid, asChan, subscriber } = attachment
     if (event.onlyUser !== undefined && event.onlyUser !== uid) return
     if (event.exceptUser === uid) return
-    if (event.skipSid === subscriber.sid && !mayForget(attachment, event)) return
     if (!this.#rights.allows(uid, event.needs, event.anyOf)) return
     if (asChan && isPresence(event)) return
     const there = event.unlessAttachedTo
@@ -254,7 +252,14 @@ export class FanOut {
       if (subscriber.isSlow) subscriber.keep(presKey(this.#place(onMe), event), frame)
       else subscriber.deliver(frame())
     }
-    attachment.notice(tell, isUndoable(event))
+    const notice = (): void => attachment.notice(tell, isUndoable(event))
+    if (event.skipSid !== subscriber.sid || mayForget(attachment, event)) notice()
+    else if (!isOfNote(event)) attachment.ownNews?.add(this.#about(event), notice)
+  }
+
+  /** The topic whose change the news tells. `me` also tells of those that enter or leave the list. */
+  #about({ src = 'me' }: PresEvent): TopicName {
+    return kindOf(this.#name) === 'me' && src !== 'me' ? (src as TopicName) : this.#name
   }
 
   /** While news waits on `me`, the session may open the topic: it gets later messages, or joins again. The result says so. */
@@ -295,6 +300,11 @@ function mayForget(attachment: Attachment, event: PresEvent): boolean {
 /** True for news about who comes and goes. Readers of channels do not get it. */
 function isPresence({ what }: PresEvent): boolean {
   return what === 'on' || what === 'off' || what === 'ua'
+}
+
+/** True for news that a `{note}` causes. It never has an answer. */
+function isOfNote({ what }: PresEvent): boolean {
+  return what === 'read' || what === 'recv' || what === 'react'
 }
 
 /** The news that watchers would have got about a missed message. */

@@ -3,9 +3,10 @@ import { verbs } from '../chat/verbs.ts'
 import type { Claims, Command, GetQuery, UserCards, SessionId } from '../chat/command.ts'
 import type { ReplyPart } from '../chat/outcome.ts'
 import type { CtrlPart } from '../chat/replies.ts'
+import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { partitionOf } from '../ids/routing-key.ts'
-import { kindOf } from '../ids/topic-name.ts'
+import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
@@ -19,6 +20,7 @@ import type { AnswerMessage } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import { claimAlias } from './claim-alias.ts'
 import type { IsDeleted } from './heard-deletions.ts'
+import { awaitOwnNews } from './own-news.ts'
 import type { Proxies } from './proxies.ts'
 import { AwaitedPage, pageOf } from './reads.ts'
 import { errorMessage, replyMessage } from './render.ts'
@@ -90,6 +92,7 @@ export class Requests {
   ): void {
     let awaited: AwaitedPage | null = null
     const isDeleted = this.#deletedFromNow(from, request)
+    const settle = this.#awaitOwnNews(from, request)
     this.#calls.call(
       partitionOf(request.topic, this.#count),
       (call, isDoubtful) => [
@@ -116,6 +119,7 @@ export class Requests {
           return 'done'
         }
         if (m[0] !== topicKinds.answer) return 'more'
+        settle?.(m[3].some((part) => part.kind === 'ctrl' && part.code < 300) ? 'done' : 'refused')
         if (isSilent(command)) {
           this.#charge(from, command, m)
           done()
@@ -135,12 +139,9 @@ export class Requests {
           this.#withClaims(from, request, command, place, m[7], done, until, doubt)
           return 'done'
         }
-        if (isNoMember(command, m)) {
-          this.#unanswered(from, request, place, 'denied', done)
-          return 'done'
-        }
-        if (doubt && isUnknown(command, m)) {
-          this.#unanswered(from, request, place, 'no-answer', done)
+        const isDenied = isNoMember(command, m)
+        if (isDenied || (doubt && isUnknown(command, m))) {
+          this.#unanswered(from, request, place, isDenied ? 'denied' : 'no-answer', done)
           return 'done'
         }
         if (history !== undefined) awaited = new AwaitedPage(history, isDeleted)
@@ -149,11 +150,19 @@ export class Requests {
       },
       (why) => {
         if (awaited !== null) return awaited.take(undefined)
+        settle?.(errors[why].definite ? 'refused' : 'unknown')
         this.#unanswered(from, request, place, truly(why, command, isDoubted), done)
       },
       'key' in command ? 'again' : verbs[command.kind].repeat,
       payerOf(from),
     )
+  }
+
+  /** Undefined for requests that are sent again until they have an answer. */
+  #awaitOwnNews({ sid, uid }: Subscriber, { topic, command }: TopicRequest) {
+    if (verbs[command.kind].repeat !== 'once') return undefined
+    const places = [topic, meTopic(uid)].map((name) => this.#proxies.get(name)?.sessions.get(sid))
+    return awaitOwnNews(topic, [...new Set(places)])
   }
 
   /** Undefined if the request brings no messages. */

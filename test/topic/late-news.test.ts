@@ -317,18 +317,3 @@ test.for(ways)(
     expect(reader.pres('msg')).toMatchObject([{ src: group, seq: 4 }])
   },
 )
-
-test('a message that was stored after its 504 comes back in spite of `noecho`, and later ones do not', async () => {
-  const { world, admin } = await scene()
-  admin.got.length = 0
-  world.groupOf(group).commits = false
-  const late = admin.publish(group, 'late')
-  await world.settle(4_100)
-  expect(admin.answer(late)).toMatchObject({ code: 504 })
-  admin.publish(group, 'next')
-  await world.settle()
-  world.groupOf(group).commits = true
-  world.groupOf(group).commit()
-  await world.settle()
-  expect(admin.data(group)).toEqual([[4, 'late']])
-})

@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import { maxUnansweredTopics, OwnNews } from '../../src/edge/own-news.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { group, Scene } from '../conformance/topic.ts'
+
+// A session is told 504, and what it asked for happens all the same.
+
+/** Node 1 owns all. The client is on node 2, owns the group, and has written one message there. */
+async function scene() {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, 1)
+  const client = clients[0]!
+  await client.me()
+  client.publish(group, 'first')
+  await world.settle(20)
+  client.got.length = 0
+  const log = world.groupOf(group)
+  const commit = (): Promise<void> => {
+    log.commits = true
+    log.commit()
+    return world.settle()
+  }
+  return { world, client, log, commit }
+}
+
+test('a message comes back in spite of `noecho`, and the next one does not', async () => {
+  const { world, client, log, commit } = await scene()
+  log.commits = false
+  const late = client.publish(group, 'late')
+  await world.settle(4_100)
+  expect(client.answer(late)).toMatchObject({ code: 504 })
+  client.publish(group, 'next')
+  await world.settle()
+  await commit()
+  expect(client.data(group)).toEqual([[2, 'late']])
+})
+
+const changes = {
+  del: { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true },
+  gone: { kind: 'del', what: 'topic', hard: true },
+  acs: { kind: 'set', sub: { mode: 'JRWASDO' } },
+} satisfies Record<string, Command>
+const news = Object.keys(changes) as (keyof typeof changes)[]
+
+test.for(news)('the session gets its own `%s` if the commit comes late', async (what) => {
+  const { world, client, log, commit } = await scene()
+  log.commits = false
+  const id = client.send(group, changes[what])
+  await world.settle(4_100)
+  expect([client.answer(id).code, client.pres(what)]).toEqual([504, []])
+  await commit()
+  expect(client.pres(what)).toHaveLength(1)
+})
+
+test.for(news)('it gets its own `%s` if only the answer is lost', async (what) => {
+  const { world, client } = await scene()
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => m[0] === topicKinds.answer || post(from, to, m)
+  const id = client.send(group, changes[what])
+  await world.settle()
+  expect(client.pres(what)).toEqual([])
+  world.node(2).topics.nodeDown(1)
+  expect(client.answer(id)).toMatchObject({ code: 504 })
+  expect(client.pres(what)).toHaveLength(1)
+})
+
+test('it gets `gone` although it has asked again, and was refused', async () => {
+  const { world, client, log, commit } = await scene()
+  log.commits = false
+  client.send(group, changes.gone)
+  await world.settle(4_100)
+  const again = client.send(group, changes.gone)
+  await world.settle()
+  await commit()
+  expect(client.answer(again).code).toBeGreaterThan(299)
+  expect(client.pres('gone')).toHaveLength(1)
+})
+
+test('it gets no news of a later change that is answered', async () => {
+  const { world, client, log, commit } = await scene()
+  log.commits = false
+  client.send(group, changes.del)
+  await world.settle(4_100)
+  await commit()
+  expect(await client.ask(group, changes.gone)).toMatchObject({ code: 200 })
+  await world.settle()
+  expect(client.pres('gone')).toEqual([])
+})
+
+test('above the bound, the oldest change without an answer is forgotten', () => {
+  const own = new OwnNews()
+  const topics = Array.from({ length: maxUnansweredTopics + 1 }, (_, n) => grpTopic(1, n))
+  for (const topic of topics) own.begin(topic)('unknown')
+  const told: string[] = []
+  for (const topic of topics) own.add(topic, () => told.push(topic))
+  expect(told).toEqual(topics.slice(1))
+})
