@@ -5,7 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 
 /** The members who are attached to a group, as far as the sessions of this node were told. */
 export class PresentMembers {
-  /** Null while no session is here. */
+  /** Null while no session is here, and until the owner's first list. */
   #uids: Set<UserId> | null = null
 
   /** Those of them whom some session takes for gone. Null: none. */
@@ -18,7 +18,7 @@ export class PresentMembers {
 
   /** A session was shown that the member is not here. If the next list has them, they are announced again. */
   doubt(uid: UserId): void {
-    if (this.#uids?.has(uid) === true) (this.#doubted ??= new Set()).add(uid)
+    if (this.#uids?.has(uid) !== false) (this.#doubted ??= new Set()).add(uid)
   }
 
   /** Takes note of what sessions are told. */
@@ -34,12 +34,12 @@ export class PresentMembers {
    * told now. `hasSessions`: some are here.
    */
   compare(present: readonly UserId[], hasSessions: boolean): readonly PresEvent[] {
-    const before = hasSessions ? this.#uids : null
     const now = new Set(present)
+    const before = this.#uids ?? now // the sessions know it from their own lists
     this.#uids = now
     const doubted = this.#doubted
     this.#doubted = null
-    if (before === null) return []
+    if (!hasSessions) return []
     const gone = [...before].filter((uid) => !now.has(uid))
     const come = present.filter((uid) => !before.has(uid) || doubted?.has(uid) === true)
     sometimes(gone.length + come.length > 0, 'topic: somebody came or went with an owner')

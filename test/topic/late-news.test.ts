@@ -317,3 +317,21 @@ test.for(ways)(
     expect(reader.pres('msg')).toMatchObject([{ src: group, seq: 4 }])
   },
 )
+
+test('the first session of a node hears who is there, if the list of a new owner did not show them', async () => {
+  const { world, admin, reader } = await scene()
+  await reader.me()
+  await reader.ask(group, { kind: 'leave', unsub: false })
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => {
+    if (m[0] !== topicKinds.events) return post(from, to, m)
+    world.time.after(20, () => post(from, to, m)) // behind the answer
+    return true
+  }
+  const id = reader.send(group, { kind: 'sub', get: { what: ['sub'] } })
+  world.groupOf(group).elect(2)
+  await world.settle(2_000)
+  const { sub } = reader.got.find(({ meta }) => meta?.id === id).meta
+  expect(sub.filter(({ online }: { online?: true }) => online)).toEqual([])
+  expect(reader.pres('on')).toContainEqual({ topic: group, src: admin.uid, what: 'on' })
+})
