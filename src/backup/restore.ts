@@ -1,4 +1,4 @@
-import { leapRows } from '../chat/leap.ts'
+import { leapAfter, leapRows } from '../chat/leap.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { someAtOnce } from '../limits.ts'
 import { effectBytes, encodeEffects } from '../partition/effect.ts'
@@ -34,20 +34,6 @@ export interface RestoreOptions {
 
 /** Rows that go into one Raft entry, bytes. */
 const entryBytes = 1024 * 1024
-/** A topic may have got so many messages in each second of the first week since the backup. */
-const numbersPerSecond = 100
-const weekS = 7 * 86_400
-const leastLeap = 1_000_000
-
-/**
- * How many numbers each topic leaves out: more than it can have used since the backup, so that whoever has seen later
- * messages does not take new ones for old. After a week it grows by one a second, or a month would take all numbers of every
- * topic (chat/last-seq.ts). It must still grow: clients may have seen the numbers of an earlier restore of this backup.
- */
-export function leapAfter(at: number, now: number): number {
-  const ageS = Math.max(0, Math.ceil((now - at) / 1_000))
-  return leastLeap + numbersPerSecond * Math.min(ageS, weekS) + Math.max(0, ageS - weekS)
-}
 
 /**
  * Writes a backup into an empty cluster. Returns what it has written. The cluster serves nobody until it is told to finish.

@@ -18,6 +18,21 @@ export interface Leap {
   readonly now: number
 }
 
+/** A topic may have got so many messages in each second of the first week since the backup. */
+const numbersPerSecond = 100
+const weekS = 7 * 86_400
+const leastLeap = 1_000_000
+
+/**
+ * How many numbers each topic leaves out: more than it can have used since the backup, so that whoever has seen later
+ * messages does not take new ones for old. After a week it grows by one a second, or a month would take all numbers of every
+ * topic (last-seq.ts). It must still grow: clients may have seen the numbers of an earlier restore of this backup.
+ */
+export function leapAfter(at: number, now: number): number {
+  const ageS = Math.max(0, Math.ceil((now - at) / 1_000))
+  return leastLeap + numbersPerSecond * Math.min(ageS, weekS) + Math.max(0, ageS - weekS)
+}
+
 /**
  * The rows of a topic or user that change when they are restored from a backup. Clients may have seen
  * more than the backup has, and ask for what came after that. So the numbers of a topic go on behind

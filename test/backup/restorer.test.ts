@@ -5,7 +5,6 @@ import { rowsIn } from '../../src/backup/row-facts.ts'
 import { completeMark, Restorer } from '../../src/backup/restorer.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { ChangedRows } from '../../src/backup/changed-rows.ts'
-import { leapAfter } from '../../src/backup/restore.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
@@ -231,14 +230,6 @@ describe('a restore', () => {
     const [, occupied] = await settled(restorer.prepare('backup 1'))
     expect(occupied.length).toBeGreaterThan(0)
   })
-})
-
-test('the leap covers 100 messages a second for a week since the backup, and one after that', () => {
-  const day = 86_400_000
-  expect(leapAfter(0, 0)).toBe(1_000_000)
-  expect(leapAfter(0, day)).toBe(1_000_000 + 8_640_000)
-  expect(leapAfter(0, 365 * day)).toBe(1_000_000 + 7 * 8_640_000 + 358 * 86_400)
-  expect(leapAfter(day, 0)).toBe(1_000_000)
 })
 
 test.for([3, 7, 12, 40])('a restore finds each leader among %i nodes', async (count) => {

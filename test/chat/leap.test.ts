@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Row } from '../../src/chat/entity.ts'
-import { leapRows } from '../../src/chat/leap.ts'
+import { leapAfter, leapRows } from '../../src/chat/leap.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { withoutSpans } from '../../src/chat/seq-ranges.ts'
@@ -50,6 +50,14 @@ const seqs = (w: World) =>
   [...(w.rows.get(team)?.values() ?? [])]
     .filter((row) => row.table === tables.messages)
     .map((row) => numberFromKey(row.key))
+
+test('the leap covers 100 messages a second for a week since the backup, and one after that', () => {
+  const day = 86_400_000
+  expect(leapAfter(0, 0)).toBe(1_000_000)
+  expect(leapAfter(0, day)).toBe(1_000_000 + 8_640_000)
+  expect(leapAfter(0, 365 * day)).toBe(1_000_000 + 7 * 8_640_000 + 358 * 86_400)
+  expect(leapAfter(day, 0)).toBe(1_000_000)
+})
 
 test('numbers go on behind the leap, and a reader learns that there is nothing in between', () => {
   const w = restored()
