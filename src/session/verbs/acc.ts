@@ -90,6 +90,7 @@ export const acc: VerbHandler = {
     if (isRefusal(from)) return from
     const uid = body.user ? parseUserId(body.user) : from.uid
     if (uid === null) return malformed('user is an id as usr…, or new')
+    if (uid !== from.uid && from.level !== 'root') return refusal('denied')
     const isOwn = uid === session.uid && from.uid === session.uid
     if (!isOwn || body.status || body.authlevel) return administerAccount(session, uid, body)
     if (body.scheme?.toLowerCase() === 'basic') return changePassword(session, id, body)
