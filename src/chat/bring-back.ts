@@ -4,7 +4,7 @@ import { O, fullMode } from './access-mode.ts'
 import { audited } from './audit.ts'
 import type { EntityResult, Env, Row } from './entity.ts'
 import type { Fact } from './fact.ts'
-import { leapRows } from './leap.ts'
+import { leapAfter, leapRows } from './leap.ts'
 import { decodeMember, encodeMember } from './member.ts'
 import { Members } from './members.ts'
 import { nobody } from './moderate.ts'
@@ -90,12 +90,16 @@ export function bringBackTopic(
   const reactions = all.filter(isOfReactions)
   const rows = all.filter((row) => !isOfReactions(row))
   const saved = new TopicState(name, rows).head
-  const by = Math.max(head.seq - saved.seq, head.deletions - saved.deletions, 0) + 1
+  // A topic that this cluster has never had may have gone on in a lost one, and nobody knows how far.
+  const by = isNew
+    ? leapAfter(saved.touched, env.now)
+    : Math.max(head.seq - saved.seq, head.deletions - saved.deletions, 0) + 1
+  const leap = { by, isExact: !isNew, now: env.now }
   const kept = new Map<string, Row>()
   // What was published since then must not be taken twice, so these rows stay as they are now.
   const staying: readonly number[] = isNew ? [] : [tables.producer, tables.sentKey]
   for (const row of rows) if (!staying.includes(row.table)) kept.set(keyOf(row), row)
-  for (const { table, key, value } of leapRows(name, rows, { by, isExact: true, now: env.now })) {
+  for (const { table, key, value } of leapRows(name, rows, leap)) {
     if (value === null) kept.delete(keyOf({ table, key }))
     else kept.set(keyOf({ table, key }), { table, key, value })
   }

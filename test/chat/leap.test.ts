@@ -198,3 +198,13 @@ test('nor for a deleted one that the lost cluster had brought back, too', () => 
   lost.ask(ben, { kind: 'restore-account', rows, claimed: [], admin: 'root' })
   expectNoLostSerial(w, lost, ben, rows)
 })
+
+test('a topic that comes from a later backup leaps, too: the lost cluster has gone on with it', () => {
+  const lost = people()
+  const w = restoredFrom(lost)
+  lost.run(anna, team, { kind: 'sub', create: 'grp' })
+  lost.run(anna, team, pub('in the later backup'))
+  const rows = [...lost.rows.get(team)!.values()].filter((row) => row.table < tables.messages)
+  w.ask(team, { kind: 'restore-topic', rows, claimed: [], admin: 'root' })
+  expect(firstSeq(w, team)).toBeGreaterThan(usual)
+})
