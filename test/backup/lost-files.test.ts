@@ -16,12 +16,16 @@ import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
 import { openRepository } from '../../src/cli/commands/backup-place.ts'
 import { program } from '../../src/cli/program.ts'
 import { blockBytes } from '../../src/files/copy-format.ts'
+import { groupPrefix } from '../../src/ids/group-id.ts'
 import { startNode } from '../../src/node/start-node.ts'
 import { realClock } from '../../src/node/system.ts'
+import { counterValue, inboxKey } from '../../src/partition/rows.ts'
+import { noMetrics } from '../../src/ports.ts'
+import { LevelStore } from '../../src/store/level-store.ts'
 
 // From the command line to a node in this process.
 
-async function begin() {
+async function beginEmpty() {
   const data = mkdtempSync(join(tmpdir(), 'flotilla-lost-'))
   const start = () => startNode({ data, options: { 'log-level': 'error' } })
   let node = await start()
@@ -30,10 +34,35 @@ async function begin() {
     await node.close()
     rmSync(data, { recursive: true })
   })
-  const authorization = `Bearer ${await node.newAppKey()}`
+  const printed = vi.spyOn(process.stdout, 'write').mockImplementation(() => true)
+  /** For commands that ask no node. */
+  const offline = async (...words: string[]): Promise<unknown> => {
+    await program([...words, '--json']).parseAsync()
+    return JSON.parse(String(printed.mock.lastCall![0]))
+  }
+  return {
+    data,
+    node: () => node,
+    /** `between` gets the folder of the store. */
+    restart: async <T>(between: (store: string) => T) => {
+      await node.close()
+      const result = await between(join(data, 'data'))
+      node = await start()
+      return result
+    },
+    offline,
+    flotilla: (...words: string[]) =>
+      offline(...words, '--admin', node.admin, '--secret-file', join(data, 'secret')),
+  }
+}
+
+/** With one user. */
+async function begin() {
+  const { data, node, ...commands } = await beginEmpty()
+  const authorization = `Bearer ${await node().newAppKey()}`
   const post = async (path: string, body: string, type = 'application/json') => {
     const headers = { authorization, 'content-type': type }
-    const answer = await fetch(`http://${node.api}/v1${path}`, { method: 'POST', headers, body })
+    const answer = await fetch(`http://${node().api}/v1${path}`, { method: 'POST', headers, body })
     return (await answer.json()) as { url: string; token: string }
   }
   await post('/users', '{"externalId":"shop:1"}')
@@ -43,34 +72,19 @@ async function begin() {
     const copy = copies.find((it) => it.isFile() && url.includes(it.name))!
     return join(copy.parentPath, copy.name)
   }
-  const printed = vi.spyOn(process.stdout, 'write').mockImplementation(() => true)
-  /** For commands that ask no node. */
-  const offline = async (...words: string[]): Promise<unknown> => {
-    await program([...words, '--json']).parseAsync()
-    return JSON.parse(String(printed.mock.lastCall![0]))
-  }
   return {
+    ...commands,
     place: join(data, 'backups'),
     upload: async (text: string) => (await post('/users/shop:1/files', text, 'text/plain')).url,
     /** The content, or the status if there is none. */
     download: async (url: string) => {
-      const headers = { 'x-tinode-apikey': node.apiKey, 'x-tinode-auth': `Token ${token}` }
-      const answer = await fetch(`http://${node.client}${url}`, { headers })
+      const headers = { 'x-tinode-apikey': node().apiKey, 'x-tinode-auth': `Token ${token}` }
+      const answer = await fetch(`http://${node().client}${url}`, { headers })
       const text = await answer.text()
       return answer.ok ? text : answer.status
     },
-    /** `between` gets the folder of the store. */
-    restart: async <T>(between: (store: string) => T) => {
-      await node.close()
-      const result = await between(join(data, 'data'))
-      node = await start()
-      return result
-    },
     copyOf,
     lose: (url: string) => rmSync(copyOf(url)),
-    offline,
-    flotilla: (...words: string[]) =>
-      offline(...words, '--admin', node.admin, '--secret-file', join(data, 'secret')),
   }
 }
 
@@ -168,6 +182,23 @@ test('a backup of a damaged store says so, and is restored only by its id', asyn
   await expect(restore('--user', 'ann')).rejects.toThrow('Name the backup')
   await expect(restore(backups[1]!.id)).rejects.toThrow('not empty')
   expect(await restore('--files')).toMatchObject({ faults: [] })
+})
+
+test('a backup of a cluster that has once lost something is restored by its id', async () => {
+  const { place, restart, flotilla } = await begin()
+  await restart(async (folder) => {
+    const store = await LevelStore.open(folder, { onFatal: () => {}, metrics: noMetrics })
+    // Partition 1 has taken messages that partition 2 has forgotten.
+    const key = Buffer.concat([groupPrefix(1), inboxKey(2)])
+    await store.write([{ key, value: counterValue(9) }])
+    await store.close()
+  })
+  const { id } = (await flotilla('backup', 'create', place)) as BackupManifest
+  const empty = await beginEmpty()
+  const restore = (...words: string[]) => empty.flotilla('backup', 'restore', place, ...words)
+  await expect(restore()).rejects.toThrow(/does not fit together.*name its id/)
+  await expect(restore(id)).rejects.toThrow('The restore has finished')
+  expect(await empty.flotilla('users', 'show', 'shop:1')).toMatchObject({ state: 'ok' })
 })
 
 test('a backup that is saved does not fail because the node is slow to tell its status', async () => {

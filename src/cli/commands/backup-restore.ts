@@ -96,7 +96,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const { place, id, json, leap, 'key-file': keyFile, ...where } = options
     const line = new ProgressLine()
     const began = Date.now()
-    const { manifest, counts, damaged } = await explained(async () => {
+    const { manifest, counts, damaged, misfits } = await explained(async () => {
       const from = openRepository(place, keyFile)
       const found = await from.named(id, realClock)
       acceptRows(found, id)
@@ -114,13 +114,14 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
         shownOn(line),
         places,
       )
-      refuseFaults(found, faults)
+      // If a cluster has once lost something, none of its backups may ever fit together again.
+      if (id === 'latest') refuseFaults(found, faults)
       tellWrongFiles(wrongFiles)
       tellDamagedFiles(damagedFiles)
       const options = { places, leap, now: began }
       const counts = await restoreBackup(usable, from, to, options, shownOn(line))
       await to.finish()
-      return { manifest: usable, counts, damaged: damagedFiles }
+      return { manifest: usable, counts, damaged: damagedFiles, misfits: faults }
     })
     line.end()
     const tookMs = Date.now() - began
@@ -128,6 +129,8 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     if (json) printJson({ id: manifest.id, ...counts, ...files, tookMs })
     else say(`${manifest.id} is restored: ${contentOf(counts)} in ${(tookMs / 1_000).toFixed(1)} s`)
     if (!json) tellUnreadable(manifest)
+    if (id !== 'latest')
+      refuseFaults(manifest, misfits, 'The restore has finished, so do not repeat it')
     refuseDamagedFiles(damaged, allBut)
   },
 }

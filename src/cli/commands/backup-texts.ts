@@ -178,10 +178,14 @@ export function stillThereText(unusable: ReadonlyMap<string, string>): string {
 export function refuseFaults(
   { id, isRescued = false }: BackupManifest,
   faults: readonly string[],
+  cure = 'After a rescue or accept-loss that may stay so. It is restored all the same if you name its id',
 ): void {
   if (faults.length === 0) return
   if (isRescued) return say(`some things were lost with the other nodes:\n${firstFaults(faults)}`)
-  throw new CommandFailed('violated', `${id} does not fit together:\n${firstFaults(faults)}`)
+  throw new CommandFailed(
+    'violated',
+    `${id} does not fit together. ${cure}:\n${firstFaults(faults)}`,
+  )
 }
 
 export function firstFaults(faults: readonly string[]): string {
