@@ -37,7 +37,7 @@ export class IncomingFacts {
     done: (upTo: number | null) => void,
     committed: (entity: string, result: EntityResult) => void,
   ): void {
-    inbox.take(source, messages, done, ({ counter, item }, sink, evaluated) => {
+    inbox.take(source, messages, done, ({ counter, item }, sink, evaluated, missed) => {
       const key = `${source} ${counter}`
       this.#evaluate({
         name: item.to,
@@ -45,6 +45,8 @@ export class IncomingFacts {
         sink: {
           released: (result, receipts, after) => {
             this.#broken.delete(key)
+            // Only now: an owner that was deposed misses messages, too, but commits nothing.
+            if (missed > 0) this.#tellMissed(source, missed)
             committed(item.to, result)
             sink.released(result, receipts, after)
           },
@@ -62,6 +64,15 @@ export class IncomingFacts {
         },
       })
     })
+  }
+
+  #tellMissed(source: GroupId, missed: number): void {
+    const cure =
+      'see accept-loss in docs/operating/running.md; if you have not used it, report a bug'
+    this.#logger.error(
+      { partition: this.#partition, source, missed, cure },
+      'messages from another partition were lost: this one goes on behind them',
+    )
   }
 
   #putAside(key: string, { to, fact }: OutboxItem): void {

@@ -8,12 +8,13 @@ import { counterValue, inboxKey } from './rows.ts'
 
 /**
  * Evaluates one message, and calls `evaluated` when that is done. The outcome follows after the
- * commit.
+ * commit. `missed`: so many messages before it will never come.
  */
 export type ApplyFact = (
   message: OutboxMessage,
   sink: Sink<EntityResult>,
   evaluated: () => void,
+  missed: number,
 ) => void
 
 interface Delivery {
@@ -49,8 +50,11 @@ export class Inbox {
 
   /**
    * Evaluates the new ones among `messages`. `done(counter)`: all up to there are committed.
-   * `done(null)`: send again, because another delivery of that source is under way, a message
-   * before these is missing, or this node is not the owner any more.
+   * `done(null)`: send again, because another delivery of that source is under way, or this node is
+   * not the owner any more.
+   *
+   * A source always begins with the first message that it still has. So one that is missing before
+   * it was lost, as by `accept-loss`, and waiting for it would hold up all others for ever.
    */
   take(
     source: GroupId,
@@ -71,10 +75,6 @@ export class Inbox {
       const last = this.#last.get(source) ?? 0
       delivery.at++
       if (message.counter <= last) continue
-      if (message.counter !== last + 1) {
-        delivery.failed = true
-        continue
-      }
       delivery.open++
       let now = true
       let evaluated = false
@@ -86,10 +86,11 @@ export class Inbox {
           this.#close(source, delivery)
         },
       }
-      rule(message, sink, () => {
+      const goOn = (): void => {
         evaluated = true
         if (!now) this.#next(source, delivery, rule)
-      })
+      }
+      rule(message, sink, goOn, message.counter - last - 1)
       now = false
       if (!evaluated) return // its entity is being read, or it was refused
     }

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import type { Effect } from '../../src/partition/effect.ts'
 import { partitionMemory } from '../../src/partition/entity-memory.ts'
-import { noMetrics } from '../../src/ports.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { IncomingFacts } from '../../src/partition/facts.ts'
 import { Inbox } from '../../src/partition/inbox.ts'
 import { Outbox } from '../../src/partition/outbox.ts'
 import type { OutboxMessage } from '../../src/chat/outcome.ts'
@@ -193,11 +194,26 @@ test('a message that was taken before is not evaluated again', () => {
   expect(rules).toEqual([])
 })
 
-test('a message after a missing one is not taken', () => {
-  const { made, rules, take } = inbox()
+test('a partition that has lost messages which it had taken goes on behind them, and says so once', () => {
+  const said: object[] = []
+  const logger = { ...silentLogger, error: (fields: object) => void said.push(fields) }
+  const facts = new IncomingFacts(target, logger, (it) => {
+    it.also?.([])
+    it.sink.released({ response: null, events: [], outbox: [] }, [], 0)
+  })
+  const made = new Inbox()
   made.restore(7, 3)
-  expect(take([5])).toEqual([null])
-  expect(rules).toEqual([])
+  const messages = [6, 7].map((counter) => ({ counter, item: item(counter) }))
+  const done: unknown[] = []
+  facts.take(
+    made,
+    7,
+    messages,
+    (upTo) => done.push(upTo),
+    (entity) => done.push(entity),
+  )
+  expect(done).toEqual([item(6).to, item(7).to, 7])
+  expect(said).toMatchObject([{ partition: target, source: 7, missed: 2 }])
 })
 
 test('a second delivery of the same source waits for the first', () => {
