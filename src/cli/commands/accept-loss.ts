@@ -72,6 +72,12 @@ export const acceptLossCommand: CommandModule<object, LossArguments> = {
         `The store may have lost writes, too, as by a loss of power. In these groups rows may be missing also before that entry: ${doubtful.join(', ')}. A backup is whole.`,
       )
     }
+    say(
+      'Logins that had been ended may be valid again: run flotilla secret rotate when the node is up.',
+    )
+    say(
+      'If the cluster has other data nodes: take a backup then, and restore it into a new cluster (docs/operating/running.md).',
+    )
     say('If the cluster has edges: remove them and let new ones join. They know of what is lost.')
   },
 }
