@@ -38,6 +38,8 @@ export interface Vitals extends Readiness {
   readonly clockLeapMs?: number
   /** The busiest topics that this node owns, while somebody watches. Missing: its version does not say it. */
   readonly busiest?: readonly BusyTopic[]
+  /** As in NodeStatus. Nodes up to 0.3.22 do not say it. */
+  readonly damage?: string | undefined
 }
 
 /** A topic that gets many messages. */
@@ -55,6 +57,10 @@ export interface MemberVitals {
   readonly vitals: Vitals | null
 }
 
+/** Everybody who asks within this time gets the same report, ms, so that many watchers cost as much as one. */
+export const vitalsSharedMs = 400
+
 export interface VitalsReport {
+  /** In the order in which they have joined. */
   readonly nodes: readonly MemberVitals[]
 }

@@ -28,8 +28,8 @@ export interface BackupSource {
   readonly partitions: number
   /** Rows in the order of their keys, without the partition's prefix. */
   rows(partition: GroupId): AsyncIterable<readonly Effect[]>
-  /** Damage with which a store behind the rows has gone on. Ask after they are read: that read may find it. */
-  damage?(): Promise<string | undefined>
+  /** Damage with which a store behind the rows has gone on. Ask after they are read: that read may find it. `before`: that of the last backup. */
+  damage?(before?: string): Promise<string | undefined>
   /** Parts of a file. They end early if it cannot be read. */
   file(file: FileId, facts: FileFacts): AsyncIterable<Buffer>
   /**
@@ -104,7 +104,7 @@ export async function createBackup(
     listener.progress(counts, ++done, partitions.length)
   })
   refuseEmpty(counts, before, to)
-  const damage = await source.damage?.()
+  const damage = await source.damage?.(before?.damage)
   const wanted = [...found.values()].filter((file) => !isErasedFile(file, erased))
   const { files, missingFiles } = await storeFiles(wanted, {
     source,
@@ -255,4 +255,10 @@ async function copyFile(
   const isRight = await readIntact(source.file(id, facts), facts, keep)
   const { size, type, hash } = facts
   return isRight ? { id, size, type, hash, chunks } : null
+}
+
+/** The `damage` of the newest backup up to that moment. */
+export async function lastDamage(at: Repository, now: number): Promise<string | undefined> {
+  const last = (await at.ids()).findLast((id) => id <= backupId(now))
+  return last === undefined ? undefined : (await at.ifUsable(last, (it) => it))?.damage
 }

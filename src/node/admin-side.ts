@@ -45,6 +45,7 @@ export function nodeFactsOf(
     ready: () => facts.ready(),
     sessions: () => deps.clients().sessions,
     topics: () => deps.topics(),
+    store,
     members: () => {
       const state = meta.state()
       if (state === null) return [{ ...identity, role: 'data' }]

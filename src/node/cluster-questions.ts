@@ -1,6 +1,7 @@
 import type { Readiness } from '../admin/facts.ts'
 import type { MetricValues } from '../admin/metrics.ts'
 import type { HopNote, NodeNotes } from '../admin/trace.ts'
+import { vitalsSharedMs } from '../admin/vitals.ts'
 import type { MemberVitals, Vitals, VitalsReport } from '../admin/vitals.ts'
 import { isOutOfDescriptors } from '../errors.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -23,6 +24,7 @@ export interface ClusterQuestionsDeps {
   ready(): Readiness
   sessions(): number
   topics(): number
+  readonly store: Pick<Vitals, 'damage'>
   /** All members, including this node. */
   members(): readonly Member[]
   post(to: NodeIndex, message: PeerMessage): boolean
@@ -40,8 +42,6 @@ type Question = readonly ['vitals'] | readonly ['trace', TopicName]
 
 /** How long another node may take to answer, ms. */
 const answerMs = 1_000
-/** Everybody who asks within this time gets the same report, ms, so that many watchers cost as much as one. */
-const sharedMs = 400
 
 /** Asks all nodes about themselves, and answers for this one. */
 export class ClusterQuestions {
@@ -61,7 +61,7 @@ export class ClusterQuestions {
 
   vitals(): Promise<VitalsReport> {
     const now = this.#deps.clock.monotonic()
-    if (this.#last === null || now - this.#last.at > sharedMs) {
+    if (this.#last === null || now - this.#last.at > vitalsSharedMs) {
       this.#last = { at: now, report: this.#vitalsOfAll() }
     }
     return this.#last.report
@@ -113,6 +113,7 @@ export class ClusterQuestions {
   #vitals(): Vitals {
     const deps = this.#deps
     const { version, admin, metrics } = deps
+    const { damage } = deps.store
     const { user, system } = process.cpuUsage()
     return {
       ...deps.ready(),
@@ -134,6 +135,7 @@ export class ClusterQuestions {
       clockAheadMs: metrics.value('clock_ahead_seconds') * 1_000,
       clockLeapMs: metrics.value('clock_leap_seconds') * 1_000,
       busiest: deps.busy.busiest(),
+      ...(damage !== undefined && { damage }),
     }
   }
 }

@@ -59,7 +59,8 @@ async function scene(isOld = false) {
     restorationRoutes(app, { people: () => ({ restorations }) as never, refuse: () => null })
   app.get('/readyz', async () => ({ ready: true }))
   let disks: Pick<ClusterName, 'disk' | 'disks'> = {}
-  app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat', ...disks } }))
+  app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat', ...disks }, members: [] }))
+  app.get('/v1/vitals', async () => ({ nodes: [{ vitals: {} }] }))
   const secret = { version: 1 }
   app.get('/v1/secret', async () => secret)
   app.post('/v1/cuts', async () => ({ id: 'c', at: (w.now += 1_000), heldMs: 0, partitions: 1 }))

@@ -10,6 +10,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import type { VitalsReport } from '../../src/admin/vitals.ts'
 import type { BackupManifest } from '../../src/backup/manifest.ts'
 import { Repository } from '../../src/backup/repository.ts'
 import { AdminClient } from '../../src/cli/cluster/admin-client.ts'
@@ -161,6 +162,62 @@ test('the only node pushes out no backup once it has found its store damaged, un
   await restart((store) => rmSync(join(store, 'SUSPECT')))
   await create()
   expect(await ids()).toHaveLength(1)
+})
+
+/** The node passes for one that has joined later: it knows of no damage. Its true vitals are those of the first, unless that `isDown`. */
+function asLaterNode(first: { isDown: boolean }): void {
+  const part = Reflect.get(AdminClient.prototype, 'part')
+  vi.spyOn(AdminClient.prototype, 'part').mockImplementation(async function (
+    this: AdminClient,
+    ...call
+  ) {
+    const reply = await part.apply(this, call)
+    if (call[1] === '/v1/status') return { ...reply, body: { ...reply.body!, damage: undefined } }
+    if (call[1] !== '/v1/vitals') return reply
+    const [own] = (reply.body as VitalsReport).nodes
+    const nodes = [
+      { name: 'e0', role: 'edge', vitals: null },
+      { ...own, vitals: first.isDown ? null : own!.vitals },
+      { name: 'n2', role: 'data', vitals: null },
+    ]
+    return { ...reply, body: { nodes } }
+  })
+}
+
+/** The place is full when the next backup is saved. */
+function fillPlace(): void {
+  const full = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' })
+  vi.spyOn(Repository.prototype, 'save').mockRejectedValueOnce(full)
+}
+
+test('a backup through another node hears of the damage, and remembers it while the damaged one is down', async () => {
+  const { place, restart, flotilla } = await begin()
+  const create = () => flotilla('backup', 'create', place, '--keep', '1')
+  const first = { isDown: false }
+  asLaterNode(first)
+  await create()
+  await restart(damageTables)
+  await expect(create()).rejects.toThrow(/is saved, but.*checksum/)
+  first.isDown = true
+  vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  fillPlace()
+  await expect(create()).rejects.toThrow(/is saved, but.*checksum/)
+  expect(await openRepository(place, undefined).ids()).toHaveLength(3)
+})
+
+test('while the oldest node with data is down, backups are removed only from a full place', async () => {
+  const { place, flotilla } = await begin()
+  const create = () => flotilla('backup', 'create', place, '--keep', '1')
+  const said = vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
+  const first = { isDown: true }
+  asLaterNode(first)
+  await create()
+  expect(await create()).toMatchObject({ removed: [] })
+  expect(said.mock.calls.join()).toContain('n1 does not answer')
+  fillPlace()
+  expect(await create()).toMatchObject({ removed: { length: 1 } })
+  first.isDown = false
+  expect(await create()).toMatchObject({ removed: { length: 2 } })
 })
 
 test('a backup of a damaged store says so, and is restored only by its id', async () => {

@@ -23,7 +23,7 @@ test('a node that may open no file still says how it is doing', async () => {
   })
   onTestFinished(() => rss.mockRestore())
   const time = new VirtualTime()
-  const node = { self: 1, ready: () => ({}), sessions: () => 0, topics: () => 0 }
+  const node = { self: 1, ready: () => ({}), sessions: () => 0, topics: () => 0, store: {} }
   const others = { members: () => [{ index: 1 }], busy: { busiest: () => [] } }
   const system = { clock: time, timers: time, metrics: new MetricRegistry({}) }
   const deps = { ...node, ...others, ...system } as unknown as ClusterQuestionsDeps

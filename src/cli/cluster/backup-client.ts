@@ -3,6 +3,8 @@ import { Agent } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
 import { adminRefusals } from '../../admin/admin-refusals.ts'
 import type { NodeStatus } from '../../admin/facts.ts'
+import { vitalsSharedMs } from '../../admin/vitals.ts'
+import type { VitalsReport } from '../../admin/vitals.ts'
 import type { NewCut, PreparedRestore } from '../../backup/backups.ts'
 import type { BackupSource } from '../../backup/create.ts'
 import type { StoredFile } from '../../backup/manifest.ts'
@@ -65,6 +67,8 @@ export class ClusterCut implements BackupSource {
   readonly partitions: number
   /** Why files could not be read, as the node has said it last. */
   readonly fileProblems = new Map<FileId, string>()
+  /** The member that may know of damage, but did not answer when `damage` asked last. */
+  unheard: string | undefined
   readonly #path: string
   readonly #parts: ReturnType<typeof partsOf>
   readonly #touching: NodeJS.Timeout
@@ -98,9 +102,21 @@ export class ClusterCut implements BackupSource {
     }
   }
 
-  async damage(): Promise<string | undefined> {
-    const { body } = await this.#parts.call('GET', '/v1/status')
-    return (body as NodeStatus).damage
+  /** Also that of the member from which the others have their rows. While that one does not answer, `before` still holds. */
+  async damage(before?: string): Promise<string | undefined> {
+    this.unheard = undefined
+    const { damage, node, members } = (await this.#parts.call('GET', '/v1/status'))
+      .body as NodeStatus
+    if (damage !== undefined) return damage
+    // Behind an edge the only node may have found it just now, and a shared report would be older.
+    if (members.some(({ index, role }) => index === node.index && role === 'edge'))
+      await pause(vitalsSharedMs)
+    const { nodes } = (await this.#parts.call('GET', '/v1/vitals')).body as VitalsReport
+    // A node goes on with damage only while it is alone, so all others with data have joined later.
+    const oldest = nodes.find(({ role }) => role !== 'edge')
+    if (oldest?.vitals !== null) return oldest?.vitals.damage
+    this.unheard = oldest.name
+    return before
   }
 
   async *file(file: FileId, { size }: FileFacts): AsyncGenerator<Buffer> {

@@ -116,17 +116,24 @@ export function refuseMissingFiles(manifest: BackupManifest): void {
     throw new CommandFailed('failed', missingFilesText(manifest))
 }
 
-/** Empty: the node knows of no `damage`. */
+/** Empty: no node knows of `damage`. */
 export function damagedStoreText(damage: string | undefined): string {
   if (damage === undefined) return ''
-  return `the new backup is saved, but it may have wrong rows: the store of the node is damaged (${damage}). No backup is removed while that lasts. Restore one that had ended before that time: docs/operating/running.md`
+  return `the new backup is saved, but it may have wrong rows: the store of a node is damaged (${damage}). No backup is removed while that lasts. Restore one that had ended before that time: docs/operating/running.md`
 }
 
 /** For a full place. Its usual cure would cost the last sound backups. */
 export function tellKeptForDamage(damage: string | undefined): void {
   if (damage === undefined) return
   say(
-    `the store of the node is damaged (${damage}), so no backup is removed. Those from before that time may be the only sound copies: copy them away before you make room`,
+    `the store of a node is damaged (${damage}), so no backup is removed. Those from before that time may be the only sound copies: copy them away before you make room`,
+  )
+}
+
+export function tellKeptForSilence(member: string | undefined): void {
+  if (member === undefined) return
+  say(
+    `${member} does not answer, and only it could tell of a damaged store. So --keep removes nothing until the place is full. Start that node, or remove it from the cluster`,
   )
 }
 

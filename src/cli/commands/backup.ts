@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { CommandModule } from 'yargs'
-import { createBackup } from '../../backup/create.ts'
+import { createBackup, lastDamage } from '../../backup/create.ts'
 import { endingWith } from '../../backup/ending-with.ts'
 import { eraseFromAll } from '../../backup/erase.ts'
 import { backupId, futureText } from '../../backup/manifest.ts'
@@ -39,6 +39,7 @@ import {
   sizeText,
   summaryOf,
   tellKeptForDamage,
+  tellKeptForSilence,
   tellSpared,
   tellUnreadable,
   tellRotten,
@@ -77,21 +78,24 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
           const ofOthers = await backupsOfOthers(to, cluster, cut.at)
           const spared = ofOthers.map(({ id }) => id)
           const removed: string[] = []
-          const prune = async (damage: string | undefined): Promise<void> => {
-            const kept = keep === undefined || damage !== undefined ? Infinity : keep
+          const prune = async (keepsAll: boolean): Promise<void> => {
+            const kept = keep === undefined || keepsAll ? Infinity : keep
             removed.push(...(await to.prune(kept, backupId(cut.at), spared)))
           }
+          // A member that does not answer is no reason to go without new backups.
           const makeRoom = async (): Promise<void> => {
-            const damage = await cut.damage()
+            const damage = await cut.damage(await lastDamage(to, cut.at))
             tellKeptForDamage(damage)
-            await prune(damage)
+            await prune(damage !== undefined)
           }
           const create = () => createBackup(cut, to, about, shownOn(line))
           const manifest = await withRoom(create, makeRoom)
           const { erased = [], damage } = manifest
           const erasedFrom = await withRoom(() => eraseFromAll(erased, to, spared), makeRoom)
           // Also chunks that this backup, or one that broke off, has replaced to leave somebody out.
-          if (keep !== undefined || erased.length > 0) await prune(damage)
+          if (keep !== undefined || erased.length > 0)
+            await prune(damage !== undefined || cut.unheard !== undefined)
+          if (keep !== undefined && damage === undefined) tellKeptForSilence(cut.unheard)
           const faults = [
             damagedStoreText(damage),
             missingFilesText(manifest, cut.fileProblems),
