@@ -123,7 +123,8 @@ export class Publishes {
       (why) => {
         const isUnknown = !errors[why].definite
         numbers?.giveUp(n, isUnknown)
-        if (isUnknown) attachment?.unanswered()
+        // A push of goim names no sender, so its client would take the echo for a message of somebody else.
+        if (isUnknown && from.isTranslated !== true) attachment?.unanswered()
         from.deliver(errorMessage(to, why, this.#clock.now()))
         done()
       },

@@ -36,6 +36,16 @@ test('a message comes back in spite of `noecho`, and the next one does not', asy
   expect(client.data(group)).toEqual([[2, 'late']])
 })
 
+test('it does not come back to a translator, whose client could not tell that it is its own', async () => {
+  const { world, client, log, commit } = await scene()
+  Object.assign(client, { isTranslated: true })
+  log.commits = false
+  client.publish(group, 'late')
+  await world.settle(4_100)
+  await commit()
+  expect(client.data(group)).toEqual([])
+})
+
 const changes = {
   del: { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true },
   gone: { kind: 'del', what: 'topic', hard: true },
