@@ -41,7 +41,8 @@ export class Attachment implements Reader, KnownReader {
   isPaused = false
   /** The session was told of the delete transactions up to this one, or came after them. Null: its owner did not say. */
   clear: number | null = null
-  /** The session's own messages before this one come back to it in spite of `noecho`. */
+  /** The session's own messages between these two come back to it in spite of `noecho`. */
+  #echoesAfter = 0
   #echoesBefore = 0
   /** Null until the session asks for a change: in this topic, or on `me` in any. */
   ownNews: OwnNews | null = null
@@ -172,12 +173,14 @@ export class Attachment implements Reader, KnownReader {
   /** The session was told the number of its publish. Those before it are stored by now, or will never be. */
   accepted(seq: number): void {
     if (this.#echoesBefore === Infinity) this.#echoesBefore = seq
+    else if (this.#echoesBefore <= this.since) this.#echoesAfter = seq // no echo is due any more
   }
 
   /** Returns true if the session does not have the message yet, and counts it as delivered. */
   takes(event: DataEvent): boolean {
     if (event.seq <= this.since) return false
     this.since = event.seq
-    return event.skipSid !== this.subscriber.sid || event.seq < this.#echoesBefore
+    if (event.skipSid !== this.subscriber.sid) return true
+    return this.#echoesAfter < event.seq && event.seq < this.#echoesBefore
   }
 }

@@ -167,10 +167,15 @@ function missing(
   for (let seq = (stay.from ?? stay.seqs[0]!) + 1; seq < end; seq++) {
     const message = truth.messages(topic).get(seq)
     const isOwn = message?.noecho === true && message.producer === client.sid
-    if (isOwn && got.has(seq)) truth.wrong(`${client.sid} got its own ${seq} of ${topic}`)
+    if (isOwn && got.has(seq) && !hadNoAnswer(client, topic)) truth.wrong(`${client.sid} got its own ${seq} of ${topic}`)
     if (!got.has(seq) && truth.isOwed(client, topic, seq, end)) missed.push(seq)
   }
   return missed
+}
+
+/** Then its messages may come back in spite of `noecho`. */
+function hadNoAnswer({ sent }: ChaosClient, topic: TopicName): boolean {
+  return sent.some((it) => it.topic === topic && it.command.kind === 'pub' && it.code === 504)
 }
 
 /** Facts of two partitions agree: who is a member has the topic in his list, and nobody else. */

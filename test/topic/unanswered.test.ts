@@ -46,6 +46,20 @@ test('it does not come back to a translator, whose client could not tell that it
   expect(client.data(group)).toEqual([])
 })
 
+test('messages that were accepted before do not come back to a session that is behind', async () => {
+  const { world, client, log, commit } = await scene()
+  client.isSlow = true
+  client.publish(group, 'accepted')
+  await world.settle(20)
+  log.commits = false
+  client.publish(group, 'late')
+  await world.settle(4_100)
+  await commit()
+  client.ease()
+  await world.settle()
+  expect(client.data(group)).toEqual([[3, 'late']])
+})
+
 const changes = {
   del: { kind: 'del', what: 'msg', delseq: [{ low: 1 }], hard: true },
   gone: { kind: 'del', what: 'topic', hard: true },
