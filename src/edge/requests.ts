@@ -119,7 +119,7 @@ export class Requests {
           return 'done'
         }
         if (m[0] !== topicKinds.answer) return 'more'
-        settle?.(m[3].some((part) => part.kind === 'ctrl' && part.code < 300) ? 'done' : 'refused')
+        settle?.(false)
         if (isSilent(command)) {
           this.#charge(from, command, m)
           done()
@@ -150,7 +150,7 @@ export class Requests {
       },
       (why) => {
         if (awaited !== null) return awaited.take(undefined)
-        settle?.(errors[why].definite ? 'refused' : 'unknown')
+        settle?.(!errors[why].definite)
         this.#unanswered(from, request, place, truly(why, command, isDoubted), done)
       },
       'key' in command ? 'again' : verbs[command.kind].repeat,

@@ -101,21 +101,22 @@ test('it gets `gone` although it has asked again, and was refused', async () => 
   expect(client.pres('gone')).toHaveLength(1)
 })
 
-test('it gets no news of a later change that is answered', async () => {
+test.for([4_100, 3_000])('it gets `del` although it has made another change after %i ms', async (ms) => {
   const { world, client, log, commit } = await scene()
   log.commits = false
-  client.send(group, changes.del)
-  await world.settle(4_100)
+  const first = client.send(group, changes.del)
+  await world.settle(ms)
+  const second = client.send(group, changes.acs)
+  await world.settle(1_100)
   await commit()
-  expect(await client.ask(group, changes.gone)).toMatchObject({ code: 200 })
-  await world.settle()
-  expect(client.pres('gone')).toEqual([])
+  expect([client.answer(first).code, client.answer(second).code]).toEqual([504, 200])
+  expect(client.pres('del')).toHaveLength(1)
 })
 
 test('above the bound, the oldest change without an answer is forgotten', () => {
   const own = new OwnNews()
   const topics = Array.from({ length: maxUnansweredTopics + 1 }, (_, n) => grpTopic(1, n))
-  for (const topic of topics) own.begin(topic)('unknown')
+  for (const topic of topics) own.begin(topic)(true)
   const told: string[] = []
   for (const topic of topics) own.add(topic, () => told.push(topic))
   expect(told).toEqual(topics.slice(1))
