@@ -246,14 +246,16 @@ export class FanOut {
     const { subscriber } = attachment
     if (event.what === 'react' && subscriber.knowsReactions !== true) return
     const frame = (): ServerMessage => presMessage(this.#name, event, reader, onMe)
-    const isOutdated = this.#outdated(subscriber.sid, event)
+    const isOwn = event.skipSid === subscriber.sid
+    const isRepeated = isOwn && mayForget(attachment, event)
+    const isOutdated = this.#outdated(subscriber.sid, event, isRepeated)
     const tell = (): void => {
       if (isOutdated?.() === true) return
       if (subscriber.isSlow) subscriber.keep(presKey(this.#place(onMe), event), frame)
       else subscriber.deliver(frame())
     }
     const notice = (): void => attachment.notice(tell, isUndoable(event))
-    if (event.skipSid !== subscriber.sid || mayForget(attachment, event)) notice()
+    if (!isOwn || isRepeated) notice()
     else if (!isOfNote(event)) attachment.ownNews?.add(this.#about(event), notice)
   }
 
@@ -263,13 +265,13 @@ export class FanOut {
   }
 
   /** While news waits on `me`, the session may open the topic: it gets later messages, or joins again. The result says so. */
-  #outdated(sid: SessionId, event: PresEvent): (() => boolean) | undefined {
-    const { what, seq = 0, src, skipSid } = event
+  #outdated(sid: SessionId, event: PresEvent, isRepeated: boolean): (() => boolean) | undefined {
+    const { what, seq = 0, src } = event
     if (what === 'msg') return () => (this.#sessions.get(sid)?.since ?? 0) > seq
     if (what !== 'gone') return undefined
     const isAttached = (): boolean => this.#deps.isAttached(sid, src as TopicName)
-    // It may come before the eviction. But a session that has left by itself was detached at once.
-    return isAttached() && skipSid !== sid ? undefined : isAttached
+    // It may come before the eviction. But a session that knows it from an answer was detached with that.
+    return isAttached() && !isRepeated ? undefined : isAttached
   }
 
   #tellInfo(attachment: Attachment, event: InfoEvent, onMe: boolean): void {

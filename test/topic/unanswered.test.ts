@@ -3,6 +3,7 @@ import type { Command } from '../../src/chat/command.ts'
 import { maxUnansweredTopics, OwnNews } from '../../src/edge/own-news.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
+import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 
 // A session is told 504, and what it asked for happens all the same.
@@ -111,6 +112,18 @@ test.for([4_100, 3_000])('it gets `del` although it has made another change afte
   await commit()
   expect([client.answer(first).code, client.answer(second).code]).toEqual([504, 200])
   expect(client.pres('del')).toHaveLength(1)
+})
+
+test('it gets `gone` although its node has not heard yet that it is out', async () => {
+  const { world, client } = await scene()
+  const post = world.post.bind(world)
+  const isLost = (m: TopicMessage) =>
+    m[0] === topicKinds.answer || (m[0] === topicKinds.events && m[1] === group)
+  world.post = (from, to, m) => isLost(m) || post(from, to, m)
+  const id = client.send(group, changes.gone)
+  await world.settle(4_100)
+  expect(client.answer(id)).toMatchObject({ code: 504 })
+  expect(client.pres('gone')).toHaveLength(1)
 })
 
 test('above the bound, the oldest change without an answer is forgotten', () => {
