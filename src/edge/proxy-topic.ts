@@ -237,10 +237,12 @@ export class ProxyTopic {
 
   /** Missed messages from `low` on, ascending. `more`: the page was full, so there are more. */
   caughtUp(messages: readonly DataEvent[], high: number, more: boolean, low = 0): void {
-    if (low > this.cursor + 1 && (this.#hasReaders() || messages.length === 0)) {
-      // A session has entered meanwhile that needs earlier messages, too. Or the last one is gone, and watchers must hear of the others.
-      return this.#deps.catchUp(this, this.cursor + 1, high)
-    }
+    const next = this.cursor + 1
+    // A session has entered meanwhile that needs earlier messages, too.
+    if (low > next && this.#hasReaders()) return this.#deps.catchUp(this, next, high)
+    // The last ones are gone, and watchers must hear of one before them: look twice as far back.
+    if (low > next && messages.length === 0)
+      return this.#deps.catchUp(this, Math.max(next, 2 * low - high), high)
     for (const message of messages) {
       if (message.seq <= this.cursor) continue
       if (message.seq > this.cursor + 1) this.#fanOut.flush() // a run has no holes

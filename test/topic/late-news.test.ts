@@ -318,6 +318,18 @@ test.for(ways)(
   },
 )
 
+test('not all of a long gap is told for that', async () => {
+  const { world, admin, reader, remove } = await scene()
+  await reader.ask(group, { kind: 'leave', unsub: false })
+  await reader.me()
+  await unheard(world, async () => {
+    for (let n = 4; n <= 30; n++) admin.publish(group, 'text')
+    await world.settle(20)
+    for (const seq of [28, 29, 30]) await remove(seq)
+  })
+  expect(reader.pres('msg')).toMatchObject([{ seq: 27 }])
+})
+
 test('the first session of a node hears who is there, if the list of a new owner did not show them', async () => {
   const { world, admin, reader } = await scene()
   await reader.me()
