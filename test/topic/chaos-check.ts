@@ -167,7 +167,8 @@ function missing(
   for (let seq = (stay.from ?? stay.seqs[0]!) + 1; seq < end; seq++) {
     const message = truth.messages(topic).get(seq)
     const isOwn = message?.noecho === true && message.producer === client.sid
-    if (isOwn && got.has(seq) && !hadNoAnswer(client, topic)) truth.wrong(`${client.sid} got its own ${seq} of ${topic}`)
+    if (isOwn && got.has(seq) && !hadNoAnswer(client, topic))
+      truth.wrong(`${client.sid} got its own ${seq} of ${topic}`)
     if (!got.has(seq) && truth.isOwed(client, topic, seq, end)) missed.push(seq)
   }
   return missed

@@ -102,17 +102,20 @@ test('it gets `gone` although it has asked again, and was refused', async () => 
   expect(client.pres('gone')).toHaveLength(1)
 })
 
-test.for([4_100, 3_000])('it gets `del` although it has made another change after %i ms', async (ms) => {
-  const { world, client, log, commit } = await scene()
-  log.commits = false
-  const first = client.send(group, changes.del)
-  await world.settle(ms)
-  const second = client.send(group, changes.acs)
-  await world.settle(1_100)
-  await commit()
-  expect([client.answer(first).code, client.answer(second).code]).toEqual([504, 200])
-  expect(client.pres('del')).toHaveLength(1)
-})
+test.for([4_100, 3_000])(
+  'it gets `del` although it has made another change after %i ms',
+  async (ms) => {
+    const { world, client, log, commit } = await scene()
+    log.commits = false
+    const first = client.send(group, changes.del)
+    await world.settle(ms)
+    const second = client.send(group, changes.acs)
+    await world.settle(1_100)
+    await commit()
+    expect([client.answer(first).code, client.answer(second).code]).toEqual([504, 200])
+    expect(client.pres('del')).toHaveLength(1)
+  },
+)
 
 test('it gets `gone` although its node has not heard yet that it is out', async () => {
   const { world, client } = await scene()
