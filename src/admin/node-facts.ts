@@ -10,6 +10,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { confMembers } from '../meta/group-scene.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { liveMembers, roleOf } from '../meta/meta-state.ts'
+import type { NodeReport } from '../meta/node-report.ts'
 import type { UnfinishedRestore } from '../partition/restore-marks.ts'
 import type { ClusterClock } from '../peer/cluster-clock.ts'
 import type { Peers } from '../peer/peers.ts'
@@ -35,8 +36,7 @@ import type { NodeShares } from '../config/machine-limits.ts'
 import type { VitalsReport } from './vitals.ts'
 import { groupReport } from './group-report.ts'
 import { nodesReport } from './nodes-report.ts'
-import type { LedBy } from './nodes-report.ts'
-import { minorityReason } from './reach.ts'
+import { isDownForAll, minorityReason } from './reach.ts'
 
 /** A group that lags behind its leader by fewer entries counts as caught up. */
 const maxLagEntries = 1_000
@@ -81,7 +81,7 @@ export interface NodeFactsDeps {
   vitals(): Promise<VitalsReport>
   trace: NodeFacts['trace']
   /** What nodes reported lately about the groups that they lead. */
-  reports(): LedBy
+  reports(): ReadonlyMap<NodeIndex, NodeReport>
   backups(): ScheduleFacts | null
   restore(): UnfinishedRestore | null
   fileProblem(): string
@@ -152,12 +152,15 @@ export class NodeFactsReader implements NodeFacts {
     }
     if (!this.#settled) this.#look()
     const now = this.#of.clock.monotonic()
-    const leaderless = [...this.#leaderless.values()].filter(
-      (since) => !this.#settled || now - since > leaderlessMs,
+    const leaderless = [...this.#leaderless].filter(
+      ([, since]) => !this.#settled || now - since > leaderlessMs,
     )
+    // These leave the node ready.
+    const remarks: string[] = []
     if (leaderless.length > 0) {
       const have = leaderless.length === 1 ? 'group has' : 'groups have'
-      reasons.push(`${leaderless.length} ${have} no leader that this node knows of`)
+      const list = leaderless.every(([group]) => this.#isLost(group)) ? remarks : reasons
+      list.push(`${leaderless.length} ${have} no leader that this node knows of`)
     }
     const statuses = groups.statuses('active')
     const unknownLag = this.#settled && now < this.#settledAt + unknownLagMs ? Infinity : 0
@@ -179,10 +182,17 @@ export class NodeFactsReader implements NodeFacts {
     if (minority !== null) reasons.push(minority)
     const { complaint } = this.#of.clients()
     if (complaint !== null) reasons.push(complaint)
-    // It stays ready: clients must reach it to read and to delete.
-    const { reason } = this.#of.space
-    const ready = reasons.length === 0
-    return { ready, reasons: reason === null ? reasons : [...reasons, reason] }
+    // Clients must reach a node with a full disk to read and to delete.
+    if (this.#of.space.reason !== null) remarks.push(this.#of.space.reason)
+    return { ready: reasons.length === 0, reasons: [...reasons, ...remarks] }
+  }
+
+  /** Two dead nodes may share a partition with each of the others. Those must go on taking clients for all the rest. */
+  #isLost(group: GroupId): boolean {
+    if (!this.#settled || group === metaGroup) return false
+    const { groups, peers, identity } = this.#of
+    const isUp = (node: NodeIndex): boolean => node === identity.index || peers.isUp(node)
+    return isDownForAll(groups.get(group)?.status().config, isUp, this.#of.reports())
   }
 
   #minority(): string | null {

@@ -1,16 +1,19 @@
+import { metaGroup } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { isMajority } from '../majority.ts'
 import { joinedDataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
+import type { NodeReport } from '../meta/node-report.ts'
 import type { Table } from '../ring/table.ts'
 
 type IsThere = (node: NodeIndex) => boolean
+type Voters = Readonly<Record<'voters' | 'outgoing', readonly NodeIndex[]>>
 
 export interface ReachView {
   readonly self: NodeIndex
   readonly state: MetaState | null
   /** Who votes in meta, as far as this node knows. */
-  readonly conf: Readonly<Record<'voters' | 'outgoing', readonly NodeIndex[]>> | undefined
+  readonly conf: Voters | undefined
   readonly isUp: IsThere
 }
 
@@ -21,9 +24,7 @@ export interface ReachView {
 export function minorityReason({ self, state, conf, isUp }: ReachView): string | null {
   if (state === null) return null
   const isThere: IsThere = (node) => node === self || isUp(node)
-  const { voters = [], outgoing = [] } = conf ?? {}
-  const hasMeta =
-    hasMajority(voters, isThere) && (outgoing.length === 0 || hasMajority(outgoing, isThere))
+  const hasMeta = conf !== undefined && canElect(conf, isThere)
   const all = joinedDataMembers(state)
   if (hasMeta && hasMajority(all, ({ index }) => isThere(index))) return null
   if (keepsMostPartitions(state.table, isThere)) return null
@@ -35,6 +36,27 @@ export function minorityReason({ self, state, conf, isUp }: ReachView): string |
 /** True if the nodes that are there make a majority in more than half of the partitions. */
 export function keepsMostPartitions({ partitions }: Table, isThere: IsThere): boolean {
   return hasMajority(partitions, ({ replicas }) => hasMajority(replicas, isThere))
+}
+
+/**
+ * True if too many voters of the group are down, for this node and for the leader of meta. Then no other node can serve
+ * it either. `isUp` counts this node, too.
+ */
+export function isDownForAll(
+  conf: Voters | undefined,
+  isUp: IsThere,
+  reports: ReadonlyMap<NodeIndex, Pick<NodeReport, 'leads'>>,
+): boolean {
+  const meta = [...reports.values()].flatMap(({ leads }) =>
+    leads.filter(({ group }) => group === metaGroup),
+  )
+  const heard = meta.flatMap(({ members }) => members.filter(({ active }) => active))
+  const lives: IsThere = (node) => isUp(node) || heard.some((it) => it.node === node)
+  return meta.length > 0 && conf !== undefined && !canElect(conf, lives)
+}
+
+function canElect({ voters, outgoing }: Voters, isThere: IsThere): boolean {
+  return hasMajority(voters, isThere) && (outgoing.length === 0 || hasMajority(outgoing, isThere))
 }
 
 function hasMajority<T>(all: readonly T[], counts: (one: T) => boolean): boolean {

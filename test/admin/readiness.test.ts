@@ -11,6 +11,8 @@ const metaWith = (voters: number[], outgoing: number[] = []) => ({
   status: () => ({ config: { voters, outgoing } }),
 })
 
+const noLearners = { learners: [], learnersNext: [] }
+
 const well = {
   get: () => metaWith([1]),
   refilling: 0,
@@ -172,6 +174,41 @@ test.each([
   } as unknown as NodeFactsDeps)
   expect(facts.reachesMajority).toBe(isMajority)
   expect(facts.ready().reasons).toEqual(isMajority ? [] : [expect.stringContaining('a minority')])
+})
+
+/** Node 1 of five holds partition 1 with nodes 4 and 5. Node 2 leads meta. Each digit is a node. */
+test.each([
+  ['its other voters are down', '23', '23', true],
+  ['they live, and only this node does not reach them', '23', '2345', false],
+  ['one of them is there, so that they could elect', '234', '234', false],
+  ['this node does not hear the leader of meta', '3', '', false],
+])('P8: a partition of a large cluster has lost its leader: %s', (_, linked, active, ready) => {
+  const nodes = (digits: string): number[] => digits.split('').map(Number)
+  const members = nodes('12345').map((index) => ({ index, state: 'active', incarnation: disk }))
+  const partitions = ['145', '123', '134'].map((it) => ({ replicas: nodes(it) }))
+  const voters = (group: number) => nodes(group === 0 ? '123' : '145')
+  const config = (group: number) => ({ ...metaWith(voters(group)).status().config, ...noLearners })
+  const heard = members.map(({ index }) => ({ node: index, active: active.includes(`${index}`) }))
+  const leaders = well.leaders().set(1, 4)
+  const time = new VirtualTime()
+  const facts = reader({}, {
+    clock: time,
+    timers: time,
+    groups: {
+      ...well,
+      leaders: () => leaders,
+      get: (group: number) => ({ status: () => ({ config: config(group) }) }),
+    },
+    meta: { state: () => ({ members, table: { partitions } }) },
+    peers: { isUp: (node: number) => nodes(linked).includes(node) },
+    reports: () => new Map(active === '' ? [] : [[2, { leads: [{ group: 0, members: heard }] }]]),
+  } as unknown as NodeFactsDeps)
+  time.advance(1_000)
+  leaders.set(1, 0)
+  time.advance(3_000)
+  const { reasons, ...rest } = facts.ready()
+  expect(rest.ready).toBe(ready)
+  expect(reasons).toContain('1 group has no leader that this node knows of')
 })
 
 test('a node with a full disk is ready, and says so', () => {
