@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { createServer, Socket } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -77,6 +77,20 @@ test('free ports are chosen on the address from which the cluster is reached', a
   expect(ports[2]! - ports[0]!).toBe(2)
   expect(said).toContain(`flotilla serve --data ${data}`)
   expect(said).not.toContain(token)
+})
+
+test('that address is also found if the first member is down', async () => {
+  // As on another machine: connections come from an address that is not the last resort.
+  const connect = Reflect.get(Socket.prototype, 'connect')
+  vi.spyOn(Socket.prototype, 'connect').mockImplementation(function (
+    this: Socket,
+    ...args: unknown[]
+  ) {
+    Object.assign(args.flat()[0] as object, { localAddress: '127.0.0.2' })
+    return Reflect.apply(connect, this, args) as Socket
+  })
+  const data = await joinHere(wish({ members: ['127.0.0.1:1', admin.address] }))
+  expect(readMembership(data)!.self.peer).toMatch(/^127\.0\.0\.2:/)
 })
 
 /** What a node stores that was let in by one with these options. */

@@ -125,15 +125,17 @@ async function selfOf(
   turn: number,
 ): Promise<Membership['self']> {
   const before = turn === 1 ? attemptedSelf(data) : undefined
-  const known = before?.name === name ? before : await chosen(options.members[0] as string, turn)
+  const known = before?.name === name ? before : await chosen(options.members, turn)
   const { role } = options
   const zone = options.zone ?? before?.zone ?? ''
   return { ...known, ...options.addresses, name, zone, ...(role === undefined ? {} : { role }) }
 }
 
 /** Chooses free ports, on the address of this machine from which it reaches the cluster. */
-async function chosen(member: string, turn: number): Promise<Addresses> {
-  const own = (await addressTowards(member)) ?? localHost
+async function chosen(members: readonly string[], turn: number): Promise<Addresses> {
+  let own: string | undefined
+  for (const member of members) own ??= await addressTowards(member)
+  own ??= localHost
   const base = await freeBlock(3, firstPort + 100 * (turn - 1), own)
   const host = own.includes(':') ? `[${own}]` : own
   return {
