@@ -3,7 +3,7 @@ import { WaitingDeliveries } from '../../src/admin/waiting-deliveries.ts'
 import { program } from '../../src/cli/program.ts'
 
 /** How many of two partitions each node owns. Null: an older node, which owns one and does not say so. */
-let owned: readonly (number | null)[]
+let owned: readonly (number | null | 'down')[]
 
 async function replayAt(count: number | null): Promise<unknown> {
   if (count === null) return { events: 5 }
@@ -22,7 +22,11 @@ async function replayAt(count: number | null): Promise<unknown> {
 vi.mock('../../src/cli/cluster/members.ts', async (original) => ({
   ...(await original<object>()),
   askMembers: () =>
-    Promise.all(owned.map(async (it) => ({ answer: { value: await replayAt(it) } }))),
+    Promise.all(
+      owned.map(async (it) => ({
+        answer: it === 'down' ? { error: it } : { value: await replayAt(it) },
+      })),
+    ),
 }))
 
 afterEach(() => vi.restoreAllMocks())
@@ -30,6 +34,9 @@ afterEach(() => vi.restoreAllMocks())
 test.for([
   [[1, 1, 0], 'ok'],
   [[1, null], 'ok'],
+  [[1, 1, 'down'], 'ok'],
+  [[1, 0, 'down'], expect.stringContaining('These nodes replay nothing')],
+  [[null, 'down'], expect.stringContaining('These nodes replay nothing')],
   [[1, 0, 0], expect.stringContaining('Only 1 of 2 partitions')],
 ] as const)('a replay fails if it leaves out a partition: %j', async ([counts, end]) => {
   vi.spyOn(process.stdout, 'write').mockReturnValue(true)

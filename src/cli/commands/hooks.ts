@@ -121,7 +121,9 @@ const replayCommand: CommandModule<object, PeopleArguments & { readonly since: s
     const events = answers.reduce((sum, it) => sum + it.events, 0)
     if (json) printJson({ events, missing })
     else print(`${events} events are sent again, as far as the hook wants them`)
-    if (missing.length > 0) {
+    // A node that is down owns nothing once the others have taken over.
+    const seen = answers.reduce((sum, it) => sum + (it.seen ?? 0), 0)
+    if (missing.length > 0 && seen !== answers[0]?.partitions) {
       const says = `These nodes replay nothing. Say it again when they answer:\n${missing.join('\n')}`
       throw new CommandFailed('unhealthy', says)
     }
