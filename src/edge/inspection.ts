@@ -24,6 +24,8 @@ export interface ListPage<T> {
 
 /** Users, groups or files that one page looks at when few of them are wanted. */
 const maxLookedAt = 2_000
+/** Partitions that one page looks at. Each takes a round trip, also an empty one, and a command waits only for seconds. */
+const partitionsPerPage = 64
 
 /** What administrators may read without being anybody's session: nobody is told, nothing is marked as read. */
 export class Inspection {
@@ -65,9 +67,10 @@ export class Inspection {
     most: number,
   ): Promise<ListPage<AdminLists[W]> | undefined> {
     const found: AdminLists[W][] = []
+    const end = partition + partitionsPerPage
     let lookedAt = 0
     while (partition <= this.partitions) {
-      if (lookedAt >= maxLookedAt) return { found, next: { partition, name } }
+      if (lookedAt >= maxLookedAt || partition === end) return { found, next: { partition, name } }
       const page = await this.#entities(partition, what, name)
       if (page === undefined) return undefined
       const [some, last] = page

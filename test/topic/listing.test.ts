@@ -24,9 +24,10 @@ async function pageOf(
   world: World,
   from: ListPlace,
   most: number,
+  settleMs = 500,
 ): Promise<ListPage<FoundAccount>> {
   const asked = world.node(3).hub.inspection.list('users', from, everybody, most)
-  await world.settle(500)
+  await world.settle(settleMs)
   return (await asked)!
 }
 
@@ -45,6 +46,13 @@ test('everybody is listed once, while others come and partitions get other owner
   }
   expect(new Set(seen).size).toBe(seen.length)
   expect(seen).toEqual(expect.arrayContaining(Array.from({ length: 20 }, (_, n) => uid(n))))
+})
+
+test('a page ends after some partitions, however empty they are: each takes a round trip', async () => {
+  const world = await new World(3, undefined, 128).start(1)
+  const first = await pageOf(world, listBeginning, 100, 5_000)
+  expect(first).toEqual({ found: [], next: { partition: 65, name: '' } })
+  expect(await pageOf(world, first.next!, 100, 5_000)).toEqual({ found: [], next: null })
 })
 
 test('a partition that moves away while it is read is read at its next owner', async () => {
