@@ -34,6 +34,8 @@ export interface RestoreOptions {
 
 /** Rows that go into one Raft entry, bytes. */
 const entryBytes = 1024 * 1024
+/** Rows of one old partition may spread over thousands of new ones. After so many bytes all entries are sent, full or not. */
+const gatheredBytes = 32 * entryBytes
 
 /**
  * Writes a backup into an empty cluster. Returns what it has written. The cluster serves nobody until it is told to finish.
@@ -70,7 +72,7 @@ export async function restoreBackup(
       listener.progress(counts, done, partitions.length)
     }
     await writer.write(restored.end())
-    await writer.end()
+    await writer.flush()
     listener.progress(counts, ++done, partitions.length)
   })
   for (const [i, file] of files.entries()) {
@@ -93,6 +95,7 @@ class RowWriter {
   readonly #to: RestoreTarget
   readonly #placeOf: (row: Effect) => GroupId | null
   readonly #batches = new Map<GroupId, { rows: Effect[]; bytes: number }>()
+  #gathered = 0
 
   constructor(to: RestoreTarget, placeOf: (row: Effect) => GroupId | null) {
     this.#to = to
@@ -107,17 +110,21 @@ class RowWriter {
       this.#batches.set(partition, batch)
       batch.rows.push(row)
       batch.bytes += effectBytes(row)
-      if (batch.bytes < entryBytes) continue
-      this.#batches.delete(partition)
-      await this.#to.put(partition, encodeEffects(batch.rows))
+      this.#gathered += effectBytes(row)
+      if (this.#gathered >= gatheredBytes) await this.flush()
+      else if (batch.bytes >= entryBytes) {
+        this.#batches.delete(partition)
+        await this.#to.put(partition, encodeEffects(batch.rows))
+      }
     }
   }
 
-  async end(): Promise<void> {
+  async flush(): Promise<void> {
     for (const [partition, { rows }] of this.#batches) {
       await this.#to.put(partition, encodeEffects(rows))
     }
     this.#batches.clear()
+    this.#gathered = 0
   }
 }
 
@@ -128,5 +135,5 @@ async function writeRows(
 ): Promise<void> {
   const writer = new RowWriter(to, () => partition)
   await writer.write(rows)
-  await writer.end()
+  await writer.flush()
 }

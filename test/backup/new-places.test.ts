@@ -2,13 +2,19 @@ import { describe, expect, test } from 'vitest'
 import { appKeysName } from '../../src/chat/app-keys.ts'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
 import { NewPlaces } from '../../src/backup/new-places.ts'
+import type { Repository } from '../../src/backup/repository.ts'
+import { restoreBackup } from '../../src/backup/restore.ts'
+import type { RestoreTarget } from '../../src/backup/restore.ts'
+import { rowsIn } from '../../src/backup/row-facts.ts'
+import { tables } from '../../src/chat/tables.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { ChangedRows } from '../../src/backup/changed-rows.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
-import { backupRange, isEntityRow } from '../../src/partition/rows.ts'
+import { backupRange, entityKey, isEntityRow, rowKey } from '../../src/partition/rows.ts'
 import { accountOf, beginAccount } from '../../src/session/external-ids.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
 
@@ -116,4 +122,29 @@ describe.each([1, 2, 4, 16, 64])('a backup of 4 partitions in a cluster of %i', 
       expect(left).toEqual([])
     }
   })
+})
+
+test('a restore into many more partitions does not gather a whole partition in memory', async () => {
+  const [chunks, value] = [48, Buffer.alloc(16 * 1024)]
+  const rows = Array.from({ length: 64 }, (_, n) => ({
+    key: rowKey(entityKey(`tag:${n}`), tables.self, new Uint8Array(0)),
+    value,
+  }))
+  const chunk = encodeEffects(rows)
+  const seen = { read: 0, written: 0, mostHeld: 0 }
+  const from = { get: async () => ((seen.read += rows.length), chunk) } as unknown as Repository
+  const to: RestoreTarget = {
+    prepare: async () => ({ partitions: 64, isComplete: false }),
+    async put(_, entry) {
+      seen.mostHeld = Math.max(seen.mostHeld, seen.read - seen.written)
+      seen.written += rowsIn(entry).filter(({ key }) => isEntityRow(key)).length
+    },
+    file: async () => undefined,
+  }
+  let turn = 0
+  const places = { of: () => (turn++ % 64) + 1, mail: () => new Map() }
+  const manifest = { id: 'b', at: 0, files: [], partitions: [Array(chunks).fill('chunk')] }
+  await restoreBackup(manifest as never, from, to, { places, now: 0 }, { progress: () => {} })
+  expect(seen.written).toBe(chunks * rows.length)
+  expect(seen.mostHeld * value.length).toBeLessThanOrEqual(33 * 2 ** 20)
 })
