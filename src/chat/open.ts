@@ -56,26 +56,22 @@ export function endOfStep(rows: readonly Row[], at: number): number {
   return end
 }
 
+/** Entities that are no topics, by how their names begin. `NewPlaces` must be able to find the names of each kind. */
+export const prefixedEntities = new Map<string, (name: string, rows: readonly Row[]) => Entity>([
+  ['nam:', (name, rows) => new Name(name, rows)],
+  ['tag:', (name, rows) => new Tag(name, rows)],
+  ['fil:', (name, rows) => new FileManifest(name as FileId, rows)],
+  ['aud:', (name, rows) => new AuditLog(name, rows)],
+  ['inv:', (name, rows) => new Invitations(name, rows)],
+  ['app:', (name, rows) => new AppKeys(name, rows)],
+  ['idk:', (name, rows) => new IdempotencyKeys(name, rows)],
+  ['use:', (name, rows) => new Usage(name, rows)],
+])
+
 /** Opens an entity from its rows: all tables below messages, and the latest messages. Without rows it is new. */
 export function openEntity(name: string, rows: readonly Row[]): Entity {
-  switch (name.slice(0, 4)) {
-    case 'nam:':
-      return new Name(name, rows)
-    case 'tag:':
-      return new Tag(name, rows)
-    case 'fil:':
-      return new FileManifest(name as FileId, rows)
-    case 'aud:':
-      return new AuditLog(name, rows)
-    case 'inv:':
-      return new Invitations(name, rows)
-    case 'app:':
-      return new AppKeys(name, rows)
-    case 'idk:':
-      return new IdempotencyKeys(name, rows)
-    case 'use:':
-      return new Usage(name, rows)
-  }
+  const open = prefixedEntities.get(name.slice(0, 4))
+  if (open !== undefined) return open(name, rows)
   if (name.startsWith('usr')) return new User(name as UserId, rows)
   if (name.startsWith('fnd')) return new SearchState(name as TopicName, rows)
   return new Conversation(name as TopicName, rows)

@@ -6,9 +6,13 @@ import type { Repository } from '../../src/backup/repository.ts'
 import { restoreBackup } from '../../src/backup/restore.ts'
 import type { RestoreTarget } from '../../src/backup/restore.ts'
 import { rowsIn } from '../../src/backup/row-facts.ts'
+import { invitationsName } from '../../src/chat/invitations.ts'
+import { prefixedEntities } from '../../src/chat/open.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { ChangedRows } from '../../src/backup/changed-rows.ts'
+import { fileIdFromBytes } from '../../src/ids/file-id.ts'
+import { partitionOf } from '../../src/ids/routing-key.ts'
 import { groupPrefix } from '../../src/ids/group-id.ts'
 import { grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
@@ -16,6 +20,8 @@ import { encodeEffects } from '../../src/partition/effect.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { backupRange, entityKey, isEntityRow, rowKey } from '../../src/partition/rows.ts'
 import { accountOf, beginAccount } from '../../src/session/external-ids.ts'
+import { people, team } from '../chat/world.ts'
+import type { World as ChatWorld } from '../chat/world.ts'
 import { account, Client, partitions, World } from '../topic/world.ts'
 
 const anna = userIdFromBigInt(77n)
@@ -122,6 +128,48 @@ describe.each([1, 2, 4, 16, 64])('a backup of 4 partitions in a cluster of %i', 
       expect(left).toEqual([])
     }
   })
+})
+
+/** A row of each kind of entity, and of each kind of unique name. */
+function everyKind(): ChatWorld {
+  const w = people()
+  const [uid, at, file] = [anna, w.now, fileIdFromBytes(Buffer.alloc(16, 1))]
+  const made = { ...accountOf(uid, 'shop:42', {}, at), login: 'anna', tags: ['travel'] }
+  const claim = { kind: 'name-claim', holder: uid, epoch: 0 } as const
+  const device = { id: 'token', platform: '', lang: '', at, sid: 's' }
+  const invitation = { hash: 'h', uses: 1, createdAt: at, expiresAt: at + 1, note: '', usedBy: [] }
+  w.ask('nam:basic:anna', { kind: 'login-create', account: made, secret: 's', key: 'k' })
+  for (const name of ['shop:42', 'email:a@example.com', 'device:token']) w.ask(`nam:${name}`, claim)
+  w.ask(uid, { kind: 'proof-add', meth: 'email', val: 'a@example.com', epoch: 0 })
+  w.ask(uid, { kind: 'device-add', device, serial: 1 })
+  w.run(uid, team, { kind: 'sub', create: 'grp', tags: ['chess'] })
+  w.ask(file, { kind: 'file-begin', uid })
+  w.ask(file, { kind: 'file-commit', file: { size: 1, type: '', hash: '', at } })
+  w.ask(invitationsName, { kind: 'invitation-create', invitation })
+  w.ask(appKeysName, { kind: 'app-key-create', key: appKey, admin: 'root' })
+  w.ask('idk:7', { kind: 'key-begin', first: { ...keyed, at } })
+  return w
+}
+
+test('each kind of entity finds its place among more partitions, and among fewer', () => {
+  const w = everyKind()
+  const rows = [...w.rows].flatMap(([name, of]) =>
+    [...of.values()].map(({ table, key, value }) => ({
+      name,
+      row: { key: rowKey(entityKey(name), table, key), value },
+    })),
+  )
+  const kinds = new Set(rows.map(({ name }) => name.slice(0, 4)))
+  // For a new kind, also decide what `Erasure` takes out of its rows.
+  expect([...prefixedEntities.keys()].filter((kind) => !kinds.has(kind))).toEqual([])
+  for (const count of [2, 1_024]) {
+    const places = new NewPlaces(16, count, w.now)
+    for (const { name, row } of rows) places.take(partitionOf(name, 16), row)
+    const misplaced = rows.filter(
+      ({ name, row }) => places.of(partitionOf(name, 16), row) !== partitionOf(name, count),
+    )
+    expect(misplaced.map(({ name }) => name)).toEqual([])
+  }
 })
 
 test('a restore into many more partitions does not gather a whole partition in memory', async () => {
