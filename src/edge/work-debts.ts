@@ -12,8 +12,6 @@ import type { Strain } from './pressure.ts'
 export const work = {
   /** Any request, also one that is refused. */
   request: 0.1,
-  /** A ping, pong or probe of a WebSocket. */
-  signOfLife: 2e-3,
   /** A small message that is stored. */
   publish: 0.4,
   /** A session that gets a message. */
@@ -39,7 +37,7 @@ export const work = {
   /** A byte of a file: kept on several nodes, or sent. */
   fileByteIn: 10e-6,
   fileByteOut: 2e-6,
-  /** A byte of a large request, or any byte of a client that speaks another protocol. */
+  /** A byte of a large request. */
   byteIn: 65e-6,
 } as const
 
@@ -98,6 +96,8 @@ export interface Waits {
  * wait for them any more.
  */
 export class WorkDebts {
+  /** All that anybody was charged so far, ms. */
+  chargedMs = 0
   readonly #pressure: Waits
   readonly #clock: Clock
   readonly #timers: Timers
@@ -149,6 +149,7 @@ export class WorkDebts {
   /** The user has caused work, ms. `payer` '': a program of the operator, which pays nothing. */
   charge(payer: string, ms: number): void {
     if (ms === 0 || payer === '') return
+    this.chargedMs += ms
     const debtor = this.#debtors.size === 0 ? undefined : this.#debtors.get(payer)
     if (debtor !== undefined) {
       debtor.ms += ms

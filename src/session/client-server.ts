@@ -32,6 +32,7 @@ import type {
   SessionConnection,
 } from './client-protocol.ts'
 import { ProtocolServer } from './protocol-server.ts'
+import { ReadMeter } from './read-meter.ts'
 import { TurnFlusher } from './send-queue.ts'
 import type { QueueBounds } from './send-queue.ts'
 import { Session } from './session.ts'
@@ -339,12 +340,16 @@ export class ClientServer {
     }
     if (!hasTranslator) return protocol.server(common)
     const services = { vouching: new Vouching(deps), topics, timers, clock }
-    return new ProtocolServer({ ...common, protocol, services, requestMemory: deps.requestMemory })
+    const { requestMemory } = deps
+    const crowded = (): void => metrics.crowded.add()
+    return new ProtocolServer({ ...common, protocol, services, requestMemory, crowded })
   }
 
   #opened(socket: ClientSocket, network: Socket, sid: SessionId, address: string): void {
     const session = new Session(this.#deps, socket, sid, address)
     socket.onHeld = (bytes) => this.#unfinished.holds(address, socket, bytes)
-    socket.attach(session, network, this.#flusher, this.#messageBounds)
+    const { topics, clock, timers } = this.#deps
+    const meter = new ReadMeter(network, session, { debts: topics.debts, clock, timers })
+    socket.attach(session, network, this.#flusher, this.#messageBounds, meter)
   }
 }

@@ -52,11 +52,8 @@ export interface ConnectionListener {
   heardMalformed(request: RequestIdentity, why: Refusal): void
   /** The client says nothing more, but still reads: the session ends when everything is answered. */
   heardLast(): void
-  /**
-   * Bytes came from the client, perhaps only part of a message: it is alive. `workMs`: what they cost besides the requests
-   * in them. If there is any, a client in debt is not read until it has paid.
-   */
-  heardBytes(workMs?: number): void
+  /** Bytes came from the client, perhaps only part of a message: it is alive. */
+  heardBytes(): void
   /** The client answered a ping of `beat`. */
   heardPong(): void
   /** The client has caught up, so `isSlow` is false again. */

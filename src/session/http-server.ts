@@ -24,6 +24,7 @@ import { canonicalAddress, TrustedProxies } from './client-address.ts'
 import { ConnectionShares } from './address-shares.ts'
 import { ProxyProtocol } from './proxy-protocol.ts'
 import { apiKeyOf, isValidApiKey } from './api-key.ts'
+import { httpPayer, meterHttp } from './read-meter.ts'
 import { hasBody, watchTransfer } from './request-body.ts'
 import { inTurn } from './requests-in-turn.ts'
 import type { SessionOptions } from './session-options.ts'
@@ -118,6 +119,7 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
+    meterHttp(this.#server, (request) => this.addressOf(request), deps)
     this.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))
   }
@@ -178,7 +180,7 @@ export class HttpServer {
     }
     if (route.needsKey && !this.#hasKey(request, query)) return this.#answer(response, 403)
     const address = this.addressOf(request)
-    if (this.#deps.debts.waitingOf(payerAt(address)) >= maxUnpaid) {
+    if (this.#deps.debts.waitingOf(httpPayer(address)) >= maxUnpaid) {
       this.#deps.metrics.rateLimited.add()
       return this.#answer(response, 429)
     }
@@ -191,7 +193,7 @@ export class HttpServer {
 
   /** As in HttpCall. */
   pays(address: string, ms: number): Promise<void> | undefined {
-    const payer = payerAt(address)
+    const payer = httpPayer(address)
     this.#deps.debts.charge(payer, ms)
     return this.#deps.debts.paid(payer)
   }
@@ -339,11 +341,6 @@ export class HttpServer {
     const ts = timeText(this.#deps.clock.now())
     return JSON.stringify({ ctrl: { code: status, text, ts } })
   }
-}
-
-/** Apart from the address itself, so that files hold up no logins. */
-function payerAt(address: string): string {
-  return `http ${address}`
 }
 
 /** Some clients write a slash behind it. */

@@ -5,7 +5,6 @@ import { createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
 import { WebSocketServer } from 'ws'
 import type { WebSocket } from 'ws'
-import { work } from '../edge/work-debts.ts'
 import type { CertificateSource } from '../ports.ts'
 import { codecs } from '../wire/client-codec.ts'
 import { OversizeFilter } from '../wire/oversize-filter.ts'
@@ -20,6 +19,9 @@ import type {
 import { joinWhilePaused } from './paused-input.ts'
 import { listenAt } from './listen-at.ts'
 import { readListener } from './listener-text.ts'
+import { meterHttp, ReadMeter } from './read-meter.ts'
+import type { ReadMeterDeps } from './read-meter.ts'
+import { inTurn } from './requests-in-turn.ts'
 import { tlsServer } from './tls-server.ts'
 import { TranslatedClient } from './translated-client.ts'
 import type { Carrier } from './translated-client.ts'
@@ -35,17 +37,22 @@ export interface ProtocolServerDeps extends ConnectionServerDeps {
   readonly protocol: ClientProtocol
   readonly services: ProtocolServices
   readonly requestMemory: RequestMemory
+  /** Counts a connection that had too many plain requests at once. */
+  readonly crowded: () => void
 }
 
 /** Listens for clients of one other protocol. */
 export class ProtocolServer implements ConnectionServer {
   readonly #deps: ProtocolServerDeps
+  readonly #metering: ReadMeterDeps
   readonly #servers: Server[] = []
   readonly #open = new Set<Socket>()
   readonly #websockets: WebSocketServer
 
   constructor(deps: ProtocolServerDeps) {
     this.#deps = deps
+    const { topics, clock, timers } = deps.services
+    this.#metering = { debts: topics.debts, clock, timers }
     // A variable, because the types of `ws` lack some of its options.
     const options = {
       noServer: true,
@@ -108,6 +115,7 @@ export class ProtocolServer implements ConnectionServer {
       })
       socket.on('data', (bytes) => client?.heard(bytes))
       socket.on('close', () => client?.gone(abnormal))
+      this.#meter(socket, client, address)
     })
   }
 
@@ -117,7 +125,12 @@ export class ProtocolServer implements ConnectionServer {
       certificate === undefined
         ? createHttpServer(times)
         : tlsServer((tls) => createHttpsServer({ ...times, ...tls }), certificate, handshakeMs)
-    server.on('request', (_request, response) => response.writeHead(404).end())
+    const notFound = inTurn(
+      (_request, response) => void response.writeHead(404).end(),
+      this.#deps.crowded,
+    )
+    server.on('request', notFound)
+    meterHttp(server, (request) => this.#deps.addressOf(request), this.#metering)
     takeUpgrades(server, handshakeMs, (...upgrade) => this.#upgrade(...upgrade))
     return server
   }
@@ -153,6 +166,17 @@ export class ProtocolServer implements ConnectionServer {
     websocket.on('close', (code) => client?.gone(code))
     websocket.on('error', () => {}) // `close` follows
     this.#countUnfinished(websocket, network, address)
+    this.#meter(network, client, address)
+  }
+
+  /** Call it when all others listen. A client that was refused has no session, but is read until it closes. */
+  #meter(network: Socket, client: TranslatedClient | null, address: string): void {
+    const sender = {
+      get payer(): string {
+        return client?.listener?.payer ?? address
+      },
+    }
+    new ReadMeter(network, sender, this.#metering).listen()
   }
 
   /** `ws` does not tell what it keeps of a message. A filter that reads beside it, and takes nothing out, does. */
@@ -193,8 +217,7 @@ export class ProtocolServer implements ConnectionServer {
       return null
     }
     client.sid = sid
-    // Much of what comes never reaches the session: heartbeats, pings, frames that are skipped.
-    network.on('data', ({ length }) => client.listener?.heardBytes(length * work.byteIn))
+    network.on('data', () => client.listener?.heardBytes())
     return client
   }
 }

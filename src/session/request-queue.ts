@@ -66,17 +66,6 @@ export class RequestQueue {
     else this.#run(payload, codec)
   }
 
-  /** Charges for bytes that bring no request, such as pings. They cannot wait here, so the socket does. */
-  chargeReading(ms: number): void {
-    const { debts } = this.#deps.topics
-    const { payer } = this.#owner
-    debts.charge(payer, ms)
-    if (this.#isPaused || !debts.isInDebt(payer)) return
-    this.#isPaused = true
-    this.#connection.pause()
-    this.#awaitPayment()
-  }
-
   /** Typing and receipts wait on purpose, and have no answer. So they are not timed. */
   beginCommand(sid: SessionId, { command, topic }: TopicRequest): () => void {
     // For an edit in a channel the owner looks something up, and the next publish must not overtake it.

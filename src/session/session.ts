@@ -299,8 +299,7 @@ export class Session
 
   // --- life and death ---
 
-  heardBytes(workMs = 0): void {
-    if (workMs > 0 && !this.#hasEnded) this.#requests.chargeReading(workMs)
+  heardBytes(): void {
     this.#hasSent = false
     this.deps.heartbeat.heard(this.#pulse)
   }

@@ -5,10 +5,10 @@ import { OversizeFilter } from '../wire/oversize-filter.ts'
 import type { FilteredFrames, MessageBounds } from '../wire/oversize-filter.ts'
 import type { RequestIdentity, RequestIdReader } from '../wire/request-id.ts'
 import { keptCopy, readChunks } from '../tcp/read-chunks.ts'
+import type { ReadMeter } from './read-meter.ts'
 import { readWholeMessages } from './whole-messages.ts'
 import type { MessageTaker } from './whole-messages.ts'
 import type { Encoding, FrameRun } from '../edge/server-message.ts'
-import { work } from '../edge/work-debts.ts'
 import { isProbe, probeAnswer } from './connection.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { Socket } from 'node:net'
@@ -42,8 +42,6 @@ export class ClientSocket
   /** Called with the bytes of an unfinished message that are held, when that changes. */
   onHeld: ((bytes: number) => void) | null = null
   #held = 0
-  /** Pings, pongs and probes in the current read. */
-  signsOfLife = 0
   encoding: Encoding = websocketEncodings.json
   /** The codec of binary messages. Text is always JSON. */
   codec: ClientCodec = 'json'
@@ -64,6 +62,7 @@ export class ClientSocket
     network: Socket,
     flusher: TurnFlusher,
     bounds: MessageBounds,
+    meter: ReadMeter,
   ): void {
     this.listener = listener
     this.codec = codecOf(this.protocol)
@@ -71,7 +70,7 @@ export class ClientSocket
     this.#network = network
     this.#flusher = flusher
     this.#queue = new SendQueue(network, flusher, () => this.listener?.eased())
-    this.#filterInput(network, bounds)
+    this.#filterInput(network, bounds, meter)
     this.on('message', onMessage)
     this.on('ping', onPing)
     this.on('pong', onPong)
@@ -80,7 +79,7 @@ export class ClientSocket
   }
 
   /** `ws` listens to the network socket for data. The filter takes the place of that listener. */
-  #filterInput(network: Socket, bounds: MessageBounds): void {
+  #filterInput(network: Socket, bounds: MessageBounds, meter: ReadMeter): void {
     const filter = new OversizeFilter(bounds, this)
     const [read] = network.listeners('data') as ((bytes: Buffer) => void)[]
     if (read === undefined) throw new Error('ws does not read the network socket')
@@ -88,13 +87,12 @@ export class ClientSocket
     readChunks(network, (bytes) => {
       this.listener?.heardBytes()
       const end = filter.isBetweenMessages ? readWholeMessages(bytes, bounds.maxBytes, this) : 0
-      if (end < bytes.length) {
-        filter.take(keptCopy(bytes.subarray(end)))
-        this.#holds(filter.keptBytes)
-      }
-      // One is free: a client that only answers our pings must not wait for the debts of its user.
-      if (this.signsOfLife > 1) this.listener?.heardBytes(this.signsOfLife * work.signOfLife)
-      this.signsOfLife = 0
+      if (end === bytes.length) return
+      // Whole messages were requests, which have their prices. The rest may be anything.
+      meter.begin()
+      filter.take(keptCopy(bytes.subarray(end)))
+      meter.end(bytes.length - end)
+      this.#holds(filter.keptBytes)
     })
     this.#filter = filter
     this.#read = read.bind(network)
@@ -142,9 +140,8 @@ export class ClientSocket
 
   takeMessage(payload: Buffer, isBinary: boolean): void {
     const codec = isBinary ? this.codec : 'json'
-    if (codec !== 'json' || !isProbe(payload)) return this.listener?.heardMessage(payload, codec)
-    this.signsOfLife++
-    this.push(probeFrame)
+    if (codec === 'json' && isProbe(payload)) this.push(probeFrame)
+    else this.listener?.heardMessage(payload, codec)
   }
 
   get isOpen(): boolean {
@@ -187,7 +184,6 @@ export class ClientSocket
    * none from a client that does not read. So a flood of pings takes no memory.
    */
   pongSoon(payload: Buffer): void {
-    this.signsOfLife++
     const isPlanned = this.#ping !== null
     this.#ping = payload
     if (!isPlanned) this.#flusher?.soon(() => this.#pong())
@@ -241,7 +237,6 @@ function onPing(this: WebSocket, payload: Buffer): void {
 
 function onPong(this: WebSocket, payload: Buffer): void {
   const socket = this as ClientSocket
-  socket.signsOfLife++
   if (isProgressPong(payload)) socket.tookMore()
   else socket.listener?.heardPong()
 }

@@ -13,10 +13,12 @@ const wholeBinary = 0x82
 const masked = 0x80
 const longLength = 126
 const maskBytes = 4
+/** Less is no request, but a probe perhaps. */
+const minBytes = 2
 
 /**
  * Reads the frames at the beginning of `chunk` that each hold a whole message of up to `maxBytes` (RFC 6455, 5.2), as nearly
- * all do. Returns where the first one begins that is anything else: cut off, long, a fragment, a control frame, or wrong. From
+ * all do. Returns where the first one begins that is anything else: cut off, tiny, long, a fragment, a control frame, or wrong. From
  * there on the bytes are as they came, for `ws` to judge. `chunk` must begin between two messages.
  */
 export function readWholeMessages(chunk: Buffer, maxBytes: number, to: MessageTaker): number {
@@ -25,7 +27,8 @@ export function readWholeMessages(chunk: Buffer, maxBytes: number, to: MessageTa
   while (at + 2 + maskBytes <= chunk.length && to.isOpen) {
     const first = chunk[at]
     const short = (chunk[at + 1] as number) - masked
-    if ((first !== wholeText && first !== wholeBinary) || short < 0 || short > longLength) break
+    if ((first !== wholeText && first !== wholeBinary) || short < minBytes || short > longLength)
+      break
     const from = at + (short === longLength ? 4 : 2) + maskBytes
     const end = from + (short === longLength ? view.getUint16(at + 2) : short)
     if (end > chunk.length || end - from > maxBytes) break

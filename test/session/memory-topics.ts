@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import type { EntityResponse, EntityRequest, LoginRecord } from '../../src/chat/ask.ts'
 import type { AuditEntry } from '../../src/chat/audit.ts'
 import type { AuthLevel, UserCard } from '../../src/chat/command.ts'
@@ -56,6 +57,12 @@ export class MemoryTopics implements Topics {
   constructor(debts?: WorkDebts) {
     const { pressure } = this
     this.debts = debts ?? new WorkDebts({ ...realSystem(() => {}), metrics: noMetrics, pressure })
+  }
+
+  /** Others wait from now on, and the payer owes more than the node pays while a test lasts. */
+  async indebt(payer: string): Promise<void> {
+    this.pressure.all = { isLate: true, isWaitedFor: true }
+    for (; !this.debts.isInDebt(payer); await pause(2)) this.debts.charge(payer, 1e6)
   }
 
   request(from: Subscriber, request: TopicRequest, done: () => void): void {

@@ -147,33 +147,86 @@ test('a ping is a sign of life', async () => {
   expect(await silent.closeCode()).toBe(1001)
 })
 
+const nothing = Buffer.alloc(0)
+const ping = maskedFrame(0x89, '')
+const times = (length: number, bytes: Buffer): Buffer => Buffer.alloc(length * bytes.length, bytes)
+const chunked = 'POST /nowhere HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n'
+const tooLarge = maskedFrame(1, Buffer.alloc(300_000, ' '))
+const nonsense = times(70, maskedFrame(0x81, 'no'))
+const ways = {
+  'our WebSocket': (edge: TestEdge) => RawClient.upgraded(edge.port),
+  'another WebSocket': upgraded,
+  'our HTTP': (edge: TestEdge) => RawClient.open(edge.port),
+  'another HTTP': (edge: TestEdge) => RawClient.open(portOf(edge)),
+}
+
 test.for([
-  ['pings', 'our', maskedFrame(0x89, ''), 500],
-  ['pongs', 'our', maskedFrame(0x8a, ''), 500],
-  ['probes', 'our', maskedFrame(0x81, '1'), 500],
-  ['pongs', 'another', maskedFrame(0x8a, 'x'.repeat(125)), 100],
-  ['messages that are no requests', 'another', maskedFrame(0x82, 'x'.repeat(125)), 100],
+  ['pings', 'our WebSocket', nothing, ping],
+  ['pongs', 'our WebSocket', nothing, maskedFrame(0x8a, '')],
+  ['probes', 'our WebSocket', nothing, maskedFrame(0x81, '1')],
+  ['fragments that are skipped', 'our WebSocket', tooLarge, maskedFrame(0, ' ')],
+  ['pings after the end of the session', 'our WebSocket', nonsense, ping],
+  ['messages that are no requests', 'another WebSocket', nothing, maskedFrame(0x82, 'x')],
+  ['pings after a refusal', 'another WebSocket', maskedFrame(0x82, 'no'), ping],
+  ['tiny chunks', 'our HTTP', chunked, Buffer.from('1\r\nx\r\n')],
+  ['tiny chunks', 'another HTTP', chunked, Buffer.from('1\r\nx\r\n')],
 ] as const)(
-  'P10: a flood of %s in %s protocol is charged, and is not read until that is paid',
-  async ([, protocol, frame, length]) => {
-    await using edge = await open({})
-    const client = await (protocol === 'our' ? RawClient.upgraded(edge.port) : upgraded(edge))
-    const { debts, pressure } = edge.topics
-    pressure.all = { isLate: true, isWaitedFor: true }
-    const flood = Buffer.concat(Array.from({ length }, () => frame))
-    await eventually(() => {
-      client.socket.write(flood)
-      return debts.isInDebt('127.0.0.1')
+  'P10: a flood of %s by %s is charged, and is not read until that is paid',
+  async ([, way, first, piece]) => {
+    await using edge = await open({}, undefined, (client, bytes) => {
+      if (bytes.toString() === 'no') client.refuse('no')
     })
-    debts.charge('127.0.0.1', 1e6) // more than the node pays while this test lasts
-    client.socket.write(flood)
-    await eventually(() => debts.waitingOf('127.0.0.1') === 1)
-    client.socket.write(maskedFrame(0x89, 'the last'))
+    const client = await ways[way](edge)
+    await new Promise((sent) => client.socket.write(first, sent))
+    if (first === nonsense) expect(await client.closeCode()).toBe(1008)
+    const payer = way.endsWith('HTTP') ? 'http 127.0.0.1' : '127.0.0.1'
+    const { debts, pressure } = edge.topics
+    await edge.topics.indebt(payer)
+    const flood = times(Math.ceil(8_000 / piece.length), piece)
+    await eventually(() => {
+      if (client.socket.writableLength === 0) client.socket.write(flood)
+      return debts.waitingOf(payer) === 1
+    })
+    let hasEnded = false
+    void client.ended.then(() => (hasEnded = true))
+    client.socket.end()
     const other = await RawClient.upgraded(edge.port)
     other.socket.write(maskedFrame(0x89, 'alone'))
     await other.until(() => other.received.indexOf('alone'))
-    expect(client.received.includes('the last')).toBe(false)
+    expect(hasEnded).toBe(false)
     pressure.all = { isLate: false, isWaitedFor: false }
-    await client.until(() => client.received.indexOf('the last'))
+    await client.ended
   },
 )
+
+test.for(['our WebSocket', 'another WebSocket'] as const)(
+  'signs of life by %s do not wait for the debts of other connections',
+  async (way) => {
+    await using edge = await open({})
+    const client = await ways[way](edge)
+    await edge.topics.indebt('127.0.0.1')
+    for (const text of ['first', 'second', 'third']) {
+      client.socket.write(Buffer.concat([maskedFrame(0x8a, ''), maskedFrame(0x89, text)]))
+      await client.until(() => client.received.indexOf(text))
+    }
+  },
+)
+
+test('P10: requests that do not wait for the answers before them are charged, also if refused', async () => {
+  await using edge = await open({}, new VirtualTime())
+  const client = await RawClient.open(edge.port)
+  const request = 'POST /nowhere HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\n\r\nx'
+  for (const answers of [15, 30]) {
+    client.socket.write(request.repeat(15))
+    await eventually(() => client.received.toString().split('HTTP/1.1 404').length > answers)
+  }
+  expect(edge.topics.debts.chargedMs).toBeGreaterThan(0)
+})
+
+test('P10: too many plain requests at once cut the connection', async () => {
+  await using edge = await open({})
+  const client = await RawClient.open(portOf(edge))
+  client.socket.write('GET / HTTP/1.1\r\nhost: x\r\n\r\n'.repeat(18))
+  await client.ended
+  expect(edge.counts.get('session_crowded_connections_total')).toBe(1)
+})

@@ -26,7 +26,7 @@ import { ClientSocket } from '../../src/session/websocket.ts'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { definition, noFiles, StockGrpcClient } from '../grpc/stock-client.ts'
-import { group, TestClient, TestEdge } from './edge-fixture.ts'
+import { eventually, group, TestClient, TestEdge } from './edge-fixture.ts'
 import { liveHeap } from './heap.ts'
 import { RawClient, upgradeRequest } from './raw-client.ts'
 
@@ -96,6 +96,24 @@ test('small records take little memory while their session is paused', async () 
   expect(liveHeap() - before).toBeLessThan(1_000_000)
   socket.resume()
   expect(String(await once(secure, 'data'))).toContain('"id":"slow"')
+})
+
+test('P10: tiny chunks by TLS are charged, and are read on when that is paid', async () => {
+  await using edge = await TestEdge.open({}, [], new Replaceable())
+  const { debts, pressure } = edge.topics
+  await edge.topics.indebt('http 127.0.0.1')
+  const secure = connect({ port: edge.port, host: '127.0.0.1', rejectUnauthorized: false })
+  onTestFinished(() => void secure.destroy())
+  let received = ''
+  secure.on('data', (bytes) => (received += String(bytes)))
+  secure.write('POST /nowhere HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n')
+  await eventually(() => {
+    if (secure.writableLength === 0) secure.write('1\r\nx\r\n'.repeat(1_000))
+    return debts.waitingOf('http 127.0.0.1') === 1
+  })
+  secure.write('0\r\n\r\nGET /v0/channels HTTP/1.1\r\nhost: x\r\n\r\n')
+  pressure.all = { isLate: false, isWaitedFor: false }
+  await eventually(() => received.includes('HTTP/1.1 403'))
 })
 
 test('a client without TLS gets no answer, and is counted', async () => {

@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import type { ConnectionListener } from '../../src/session/connection.ts'
+import type { ReadMeter } from '../../src/session/read-meter.ts'
 import { TurnFlusher } from '../../src/session/send-queue.ts'
 import { ClientSocket } from '../../src/session/websocket.ts'
 import { readWholeMessages } from '../../src/session/whole-messages.ts'
@@ -45,7 +46,14 @@ async function heardBy(Kind: typeof WebSocket, chunks: readonly Buffer[]): Promi
   const heardMessage = (payload: Buffer) => void heard.push(payload.toString('hex'))
   if (socket instanceof ClientSocket) {
     const listener = { heardMessage, heardBytes() {}, heardPong() {}, closed() {} }
-    socket.attach(listener as unknown as ConnectionListener, network as Socket, flusher, bounds)
+    const meter = { begin() {}, end() {} } as unknown as ReadMeter
+    socket.attach(
+      listener as unknown as ConnectionListener,
+      network as Socket,
+      flusher,
+      bounds,
+      meter,
+    )
   } else socket.on('message', heardMessage).on('error', () => {})
   for (const chunk of chunks) {
     const lent = Buffer.from(chunk)

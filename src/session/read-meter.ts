@@ -1,0 +1,122 @@
+import type { IncomingMessage, Server } from 'node:http'
+import type { Socket } from 'node:net'
+import { Server as TlsServer } from 'node:tls'
+import { work } from '../edge/work-debts.ts'
+import type { WorkDebts } from '../edge/work-debts.ts'
+import type { Clock, Timers } from '../ports.ts'
+import { holdReading } from '../tcp/hold-reading.ts'
+
+/** A connection pays when its reads have cost so much, ms. Heartbeats take hours for that. */
+const billMs = 5
+/** What a read costs at most, ms: for each byte, and in all. If it took longer, the node stood still. */
+const mostPerByteMs = 5e-3
+const mostPerReadMs = 100
+
+export interface ReadMeterDeps {
+  readonly debts: Pick<WorkDebts, 'charge' | 'chargedMs' | 'whenPaid'>
+  readonly clock: Pick<Clock, 'monotonic'>
+  readonly timers: Pick<Timers, 'soon'>
+}
+
+/**
+ * Charges for input that makes work but brings no request: pings, fragments, chunks, whatever is skipped (P10). That has too
+ * many forms for a list of prices. So a read costs the time that it took, less what its requests were charged meanwhile.
+ * If that leaves the payer in debt, this connection is not read until it has paid. The payer's other connections are.
+ */
+export class ReadMeter {
+  readonly #socket: Socket
+  readonly #sender: { readonly payer: string }
+  readonly #deps: ReadMeterDeps
+  #unbilledMs = 0
+  #began = 0
+
+  constructor(socket: Socket, sender: { readonly payer: string }, deps: ReadMeterDeps) {
+    this.#socket = socket
+    this.#sender = sender
+    this.#deps = deps
+  }
+
+  /** Measures all that listen to `data` now, until the result is called. */
+  listen(): () => void {
+    let isOn = true
+    const begin = (): void => this.begin()
+    const end = ({ length }: Buffer): void => this.end(isOn ? length : 0)
+    this.#socket.prependListener('data', begin).on('data', end)
+    return () => {
+      isOn = false // it may be in the middle of a read
+      this.#socket.off('data', begin).off('data', end)
+    }
+  }
+
+  begin(): void {
+    this.#began = this.#unchargedNow()
+  }
+
+  /** So many bytes were read since `begin`. */
+  end(bytes: number): void {
+    const ms = Math.min(this.#unchargedNow() - this.#began, bytes * mostPerByteMs, mostPerReadMs)
+    if (ms > 0) this.add(ms)
+  }
+
+  /** For work that follows after a read, ms. */
+  add(ms: number): void {
+    this.#unbilledMs += ms
+    if (this.#unbilledMs < billMs) return
+    const { debts, timers } = this.#deps
+    const { payer } = this.#sender
+    debts.charge(payer, this.#unbilledMs)
+    this.#unbilledMs = 0
+    // Also without a debt: Node reads a socket 32 times in a row, and meanwhile nobody would notice that others wait.
+    const release = holdReading(this.#socket)
+    if (release !== null) timers.soon(() => debts.whenPaid(payer, release))
+  }
+
+  /** A clock that is put back by all that is charged, ms. */
+  #unchargedNow(): number {
+    return this.#deps.clock.monotonic() - this.#deps.debts.chargedMs
+  }
+}
+
+/** Who pays for the plain HTTP of an address. Apart from the address itself, so that files hold up no logins. */
+export function httpPayer(address: string): string {
+  return `http ${address}`
+}
+
+/** Measures each connection of a server up to its upgrade. The address of the latest request pays: a proxy sends those of many. */
+export function meterHttp(
+  server: Server,
+  addressOf: (request: Pick<IncomingMessage, 'socket' | 'headers'>) => string,
+  deps: ReadMeterDeps,
+): void {
+  const open = new WeakMap<Socket, HttpSender>()
+  server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
+    open.set(socket, new HttpSender(socket, addressOf, deps))
+  })
+  server.prependListener('request', ({ socket, headers }, response) => {
+    const sender = open.get(socket) as HttpSender
+    sender.headers = headers
+    // It is served after the read, when those before it have their answers.
+    if (response.socket === null) sender.meter.add(work.httpRequest)
+  })
+  server.prependListener('upgrade', ({ socket }) => {
+    open.get(socket)?.stop()
+    open.delete(socket)
+  })
+}
+
+class HttpSender {
+  headers: IncomingMessage['headers'] = {}
+  readonly meter: ReadMeter
+  readonly stop: () => void
+  readonly #address: () => string
+
+  constructor(socket: Socket, addressOf: Parameters<typeof meterHttp>[1], deps: ReadMeterDeps) {
+    this.#address = () => addressOf({ socket, headers: this.headers })
+    this.meter = new ReadMeter(socket, this, deps)
+    this.stop = this.meter.listen()
+  }
+
+  get payer(): string {
+    return httpPayer(this.#address())
+  }
+}
