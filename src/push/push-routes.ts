@@ -49,7 +49,7 @@ export function pushRoutes(deps: PushRoutesDeps): HttpRoute[] {
 async function subscribe(call: HttpCall, deps: PushRoutesDeps): Promise<void> {
   const refuse = (error: ErrorCode): void => answer(call, deps, errors[error].ctrl, {}, error)
   // Whoever sends slowly may have lost the login meanwhile.
-  const body = await readMessageBody(call.request, bodyBounds, () => {}).catch(() => null)
+  const body = await readMessageBody(call, bodyBounds, () => {}).catch(() => null)
   if (body === null) return // its connection has broken
   const who = await call.who()
   if (who === null) return refuse('auth-required')

@@ -139,13 +139,10 @@ export class LongPolling {
   }
 
   /** Reads a message and gives it to its session. */
-  async #take(
-    { request, response }: HttpCall,
-    sid: string,
-    holds: (bytes: number) => void,
-  ): Promise<void> {
+  async #take(call: HttpCall, sid: string, holds: (bytes: number) => void): Promise<void> {
+    const { response } = call
     const read = (this.#reading.get(sid) ?? Promise.resolve()).then(() =>
-      readMessageBody(request, this.#deps.messageBounds, holds),
+      readMessageBody(call, this.#deps.messageBounds, holds),
     )
     // A connection that breaks in the middle of a body fails this request, and not those behind it.
     const settled = read.catch(() => null)

@@ -1,8 +1,9 @@
-import type { IncomingMessage } from 'node:http'
+import { work } from '../edge/work-debts.ts'
 import type { MessageBounds } from '../wire/oversize-filter.ts'
 import { codecs } from '../wire/client-codec.ts'
 import type { RequestIdentity } from '../wire/request-id.ts'
 import { joinSmallParts } from '../wire/small-parts.ts'
+import type { HttpCall } from './http-route.ts'
 
 /** What a client sent as the body of a request. */
 export type MessageBody =
@@ -15,7 +16,7 @@ export type MessageBody =
  * bytes are kept.
  */
 export async function readMessageBody(
-  request: IncomingMessage,
+  { request, pays }: Pick<HttpCall, 'request' | 'pays'>,
   { maxBytes, maxSkippedBytes }: MessageBounds,
   holds: (bytes: number) => void,
 ): Promise<MessageBody> {
@@ -36,6 +37,7 @@ export async function readMessageBody(
     else id.take(part)
     joinSmallParts(parts)
     holds(id === null ? length : 0)
+    if (id !== null) await pays(part.length * work.byteIn) // no session will
   }
   return id === null
     ? { kind: 'message', bytes: Buffer.concat(parts) }

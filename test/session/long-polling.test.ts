@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { ServerMessage } from '../../src/edge/server-message.ts'
+import { work } from '../../src/edge/work-debts.ts'
 import type { PollRelay } from '../../src/session/long-polling.ts'
 import { eventually, group, stockKey, TestEdge } from './edge-fixture.ts'
 import { RawClient } from './raw-client.ts'
@@ -108,6 +109,13 @@ describe('a session without a WebSocket', () => {
     client.socket.write('GET /nowhere HTTP/1.1\r\nhost: x\r\n\r\n')
     await client.until(() => client.received.indexOf('HTTP/1.1 404'), 30_000)
     expect(await client.status()).toBe(413)
+  })
+
+  test('P10: the address pays for a message that is too large', async () => {
+    await using edge = await TestEdge.open()
+    const url = `http://127.0.0.1:${edge.port}/v0/channels/lp?apikey=${stockKey}&sid=any`
+    await fetch(url, { method: 'POST', body: Buffer.alloc(4_000_000) })
+    expect(edge.topics.debts.chargedMs).toBeGreaterThan(3_000_000 * work.byteIn)
   })
 
   test('has the limits of any other: size, time, nonsense', async () => {

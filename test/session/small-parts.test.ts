@@ -16,7 +16,8 @@ const text = Buffer.alloc(30_000, 'a slow line ')
 
 async function message(body: PassThrough): Promise<unknown> {
   const bounds = { maxBytes: text.length, maxSkippedBytes: text.length }
-  const read = await readMessageBody(body as unknown as IncomingMessage, bounds, () => {})
+  const call = { request: body as unknown as IncomingMessage, pays: () => undefined }
+  const read = await readMessageBody(call, bounds, () => {})
   return read.kind === 'message' && read.bytes
 }
 
