@@ -1,6 +1,6 @@
 import { sometimes } from '../assert.ts'
 import type { LiveSession } from './live-session.ts'
-import { isFinal, type CallOutcome } from './outcome.ts'
+import { isFinal, outcomeOf, type CallOutcome } from './outcome.ts'
 import type { Ctrl, Data, Meta, ServerObject } from './protocol.ts'
 import type { Subscription } from './subscription.ts'
 import type { ClientDeps } from './client-deps.ts'
@@ -74,9 +74,8 @@ export class Feeds {
 
   #add(subscription: Subscription): void {
     const { topic } = subscription
-    const readers = this.#subscriptions.get(topic)
-    if (readers === undefined) this.#subscriptions.set(topic, new Set([subscription]))
-    else readers.add(subscription)
+    const readers = this.#subscriptions.get(topic) ?? new Set()
+    this.#subscriptions.set(topic, readers.add(subscription))
   }
 
   #isOpen(subscription: Subscription): boolean {
@@ -180,10 +179,9 @@ export class Feeds {
 
   #evicted(ctrl: Ctrl): void {
     if (ctrl.code !== 205 || ctrl.topic === undefined || ctrl.id !== undefined) return
-    const { code, text, topic, params = {} } = ctrl
     for (const subscription of this.of(ctrl.topic)) {
-      if (params['unsub'] !== true) this.#detachedByServer(subscription)
-      else this.#end(subscription, { kind: 'ok', code, text, topic, params })
+      if (ctrl.params?.['unsub'] !== true) this.#detachedByServer(subscription)
+      else this.#end(subscription, outcomeOf(ctrl))
     }
   }
 
@@ -209,9 +207,8 @@ export class Feeds {
 
   #rename(subscription: Subscription, topic: string): void {
     if (topic === subscription.topic) return
-    const { isAttached, isAttaching } = subscription
     this.drop(subscription)
-    Object.assign(subscription, { topic, isAttached, isAttaching })
+    subscription.topic = topic
     this.#add(subscription)
   }
 }

@@ -4,7 +4,7 @@ import { clientProtocol } from '../wire/versions.ts'
 import { Connection, keyRefused, nothingHeard } from './connection.ts'
 import { askForBest, type Discovery } from './discovery.ts'
 import { LongestPause } from './long-pauses.ts'
-import { isFinal, notSent, type CallOutcome } from './outcome.ts'
+import { isFinal, notSent, outcomeOf, type CallOutcome } from './outcome.ts'
 import { secretFields } from './protocol.ts'
 import type { Ctrl, Secret, ServerObject, RequestVerb } from './protocol.ts'
 import { Reconnect } from './reconnect.ts'
@@ -361,13 +361,7 @@ function isShutdown(ctrl: Ctrl): boolean {
   return code === 205 && text !== 'evicted' && topic === undefined && id === undefined
 }
 
-const readyOutcome: CallOutcome = {
-  kind: 'ok',
-  code: 201,
-  text: 'created',
-  topic: undefined,
-  params: {},
-}
+const readyOutcome = outcomeOf({ code: 201, text: 'created' })
 
 interface Browser {
   readonly navigator?: { readonly language?: string }

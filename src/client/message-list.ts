@@ -77,13 +77,15 @@ export class MessageList {
         pres: ({ what, delseq }) => what === 'del' && this.#remove(delseq as DeletedRanges),
         meta: ({ del }) => this.#remove(del?.delseq),
         attached: () => void this.#readDeleted(turn),
-        ended: (why) => turn === this.#turn && this.#change({ ...this.#shown, ended: why }),
+        ended: (why) => turn === this.#turn && this.#change({ ended: why }),
       })
-      if (turn === this.#turn) this.#subscription = subscription
-      else if (subscription !== null) this.#client.stop(subscription)
-      if (turn !== this.#turn) return
+      if (turn !== this.#turn) {
+        if (subscription !== null) this.#client.stop(subscription)
+        return
+      }
+      this.#subscription = subscription
       if (outcome.kind === 'ok') return this.#readOlder(turn, (subscription?.lastSeq ?? 0) + 1)
-      if (isFinal(outcome)) return this.#change({ ...this.#shown, ended: outcome })
+      if (isFinal(outcome)) return this.#change({ ended: outcome })
       await this.#pause()
     }
   }
@@ -113,12 +115,12 @@ export class MessageList {
       const before = this.#shown.messages[0]?.seq ?? live
       const { outcome, messages } = await this.#client.history(this.#topic, { before, limit: 100 })
       if (turn !== this.#turn) return
-      if (isFinal(outcome)) return this.#change({ ...this.#shown, ended: outcome })
+      if (isFinal(outcome)) return this.#change({ ended: outcome })
       if (outcome.kind !== 'ok') await this.#pause()
       else {
         const all = [...messages, ...this.#shown.messages]
         this.#hasOlder = messages.length > 0 && all.length < this.#keep
-        if (messages.length > 0) this.#change({ ...this.#shown, messages: all.slice(-this.#keep) })
+        if (messages.length > 0) this.#change({ messages: all.slice(-this.#keep) })
       }
     }
   }
@@ -138,11 +140,11 @@ export class MessageList {
     const left = messages.filter(
       ({ seq }) => !ranges.some(({ low, hi = low + 1 }) => seq >= low && seq < hi),
     )
-    if (left.length < messages.length) this.#change({ ...this.#shown, messages: left })
+    if (left.length < messages.length) this.#change({ messages: left })
   }
 
-  #change(shown: ShownMessages): void {
-    this.#shown = shown
+  #change(part: Partial<ShownMessages>): void {
+    this.#shown = { ...this.#shown, ...part }
     for (const changed of this.#listeners) changed()
   }
 }

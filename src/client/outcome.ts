@@ -40,7 +40,7 @@ export interface UnknownOutcome {
 export function outcomeOf(ctrl: Ctrl): CallOutcome {
   const { code, text, topic, params = {} } = ctrl
   if (code >= 200 && code < 400) return { kind: 'ok', code, text, topic, params }
-  const isDefinite = code < 500 || isDefiniteRow(params['error'], code)
+  const isDefinite = code < 500 || definiteRows[params['error'] as ErrorCode] === code
   if (code >= 400 && isDefinite) return { kind: 'fail', code, text, params }
   return { kind: 'unknown', code, text }
 }
@@ -66,10 +66,6 @@ const definiteRows: Readonly<Partial<Record<ErrorCode, number>>> = {
   'no-id': 503,
   draining: 503,
   'old-version': 505,
-}
-
-function isDefiniteRow(name: unknown, code: number): boolean {
-  return Object.entries(definiteRows).some((row) => row[0] === name && row[1] === code)
 }
 
 /**

@@ -79,8 +79,7 @@ export class ClientRequests {
     if (meta.more === true) return // the list goes on in the next one
     for (const part of metaParts) if (meta[part] !== undefined) pending.left--
     if (pending.left > 0) return
-    const { topic } = meta
-    this.#end(pending, { kind: 'ok', code: 200, text: 'ok', topic, params: {} })
+    this.#end(pending, outcomeOf({ code: 200, text: 'ok', topic: meta.topic }))
   }
 
   /** Ends a request that could not be sent. */
