@@ -153,11 +153,11 @@ export class FlotillaClient {
     return await this.subscribe(`new${++this.#newTopics}`, { set, ...options })
   }
 
-  /** Detaches from the topic. With `unsub` the user's subscription ends, too. */
+  /** Detaches from the topic. With `unsub` the user leaves it: if the outcome is ok, its subscriptions hear `ended`. */
   async leave(topic: string, unsub = false): Promise<CallOutcome> {
+    if (unsub) return await this.#giveUp('leave', { topic, unsub })
     for (const subscription of this.#feeds.of(topic)) this.#feeds.drop(subscription)
-    const body = unsub ? { topic, unsub } : { topic }
-    return (await this.request('leave', body)).outcome
+    return (await this.request('leave', { topic })).outcome
   }
 
   /** Ends one subscription. The client stays attached to the topic while others read it. */
@@ -313,7 +313,9 @@ export class FlotillaClient {
 
   /** The server tells only other sessions of deleted messages. Subscriptions of this client get them as `meta`. */
   async del(topic: string, what: string, more: object = {}): Promise<CallOutcome> {
-    const { outcome } = await this.request('del', { topic, what, ...more })
+    const body = { topic, what, ...more }
+    if (what === 'topic') return await this.#giveUp('del', body)
+    const { outcome } = await this.request('del', body)
     const since = outcome.kind === 'ok' ? outcome.params['del'] : undefined
     if (since !== undefined && !this.#isLoose(topic))
       await this.request('get', { topic, what: 'del', del: { since } })
@@ -359,6 +361,14 @@ export class FlotillaClient {
   /** Ends everything. Requests that were sent end as unknown, others as failed. */
   close(): void {
     this.#session.close()
+  }
+
+  /** The server tells only other sessions that the topic has ended for the user. */
+  async #giveUp(verb: RequestVerb, body: { topic: string; unsub?: true }): Promise<CallOutcome> {
+    const readers = this.#feeds.of(body.topic)
+    const { outcome } = await this.request(verb, body)
+    if (outcome.kind === 'ok') for (const reader of readers) this.#feeds.end(reader, outcome)
+    return outcome
   }
 
   async #login(secret: Secret): Promise<CallOutcome> {

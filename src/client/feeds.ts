@@ -43,6 +43,13 @@ export class Feeds {
     if (readers.size === 0) this.#subscriptions.delete(topic)
   }
 
+  /** Drops it and tells its reader, unless it is over already. */
+  end(subscription: Subscription, why: CallOutcome): void {
+    if (!this.#isOpen(subscription)) return
+    this.drop(subscription)
+    subscription.handlers.ended?.(why)
+  }
+
   /** There is a new connection: attach everything again. */
   ready(): void {
     for (const subscription of this.#all()) {
@@ -127,8 +134,8 @@ export class Feeds {
     if (subscription.isAttached || subscription.isAttaching) return
     sometimes(true, 'client: attached anew after a reconnect')
     this.#attach(subscription, (outcome) => {
-      if (!this.#isOpen(subscription) || outcome.kind === 'ok') return
-      if (isFinal(outcome)) this.#end(subscription, outcome)
+      if (outcome.kind === 'ok') return
+      if (isFinal(outcome)) this.end(subscription, outcome)
       else this.#later(subscription, () => this.#reattach(subscription))
     })
   }
@@ -172,7 +179,7 @@ export class Feeds {
       // If it was detached meanwhile, the next attach shows whether it can go on.
       if (!subscription.fetched(span, outcome.kind === 'ok')) return
       if (outcome.kind === 'ok') this.#fetch(subscription)
-      else if (isFinal(outcome)) this.#end(subscription, outcome)
+      else if (isFinal(outcome)) this.end(subscription, outcome)
       else this.#later(subscription, () => this.#fetch(subscription))
     })
   }
@@ -181,7 +188,7 @@ export class Feeds {
     if (ctrl.code !== 205 || ctrl.topic === undefined || ctrl.id !== undefined) return
     for (const subscription of this.of(ctrl.topic)) {
       if (ctrl.params?.['unsub'] !== true) this.#detachedByServer(subscription)
-      else this.#end(subscription, outcomeOf(ctrl))
+      else this.end(subscription, outcomeOf(ctrl))
     }
   }
 
@@ -198,11 +205,6 @@ export class Feeds {
     this.#deps.timers.after(retryMs, () => {
       if (this.#isOpen(subscription) && this.#session.state === 'ready') again()
     })
-  }
-
-  #end(subscription: Subscription, why: CallOutcome): void {
-    this.drop(subscription)
-    subscription.handlers.ended?.(why)
   }
 
   #rename(subscription: Subscription, topic: string): void {

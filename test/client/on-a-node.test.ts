@@ -108,3 +108,34 @@ test('a list leaves out what its own client has deleted', async () => {
   expect(shown()).toEqual(['b'])
   stop()
 })
+
+/** Bob's list of Ann's group, once it shows her messages `a` and `b`. */
+async function listOfMember() {
+  const [ann, bob] = [await person(), await person()]
+  const { topic } = await read(ann.client, 'new')
+  for (const text of ['a', 'b']) await ann.client.publish(topic, text)
+  const list = new MessageList(bob.client, topic)
+  const shown = () => list.current().messages.map(({ content }) => content)
+  const stop = list.subscribe(() => {})
+  await vi.waitFor(() => expect(shown()).toEqual(['a', 'b']), 10_000)
+  return { ann, bob, topic, list, shown, stop }
+}
+
+test.for<[string, (client: FlotillaClient, topic: string) => Promise<CallOutcome>]>([
+  ['leaves for good', (client, topic) => client.leave(topic, true)],
+  ['deletes the topic', (client, topic) => client.del(topic, 'topic')],
+])('a list ends when its own client %s', async ([, end]) => {
+  const { bob, topic, list } = await listOfMember()
+  await end(bob.client, topic)
+  expect(list.current().ended).toMatchObject({ kind: 'ok', code: 200 })
+})
+
+test('a subscription goes on if its user may not leave', async () => {
+  const { client } = await person()
+  const heard: unknown[] = []
+  const { subscription } = await client.createGroup({}, { data: (it) => heard.push(it.content) })
+  const { topic } = subscription!
+  expect(await client.leave(topic, true)).toMatchObject({ kind: 'fail', code: 403 })
+  await client.publish(topic, 'still here')
+  await vi.waitFor(() => expect(heard).toEqual(['still here']), 10_000)
+})
