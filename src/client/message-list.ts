@@ -76,7 +76,7 @@ export class MessageList {
         data: (data) => turn === this.#turn && this.#add(data),
         pres: ({ what, delseq }) => what === 'del' && this.#remove(delseq as DeletedRanges),
         meta: ({ del }) => this.#remove(del?.delseq),
-        attached: () => void this.#readDeleted(turn),
+        attached: () => turn === this.#turn && this.#attached(turn),
         ended: (why) => turn === this.#turn && this.#change({ ended: why }),
       })
       if (turn !== this.#turn) {
@@ -90,9 +90,13 @@ export class MessageList {
     }
   }
 
+  #attached(turn: number): void {
+    if (this.#shown.ended !== null) this.#change({ ended: null })
+    void this.#readDeleted(turn)
+  }
+
   /** Some may have been deleted while there was no connection. An answer may list only a part, up to its `clear`. */
   async #readDeleted(turn: number): Promise<void> {
-    if (turn !== this.#turn) return
     const own = ++this.#deletedTurn
     let since = 0
     while (turn === this.#turn && own === this.#deletedTurn && this.#shown.messages.length > 0) {
@@ -131,8 +135,7 @@ export class MessageList {
 
   #add(data: Data): void {
     this.#since = data.seq + 1
-    const messages = [...this.#shown.messages, data].slice(-this.#keep)
-    this.#change({ messages, ended: null })
+    this.#change({ messages: [...this.#shown.messages, data].slice(-this.#keep) })
   }
 
   #remove(ranges: DeletedRanges = []): void {

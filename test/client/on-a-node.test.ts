@@ -139,3 +139,12 @@ test('a subscription goes on if its user may not leave', async () => {
   await client.publish(topic, 'still here')
   await vi.waitFor(() => expect(heard).toEqual(['still here']), 10_000)
 })
+
+test('a list that has ended says so no more once it reads the topic again', async () => {
+  const { ann, bob, topic, list, stop } = await listOfMember()
+  await ann.client.del(topic, 'sub', { user: bob.user })
+  await vi.waitFor(() => expect(list.current().ended).not.toBeNull(), 10_000)
+  stop()
+  list.subscribe(() => {})
+  await vi.waitFor(() => expect(list.current().ended).toBeNull(), 10_000)
+})
