@@ -317,8 +317,9 @@ export class FlotillaClient {
     if (what === 'topic') return await this.#giveUp('del', body)
     const { outcome } = await this.request('del', body)
     const since = outcome.kind === 'ok' ? outcome.params['del'] : undefined
-    if (since !== undefined && !this.#isLoose(topic))
-      await this.request('get', { topic, what: 'del', del: { since } })
+    if (since === undefined || this.#isLoose(topic)) return outcome
+    const ranges = await this.request('get', { topic, what: 'del', del: { since } })
+    if (ranges.outcome.kind !== 'ok') this.#feeds.attachAgain(topic) // then lists ask by themselves
     return outcome
   }
 

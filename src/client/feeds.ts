@@ -58,6 +58,11 @@ export class Feeds {
     }
   }
 
+  /** As after a reconnect, for readers who have missed something. */
+  attachAgain(topic: string): void {
+    for (const subscription of this.of(topic)) this.#detachedByServer(subscription)
+  }
+
   lost(): void {
     for (const subscription of this.#all()) subscription.detached()
   }

@@ -148,3 +148,17 @@ test('a list that has ended says so no more once it reads the topic again', asyn
   list.subscribe(() => {})
   await vi.waitFor(() => expect(list.current().ended).toBeNull(), 10_000)
 })
+
+test('a list leaves out what its client has deleted, although the node could not say what that was', async () => {
+  const { bob, topic, shown } = await listOfMember()
+  const { client } = bob
+  const request = client.request.bind(client)
+  const refusal = { kind: 'fail', code: 503, text: 'service unavailable', params: {} } as const
+  client.request = async (verb, ...rest) => {
+    if (verb !== 'get') return request(verb, ...rest)
+    client.request = request
+    return { outcome: refusal, metas: [] }
+  }
+  expect(await client.del(topic, 'msg', { delseq: [{ low: 1 }] })).toMatchObject({ kind: 'ok' })
+  await vi.waitFor(() => expect(shown()).toEqual(['b']), 10_000)
+})
