@@ -5,7 +5,7 @@
   'use strict'
   const { flotilla, tinode: sdk } = /** @type {any} */ (window)
   const { Tinode } = sdk
-  const { subscribe } = Tinode.prototype
+  const { getMeta, subscribe } = Tinode.prototype
 
   /** It may succeed in a moment (docs/errors.md). The SDK also says 503 when the connection has broken. */
   const passing = [429, 503, 504]
@@ -50,8 +50,50 @@
     flotilla.chat.subscribe(tinode.getTopic(name))
   }
 
+  /** What was asked for with the `{sub}` of a chat, or of the list. @type {WeakMap<object, object | undefined>} */
+  const queries = new WeakMap()
+
+  /** Something that was asked about an attached topic has not come. @param {any} tinode @param {string} name @param {{ code: number, message: string }} error */
+  const askAgain = (tinode, name, { code, message }) => {
+    const topic = tinode.cacheGetTopic(name)
+    const isShown = () => topic?.isSubscribed() && ['me', flotilla.openChat()].includes(name)
+    if (!passing.includes(code) || !isShown() || !queries.get(topic)) return
+    flotilla.app.handleError(message, 'err')
+    soon(tinode, name === 'me' ? 'list' : 'chat', async () => {
+      if (flotilla.app.state.errorText === message) flotilla.app.handleError()
+      // If that fails, it leads here again.
+      if (isShown()) await Promise.allSettled([topic.getMeta(queries.get(topic))])
+    })
+  }
+
+  /** The SDK asks by itself, as about a new chat, and only once. @param {string} name @param {object} query */
+  Tinode.prototype.getMeta = async function (name, query) {
+    try {
+      return await getMeta.call(this, name, query)
+    } catch (/** @type {any} */ error) {
+      askAgain(this, name, error)
+      throw error
+    }
+  }
+
+  /** Each part of a question has its own answer, and the SDK waits only for the first: that to `{sub}` is a 200. @param {any} tinode */
+  const watch = (tinode) => {
+    const { onCtrlMessage } = tinode
+    tinode.onCtrlMessage = (/** @type {any} */ ctrl) => {
+      onCtrlMessage?.(ctrl)
+      if (ctrl.code < 400 || ctrl.id in tinode._pendingPromises) return
+      askAgain(tinode, ctrl.topic, { code: ctrl.code, message: flotilla.explain(ctrl) })
+    }
+  }
+
+  /** @type {WeakSet<object>} */
+  const watched = new WeakSet()
   /** @param {string} name @param {any[]} args */
   Tinode.prototype.subscribe = async function (name, ...args) {
+    if (!watched.has(this)) watch(this)
+    watched.add(this)
+    const topic = this.cacheGetTopic(name)
+    if (topic) queries.set(topic, args[0])
     try {
       return await subscribe.call(this, name, ...args)
     } catch (/** @type {any} */ error) {

@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest'
+import { loggedInPage } from './page-sdk.ts'
+
+const query = { what: 'desc sub' }
+
+/** A page whose list of chats and whose open chat `grpA` are attached. `pause` lets the time before new attempts pass. */
+async function attachedPage() {
+  const timers = new Map<number, () => void>()
+  let last = 0
+  const page = loggedInPage(['again.js'], {
+    setTimeout: (task: () => void) => timers.set(++last, task) && last,
+    clearTimeout: (timer: number) => timers.delete(timer),
+  })
+  const { tinode, flotilla, sent } = page
+  flotilla.app.state = {}
+  for (const name of ['me', 'grpA', 'grpB']) await tinode.getTopic(name).subscribe(query)
+  const subs = sent.splice(0).map(({ sub }) => sub)
+  /** As the server does after its 200. */
+  const refusePart = (topic: string, code: number) => {
+    const { id } = subs.find((it) => it.topic === topic)
+    tinode._connection.onMessage(JSON.stringify({ ctrl: { id, topic, code, text: 'not now' } }))
+  }
+  /** → what the page has asked then */
+  const pause = async () => {
+    sent.length = 0
+    const due = [...timers.values()]
+    timers.clear()
+    await Promise.all(due.map(async (task) => task()))
+    return sent.map(({ get: { topic, what } }) => ({ topic, what }))
+  }
+  return { ...page, refusePart, pause }
+}
+
+test.for(['me', 'grpA'])('a part of %s that is refused is asked for until it comes', async (topic) => {
+  const { answer, said, refusePart, pause } = await attachedPage()
+  refusePart(topic, 503)
+  expect(said).toEqual(['not now'])
+  answer.code = 504
+  expect(await pause()).toEqual([{ topic, ...query }])
+  answer.code = 200
+  expect(await pause()).toEqual([{ topic, ...query }])
+  expect(await pause()).toEqual([])
+})
+
+test('so is the list if the question about one chat is refused', async () => {
+  const { tinode, answer, pause } = await attachedPage()
+  answer.code = 503
+  await expect(tinode.getMeta('me', { what: 'sub', sub: { topic: 'grpC' } })).rejects.toThrow('503')
+  answer.code = 200
+  expect(await pause()).toEqual([{ topic: 'me', ...query }])
+})
+
+test('but not what would be refused again, a chat that is not open, or one in which a change has failed', async () => {
+  const { tinode, answer, refusePart, pause } = await attachedPage()
+  refusePart('grpA', 403)
+  refusePart('grpB', 503)
+  answer.code = 503
+  await expect(tinode.setMeta('grpA', { desc: { private: 'x' } })).rejects.toThrow('503')
+  expect(await pause()).toEqual([])
+})
