@@ -17,6 +17,11 @@
   /** Somebody has asked for this chat, whether they are in it or not. @param {any} chat */
   const isWanted = (chat) => chat._new || chat.name === linked
   const ended = () => say('You are no longer in this chat.')
+  /** The list of chats was refused, so nobody knows whether the user is in a chat. `again.js` asks for both again. */
+  const notYet = () => {
+    const why = flotilla.explain({ text: 'service unavailable', params: { error: 'no-owner' } })
+    return Object.assign(new Error(why), { code: 503 })
+  }
 
   /** @param {any} chat */
   const close = (chat) => {
@@ -66,7 +71,9 @@
       if (wasBanned && chat.acs.isJoiner()) resume(chat)
       if (chat?._new && !pres.tgt && ['acs', 'msg'].includes(pres.what)) void meet(me, chat)
     }
-    me._processMetaSubs = (/** @type {{ topic: string, deleted?: Date }[]} */ rows) => {
+    me._processMetaSubs = (/** @type {{ topic?: string, deleted?: Date }[]} */ rows) => {
+      // While `me` is not attached, the server answers with the user's own row. The SDK would fail on it, and wait for 30 s.
+      if (rows.some(({ topic }) => topic === undefined)) return
       const valid = []
       for (const row of rows) {
         const chat = row.deleted && tinode.cacheGetTopic(row.topic)
@@ -92,6 +99,7 @@
     if (chat?.isCommType() && !isWanted(chat) && listed !== this.getServerInfo()) {
       await me.getMeta(me.startMetaQuery().withOneSub(new Date(1), name).build())
       if (this.cacheGetTopic(name) !== chat) throw new Error(ended())
+      if (!me.isSubscribed()) throw notYet()
     }
     return subscribe.call(this, name, ...args)
   }

@@ -33,6 +33,15 @@ test('a chat that the user is no longer in is closed, and not joined again', asy
   expect([joined(), shown()]).toEqual([0, null])
 })
 
+test('while the list of chats is refused, a chat is refused for the moment, too', async () => {
+  // Who is not attached to `me` gets their own row in it, and no chats.
+  const { me, chat, joined } = await pageWith([{ user: 'usrAnn' }])
+  me._resetSub()
+  await expect(chat.subscribe()).rejects.toMatchObject({ code: 503 })
+  await expect(chat.subscribe()).rejects.toMatchObject({ code: 503 })
+  expect(joined()).toBe(0)
+})
+
 test('a member opens the chat', async () => {
   const { chat, joined } = await pageWith([{ topic: 'grpA' }])
   await chat.subscribe()
