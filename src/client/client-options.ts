@@ -28,8 +28,8 @@ export interface ClientEvents {
 export interface PublishOptions extends RequestOptions {
   readonly head?: object
   /**
-   * The server sends the message to everybody but this session. The subscription then fetches it
-   * from history.
+   * The server sends the message to everybody but this session. The subscription fetches it
+   * from history when a later message comes.
    */
   readonly noecho?: boolean
   /**

@@ -369,6 +369,7 @@ export class FlotillaClient {
     const readers = this.#feeds.of(body.topic)
     const { outcome } = await this.request(verb, body)
     if (outcome.kind === 'ok') for (const reader of readers) this.#feeds.end(reader, outcome)
+    else this.#feeds.attachAgain(body.topic) // which shows whether it has happened
     return outcome
   }
 

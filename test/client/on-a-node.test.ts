@@ -130,6 +130,18 @@ test.for<[string, (client: FlotillaClient, topic: string) => Promise<CallOutcome
   expect(list.current().ended).toMatchObject({ kind: 'ok', code: 200 })
 })
 
+test('it also ends if the answer to that is lost', async () => {
+  const { bob, topic, list } = await listOfMember()
+  const { client } = bob
+  const request = client.request.bind(client)
+  client.request = async (...args) => {
+    client.request = request
+    return { ...(await request(...args)), outcome: { kind: 'unknown', code: 504, text: 'timeout' } }
+  }
+  await client.leave(topic, true)
+  await vi.waitFor(() => expect(list.current().ended).toMatchObject({ code: 403 }), 10_000)
+})
+
 test('a subscription goes on if its user may not leave', async () => {
   const { client } = await person()
   const heard: unknown[] = []
