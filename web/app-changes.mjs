@@ -248,6 +248,12 @@ const pictureChange = [
 /** Of a long name that runs from right to left, the dots stood before the beginning: `[of the app, ours]`. */
 const dotsChange = ['"…"+e.slice(0,t-1)', 'e.slice(0,t-1)+"…"']
 
+/** As its SDK, the app changed rights before the server had agreed: `[of the app, ours]`. */
+const rightsChanges = [
+  ['getAccessMode().updateWant(', 'getAccessMode().copy().updateWant(', 2],
+  ['getAccessMode();s?(e.updateGiven(', 'getAccessMode().copy();s?(e.updateGiven('],
+]
+
 /** A script of the app, as this page needs it. */
 export function changedScript(file, original, version) {
   let text = original
@@ -265,7 +271,7 @@ export function changedScript(file, original, version) {
     text = replaced(text, `cred:${asked}`, `cred:flotilla.withInvitation(${asked})`)
     for (const [old, by] of [...pushChanges, ...userChanges, ...returnChanges, retryChange, resetChange])
       text = replaced(text, old, by)
-    for (const change of passwordChanges) text = replaced(text, ...change)
+    for (const change of [...passwordChanges, ...rightsChanges]) text = replaced(text, ...change)
     text = replaced(text, ...elementChange)
     text = replaced(text, ...escapeChange)
     text = replaced(text, ...pictureChange)

@@ -175,6 +175,15 @@ const markChange = ['t[e.what]=e.seq,', 't[e.what]=Math.max(t[e.what]|0,e.seq),'
 /** A member whose rights changed counted as offline from then on: `[of the SDK, ours]`. */
 const onlineChange = ['[{user:s,updated:', '[{user:s,online:t.online,updated:']
 
+/** The SDK changed the rights that it knows before it asked the server, and a refusal left them so: `[of the SDK, ours]`. */
+const rightsChanges = [
+  ['}updateWant(', '}copy(){return new n(this)}updateWant('],
+  [
+    's.acs.updateGiven(t).getGiven():this.getAccessMode().',
+    's.acs.copy().updateGiven(t).getGiven():this.getAccessMode().copy().',
+  ],
+]
+
 export const sdkChanges = [
   ...contactChanges,
   ...writtenChanges,
@@ -185,6 +194,7 @@ export const sdkChanges = [
   ...shapeChanges,
   ...deletionChanges,
   ...memberChanges,
+  ...rightsChanges,
   lettersChange,
   mergeChange,
   goneChange,

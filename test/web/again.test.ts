@@ -31,16 +31,19 @@ async function attachedPage() {
   return { ...page, refusePart, pause }
 }
 
-test.for(['me', 'grpA'])('a part of %s that is refused is asked for until it comes', async (topic) => {
-  const { answer, said, refusePart, pause } = await attachedPage()
-  refusePart(topic, 503)
-  expect(said).toEqual(['not now'])
-  answer.code = 504
-  expect(await pause()).toEqual([{ topic, ...query }])
-  answer.code = 200
-  expect(await pause()).toEqual([{ topic, ...query }])
-  expect(await pause()).toEqual([])
-})
+test.for(['me', 'grpA'])(
+  'a part of %s that is refused is asked for until it comes',
+  async (topic) => {
+    const { answer, said, refusePart, pause } = await attachedPage()
+    refusePart(topic, 503)
+    expect(said).toEqual(['not now'])
+    answer.code = 504
+    expect(await pause()).toEqual([{ topic, ...query }])
+    answer.code = 200
+    expect(await pause()).toEqual([{ topic, ...query }])
+    expect(await pause()).toEqual([])
+  },
+)
 
 test('so is the list if the question about one chat is refused', async () => {
   const { tinode, answer, pause } = await attachedPage()

@@ -132,6 +132,24 @@ async function groupWithBen() {
   return chat
 }
 
+test.for([
+  ['the user', null, '-W', { want: 'JR', given: 'JRW' }],
+  ['a member', 'usrBen', '-W', { want: 'JRW', given: 'JR' }],
+] as const)(
+  'rights of %s change when the server agrees, and only then',
+  async ([, user, change, acs]) => {
+    const chat = await groupWithBen()
+    const rights = () => (user === null ? chat : chat.subscriber(user)).acs.jsonHelper()
+    chat._tinode.setMeta = () => Promise.reject(new Error('not now'))
+    await expect(chat.updateMode(user, change)).rejects.toThrow('not now')
+    expect(rights()).toMatchObject({ want: 'JRW', given: 'JRW' })
+    const params = { acs: new chat.acs.constructor(acs) }
+    chat._tinode.setMeta = async () => ({ code: 200, ts: new Date(), params })
+    await chat.updateMode(user, change)
+    expect(rights()).toMatchObject(acs)
+  },
+)
+
 test('earlier messages of a member do not take back what they have read', async () => {
   const chat = await groupWithBen()
   const comes = (seq: number) => chat._routeData({ seq, ts: new Date(), from: 'usrBen' })
