@@ -18,6 +18,14 @@ export const maxCalls = 50_000
 const sweepMs = 25
 
 /**
+ * Where a node that starts `now` (ms) begins to number its calls. An owner may still answer calls of its last run, so the numbers
+ * must differ from those. The floor rises faster than any node makes calls. It wraps at 2^30, so that numbers stay small integers.
+ */
+export function callFloor(now: number): number {
+  return (Math.floor(now) % 2 ** 20) * 2 ** 10
+}
+
+/**
  * Takes an answer. Return `again` if it was none yet: the call is then sent once more, a little
  * later. `isLast`: it answers the latest attempt. `isDoubtful`: an earlier attempt may have been
  * carried out.
@@ -89,7 +97,7 @@ interface Lane {
  */
 export class Calls {
   readonly #lanes: Lane[]
-  readonly #byId = new IdTable<Call>()
+  readonly #byId: IdTable<Call>
   readonly #shares = new Shares()
   readonly #post: Post
   readonly #clock: Clock
@@ -109,7 +117,10 @@ export class Calls {
     clock: Clock
     timers: Timers
     metrics: Metrics
+    /** The numbers of attempts are above it. */
+    floor?: number
   }) {
+    this.#byId = new IdTable(deps.floor)
     this.#lanes = Array.from({ length: deps.partitions + 1 }, () => ({
       owner: 0,
       lost: 0,

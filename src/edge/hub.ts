@@ -14,7 +14,7 @@ import type { OutboxMessage } from '../chat/outcome.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Attachment } from './attachment.ts'
-import { Calls } from './calls.ts'
+import { callFloor, Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, Post } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
@@ -73,7 +73,7 @@ export class Hub implements Topics {
     this.#pressure = new Pressure({ ...deps, tell })
     const debts = new WorkDebts({ ...deps, pressure: this.#pressure })
     this.debts = debts
-    const calls = new Calls(deps)
+    const calls = new Calls({ ...deps, floor: callFloor(deps.clock.now()) })
     this.#calls = calls
     const ask: AskEntity = (...question) => this.#ask(...question)
     const askIfReadable: AskEntity = (...question) => this.askIfReadable(...question)

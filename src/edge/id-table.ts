@@ -10,8 +10,13 @@ const leastPlaces = 64
 export class IdTable<T> {
   #ids = new Float64Array(leastPlaces)
   #values: (T | undefined)[] = Array.from({ length: leastPlaces })
-  #last = 0
+  #last: number
   #size = 0
+
+  /** All numbers are above `floor`. */
+  constructor(floor = 0) {
+    this.#last = floor
+  }
 
   /** Returns the number of `value`. It is higher than all before it. */
   add(value: T): number {

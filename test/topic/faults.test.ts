@@ -7,7 +7,7 @@ import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { proxyWorld, quick, uid } from './proxy-world.ts'
 import { group, Scene } from '../conformance/topic.ts'
-import { Client } from './world.ts'
+import { Client, World, WorldNode } from './world.ts'
 
 /** Faults that the chaos test has found, each by itself. */
 const spread = { nodes: 3, owner: 1, place: (i: number) => (i % 2) + 2 }
@@ -55,6 +55,31 @@ test('what an owner answered before its link to the edge was up is asked again',
   await world.settle(50)
   expect(b.answer(id)).toMatchObject({ code: 202, params: { seq: 1 } })
   expect(scene.client(0).data(group)).toEqual([[1, 'stored']])
+})
+
+test('a node that has started anew takes no answer that was meant for its last run', async () => {
+  const world = await new World(2).start(1)
+  for (const line of world.groups) line.commits = false
+  const arrived: (number | null)[] = []
+  const carry = async (to: string, counter: number) => {
+    const item = { to, fact: { kind: 'tag', target: group, gone: false } } as const
+    const target = world.groupOf(to).id
+    world.node(2).hub.carry(1, target, [{ counter, item }], (upTo) => arrived.push(upTo))
+    await world.settle(50)
+  }
+  await carry('tag:before', 1)
+  world.kill(2)
+  world.node(2).hub.close()
+  Object.assign(world.nodes, { 1: new WorldNode(2, world) })
+  world.node(1).topics.nodeUp(2)
+  await carry('tag:after', 1)
+  const slow = world.groupOf('tag:before')
+  expect(slow).not.toBe(world.groupOf('tag:after'))
+  slow.commits = true
+  slow.commit()
+  await world.settle(50)
+  // Otherwise the outbox would remove a message that has not committed at its target.
+  expect(arrived).toEqual([])
 })
 
 test('the link to the owner broke at this end only, and is back: calls go there again', () => {
