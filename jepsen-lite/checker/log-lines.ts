@@ -5,7 +5,7 @@ import { Findings } from './verdict.ts'
 /** Observer's facts `log`: node, value {pattern, line}; `log-read`: a node whose log was searched; `log-missing`: a node whose log is gone. */
 export const logLines: Checker = {
   name: 'log-lines',
-  says: 'no node logged an uncaught exception, an unhandled rejection or a broken invariant.',
+  says: 'no node logged an uncaught exception, an unhandled rejection, a broken invariant or lost messages between partitions.',
   check(history) {
     const findings = new Findings('log-lines')
     for (const op of history.facts) {

@@ -8,6 +8,8 @@ const patterns: readonly (readonly [string, RegExp])[] = [
   ['uncaught exception', /uncaught ?exception|node:internal\/process\/.*\n?.*throw/i],
   ['unhandled rejection', /unhandled ?(promise)? ?rejection/i],
   ['broken invariant', /invariant [A-Z]+-\d+ is broken/],
+  // No run may have this line: only accept-loss on one of several nodes loses such messages.
+  ['lost messages', /messages from another partition were lost/],
   ['fatal', /"fatal":true|"level":(60|"fatal")/],
 ]
 
