@@ -242,7 +242,8 @@ test('a backup of a damaged store says so, and is restored only by its id', asyn
 })
 
 test('a backup of a cluster that has once lost something is restored by its id', async () => {
-  const { place, restart, flotilla } = await begin()
+  const { place, restart, upload, flotilla, offline } = await begin()
+  await upload('a file')
   await restart(async (folder) => {
     const store = await LevelStore.open(folder, { onFatal: () => {}, metrics: noMetrics })
     // Partition 1 has taken messages that partition 2 has forgotten.
@@ -256,6 +257,13 @@ test('a backup of a cluster that has once lost something is restored by its id',
   await expect(restore()).rejects.toThrow(/does not fit together.*name its id/)
   await expect(restore(id)).rejects.toThrow('The restore has finished')
   expect(await empty.flotilla('users', 'show', 'shop:1')).toMatchObject({ state: 'ok' })
+
+  // That stays so, and must hide no new damage.
+  await expect(offline('backup', 'verify', place)).rejects.toThrow('does not fit together')
+  const { files } = await openRepository(place, undefined).named(id, realClock)
+  const chunk = files[0]!.chunks[0]!
+  rmSync(join(place, 'chunks', chunk.slice(0, 2), chunk))
+  await expect(offline('backup', 'verify', place)).rejects.toThrow(files[0]!.id)
 })
 
 test('a backup that is saved does not fail because the node is slow to tell its status', async () => {

@@ -24,6 +24,8 @@ export interface DrillResult extends Counts {
   readonly wrongFiles: readonly string[]
   /** Nor were these, each with the reason. */
   readonly damagedFiles: readonly string[]
+  /** What does not fit together in the backup itself, in words. */
+  readonly misfits: readonly string[]
   /** In words. Empty: the restored cluster has what the backup has. */
   readonly faults: readonly string[]
 }
@@ -112,12 +114,13 @@ async function compared(
   const restoreMs = Date.now() - now
   const restored = await verifyRows(cut, listener)
   await cut.end()
-  const faults = [...backup.faults, ...restored.faults]
+  const known = new Set(backup.faults)
+  const faults = restored.faults.filter((fault) => !known.has(fault))
   for (const what of ['users', 'topics', 'messages'] as const) {
     const [there, here] = [restored.counts[what], backup.counts[what]]
     if (there !== here) faults.push(`${there} ${what} were restored, and the backup has ${here}`)
   }
   if (restored.digest !== backup.digest) faults.push('messages differ')
-  const { counts, wrongFiles, damagedFiles } = backup
-  return { id: manifest.id, restoreMs, ...counts, wrongFiles, damagedFiles, faults }
+  const { counts, wrongFiles, damagedFiles, faults: misfits } = backup
+  return { id: manifest.id, restoreMs, ...counts, wrongFiles, damagedFiles, misfits, faults }
 }

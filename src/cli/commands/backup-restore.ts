@@ -34,10 +34,11 @@ import {
   counted,
   firstFaults,
   refuseDamagedFiles,
-  refuseFaults,
+  refuseMisfits,
   refuseWrongRows,
   shownOn,
   tellDamagedFiles,
+  tellMisfits,
   tellMissingFiles,
   tellUnreadable,
   tellWrongFiles,
@@ -114,8 +115,9 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
         shownOn(line),
         places,
       )
+      tellMisfits(found, faults)
       // If a cluster has once lost something, none of its backups may ever fit together again.
-      if (id === 'latest') refuseFaults(found, faults)
+      if (id === 'latest') refuseMisfits(found, faults)
       tellWrongFiles(wrongFiles)
       tellDamagedFiles(damagedFiles)
       const options = { places, leap, now: began }
@@ -129,9 +131,8 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     if (json) printJson({ id: manifest.id, ...counts, ...files, tookMs })
     else say(`${manifest.id} is restored: ${contentOf(counts)} in ${(tookMs / 1_000).toFixed(1)} s`)
     if (!json) tellUnreadable(manifest)
-    if (id !== 'latest')
-      refuseFaults(manifest, misfits, 'The restore has finished, so do not repeat it')
     refuseDamagedFiles(damaged, allBut)
+    refuseMisfits(manifest, misfits, 'The restore has finished, so do not repeat it')
   },
 }
 
@@ -158,16 +159,20 @@ export const drillCommand: CommandModule<
       throw new CommandFailed('usage', '--partitions takes a power of two from 1 to 4,096')
     }
     const line = new ProgressLine()
-    const verdict = await explained(async () => {
+    const { manifest, verdict } = await explained(async () => {
       const from = openRepository(place, keyFile)
       const manifest = await from.named(id, realClock)
       tellWrongRows(manifest)
       tellMissingFiles(manifest)
-      return drill(manifest, from, { nodes, partitions }, shownOn(line))
+      return {
+        manifest,
+        verdict: await drill(manifest, from, { nodes, partitions }, shownOn(line)),
+      }
     })
     line.end()
     if (json) printJson(verdict)
     tellWrongFiles(verdict.wrongFiles)
+    tellMisfits(manifest, verdict.misfits)
     if (verdict.faults.length > 0) {
       throw new CommandFailed(
         'violated',
@@ -175,6 +180,7 @@ export const drillCommand: CommandModule<
       )
     }
     refuseDamagedFiles(verdict.damagedFiles)
+    refuseMisfits(manifest, verdict.misfits)
     if (!json) {
       say(`${verdict.id} can be restored: ${contentOf(verdict)}, the same as in the backup`)
     }

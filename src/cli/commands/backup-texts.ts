@@ -181,18 +181,22 @@ export function stillThereText(unusable: ReadonlyMap<string, string>): string {
   return `cannot be used, so erased users may still be in this place. Repair them, or remove them from its folder backups, and run this again:\n${firstFaults(backups)}`
 }
 
-/** Of a rescued backup nobody can expect that it fits together: then people only hear of it. */
-export function refuseFaults(
+export function tellMisfits({ isRescued }: BackupManifest, misfits: readonly string[]): void {
+  if (misfits.length === 0) return
+  const what = isRescued
+    ? 'some things were lost with the other nodes'
+    : 'these do not fit together'
+  say(`${what}:\n${firstFaults(misfits)}`)
+}
+
+/** Of a rescued backup nobody can expect that it fits together. Others may never fit again, so refuse all other damage first. */
+export function refuseMisfits(
   { id, isRescued = false }: BackupManifest,
-  faults: readonly string[],
+  misfits: readonly string[],
   cure = 'After a rescue or accept-loss that may stay so. It is restored all the same if you name its id',
 ): void {
-  if (faults.length === 0) return
-  if (isRescued) return say(`some things were lost with the other nodes:\n${firstFaults(faults)}`)
-  throw new CommandFailed(
-    'violated',
-    `${id} does not fit together. ${cure}:\n${firstFaults(faults)}`,
-  )
+  if (misfits.length === 0 || isRescued) return
+  throw new CommandFailed('violated', `${id} does not fit together. ${cure}`)
 }
 
 export function firstFaults(faults: readonly string[]): string {

@@ -32,7 +32,7 @@ import {
   missingFilesText,
   notErasedText,
   refuseDamagedFiles,
-  refuseFaults,
+  refuseMisfits,
   refuseMissingFiles,
   refuseWrongRows,
   shownOn,
@@ -40,6 +40,7 @@ import {
   summaryOf,
   tellKeptForDamage,
   tellKeptForSilence,
+  tellMisfits,
   tellSpared,
   tellUnreadable,
   tellRotten,
@@ -234,10 +235,11 @@ const verifyCommand: CommandModule<object, OneBackup> = {
     if (json) printJson({ ...summaryOf(manifest), faults })
     else tellUnreadable(manifest)
     tellWrongFiles(wrongFiles)
-    refuseFaults(manifest, faults)
+    tellMisfits(manifest, faults)
     refuseDamagedFiles(damagedFiles)
     refuseMissingFiles(manifest)
     refuseWrongRows(manifest)
+    refuseMisfits(manifest, faults)
     const verdict = manifest.missingFiles.length === 0 ? 'is complete' : 'has all else'
     if (!json) say(`${manifest.id} ${verdict}: ${contentOf(manifest.counts)}`)
   },
