@@ -19,7 +19,8 @@ const sweepMs = 25
 
 /**
  * Where a node that starts `now` (ms) begins to number its calls. An owner may still answer calls of its last run, so the numbers
- * must differ from those. The floor rises faster than any node makes calls. It wraps at 2^30, so that numbers stay small integers.
+ * must differ from those. The floor rises faster than any node makes calls. It wraps at 2^30, so that numbers stay small integers:
+ * after a run of more than 17 minutes they differ by chance, as any two of a billion do.
  */
 export function callFloor(now: number): number {
   return (Math.floor(now) % 2 ** 20) * 2 ** 10

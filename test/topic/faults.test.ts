@@ -57,6 +57,14 @@ test('what an owner answered before its link to the edge was up is asked again',
   expect(scene.client(0).data(group)).toEqual([[1, 'stored']])
 })
 
+/** Node 1 owns everything. */
+function restart(world: World, node: number): void {
+  world.kill(node)
+  world.node(node).hub.close()
+  Object.assign(world.nodes, { [node - 1]: new WorldNode(node, world) })
+  world.node(1).topics.nodeUp(node)
+}
+
 test('a node that has started anew takes no answer that was meant for its last run', async () => {
   const world = await new World(2).start(1)
   for (const line of world.groups) line.commits = false
@@ -68,10 +76,7 @@ test('a node that has started anew takes no answer that was meant for its last r
     await world.settle(50)
   }
   await carry('tag:before', 1)
-  world.kill(2)
-  world.node(2).hub.close()
-  Object.assign(world.nodes, { 1: new WorldNode(2, world) })
-  world.node(1).topics.nodeUp(2)
+  restart(world, 2)
   await carry('tag:after', 1)
   const slow = world.groupOf('tag:before')
   expect(slow).not.toBe(world.groupOf('tag:after'))
@@ -80,6 +85,31 @@ test('a node that has started anew takes no answer that was meant for its last r
   await world.settle(50)
   // Otherwise the outbox would remove a message that has not committed at its target.
   expect(arrived).toEqual([])
+})
+
+test('a publish is not acknowledged by the answer to one of the last run of its node', async () => {
+  const scene = await Scene.make({ nodes: 2, owner: 1, place: () => 1 }, 1)
+  const { world } = scene
+  const other = grpTopic(77, 89)
+  await scene.client(0).sub(other, { create: 'grp' }, 'new2')
+  const slow = world.groupOf(group)
+  expect(slow).not.toBe(world.groupOf(other))
+  const publishInNewRun = async (topic: typeof group) => {
+    restart(world, 2)
+    const client = new Client(world, 2, scene.client(0).uid, `in-${topic}`)
+    await client.sub(topic)
+    world.groupOf(topic).commits = false
+    const id = client.publish(topic, 'text')
+    await world.settle(50)
+    return () => client.answer(id)
+  }
+  await publishInNewRun(group)
+  const answer = await publishInNewRun(other)
+  slow.commits = true
+  slow.commit()
+  await world.settle(50)
+  expect(scene.client(0).data(group)).toEqual([[1, 'text']])
+  expect(answer()).toBeUndefined()
 })
 
 test('the link to the owner broke at this end only, and is back: calls go there again', () => {
