@@ -79,10 +79,12 @@ export class CopyLinks {
   readonly #lines = new Map<NodeIndex, Line>()
   readonly #awaited = new Map<number, Awaited>()
   #early = 0
-  #lastNumber = 0
+  /** Of parts. One that the last run of this node asked for may still come, so each run has numbers of its own. */
+  #lastNumber: number
 
   constructor(deps: CopyLinkDeps) {
     this.#deps = deps
+    this.#lastNumber = (deps.bootId % 2 ** 20) * 2 ** 32
     this.#requests = new PeerRequests({
       ...deps,
       kinds: { request: peerKinds.fileQuestion, response: peerKinds.fileAnswer },

@@ -6,6 +6,7 @@ import { CopyLinks } from '../../src/files/copy-links.ts'
 import type { CopyLinkDeps } from '../../src/files/copy-links.ts'
 import type { FileId } from '../../src/ids/file-id.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import { peerKinds } from '../../src/wire/peer-kinds.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
 
@@ -55,13 +56,37 @@ test('P10: parts that wait for their turn hold no file, and are dropped when nob
   expect([files.open, begun.length]).toEqual([0, 0])
 })
 
+/** A run of a node that has just asked node 2 for a part. `answer`: node 2 promises it. `send`: its stream comes to `to`. */
+function fetching(time: VirtualTime, bootId: number, file: string) {
+  const posted: PeerMessage[] = []
+  const post = (_to: number, message: PeerMessage) => posted.push(message) > 0
+  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+  const links = new CopyLinks({ ...system, bootId, post } as unknown as CopyLinkDeps)
+  const fetched = links.fetch(2, file as FileId, 0, 1)
+  const [, , request, question] = posted[0]!
+  const answer = () => links.receive(2, [peerKinds.fileAnswer, bootId, request, true])
+  const send = (to: CopyLinks) =>
+    to.receiveBulk(['part', (question as unknown[])[1]], Readable.from([`bytes of ${file}`]))
+  return { links, fetched, answer, send }
+}
+
+test('a node that has started anew takes no part that its last run has asked for', async () => {
+  const time = new VirtualTime()
+  const before = fetching(time, 1_800_000_000_000, 'a')
+  const now = fetching(time, 1_800_000_000_001, 'b')
+  now.answer()
+  void before.send(now.links)
+  void now.send(now.links)
+  expect(await Readable.from((await now.fetched)!).toArray()).toEqual(['bytes of b'])
+})
+
 test('a stream that comes without its answer is given up, so that its sender has the place again', async () => {
   const time = new VirtualTime()
-  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
-  const links = new CopyLinks({ ...system, post: () => true } as unknown as CopyLinkDeps)
-  const fetched = links.fetch(2, 'a' as FileId, 0, 1)
+  const { links, fetched, send } = fetching(time, 1, 'a')
   let isGivenUp = false
-  void links.receiveBulk(['part', 1], Readable.from([])).then(() => (isGivenUp = true))
+  void send(links).then(() => (isGivenUp = true))
+  await setImmediate()
+  expect(isGivenUp).toBe(false)
   await time.advance(3_000)
   expect(await fetched).toBeNull()
   await setImmediate()
