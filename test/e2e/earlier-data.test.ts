@@ -38,6 +38,7 @@ const versions = [
   '0.3.20',
   '0.3.21',
   '0.3.22',
+  '0.3.23',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
