@@ -66,6 +66,7 @@ export interface ConnectionServerDeps {
   guard(server: Server): void
   addressOf(request: Pick<IncomingMessage, 'socket' | 'headers'>): string
   addressBehind(socket: Socket): string
+  isShared(socket: Socket): boolean
   /** Finds who sends a request that has no session, as for plain HTTP. */
   who(claim: Claim, address: string): Promise<Person | Refusal>
   /** As in HttpCall. */

@@ -332,6 +332,7 @@ export class ClientServer {
       guard: (server) => this.#http.guard(server),
       addressOf: (request) => this.#http.addressOf(request),
       addressBehind: (socket) => this.#http.addressBehind(socket),
+      isShared: (socket) => this.#http.isShared(socket),
       who: (claim, address) => whoClaims(deps, claim, address),
       pays: (address, ms) => this.#http.pays(address, ms),
       withFile: (address, use) => this.#http.shares.withFile(address, use),

@@ -119,7 +119,7 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
-    meterHttp(this.#server, (request) => this.addressOf(request), deps)
+    meterHttp(this.#server, this, deps)
     this.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))
   }
@@ -253,9 +253,7 @@ export class HttpServer {
     })
   }
 
-  readonly #left = (socket: ClientSocket): void => {
-    this.#open.delete(socket)
-  }
+  readonly #left = (socket: ClientSocket): void => void this.#open.delete(socket)
 
   #upgradeStatus(request: IncomingMessage, address: string): number {
     const { path, query } = this.#urlOf(request)
@@ -327,6 +325,11 @@ export class HttpServer {
   /** The same for a connection that carries no HTTP. */
   addressBehind(socket: Socket): string {
     return networkOf(this.#proxyProtocol.sourceOf(socket))
+  }
+
+  /** Whether a proxy may send the plain requests of many clients over this connection. */
+  isShared(socket: Socket): boolean {
+    return this.#proxies.has(this.#proxyProtocol.sourceOf(socket))
   }
 
   #urlOf(request: IncomingMessage): { path: string; query: URLSearchParams } {

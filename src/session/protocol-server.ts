@@ -130,7 +130,7 @@ export class ProtocolServer implements ConnectionServer {
       this.#deps.crowded,
     )
     server.on('request', notFound)
-    meterHttp(server, (request) => this.#deps.addressOf(request), this.#metering)
+    meterHttp(server, this.#deps, this.#metering)
     takeUpgrades(server, handshakeMs, (...upgrade) => this.#upgrade(...upgrade))
     return server
   }

@@ -5,6 +5,7 @@ import { work } from '../edge/work-debts.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import type { Clock, Timers } from '../ports.ts'
 import { holdReading } from '../tcp/hold-reading.ts'
+import type { ConnectionServerDeps } from './client-protocol.ts'
 
 /** A connection pays when its reads have cost so much, ms. Heartbeats take hours for that. */
 const billMs = 5
@@ -18,6 +19,12 @@ export interface ReadMeterDeps {
   readonly timers: Pick<Timers, 'soon'>
 }
 
+interface Sender {
+  readonly payer: string
+  /** Others use the connection after the payer, so it does not wait for a debt. */
+  readonly isShared?: boolean
+}
+
 /**
  * Charges for input that makes work but brings no request: pings, fragments, chunks, whatever is skipped (P10). That has too
  * many forms for a list of prices. So a read costs the time that it took, less what its requests were charged meanwhile.
@@ -25,12 +32,12 @@ export interface ReadMeterDeps {
  */
 export class ReadMeter {
   readonly #socket: Socket
-  readonly #sender: { readonly payer: string }
+  readonly #sender: Sender
   readonly #deps: ReadMeterDeps
   #unbilledMs = 0
   #began = 0
 
-  constructor(socket: Socket, sender: { readonly payer: string }, deps: ReadMeterDeps) {
+  constructor(socket: Socket, sender: Sender, deps: ReadMeterDeps) {
     this.#socket = socket
     this.#sender = sender
     this.#deps = deps
@@ -63,12 +70,12 @@ export class ReadMeter {
     this.#unbilledMs += ms
     if (this.#unbilledMs < billMs) return
     const { debts, timers } = this.#deps
-    const { payer } = this.#sender
+    const { payer, isShared = false } = this.#sender
     debts.charge(payer, this.#unbilledMs)
     this.#unbilledMs = 0
     // Also without a debt: Node reads a socket 32 times in a row, and meanwhile nobody would notice that others wait.
     const release = holdReading(this.#socket)
-    if (release !== null) timers.soon(() => debts.whenPaid(payer, release))
+    if (release !== null) timers.soon(isShared ? release : () => debts.whenPaid(payer, release))
   }
 
   /** A clock that is put back by all that is charged, ms. */
@@ -82,15 +89,13 @@ export function httpPayer(address: string): string {
   return `http ${address}`
 }
 
+type Origins = Pick<ConnectionServerDeps, 'addressOf' | 'isShared'>
+
 /** Measures each connection of a server up to its upgrade. The address of the latest request pays: a proxy sends those of many. */
-export function meterHttp(
-  server: Server,
-  addressOf: (request: Pick<IncomingMessage, 'socket' | 'headers'>) => string,
-  deps: ReadMeterDeps,
-): void {
+export function meterHttp(server: Server, origins: Origins, deps: ReadMeterDeps): void {
   const open = new WeakMap<Socket, HttpSender>()
   server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
-    open.set(socket, new HttpSender(socket, addressOf, deps))
+    open.set(socket, new HttpSender(socket, origins, deps))
   })
   server.prependListener('request', ({ socket, headers }, response) => {
     const sender = open.get(socket) as HttpSender
@@ -104,19 +109,25 @@ export function meterHttp(
   })
 }
 
-class HttpSender {
+class HttpSender implements Sender {
   headers: IncomingMessage['headers'] = {}
   readonly meter: ReadMeter
   readonly stop: () => void
-  readonly #address: () => string
+  readonly #socket: Socket
+  readonly #origins: Origins
 
-  constructor(socket: Socket, addressOf: Parameters<typeof meterHttp>[1], deps: ReadMeterDeps) {
-    this.#address = () => addressOf({ socket, headers: this.headers })
+  constructor(socket: Socket, origins: Origins, deps: ReadMeterDeps) {
+    this.#socket = socket
+    this.#origins = origins
     this.meter = new ReadMeter(socket, this, deps)
     this.stop = this.meter.listen()
   }
 
   get payer(): string {
-    return httpPayer(this.#address())
+    return httpPayer(this.#origins.addressOf({ socket: this.#socket, headers: this.headers }))
+  }
+
+  get isShared(): boolean {
+    return this.#origins.isShared(this.#socket)
   }
 }

@@ -230,3 +230,20 @@ test('P10: too many plain requests at once cut the connection', async () => {
   await client.ended
   expect(edge.counts.get('session_crowded_connections_total')).toBe(1)
 })
+
+test('P10: the next client on the connection of a proxy does not wait for the debt of the last', async () => {
+  await using edge = await open({ trustedProxies: ['127.0.0.1'] })
+  const { debts } = edge.topics
+  await edge.topics.indebt('http 198.51.100.1')
+  const proxy = await RawClient.open(edge.port)
+  const from = (address: string): string =>
+    chunked.replace('host', `x-forwarded-for: ${address}\r\nhost`)
+  proxy.socket.write(from('198.51.100.1'))
+  const before = debts.chargedMs
+  await eventually(() => {
+    if (proxy.socket.writableLength === 0) proxy.socket.write('1\r\nx\r\n'.repeat(1_000))
+    return debts.chargedMs > before
+  })
+  proxy.socket.write(`0\r\n\r\n${from('198.51.100.2').replace('nowhere', 'v0/channels')}`)
+  await proxy.until(() => proxy.received.indexOf('HTTP/1.1 403'))
+})
