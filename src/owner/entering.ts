@@ -1,3 +1,4 @@
+import type { NodeIndex } from '../ids/node-index.ts'
 import type { Dropped } from '../wire/topic-messages.ts'
 
 /** The `{sub}` requests of one session for one topic. */
@@ -7,6 +8,13 @@ interface Line {
   dropped: Dropped | undefined
 }
 
+/** What has happened while a `{sub}` waited for its outcome. */
+interface Meanwhile {
+  readonly dropped: Dropped | undefined
+  /** The link to its node broke. That node asks again, unless it has ended: then nobody would ever say that the session is gone. */
+  readonly isCutOff: boolean
+}
+
 /**
  * Sessions whose `{sub}` is being evaluated or committed. That may take longer than their node waits. The node then says that the
  * session is gone before it is attached, and ignores the answer. So its word must count once more afterwards.
@@ -14,17 +22,25 @@ interface Line {
 export class Entering {
   /** By node, session and topic. */
   readonly #lines = new Map<string, Line>()
+  /** How often the link to each node broke. */
+  readonly #breaks = new Map<NodeIndex, number>()
 
-  /** Call the result once, when the request has its outcome. It returns what the node has said since the request came. */
-  begin(key: string): () => Dropped | undefined {
+  /** Call the result once, when the request has its outcome. */
+  begin(node: NodeIndex, key: string): () => Meanwhile {
     const line = this.#lines.get(key) ?? { open: 0, dropped: undefined }
     this.#lines.set(key, line)
     line.open++
     const before = line.dropped
+    const breaks = this.#breaks.get(node)
     return () => {
       if (--line.open === 0) this.#lines.delete(key)
-      return line.dropped === before ? undefined : line.dropped
+      const dropped = line.dropped === before ? undefined : line.dropped
+      return { dropped, isCutOff: this.#breaks.get(node) !== breaks }
     }
+  }
+
+  nodeDown(node: NodeIndex): void {
+    this.#breaks.set(node, (this.#breaks.get(node) ?? 0) + 1)
   }
 
   dropped(key: string, message: Dropped): void {

@@ -166,6 +166,7 @@ export class TopicOwner implements PartitionListener {
   }
 
   nodeDown(node: NodeIndex): void {
+    this.#entering.nodeDown(node)
     this.#topics.nodeDown(node)
   }
 
@@ -240,10 +241,10 @@ export class TopicOwner implements PartitionListener {
     if (command.kind === 'sub') this.#topics.open(partition.id, topic).presence.listen(from)
     const { term } = partition
     const line = `${from} ${sid} ${topic}`
-    const entered = command.kind === 'sub' ? this.#entering.begin(line) : undefined
+    const entered = command.kind === 'sub' ? this.#entering.begin(from, line) : undefined
     partition.command(topic, actor, command, {
       released: (outcome, receipts, after) => {
-        const dropped = entered?.()
+        const { dropped, isCutOff = false } = entered?.() ?? {}
         const { lookUp } = outcome
         if (lookUp !== undefined && command.kind === 'del')
           return this.#reads.lookUp(actor, call, topic, partition, lookUp, after, (found) =>
@@ -254,7 +255,7 @@ export class TopicOwner implements PartitionListener {
           this.#answer(from, call, said, term, this.#topics.reach(topic, outcome))
           this.#history(from, call, topic, partition, outcome, after, pageBytes)
         }
-        if (receipts.length === 0 && !this.#order.waits(line)) send()
+        if (receipts.length === 0 && !isCutOff && !this.#order.waits(line)) send()
         else {
           const { attach } = outcome
           const letIn = attach && this.#topics.open(partition.id, topic).letIn(uid, attach)
@@ -275,7 +276,8 @@ export class TopicOwner implements PartitionListener {
         this.#revocations.tell(outcome)
         // A later `{sub}` may be answered in this turn. This detach must not undo it.
         if (outcome.detach === true) this.#topics.flush()
-        this.#placed(actor, topic, command, outcome)
+        if (isCutOff && outcome.attach !== undefined) this.#topics.find(topic)?.trim(from)
+        else this.#placed(actor, topic, command, outcome)
         if (dropped !== undefined) this.receive(from, dropped)
       },
       refused: (why) => {
@@ -385,15 +387,10 @@ export class TopicOwner implements PartitionListener {
     this.#refuseIn(from, call, partitionOf(entity, this.#count), why)
   }
 
-  #refuseIn(from: NodeIndex, call: number, id: GroupId, why: OwnerError): void {
-    const { node, term } = this.#hint(id)
-    this.#post(from, [topicKinds.refused, call, why, node, term])
-  }
-
   /** Names the node to ask instead. This node names itself only while it owns the partition. */
-  #hint(partition: GroupId): { readonly node: NodeIndex; readonly term: Term } {
-    const { node, term } = this.#deps.ownerOf(partition)
-    const isPast = node === this.#deps.self && !this.owns(partition)
-    return { node: isPast ? 0 : node, term }
+  #refuseIn(from: NodeIndex, call: number, id: GroupId, why: OwnerError): void {
+    const { node, term } = this.#deps.ownerOf(id)
+    const isPast = node === this.#deps.self && !this.owns(id)
+    this.#post(from, [topicKinds.refused, call, why, isPast ? 0 : node, term])
   }
 }

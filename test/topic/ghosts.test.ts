@@ -103,6 +103,42 @@ test('an edge is started anew within the grace: its sessions of before still end
   expect(told('off').toSorted()).toEqual([b.uid, b.uid])
 })
 
+/** b has left, and comes again on node 3. Its `{sub}` commits when `meanwhile` is over. */
+async function enterSlowly(meanwhile: (world: Scene['world']) => void) {
+  const { world, a, b, told, forget } = await pair()
+  b.gone()
+  await world.settle(3_000)
+  forget()
+  const line = world.groupOf(group)
+  const again = new Client(world, 3, b.uid, 'again')
+  line.commits = false
+  a.publish(group, 'the {sub} waits behind this')
+  await world.settle(50)
+  again.send(group, { kind: 'sub' })
+  await world.settle(50)
+  meanwhile(world)
+  await world.settle(50)
+  line.commits = true
+  line.commit()
+  await world.settle(3_000)
+  return { told, uid: b.uid, isCounted: world.node(1).topics.owner.reads(group, b.uid) }
+}
+
+test('an edge dies before the {sub} of its session commits: the user is not online for ever', async () => {
+  const { told, isCounted } = await enterSlowly((world) => world.kill(3))
+  expect(told('on')).toEqual([])
+  expect(isCounted).toBe(false)
+})
+
+test('a link breaks and mends before a {sub} commits: the session is attached all the same', async () => {
+  const { told, uid, isCounted } = await enterSlowly((world) => {
+    breakLink(world, 1, 3)
+    mendLink(world, 1, 3)
+  })
+  expect(told('on')).toEqual([uid])
+  expect(isCounted).toBe(true)
+})
+
 test('a link breaks and mends within the grace: nobody is off, nobody on again', async () => {
   const { world, told } = await pair()
   breakLink(world, 1, 3)
