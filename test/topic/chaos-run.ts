@@ -10,6 +10,7 @@ import { faults } from './chaos-faults.ts'
 import { Truth } from './chaos-oracle.ts'
 import { Producer, send } from './chaos-publishes.ts'
 import { checkReading } from './chaos-reading.ts'
+import { checkNoGhosts, restartOften } from './chaos-restarts.ts'
 import { Dice } from './chaos-time.ts'
 import { ChaosWorld } from './chaos-world.ts'
 import type { ChaosNode } from './chaos-world.ts'
@@ -94,6 +95,10 @@ export class ChaosRun {
       await world.time.run(1_000)
       checkNobodyWaits(this)
     }
+    await restartOften(this, dice)
+    await world.time.run(5_000)
+    checkNobodyWaits(this)
+    checkNoGhosts(this)
     return this.truth.wrongs
   }
 
