@@ -18,15 +18,6 @@ export const maxCalls = 50_000
 const sweepMs = 25
 
 /**
- * Where a node that starts `now` (ms) begins to number its calls. An owner may still answer calls of its last run, so the numbers
- * must differ from those. The floor rises faster than any node makes calls. It wraps at 2^30, so that numbers stay small integers:
- * after a run of more than 17 minutes they differ by chance, as any two of a billion do.
- */
-export function callFloor(now: number): number {
-  return (Math.floor(now) % 2 ** 20) * 2 ** 10
-}
-
-/**
  * Takes an answer. Return `again` if it was none yet: the call is then sent once more, a little
  * later. `isLast`: it answers the latest attempt. `isDoubtful`: an earlier attempt may have been
  * carried out.

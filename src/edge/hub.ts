@@ -4,6 +4,7 @@ import type { SessionId, SubCommand } from '../chat/command.ts'
 import { replies } from '../chat/replies.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { numberFloor } from '../ids/number-floor.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -14,7 +15,7 @@ import type { OutboxMessage } from '../chat/outcome.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Attachment } from './attachment.ts'
-import { callFloor, Calls } from './calls.ts'
+import { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, Post } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
@@ -52,6 +53,7 @@ export class Hub implements Topics {
 
   constructor(deps: {
     self: NodeIndex
+    bootId: number
     partitions: number
     /** See Logins. */
     loginLeaseMs: number
@@ -73,7 +75,7 @@ export class Hub implements Topics {
     this.#pressure = new Pressure({ ...deps, tell })
     const debts = new WorkDebts({ ...deps, pressure: this.#pressure })
     this.debts = debts
-    const calls = new Calls({ ...deps, floor: callFloor(deps.clock.now()) })
+    const calls = new Calls({ ...deps, floor: numberFloor(deps.bootId) })
     this.#calls = calls
     const ask: AskEntity = (...question) => this.#ask(...question)
     const askIfReadable: AskEntity = (...question) => this.askIfReadable(...question)

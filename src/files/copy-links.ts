@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { FileId } from '../ids/file-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
+import { numberFloor } from '../ids/number-floor.ts'
 import type { BulkPort, BulkSink } from '../peer/bulk-port.ts'
 import type { BootId } from '../peer/identity.ts'
 import { PeerRequests } from '../peer/requests.ts'
@@ -84,7 +85,7 @@ export class CopyLinks {
 
   constructor(deps: CopyLinkDeps) {
     this.#deps = deps
-    this.#lastNumber = (deps.bootId % 2 ** 20) * 2 ** 32
+    this.#lastNumber = numberFloor(deps.bootId)
     this.#requests = new PeerRequests({
       ...deps,
       kinds: { request: peerKinds.fileQuestion, response: peerKinds.fileAnswer },

@@ -249,17 +249,17 @@ export class FlotillaNode implements RunningNode {
   }
 
   #makeTopics(partitions: number): TopicLayer {
-    const { options } = this.#config
     return new TopicLayer({
       ...this.#deps,
       self: this.identity.index,
+      bootId: this.identity.bootId,
       partitions,
       post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage, mayWait(m)),
       nodes: () => this.#others(),
       mayGrow: (partition) => this.#cluster.full.mayGrow(partition),
       logger: this.#deps.logger.child({ room: 'topic' }),
-      presenceGraceMs: options['presence-grace-ms'],
-      loginLeaseMs: options['login-lease-s'] * 1_000,
+      presenceGraceMs: this.#config.options['presence-grace-ms'],
+      loginLeaseMs: this.#config.options['login-lease-s'] * 1_000,
     })
   }
 

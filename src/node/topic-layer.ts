@@ -5,6 +5,7 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import type { Overhear } from '../owner/owner-topics.ts'
 import { TopicOwner } from '../owner/topic-owner.ts'
+import type { BootId } from '../peer/identity.ts'
 import { MainWriters } from '../placement/main-writers.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { PublishSpans } from './publish-spans.ts'
@@ -16,6 +17,7 @@ import type { EdgeMessage, OwnerMessage, Post, TopicMessage } from '../wire/topi
 
 export interface TopicLayerDeps {
   readonly self: NodeIndex
+  readonly bootId: BootId
   /** How many partitions the cluster has. */
   readonly partitions: number
   readonly post: Post

@@ -10,6 +10,10 @@ import type { PeerMessage } from '../../src/wire/peer-frames.ts'
 import { peerKinds } from '../../src/wire/peer-kinds.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
 
+function systemOf(time: VirtualTime) {
+  return { bootId: 1, clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
+}
+
 test('P10: slow downloads through other nodes leave places for the copies of uploads', async () => {
   const time = new VirtualTime()
   const opened: string[] = []
@@ -24,9 +28,8 @@ test('P10: slow downloads through other nodes leave places for the copies of upl
     opened.push(kind)
     return { write: () => new Promise(() => {}) }
   }
-  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
   const rest = { copies: { reader: async () => reader }, bulk: { openBulk }, post: () => true }
-  const links = new CopyLinks({ ...system, ...rest } as unknown as CopyLinkDeps)
+  const links = new CopyLinks({ ...systemOf(time), ...rest } as unknown as CopyLinkDeps)
   const file = 'a' as FileId
   for (let n = 1; n <= 20; n++) links.receive(2, [peerKinds.fileQuestion, 1, n, [file, n, 0, 1]])
   await expect.poll(() => opened.length).toBeGreaterThanOrEqual(12)
@@ -43,9 +46,8 @@ test('P10: parts that wait for their turn hold no file, and are dropped when nob
   }
   const begun: (() => void)[] = []
   const openBulk = () => ({ write: () => new Promise<void>((go) => begun.push(go)), end: () => {} })
-  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
   const rest = { copies: { reader }, bulk: { openBulk }, post: () => true }
-  const links = new CopyLinks({ ...system, ...rest } as unknown as CopyLinkDeps)
+  const links = new CopyLinks({ ...systemOf(time), ...rest } as unknown as CopyLinkDeps)
   for (let n = 1; n <= 500; n++) links.receive(2, [peerKinds.fileQuestion, 1, n, ['a', n, 0, 1]])
   await setImmediate()
   expect(files.open).toBe(12)
@@ -60,8 +62,7 @@ test('P10: parts that wait for their turn hold no file, and are dropped when nob
 function fetching(time: VirtualTime, bootId: number, file: string) {
   const posted: PeerMessage[] = []
   const post = (_to: number, message: PeerMessage) => posted.push(message) > 0
-  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
-  const links = new CopyLinks({ ...system, bootId, post } as unknown as CopyLinkDeps)
+  const links = new CopyLinks({ ...systemOf(time), bootId, post } as unknown as CopyLinkDeps)
   const fetched = links.fetch(2, file as FileId, 0, 1)
   const [, , request, question] = posted[0]!
   const answer = () => links.receive(2, [peerKinds.fileAnswer, bootId, request, true])
@@ -105,9 +106,8 @@ test('a part of a damaged copy ends where the damage is, so that nobody waits fo
   const seen: string[] = []
   const note = (step: string) => async () => void seen.push(step)
   const openBulk = () => ({ write: note('write'), end: note('end'), abort: note('abort') })
-  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
   const rest = { copies: { reader: async () => reader }, bulk: { openBulk }, post: () => true }
-  const deps = { ...system, ...rest, onDamaged: note('damaged') }
+  const deps = { ...systemOf(time), ...rest, onDamaged: note('damaged') }
   const links = new CopyLinks(deps as unknown as CopyLinkDeps)
   links.receive(2, [peerKinds.fileQuestion, 1, 1, ['a', 1, 0, 2]])
   await setImmediate()
@@ -125,8 +125,7 @@ test.for(['write', 'end'])('P10: a keeper that hangs in %s holds up no other', a
     const step = (name: string) => async () => to === 2 && hangs && name === hangsIn && promise
     return { write: step('write'), end: step('end'), abort: () => reject(new Error('aborted')) }
   }
-  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
-  const links = new CopyLinks({ ...system, bulk: { openBulk } } as unknown as CopyLinkDeps)
+  const links = new CopyLinks({ ...systemOf(time), bulk: { openBulk } } as unknown as CopyLinkDeps)
   const file = 'a' as FileId
   const ends: boolean[] = []
   const note = (isKept: boolean) => ends.push(isKept)
@@ -154,9 +153,8 @@ test.for([
     write: async () => hung.includes(to) && new Promise(() => {}),
     end: async () => ended.push(kind),
   })
-  const system = { clock: time, timers: time, logger: silentLogger, metrics: noMetrics }
   const rest = { copies: { reader: async () => reader }, bulk: { openBulk }, post: () => true }
-  const links = new CopyLinks({ ...system, ...rest } as unknown as CopyLinkDeps)
+  const links = new CopyLinks({ ...systemOf(time), ...rest } as unknown as CopyLinkDeps)
   const file = 'a' as FileId
   for (let n = 0; n < 40; n++) for (const to of hung) void links.push(to, file, reader as never)
   await setImmediate()

@@ -45,6 +45,8 @@ export class ChaosWorld {
   readonly limits: typeof chatLimits
   readonly nodes = new Map<NodeIndex, ChaosNode>()
   readonly complaints: string[] = []
+  /** Of nodes. It gives each its boot id. */
+  starts = 0
   readonly #dice: Dice
 
   constructor(count: number, dice: Dice, limits = chatLimits) {
@@ -154,6 +156,7 @@ export class ChaosNode implements LinkEnd {
     this.store = new SlowStore(rows, timers, () => time.monotonic(), dice)
     this.topics = new TopicLayer({
       self: index,
+      bootId: ++world.starts,
       partitions,
       post: (to, m) => this.up && links.post(this, to, m),
       nodes: () => Array.from({ length: world.count }, (_, i) => i + 1).filter((i) => i !== index),

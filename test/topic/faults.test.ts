@@ -264,6 +264,7 @@ test('what still comes for a proxy that everybody left does not take its success
   const sent: TopicMessage[] = []
   const hub = new Hub({
     self: 1,
+    bootId: 1,
     partitions: 1,
     loginLeaseMs: 10_000,
     post: (_to, message) => sent.push(message) > 0,

@@ -4,10 +4,12 @@ import { IdTable } from '../../src/edge/id-table.ts'
 
 test('it finds what a Map would, however long some stay, and gives no number twice', () => {
   const step = fc.record({ add: fc.nat(100), keepEvery: fc.integer({ min: 1, max: 50 }) })
+  // Also where the numbers pass a multiple of 2^31 or 2^32.
+  const floors = fc.constantFrom(0, 2 ** 31 - 50, 2 ** 52 - 50)
   fc.assert(
-    fc.property(fc.array(step), (steps) => {
-      const [table, map] = [new IdTable<object>(), new Map<number, object>()]
-      let last = 0
+    fc.property(fc.array(step), floors, (steps, floor) => {
+      const [table, map] = [new IdTable<object>(floor), new Map<number, object>()]
+      let last = floor
       for (const { add, keepEvery } of steps) {
         for (let i = 0; i < add; i++) {
           const value = {}
@@ -15,7 +17,7 @@ test('it finds what a Map would, however long some stay, and gives no number twi
           expect(id).toBeGreaterThan(last)
           map.set((last = id), value)
         }
-        for (let id = 0; id <= last + 200; id++) {
+        for (let id = floor; id <= last + 200; id++) {
           if (table.get(id) !== map.get(id)) throw new Error(`${id} is another one`)
           if (id % keepEvery === 0) continue
           table.delete(id)

@@ -38,6 +38,8 @@ export class World {
   readonly leaseMs: number
   /** The disks of all nodes are full. */
   isFull = false
+  /** Of nodes. It gives each its boot id. */
+  starts = 0
 
   readonly partitions: number
   readonly #joining = new JoiningLinks()
@@ -164,6 +166,7 @@ export class WorldNode {
     const { time, partitions } = world
     this.topics = new TopicLayer({
       self: index,
+      bootId: ++world.starts,
       partitions,
       post: (to, m) => world.post(index, to, m),
       nodes: () => world.nodes.filter((n) => n.index !== index && n.up).map((n) => n.index),
