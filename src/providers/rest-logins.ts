@@ -19,6 +19,8 @@ const maxAnswerBytes = 256 * 1024
 /** What Tinode's `rest` services answer (protocol.md 8.1). Null counts as left out, as it does there. */
 interface RestAnswer {
   readonly err?: string | null
+  /** Many services say this for `err`. */
+  readonly error?: string | null
   readonly rec?: {
     readonly uid?: string
     readonly tags?: unknown
@@ -83,7 +85,7 @@ export class RestLogins {
     return 'error' in answer ? answer : null
   }
 
-  async #ask(endpoint: string, said: object): Promise<RestAnswer | Refusal> {
+  async #ask(endpoint: string, said: object): Promise<Omit<RestAnswer, 'err' | 'error'> | Refusal> {
     const { url, useSeparateEndpoints = false, headers = {} } = this.#settings
     const to = useSeparateEndpoints ? `${url.replace(/\/$/, '')}/${endpoint}` : url
     try {
@@ -93,10 +95,11 @@ export class RestLogins {
         body: JSON.stringify({ endpoint, ...said }),
       })
       if (!answer.ok) return this.#nonsense(`it answered ${answer.status}`)
-      const { err, ...found } = (await answer.json()) as RestAnswer
-      if (err === undefined || err === null || err === '') return found
-      const error = Object.hasOwn(refusals, err) ? refusals[err] : undefined
-      if (error === undefined) return this.#nonsense(`it answered "${err}"`)
+      const { err, error: otherErr, ...found } = (await answer.json()) as RestAnswer
+      const word = err || otherErr
+      if (!word) return found
+      const error = Object.hasOwn(refusals, word) ? refusals[word] : undefined
+      if (error === undefined) return this.#nonsense(`it answered ${JSON.stringify(word)}`)
       if (error !== 'policy') return refusal(error, whyOf(error))
       return policyRefusal('a rule of the system that knows this login forbids it')
     } catch (error) {

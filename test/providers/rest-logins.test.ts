@@ -10,7 +10,10 @@ test.for([
   [{ rec: null, newacc: {} }, { profile: { tags: [] } }],
   [{ rec: null }, { error: 'provider-away' }],
   [{ rec: {}, newacc: null }, { error: 'provider-away' }],
-] as const)('null in %j counts as left out', async ([answer, expected]) => {
+  [{ error: null, rec: { uid: 'FYHpffQQIhE' } }, { uid: 'usrFYHpffQQIhE' }],
+  [{ error: 'locked', rec: { uid: 'FYHpffQQIhE' } }, { error: 'provider-away' }],
+  [{ error: 'failed' }, { error: 'auth-failed' }],
+] as const)('the answer %j gives %j', async ([answer, expected]) => {
   await using server = createServer((_, response) => response.end(JSON.stringify(answer)))
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
