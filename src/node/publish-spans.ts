@@ -1,8 +1,12 @@
 import { createHash } from 'node:crypto'
 import type { Context, Tracer } from '@opentelemetry/api'
+import type { SpanExporter } from '@opentelemetry/sdk-trace-base'
+import { shownUrl } from '../config/url-password.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
-import type { Clock } from '../ports.ts'
+import type { Clock, Logger } from '../ports.ts'
+import { SeldomLines } from '../providers/seldom-lines.ts'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
+import { withEachAttempt } from '../tcp/name-lookups.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { TopicMessage } from '../wire/topic-messages.ts'
 
@@ -24,6 +28,11 @@ interface Began {
 interface SpanIds {
   readonly traceId: string
   readonly spanId: string
+}
+
+interface SpanDeps {
+  readonly clock: Clock
+  readonly logger: Logger
 }
 
 /** What makes spans: OpenTelemetry's tracer, whose next root span gets the ids that `begin` is given. */
@@ -103,6 +112,7 @@ export class PublishSpans {
 export async function openSpanSource(
   collectors: readonly string[],
   node: string,
+  deps: SpanDeps,
 ): Promise<SpanSource> {
   const [api, sdk, { OTLPTraceExporter }, { resourceFromAttributes }] = await Promise.all([
     import('@opentelemetry/api'),
@@ -120,7 +130,7 @@ export async function openSpanSource(
   const provider = new sdk.BasicTracerProvider({
     resource: resourceFromAttributes({ 'service.name': 'flotilla', 'service.instance.id': node }),
     spanProcessors: collectors.map(
-      (url) => new sdk.BatchSpanProcessor(new OTLPTraceExporter({ url })),
+      (url) => new sdk.BatchSpanProcessor(logging(new OTLPTraceExporter({ url }), url, deps)),
     ),
     idGenerator: {
       generateTraceId: () => next?.traceId ?? random.generateTraceId(),
@@ -137,5 +147,22 @@ export async function openSpanSource(
       return api.trace.setSpanContext(api.ROOT_CONTEXT, parent)
     },
     close: () => provider.shutdown(),
+  }
+}
+
+/** OpenTelemetry itself drops spans without a word. */
+function logging(exporter: SpanExporter, url: string, { clock, logger }: SpanDeps): SpanExporter {
+  const lines = new SeldomLines(clock)
+  return {
+    export: (spans, done) =>
+      exporter.export(spans, (result) => {
+        if (result.error !== undefined && lines.isDue(url)) {
+          const { message: why, code } = withEachAttempt(result.error) as NodeJS.ErrnoException
+          const says = 'spans are lost. Look at the collector, and at its URL in trace-collectors'
+          logger.warn({ collector: shownUrl(url), why, code }, says)
+        }
+        done(result)
+      }),
+    shutdown: () => exporter.shutdown(),
   }
 }

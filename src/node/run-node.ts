@@ -286,7 +286,8 @@ export class NodeRun {
   async #openNode(): Promise<void> {
     const { 'trace-collectors': collectors, 'trace-every': every } = this.config.options
     if (collectors.length > 0) {
-      const source = await openSpanSource(collectors, this.config.self.name)
+      const deps = { clock: realClock, logger: this.#log }
+      const source = await openSpanSource(collectors, this.config.self.name, deps)
       this.#spans = new PublishSpans(source, every, realClock)
     }
     this.#node = await this.#start(this.config, {
