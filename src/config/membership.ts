@@ -9,7 +9,6 @@ import { writeDurably } from './durable-file.ts'
 import { EditedFileRefused, parseEditedJson, readEditedText } from './edited-file.ts'
 import { optionNames } from './options.ts'
 import type { Options } from './options.ts'
-import { isAddress } from './address.ts'
 
 /**
  * What `serve --data` needs to know about a node that joined. A join writes this file last, so a
@@ -168,8 +167,7 @@ function configOf(
   const ownOptions = known.options ?? {}
   const complaints: Complaint[] = optionFaults(ownOptions)
   const { options } = resolveOptions(ownOptions, folder, overrides, complaints)
-  complaints.push(...optionContradictions(options), ...addressFaults(addresses))
-  complaints.push(...addressFaults(listen, 'listen-'))
+  complaints.push(...optionContradictions(options))
   complaints.push(...profileDangers(options, known.cluster.profile))
   if (complaints.length > 0) throw new ConfigRefused(path, complaints)
   const heard = { ...known.self.listen, ...listen }
@@ -204,15 +202,4 @@ export function rememberProfile(data: string, profile: Profile): void {
   const known = readMembership(data)
   if (known === undefined || known.cluster.profile === profile) return
   writeMembership(data, { ...known, cluster: { ...known.cluster, profile } })
-}
-
-/** `prefix`: that of the command-line flags that set the addresses. */
-export function addressFaults(addresses: Partial<Addresses>, prefix = ''): Complaint[] {
-  return Object.entries(addresses)
-    .filter(([, address]) => !isAddress(address as string))
-    .map(([kind, address]) => ({
-      at: `--${prefix}${kind}`,
-      says: `${JSON.stringify(address)} is not host:port`,
-      cure: 'use a host name or address and a port from 1 to 65535',
-    }))
 }

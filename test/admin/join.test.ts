@@ -254,7 +254,6 @@ test('the membership: addresses may change, what is wrong is told', async () => 
     peer: '127.0.0.1:7999',
     client: self.client,
   })
-  expect(() => memberConfig(data, { peer: 'x' }, noOverrides)).toThrow('host:port')
   expect(() => memberConfig(join(dir, 'none'), {}, noOverrides)).toThrow('--join')
   const known = readMembership(data)!
   writeFileSync(

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { leaveFolder, machineName } from '../../src/cli/cluster/chosen-folder.ts'
 import { joinHere } from '../../src/cli/cluster/join-here.ts'
 import type { JoinHere } from '../../src/cli/cluster/join-here.ts'
+import { program } from '../../src/cli/program.ts'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import { noOverrides } from '../../src/config/config.ts'
@@ -286,4 +287,12 @@ test('ports in use are passed over', async () => {
   const { self } = readMembership(await joinHere(wish()))!
   expect([self.client, self.admin, self.peer]).not.toContain(`127.0.0.1:${port}`)
   await new Promise((go) => server.close(go))
+})
+
+test.for(['--peer', '--api', '--listen-client'])('with a wrong %s nobody joins', async (flag) => {
+  const words = ['serve', '--join', admin.address, '--token', token, '--data', join(dir, 'new')]
+  await expect(program([...words, flag, '8080']).parseAsync()).rejects.toThrow(
+    `the command line cannot be used:\n  ${flag}: "8080" is not host:port`,
+  )
+  expect(readdirSync(dir)).toEqual([])
 })

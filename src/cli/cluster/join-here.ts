@@ -4,13 +4,12 @@ import { join, resolve } from 'node:path'
 import { isAddress, splitAddress } from '../../config/address.ts'
 import { adminCall } from '../../admin/admin-call.ts'
 import { attemptedSelf, joinCluster, JoinRefused } from '../../admin/join.ts'
-import { addressFaults, membershipFile, readMembership } from '../../config/membership.ts'
+import { membershipFile, readMembership } from '../../config/membership.ts'
 import type { Addresses } from '../../config/cluster-file.ts'
 import type { Overrides } from '../../config/config.ts'
 import type { Options } from '../../config/options.ts'
 import type { Membership } from '../../config/membership.ts'
 import { realClock } from '../../node/system.ts'
-import { ConfigRefused } from '../../config/cluster-file.ts'
 import { afterLookup, machineTimers } from '../../tcp/name-lookups.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { say } from '../output.ts'
@@ -113,8 +112,6 @@ function checkForm(options: JoinHere): void {
   if (options.zone !== undefined && !nodeName.test(options.zone)) {
     throw new CommandFailed('usage', '--zone takes small letters, digits and dashes, 32 at most')
   }
-  const faults = addressFaults(options.addresses)
-  if (faults.length > 0) throw new ConfigRefused('the command line', faults)
 }
 
 /** An attempt that was interrupted goes on with what it had asked for. */

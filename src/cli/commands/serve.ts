@@ -1,6 +1,8 @@
 import { write } from 'node:fs'
 import { isatty } from 'node:tty'
 import type { CommandModule } from 'yargs'
+import { isAddress } from '../../config/address.ts'
+import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { Addresses } from '../../config/cluster-file.ts'
 import { loadCluster, nodeConfig } from '../../config/config.ts'
 import type { NodeConfig } from '../../config/config.ts'
@@ -169,6 +171,7 @@ async function configOf(argv: ServeArguments): Promise<NodeConfig> {
   if (argv.config !== undefined) {
     return nodeConfig(loadCluster(argv.config, overrides), argv.node, argv.config)
   }
+  refuseBadAddresses(argv)
   const given = (prefix: '' | 'listen-'): Partial<Addresses> =>
     Object.fromEntries(
       (['peer', 'client', 'admin'] as const).flatMap((kind) => {
@@ -194,6 +197,28 @@ async function configOf(argv: ServeArguments): Promise<NodeConfig> {
   const { joinHere } = await import('../cluster/join-here.ts')
   const folder = await joinHere({ members, token, name, data, zone, addresses, overrides, role })
   return memberConfig(folder, { ...addresses, ...ownApi }, overrides, listen)
+}
+
+const addressFlags = [
+  'peer',
+  'client',
+  'admin',
+  'api',
+  'listen-peer',
+  'listen-client',
+  'listen-admin',
+] as const
+
+/** Before a join: afterwards the cluster would have a member that does not run. */
+function refuseBadAddresses(argv: ServeArguments): void {
+  const faults = addressFlags
+    .filter((flag) => argv[flag] !== undefined && !isAddress(argv[flag]))
+    .map((flag) => ({
+      at: `--${flag}`,
+      says: `${JSON.stringify(argv[flag])} is not host:port`,
+      cure: 'use a host name or address and a port from 1 to 65535',
+    }))
+  if (faults.length > 0) throw new ConfigRefused('the command line', faults)
 }
 
 /** Name and zone are given when a node joins. To say them again is allowed. */
