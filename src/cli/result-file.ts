@@ -1,4 +1,4 @@
-import { accessSync, constants } from 'node:fs'
+import { accessSync, constants, lstatSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { CommandFailed } from './exit-codes.ts'
 
@@ -16,5 +16,9 @@ export function refuseUnwritable(file: string, flag: string): void {
       'failed',
       `this user cannot write into ${folder} (${code}). Name a file in another folder: ${flag} FILE`,
     )
+  }
+  // The result is renamed to this name. As root it would take the place of /dev/stdout or /dev/null.
+  if (lstatSync(file, { throwIfNoEntry: false })?.isFile() === false) {
+    throw new CommandFailed('failed', `${file} is no plain file. Name another: ${flag} FILE`)
   }
 }

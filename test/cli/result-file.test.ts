@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest'
+import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { program } from '../../src/cli/program.ts'
 import { adminWords, api, withOwnNode } from '../import/import-node.ts'
 
@@ -11,4 +14,14 @@ test.for([
   await api.post('/v1/users', { externalId: 'shop:7' })
   const ended = program([...words, flag, '/nowhere/at/all', ...adminWords()]).parseAsync()
   await expect(ended).rejects.toThrow(new RegExp(`cannot write into /nowhere/at .*${flag} FILE`))
+})
+
+test('a profile does not take the place of a link such as /dev/stdout', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'flotilla-result-'))
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const link = join(dir, 'stdout')
+  symlinkSync('elsewhere', link)
+  const ended = program(['profile', '--seconds', '1', '--file', link, ...adminWords()]).parseAsync()
+  await expect(ended).rejects.toThrow('is no plain file')
+  expect(readdirSync(dir)).toEqual(['stdout'])
 })
