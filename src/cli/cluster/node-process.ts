@@ -139,9 +139,14 @@ export class NodeProcess {
     if (!ready) throw new Error(`${this.seed.name} is not ready: ${reasons.join(', ')}`)
   }
 
-  /** The last lines that the node wrote. */
+  /** The last lines that the node wrote, or why they cannot be had. */
   logTail(lines: number): string {
-    const file = openSync(this.logFile, 'r')
+    let file: number
+    try {
+      file = openSync(this.logFile, 'r')
+    } catch (error) {
+      return String(error)
+    }
     try {
       const { size } = fstatSync(file)
       const buffer = Buffer.alloc(Math.min(size, tailBytes))
