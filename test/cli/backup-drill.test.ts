@@ -66,3 +66,16 @@ test('a drill whose folder is missing says which it means', async () => {
   const ended = drillUntil(() => Promise.reject(new Error('started')))
   await expect(ended).rejects.toThrow('name another with TMPDIR')
 })
+
+test('a drill tells why a node has ended, before it removes the log', async () => {
+  vi.mocked(spawn).mockReset()
+  vi.stubEnv('NODE_OPTIONS', '--no-such-flag')
+  let said = ''
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => ((said += String(text)), true))
+  const ended = drillUntil(async (cluster) => {
+    cluster.startNode(cluster.nodes[0]!)
+    await cluster.nodes[0]!.ready(60_000)
+  })
+  await expect(ended).rejects.toThrow('n1 ended while it started')
+  expect(said).toMatch(/n1 of the drill ended with code 9.*\n.*--no-such-flag/)
+})

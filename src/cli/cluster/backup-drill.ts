@@ -12,10 +12,12 @@ import { defaultOptions } from '../../config/options.ts'
 import { spaceToBegin } from '../../store/disk-space.ts'
 import { sizeText } from '../commands/backup-texts.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
+import { say } from '../output.ts'
 import { ClusterCut, EmptyCluster } from './backup-client.ts'
 import { freeBlock } from './cluster-folder.ts'
 import { findCluster } from './find-cluster.ts'
 import { LocalCluster } from './local-cluster.ts'
+import type { ClusterListener } from './local-cluster.ts'
 
 export interface DrillResult extends Counts {
   readonly id: string
@@ -28,6 +30,15 @@ export interface DrillResult extends Counts {
   readonly misfits: readonly string[]
   /** In words. Empty: the restored cluster has what the backup has. */
   readonly faults: readonly string[]
+}
+
+const tailLines = 5
+
+/** The logs are removed with the cluster, so nobody can look there afterwards. */
+const teller: ClusterListener = {
+  nodeReady: () => undefined,
+  nodeDied: (node, how) =>
+    say(`${node.seed.name} of the drill ${how}. The end of its log:\n${node.logTail(tailLines)}`),
 }
 
 /** Restores a backup into a new cluster on this machine, compares the two, and removes the cluster again. */
@@ -52,7 +63,7 @@ export async function drill(
       options: {},
       environment: Object.fromEntries(others),
     },
-    { nodeReady: () => undefined, nodeDied: () => undefined },
+    teller,
   )
   // The folder has all messages of the backup without encryption, so it goes after Ctrl-C as well.
   let interrupt = (): void => {}
