@@ -169,6 +169,7 @@ test.for([
     'unreachable',
     'does not accept this API key',
   ],
+  ['the URL of the page', { user: 'anna', node: ['http://a:1/'] }, ['x'], 'usage', 'wss://'],
   ['no name', { user: undefined }, [], 'usage', 'say --user NAME'],
   [
     'no folder',

@@ -171,6 +171,9 @@ function targetOf(argv: ChatArguments): ClientTarget & { apiKey: string } {
   const given = argv['api-key'] ?? process.env['FLOTILLA_API_KEY']
   const own = argv.ca === undefined ? {} : { secureContext: trusting(argv.ca) }
   if (argv.node !== undefined) {
+    if (argv.node.some((address) => /^(?!wss?:)\w+:\/\//.test(address))) {
+      throw new CommandFailed('usage', '--node takes host:port, or wss://host:port for TLS')
+    }
     // Who says whom to trust wants it.
     const addresses = argv.ca === undefined ? argv.node : argv.node.map(encrypted)
     return { addresses, ...own, apiKey: given ?? stockApiKey }
