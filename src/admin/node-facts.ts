@@ -192,7 +192,7 @@ export class NodeFactsReader implements NodeFacts {
     if (!this.#settled || group === metaGroup) return false
     const { groups, peers, identity } = this.#of
     const isUp = (node: NodeIndex): boolean => node === identity.index || peers.isUp(node)
-    return isDownForAll(groups.get(group)?.status().config, isUp, this.#of.reports())
+    return isDownForAll(group, groups.get(group)?.status().config, isUp, this.#of.reports())
   }
 
   #minority(): string | null {

@@ -1,4 +1,5 @@
 import { metaGroup } from '../ids/group-id.ts'
+import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { isMajority } from '../majority.ts'
 import { joinedDataMembers } from '../meta/meta-state.ts'
@@ -39,20 +40,22 @@ export function keepsMostPartitions({ partitions }: Table, isThere: IsThere): bo
 }
 
 /**
- * True if too many voters of the group are down, for this node and for the leader of meta. Then no other node can serve
- * it either. `isUp` counts this node, too.
+ * True if too many voters of the group are down, for this node and for the leader of meta, or give no vote until they
+ * are refilled. Then no other node can serve it either. `isUp` counts this node, too.
  */
 export function isDownForAll(
+  id: GroupId,
   conf: Voters | undefined,
   isUp: IsThere,
-  reports: ReadonlyMap<NodeIndex, Pick<NodeReport, 'leads'>>,
+  reports: ReadonlyMap<NodeIndex, Pick<NodeReport, 'leads' | 'muted'>>,
 ): boolean {
   const meta = [...reports.values()].flatMap(({ leads }) =>
     leads.filter(({ group }) => group === metaGroup),
   )
   const heard = meta.flatMap(({ members }) => members.filter(({ active }) => active))
   const lives: IsThere = (node) => isUp(node) || heard.some((it) => it.node === node)
-  return meta.length > 0 && conf !== undefined && !canElect(conf, lives)
+  const votes: IsThere = (node) => lives(node) && reports.get(node)?.muted?.includes(id) !== true
+  return meta.length > 0 && conf !== undefined && !canElect(conf, votes)
 }
 
 function canElect({ voters, outgoing }: Voters, isThere: IsThere): boolean {

@@ -178,17 +178,21 @@ test.each([
 
 /** Node 1 of five holds partition 1 with nodes 4 and 5. Node 2 leads meta. Each digit is a node. */
 test.each([
-  ['its other voters are down', '23', '23', true],
-  ['they live, and only this node does not reach them', '23', '2345', false],
-  ['one of them is there, so that they could elect', '234', '234', false],
-  ['this node does not hear the leader of meta', '3', '', false],
-])('P8: a partition of a large cluster has lost its leader: %s', (_, linked, active, ready) => {
+  ['its other voters are down', '23', '23', [], true],
+  ['they live, and only this node does not reach them', '23', '2345', [], false],
+  ['one of them is there, so that they could elect', '234', '234', [2], false],
+  ['one of them is there, but has lost its vote with its log', '234', '234', [1], true],
+  ['this node does not hear the leader of meta', '3', '', [], false],
+])('P8: a partition of five nodes has lost its leader: %s', (_, linked, active, muted, ready) => {
   const nodes = (digits: string): number[] => digits.split('').map(Number)
   const members = nodes('12345').map((index) => ({ index, state: 'active', incarnation: disk }))
   const partitions = ['145', '123', '134'].map((it) => ({ replicas: nodes(it) }))
   const voters = (group: number) => nodes(group === 0 ? '123' : '145')
   const config = (group: number) => ({ ...metaWith(voters(group)).status().config, ...noLearners })
   const heard = members.map(({ index }) => ({ node: index, active: active.includes(`${index}`) }))
+  const reports = new Map<number, object>()
+  if (active !== '') reports.set(2, { leads: [{ group: 0, members: heard }] })
+  if (linked.includes('4')) reports.set(4, { leads: [], muted })
   const leaders = well.leaders().set(1, 4)
   const time = new VirtualTime()
   const facts = reader({}, {
@@ -201,7 +205,7 @@ test.each([
     },
     meta: { state: () => ({ members, table: { partitions } }) },
     peers: { isUp: (node: number) => nodes(linked).includes(node) },
-    reports: () => new Map(active === '' ? [] : [[2, { leads: [{ group: 0, members: heard }] }]]),
+    reports: () => reports,
   } as unknown as NodeFactsDeps)
   time.advance(1_000)
   leaders.set(1, 0)
