@@ -16,3 +16,14 @@ test.each([
   })
   expect([...beyondRefill(found as unknown as Found[], names.length)]).toEqual(stuck)
 })
+
+test('a partition that moves back to a node is not lost while the node that has it is silent', () => {
+  const ring = { partitions: [{ replicas: ['n2'] }] }
+  // Who had a partition before gives no vote in it until it has caught up.
+  const groups = [{ group: 1, commit: 0, muted: true, voters: [] }]
+  const found = [
+    { name: 'n2', role: 'data', ring, status: { node: { index: 2 }, groups } },
+    { name: 'e3', role: 'edge', ring, status: { node: { index: 3 }, groups: [] } },
+  ]
+  expect([...beyondRefill(found as unknown as Found[], 2)]).toEqual([])
+})

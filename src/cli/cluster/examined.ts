@@ -43,7 +43,7 @@ export interface ClientPort {
 }
 
 export type Said = NonNullable<Examined['said']>
-export type Found = Said & { readonly name: string }
+export type Found = Said & Pick<Examined, 'name' | 'role'>
 
 /** Who tells about the partitions. A node that is cut off knows of no leaders, and an edge may know old ones. */
 export function bestInformed<T extends Pick<Facts, 'role' | 'readiness'>>(

@@ -15,12 +15,15 @@ export function beyondRefill(found: readonly Found[], dataNodes: number): Set<nu
   )
   const waiting = new Set(replicas.filter(({ muted }) => muted).map(({ group }) => group))
   const replicasOf = (id: number): Replica[] => replicas.filter(({ group }) => group === id)
-  const table = found.find(({ ring }) => ring.partitions.length > 0)?.ring.partitions ?? []
+  // The table says where a partition should be. It may still be on a node that does not answer.
+  const isWhole = found.filter(({ role }) => role !== 'edge').length === dataNodes
+  const table =
+    found.find(({ ring }) => isWhole && ring.partitions.length > 0)?.ring.partitions ?? []
   const holdersOf = (id: number): readonly string[] => table[id - 1]?.replicas ?? []
   return new Set([...waiting].filter((id) => isStuck(replicasOf(id), holdersOf(id), dataNodes)))
 }
 
-/** `holders`: the nodes to which the table gives the group. None for meta, and if no table is known. */
+/** `holders`: the nodes to which the table gives the group. None for meta, and if no table can tell. */
 function isStuck(
   replicas: readonly Replica[],
   holders: readonly string[],
