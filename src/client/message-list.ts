@@ -64,7 +64,7 @@ export class MessageList {
     return () => {
       if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return
       this.#turn++
-      if (this.#subscription !== null) this.#client.stop(this.#subscription)
+      if (this.#subscription) this.#client.stop(this.#subscription)
       this.#subscription = null
     }
   }
@@ -76,27 +76,25 @@ export class MessageList {
         data: (data) => turn === this.#turn && this.#add(data),
         pres: ({ what, delseq }) => what === 'del' && this.#remove(delseq as DeletedRanges),
         meta: ({ del }) => this.#remove(del?.delseq),
-        attached: () => turn === this.#turn && this.#attached(turn),
+        attached: () => void this.#readDeleted(turn),
         ended: (why) => turn === this.#turn && this.#change({ ended: why }),
       })
       if (turn !== this.#turn) {
-        if (subscription !== null) this.#client.stop(subscription)
+        if (subscription) this.#client.stop(subscription)
         return
       }
       this.#subscription = subscription
+      // Not after each reconnect: a user who may not read is attached, too.
+      if (subscription?.isAttached && this.#shown.ended) this.#change({ ended: null })
       if (outcome.kind === 'ok') return this.#readOlder(turn, (subscription?.lastSeq ?? 0) + 1)
       if (isFinal(outcome)) return this.#change({ ended: outcome })
       await this.#pause()
     }
   }
 
-  #attached(turn: number): void {
-    if (this.#shown.ended !== null) this.#change({ ended: null })
-    void this.#readDeleted(turn)
-  }
-
   /** Some may have been deleted while there was no connection. An answer may list only a part, up to its `clear`. */
   async #readDeleted(turn: number): Promise<void> {
+    if (turn !== this.#turn) return
     const own = ++this.#deletedTurn
     let since = 0
     while (turn === this.#turn && own === this.#deletedTurn && this.#shown.messages.length > 0) {
@@ -135,7 +133,7 @@ export class MessageList {
 
   #add(data: Data): void {
     this.#since = data.seq + 1
-    this.#change({ messages: [...this.#shown.messages, data].slice(-this.#keep) })
+    this.#change({ messages: [...this.#shown.messages, data].slice(-this.#keep), ended: null })
   }
 
   #remove(ranges: DeletedRanges = []): void {

@@ -161,6 +161,24 @@ test('a list that has ended says so no more once it reads the topic again', asyn
   await vi.waitFor(() => expect(list.current().ended).toBeNull(), 10_000)
 })
 
+test('a list says that it has ended for as long as its user may not read', async () => {
+  const [ann, bob] = [await person(), await person()]
+  const { topic } = await read(ann.client, 'new')
+  await bob.client.subscribe(topic)
+  await ann.client.set(topic, { sub: { user: bob.user, mode: 'JWP' } })
+  const list = new MessageList(bob.client, topic)
+  list.subscribe(() => {})
+  await vi.waitFor(() => expect(list.current().ended).toMatchObject({ code: 403 }), 10_000)
+  const { next } = await read(bob.client, topic)
+  bob.client.reconnect()
+  await next
+  expect(list.current().ended).toMatchObject({ code: 403 })
+  await ann.client.set(topic, { sub: { user: bob.user, mode: 'JRWP' } })
+  await ann.client.publish(topic, 'a')
+  await vi.waitFor(() => expect(list.current().messages).toHaveLength(1), 10_000)
+  expect(list.current().ended).toBeNull()
+})
+
 test('a list leaves out what its client has deleted, although the node could not say what that was', async () => {
   const { bob, topic, shown } = await listOfMember()
   const { client } = bob
