@@ -13,12 +13,12 @@ const users = Array.from({ length: 41 }, (_, i) => userIdFromHalves(3, i + 1))
 const [anna] = users as [UserId]
 
 /** A user on a node that owns nothing. Everybody has a picture of 20 kB. */
-async function scene(): Promise<{
+async function scene(nodes = 2): Promise<{
   world: World
   a: Client
   join: (uid: UserId) => Promise<Client>
 }> {
-  const world = await new World(2).start(1)
+  const world = await new World(nodes).start(1)
   const picture = 'x'.repeat(20_000)
   const join = async (uid: UserId): Promise<Client> => {
     await account(world, 1, uid, uid, 'auth', { picture })
@@ -197,6 +197,26 @@ test('a list whose owner is lost in the middle is completed by the next owner', 
   }
   await world.settle(6_000)
   expect(new Set(rowsOf(a, id).map(({ user }) => user))).toEqual(new Set(users))
+})
+
+test('the list of chats is refused while one of them has no owner: apps would never ask for that one again', async () => {
+  const { world, a, join } = await scene(3)
+  const partitionOfTeam = world.groupOf(team)
+  expect(world.groupOf(meTopic(anna))).not.toBe(partitionOfTeam)
+  const peer = users
+    .slice(1)
+    .find((uid) => [uid, p2pName(anna, uid)].every((it) => world.groupOf(it) !== partitionOfTeam))!
+  await join(peer)
+  await a.sub(p2pName(anna, peer))
+  await a.me()
+  partitionOfTeam.elect(3)
+  await world.settle(500)
+  world.kill(3)
+  const all = a.send(meTopic(anna), get('sub'))
+  const one = a.send(meTopic(anna), get('sub', { sub: { topic: p2pName(anna, peer) } }))
+  await world.settle(4_100)
+  expect([a.answer(all).code, rowsOf(a, all)]).toEqual([503, []])
+  expect(rowsOf(a, one)).toMatchObject([{ topic: peer }])
 })
 
 test('nothing waits for a session that is gone', async () => {
