@@ -1,6 +1,5 @@
 import type { EntityRequest } from '../chat/ask.ts'
-import type { Actor, Command } from '../chat/command.ts'
-import type { Outcome } from '../chat/outcome.ts'
+import type { Actor } from '../chat/command.ts'
 import { draft, replies } from '../chat/replies.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
@@ -25,10 +24,8 @@ import { pubCommandOf, topicKinds } from '../wire/topic-messages.ts'
 import { publishesOf } from '../wire/publish-runs.ts'
 import { outcomeMessage } from './outcome-message.ts'
 import { Talk } from './talk.ts'
-import { AnswerOrder } from './answer-order.ts'
-import { Entering } from './entering.ts'
+import { Commands } from './commands.ts'
 import { isGrowing } from './growing.ts'
-import { isUnseen } from './owner-topic.ts'
 import { Interests } from './interests.ts'
 import type { Refuse } from './interests.ts'
 import { OwnerTopics } from './owner-topics.ts'
@@ -61,8 +58,7 @@ export class TopicOwner implements PartitionListener {
   readonly #topics: OwnerTopics
   readonly #interests: Interests
   readonly #talk: Talk
-  readonly #order = new AnswerOrder()
-  readonly #entering = new Entering()
+  readonly #commands: Commands
   readonly #reads: OwnerReads
   readonly #revocations: Revocations
   readonly #count: number
@@ -88,6 +84,14 @@ export class TopicOwner implements PartitionListener {
     this.#revocations = new Revocations(deps)
     this.#reads = new OwnerReads(deps, (from, call, id, why) => this.#refuseIn(from, call, id, why))
     this.#talk = new Talk(this.#topics, this.#reads, deps, refuse)
+    this.#commands = new Commands({
+      ...deps,
+      topics: this.#topics,
+      reads: this.#reads,
+      revocations: this.#revocations,
+      refuse,
+      again: (from, request) => this.#request(from, request),
+    })
   }
 
   add(partition: Partition): void {
@@ -166,7 +170,7 @@ export class TopicOwner implements PartitionListener {
   }
 
   nodeDown(node: NodeIndex): void {
-    this.#entering.nodeDown(node)
+    this.#commands.nodeDown(node)
     this.#topics.nodeDown(node)
   }
 
@@ -189,9 +193,7 @@ export class TopicOwner implements PartitionListener {
         this.#topics.find(m[1])?.unwatch(from, m[2])
         return this.#topics.flush()
       case topicKinds.dropped:
-        this.#entering.dropped(`${from} ${m[2]} ${m[1]}`, m)
-        this.#topics.find(m[1])?.detach(from, m[2], m[3], m[4], m[5])
-        return this.#topics.flush()
+        return this.#commands.dropped(from, m)
       case topicKinds.numbersOnly:
         return this.#topics.find(m[1])?.presence.setNumbersOnly(from, m[2])
       case topicKinds.catchUp:
@@ -229,83 +231,15 @@ export class TopicOwner implements PartitionListener {
   }
 
   #request(from: NodeIndex, m: Request): void {
-    const [, call, topic, [uid, level, sid, asChan, attached, principal], command, pageBytes] = m
+    const [, call, topic, [uid, level, sid, asChan, attached, principal], command] = m
     const partition = this.#owner(topic, from, call, isGrowing(command))
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, principal)) return this.#deny(from, call, partition)
     const realUser = principal?.[0] ?? undefined
     const serial = realUser === undefined ? principal?.[1] : undefined
     const actor: Actor = { uid, level, sid, node: from, asChan, attached, realUser, serial }
-    if (command.kind === 'note') return this.#talk.one(call, topic, partition, actor, command)
-    // From now on this node gets the stream, so that it misses nothing after the evaluation.
-    if (command.kind === 'sub') this.#topics.open(partition.id, topic).presence.listen(from)
-    const { term } = partition
-    const line = `${from} ${sid} ${topic}`
-    const entered = command.kind === 'sub' ? this.#entering.begin(from, line) : undefined
-    partition.command(topic, actor, command, {
-      released: (outcome, receipts, after) => {
-        const { dropped, isCutOff = false } = entered?.() ?? {}
-        const { lookUp } = outcome
-        if (lookUp !== undefined && command.kind === 'del')
-          return this.#reads.lookUp(actor, call, topic, partition, lookUp, after, (found) =>
-            this.#request(from, [m[0], call, topic, m[3], { ...command, found }]),
-          )
-        if (outcome.attach !== undefined || outcome.detach === true) this.#topics.flush()
-        const send = (said = outcome): void => {
-          this.#answer(from, call, said, term, this.#topics.reach(topic, outcome))
-          this.#history(from, call, topic, partition, outcome, after, pageBytes)
-        }
-        if (receipts.length === 0 && !isCutOff && !this.#order.waits(line)) send()
-        else {
-          const { attach } = outcome
-          const letIn = attach && this.#topics.open(partition.id, topic).letIn(uid, attach)
-          const ready = this.#order.put(line, () => {
-            // Meanwhile the session may be detached, or the partition lost. If the edge asks again it learns what holds now.
-            const holds = this.#topics.find(topic)?.presence.holds(from, sid) === true
-            const latest = letIn?.()
-            if (latest === undefined) send()
-            else if (latest !== null && holds && partition.term === term)
-              send({ ...outcome, attach: latest })
-            else this.#refuse(from, call, topic, 'term-changed')
-          })
-          // What went to other partitions should have arrived there before the client goes on.
-          if (receipts.length === 0) ready()
-          else whenDelivered(partition, receipts, this.#timers, ready)
-        }
-        this.#topics.tell(topic, outcome.events)
-        this.#revocations.tell(outcome)
-        // A later `{sub}` may be answered in this turn. This detach must not undo it.
-        if (outcome.detach === true) this.#topics.flush()
-        if (isCutOff && outcome.attach !== undefined) this.#topics.find(topic)?.trim(from)
-        else this.#placed(actor, topic, command, outcome)
-        if (dropped !== undefined) this.receive(from, dropped)
-      },
-      refused: (why) => {
-        entered?.()
-        this.#refuse(from, call, topic, why)
-        this.#topics.find(topic)?.trim(from)
-      },
-    })
-  }
-
-  /** Attaches or detaches the session, as the outcome says. */
-  #placed(
-    { node: from, sid, uid }: Actor,
-    name: TopicName,
-    command: Command,
-    outcome: Outcome,
-  ): void {
-    const { attach } = outcome
-    // The last listener may have gone while this session was let in, and the topic with them.
-    const topic =
-      attach === undefined
-        ? this.#topics.find(name)
-        : this.#topics.open(partitionOf(name, this.#count), name)
-    if (topic === undefined) return
-    const isBackground = command.kind === 'sub' && command.background === true
-    if (attach !== undefined) topic.attach(from, sid, uid, isUnseen(attach), isBackground)
-    else if (outcome.detach === true) topic.detach(from, sid, uid)
-    topic.trim(from)
+    if (command.kind === 'note') this.#talk.one(call, topic, partition, actor, command)
+    else this.#commands.evaluate(m, partition, actor)
   }
 
   /** Asks an entity for what the owner does by itself. If there is another owner now, that one finds it out. */
@@ -314,27 +248,6 @@ export class TopicOwner implements PartitionListener {
       released: ({ events }) => this.#topics.tell(name, events),
       refused: () => undefined,
     })
-  }
-
-  /** `reach`: how many sessions and watchers get events of it. */
-  #answer(from: NodeIndex, call: number, outcome: Outcome, term: Term, reach = 0): void {
-    this.#post(from, outcomeMessage(call, this.#clock.now(), outcome, term, reach))
-  }
-
-  #history(
-    from: NodeIndex,
-    call: number,
-    topic: TopicName,
-    partition: Partition,
-    outcome: Outcome,
-    after: number,
-    pageBytes: number | undefined,
-  ): void {
-    for (const part of outcome.parts) {
-      if (part.kind === 'history') {
-        this.#reads.history(from, call, topic, partition, part, after, pageBytes)
-      }
-    }
   }
 
   #ask(from: NodeIndex, [, call, entity, ask]: EntityRequestMessage): void {
@@ -370,7 +283,7 @@ export class TopicOwner implements PartitionListener {
 
   /** The login behind the request is void. The answer is the same as for a missing right. */
   #deny(from: NodeIndex, call: number, { term }: Partition): void {
-    this.#answer(from, call, draft(replies.denied), term)
+    this.#post(from, outcomeMessage(call, this.#clock.now(), draft(replies.denied), term, 0))
   }
 
   /** Null: the request was refused. `grows`: it makes the partition larger. */
