@@ -22,10 +22,17 @@ export interface RestoredGroup {
   propose(data: Uint8Array, term: Term): { index: Index; term: Term } | { error: string }
 }
 
+export interface HeldPartition {
+  readonly partition: Partition
+  readonly group: RestoredGroup
+}
+
 export interface RestorerDeps {
   readonly store: Store
   /** The partitions that this node holds, with their groups. */
-  held(): readonly { readonly partition: Partition; readonly group: RestoredGroup }[]
+  held(): readonly HeldPartition[]
+  /** One of them, without a look at all: a restore asks several times for each. */
+  find(id: GroupId): HeldPartition | undefined
   /** Why nothing can be written now. Null: there is room. */
   full(): string | null
   readonly marks: RestoreMarks
@@ -109,7 +116,7 @@ export class Restorer {
    * other, and for any that would write where all rows are there already, or where people live.
    */
   async put(id: GroupId, rows: Uint8Array, run = ''): Promise<PutResult> {
-    const found = this.#deps.held().find(({ partition }) => partition.id === id)
+    const found = this.#deps.find(id)
     if (found === undefined) return 0
     const { partition, group } = found
     if (!group.isLeader) return group.lead

@@ -8,6 +8,7 @@ import type { NodeConfig } from '../config/config.ts'
 import type { Identity } from '../config/identity.ts'
 import { asError } from '../errors.ts'
 import type { Files } from '../files/files.ts'
+import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { MetaGroup } from '../meta/meta-group.ts'
 import { dataMembers } from '../meta/meta-state.ts'
@@ -49,19 +50,14 @@ export interface BackupSide {
 
 /** What backups and restores need of this node, and how it asks the others. */
 export function backupSideOf(deps: BackupSideDeps): BackupSide {
-  const { identity, node, store, meta, replicas, topics, peers, router } = deps
+  const { identity, node, store, meta, topics, peers, router } = deps
   const { index: self, bootId } = identity
   const { timers, clock, metrics } = node
   const logger = node.logger.child({ room: 'backup' })
-  const held = () =>
-    [...replicas.groups()].flatMap((group) =>
-      group.machine instanceof Partition ? [{ partition: group.machine, group }] : [],
-    )
-  const owned = () => held().flatMap(({ partition }) => (partition.isOwner ? [partition] : []))
   const cuts = new NodeCuts({
     store,
     gate: topics.gate,
-    owned,
+    owned: () => topics.owner.led,
     pace: new BackupPace(clock, timers),
     timers,
     logger,
@@ -81,8 +77,7 @@ export function backupSideOf(deps: BackupSideDeps): BackupSide {
     kinds,
   })
   router.register(Object.values(kinds), (from, message) => void requests.receive(from, message))
-  const { marks } = replicas
-  const restorer = new Restorer({ store, held, full: () => node.space.reason, marks, timers })
+  const restorer = restorerOf(deps)
   const backups: Backups = new Backups({
     partitions: deps.partitions,
     cuts,
@@ -116,4 +111,19 @@ export function backupSideOf(deps: BackupSideDeps): BackupSide {
       cuts.close()
     },
   }
+}
+
+function restorerOf({ node, store, replicas }: BackupSideDeps): Restorer {
+  const find = (id: GroupId) => {
+    const group = replicas.get(id)
+    return group?.machine instanceof Partition ? { partition: group.machine, group } : undefined
+  }
+  return new Restorer({
+    store,
+    held: () => replicas.held.flatMap((id) => find(id) ?? []),
+    find,
+    full: () => node.space.reason,
+    marks: replicas.marks,
+    timers: node.timers,
+  })
 }

@@ -42,6 +42,7 @@ async function worldWith(random: Prng, gate: 'holds' | 'only pretends') {
       restorer: new Restorer({
         store: node.store,
         held: () => [],
+        find: () => undefined,
         full: () => null,
         marks: new RestoreMarks(silentLogger),
         timers: world.time,

@@ -78,6 +78,7 @@ function restorerOf(of: World): Restorer {
   return new Restorer({
     store: of.node(1).store,
     held: () => held,
+    find: (id) => held.find(({ partition }) => partition.id === id),
     full: () => null,
     marks: new RestoreMarks(seen.logger),
     timers: of.time,
