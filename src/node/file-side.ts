@@ -132,7 +132,8 @@ export function filesOf(deps: FileSideDeps): Files {
     applied: (partition) => replicas.get(partition)?.appliedIndex,
     opened: (partition) => replicas.get(partition)?.opened,
     committed: (partition) => committedOf(replicas.get(partition)),
-    ownedInTerm: (partition) => topics.owner.led.find(({ id }) => id === partition)?.term,
+    ownedInTerm: (partition) =>
+      topics.owner.owns(partition) ? replicas.get(partition)?.term : undefined,
     ask: (entity, ask) => topics.hub.ask(entity, ask),
     order: (entity, ask) => topics.hub.order(entity, ask),
     bulk: peers,
