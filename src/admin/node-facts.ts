@@ -36,7 +36,7 @@ import type { NodeShares } from '../config/machine-limits.ts'
 import type { VitalsReport } from './vitals.ts'
 import { groupReport } from './group-report.ts'
 import { nodesReport } from './nodes-report.ts'
-import { isDownForAll, minorityReason } from './reach.ts'
+import { downForAll, minorityReason } from './reach.ts'
 
 /** A group that lags behind its leader by fewer entries counts as caught up. */
 const maxLagEntries = 1_000
@@ -159,7 +159,7 @@ export class NodeFactsReader implements NodeFacts {
     const remarks: string[] = []
     if (leaderless.length > 0) {
       const have = leaderless.length === 1 ? 'group has' : 'groups have'
-      const list = leaderless.every(([group]) => this.#isLost(group)) ? remarks : reasons
+      const list = this.#areLost(leaderless.map(([group]) => group)) ? remarks : reasons
       list.push(`${leaderless.length} ${have} no leader that this node knows of`)
     }
     const statuses = groups.statuses('active')
@@ -188,11 +188,12 @@ export class NodeFactsReader implements NodeFacts {
   }
 
   /** Two dead nodes may share a partition with each of the others. Those must go on taking clients for all the rest. */
-  #isLost(group: GroupId): boolean {
-    if (!this.#settled || group === metaGroup) return false
+  #areLost(ids: readonly GroupId[]): boolean {
+    if (!this.#settled || ids.includes(metaGroup)) return false
     const { groups, peers, identity } = this.#of
     const isUp = (node: NodeIndex): boolean => node === identity.index || peers.isUp(node)
-    return isDownForAll(group, groups.get(group)?.status().config, isUp, this.#of.reports())
+    const isDown = downForAll(isUp, this.#of.reports())
+    return ids.every((id) => isDown(id, groups.get(id)?.status().config))
   }
 
   #minority(): string | null {

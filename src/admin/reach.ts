@@ -40,22 +40,22 @@ export function keepsMostPartitions({ partitions }: Table, isThere: IsThere): bo
 }
 
 /**
- * True if too many voters of the group are down, for this node and for the leader of meta, or give no vote until they
+ * Tells whether too many voters of a group are down, for this node and for the leader of meta, or give no vote until they
  * are refilled. Then no other node can serve it either. `isUp` counts this node, too.
  */
-export function isDownForAll(
-  id: GroupId,
-  conf: Voters | undefined,
+export function downForAll(
   isUp: IsThere,
   reports: ReadonlyMap<NodeIndex, Pick<NodeReport, 'leads' | 'muted'>>,
-): boolean {
+): (id: GroupId, conf: Voters | undefined) => boolean {
   const meta = [...reports.values()].flatMap(({ leads }) =>
     leads.filter(({ group }) => group === metaGroup),
   )
   const heard = meta.flatMap(({ members }) => members.filter(({ active }) => active))
   const lives: IsThere = (node) => isUp(node) || heard.some((it) => it.node === node)
-  const votes: IsThere = (node) => lives(node) && reports.get(node)?.muted?.includes(id) !== true
-  return meta.length > 0 && conf !== undefined && !canElect(conf, votes)
+  return (id, conf) => {
+    const votes: IsThere = (node) => lives(node) && reports.get(node)?.muted?.includes(id) !== true
+    return meta.length > 0 && conf !== undefined && !canElect(conf, votes)
+  }
 }
 
 function canElect({ voters, outgoing }: Voters, isThere: IsThere): boolean {
