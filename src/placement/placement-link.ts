@@ -63,7 +63,7 @@ export class PlacementLink {
   /** True while commands of the last decision are under way. */
   #isSubmitting = false
   /** What this node has reported since all its groups are quiescent. `facts`: the same without the groups that it leads. */
-  #quiet: { readonly facts: string; readonly bytes: Uint8Array } | null = null
+  #quiet: (PackedReport & { readonly facts: string }) | null = null
   readonly #preferred = new PreferredTable()
   /** The state of the last decision. */
   #decided: MetaState | null = null
@@ -123,7 +123,8 @@ export class PlacementLink {
   /** With a new one of this node, which may have begun to change the voters of meta since its last turn. */
   #reportsOfNow(): Map<NodeIndex, NodeReport> {
     this.#quiet = null
-    this.#hear(this.#deps.self, this.#report(false))
+    const { bytes, report } = this.#report(false)
+    this.#hear(this.#deps.self, bytes, report)
     return this.reports()
   }
 
@@ -134,8 +135,8 @@ export class PlacementLink {
     const isCalm = this.#isCalm()
     if (!isCalm) this.#quiet = null
     else if (!toAll) return
-    const bytes = this.#report(isCalm)
-    this.#hear(self, bytes)
+    const { bytes, report } = this.#report(isCalm)
+    this.#hear(self, bytes, report)
     for (const node of this.#deps.others()) {
       if (toAll || node === lead) this.#deps.post(node, [peerKinds.report, bytes])
     }
@@ -215,14 +216,14 @@ export class PlacementLink {
     logger.info({ group: order.group, steps, outcome }, 'placement: change of members proposed')
   }
 
-  #report(isCalm: boolean): Uint8Array {
+  #report(isCalm: boolean): PackedReport {
     const facts = this.#facts()
     const text = JSON.stringify(facts)
-    if (this.#quiet?.facts === text) return this.#quiet.bytes
+    if (this.#quiet?.facts === text) return this.#quiet
     const report: NodeReport = { ...facts, leads: this.#ledGroups() }
     const bytes = packr.pack(report)
-    if (isCalm) this.#quiet = { facts: text, bytes }
-    return bytes
+    if (isCalm) this.#quiet = { facts: text, report, bytes }
+    return { report, bytes }
   }
 
   #facts(): Omit<NodeReport, 'leads'> {
@@ -275,7 +276,8 @@ export class PlacementLink {
     }
   }
 
-  #hear(from: NodeIndex, bytes: Uint8Array): void {
+  /** `own`: what this node has just packed. With thousands of groups it is dear to unpack that again. */
+  #hear(from: NodeIndex, bytes: Uint8Array, own?: NodeReport): void {
     // Nobody can see or remove a node that the cluster does not list, so nothing may depend on its word.
     const state = this.#deps.meta.state()
     if (state !== null && memberAt(state, from) === undefined) return
@@ -285,7 +287,7 @@ export class PlacementLink {
       known.at = at
       return
     }
-    const report = packr.unpack(bytes) as NodeReport
+    const report = own ?? (packr.unpack(bytes) as NodeReport)
     if (report.node !== from) return
     // A copy: the frame that it came in may be much larger.
     this.#reports.set(from, { report, bytes: Uint8Array.from(bytes), at })
@@ -297,9 +299,12 @@ export class PlacementLink {
   }
 }
 
-interface HeardReport {
+interface PackedReport {
   readonly report: NodeReport
   readonly bytes: Uint8Array
+}
+
+interface HeardReport extends PackedReport {
   /** When it came last, monotonic ms. */
   at: number
 }
