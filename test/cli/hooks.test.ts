@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { WaitingDeliveries } from '../../src/admin/waiting-deliveries.ts'
+import { summary } from '../../src/cli/commands/hooks.ts'
 import { program } from '../../src/cli/program.ts'
 
 /** How many of two partitions each node owns. Null: an older node, which owns one and does not say so. */
@@ -45,4 +46,25 @@ test.for([
     .parseAsync()
     .then(() => 'ok', String)
   expect(await ended).toEqual(end)
+})
+
+test('of what waits in 4,096 partitions, an event that was not tried waits for the one before it', () => {
+  const partitions = 4_096
+  const receivers = Array.from({ length: partitions }, (_, partition) =>
+    ['hooks', 'push'].map((receiver) => {
+      const open = Array.from({ length: 8 }, (_, i) => ({
+        id: `${partition}-${i}`,
+        entity: `grp${partition}-${i % 4}`,
+        event: 'message' as const,
+        at: i,
+        tries: i === 7 ? 1 : 0,
+        why: '',
+      }))
+      return { partition, receiver, waiting: open.length, lost: 0, open }
+    }),
+  ).flat()
+  const { open } = summary([{ isConfigured: true, seen: partitions, partitions, receivers }])
+  const behind = open.filter(({ why }) => why === 'waits for the one before')
+  expect(new Set(behind.map(({ at }) => at))).toEqual(new Set([4, 5, 6]))
+  expect(behind).toHaveLength(3 * receivers.length)
 })

@@ -37,14 +37,15 @@ export function summary(reports: readonly DeliveriesReport[]) {
     sum.lost += lost
     byName.set(receiver, sum)
   }
+  const begun = new Set<string>()
   const open = reports
     .flatMap((it) => it.receivers)
     .flatMap(({ receiver, open: events }) => events.map((event) => ({ receiver, ...event })))
     .toSorted((a, b) => a.at - b.at)
-    .map((event, i, all) => {
-      const isBehind =
-        event.tries === 0 &&
-        all.slice(0, i).some((it) => it.receiver === event.receiver && it.entity === event.entity)
+    .map((event) => {
+      const line = `${event.receiver} ${event.entity}`
+      const isBehind = event.tries === 0 && begun.has(line)
+      begun.add(line)
       return isBehind ? { ...event, why: 'waits for the one before' } : event
     })
   const seen = reports.reduce((sum, it) => sum + it.seen, 0)
