@@ -282,3 +282,8 @@ test('a removal outlasts a restart of all nodes, at whichever step', async () =>
   await change.report()
   await expect(change.remove('n2', false)).resolves.toBeUndefined()
 })
+
+test('ring also counts a data node that holds no partition', async () => {
+  await program(['ring', '--admin', nodes[0]!.address]).parseAsync()
+  expect(out).toMatch(/^n3 +data +0 +0 +0$/m)
+})

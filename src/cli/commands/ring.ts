@@ -28,7 +28,16 @@ export const ringCommand: CommandModule<object, Whereabouts & { json: boolean }>
     const agree = rings.every(({ ring }) => ring.hash === first.ring.hash)
     if (argv.json)
       printJson({ ...first.ring, agree, toldBy: rings.map(({ name }) => name), silent })
-    else show(first.ring, rings, silent, new Set(running.map(({ name }) => name)))
+    else {
+      showPartitions(first.ring, new Set(running.map(({ name }) => name)))
+      showNodes(
+        first.ring,
+        asked.map(({ name }) => name),
+      )
+      for (const { name, ring } of rings)
+        print(`${name}: version ${ring.version}, table ${ring.hash}`)
+      for (const reason of silent) print(reason)
+    }
     if (!agree)
       throw new CommandFailed(
         'unhealthy',
@@ -52,12 +61,7 @@ export function remarkOn(
   return answering.has(preferred) ? lent : `${preferred} does not answer`
 }
 
-function show(
-  ring: RingReport,
-  rings: readonly { name: string; ring: RingReport }[],
-  silent: readonly string[],
-  answering: ReadonlySet<string>,
-): void {
+function showPartitions(ring: RingReport, answering: ReadonlySet<string>): void {
   printTable(
     ['partition', 'preferred', 'actual', 'term', 'replicas', ''],
     ring.partitions.map((p) => [
@@ -71,8 +75,12 @@ function show(
   )
   if (ring.partitions.some((p) => remarkOn(p, answering) === lent)) print(`\n${aboutLent}`)
   print()
+}
+
+/** `members`: the table does not name those that hold nothing. */
+function showNodes(ring: RingReport, members: readonly string[]): void {
   const { edges = [] } = ring
-  const names = new Set([...ring.partitions.flatMap((p) => p.replicas), ...edges])
+  const names = new Set([...ring.partitions.flatMap((p) => p.replicas), ...edges, ...members])
   printTable(
     ['node', 'role', 'replicas', 'preferred', 'leads'],
     [...names]
@@ -86,7 +94,4 @@ function show(
       ]),
   )
   print()
-  for (const { name, ring: other } of rings)
-    print(`${name}: version ${other.version}, table ${other.hash}`)
-  for (const reason of silent) print(reason)
 }
