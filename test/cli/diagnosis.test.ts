@@ -364,6 +364,18 @@ test.each([
 })
 
 test.each([
+  [2, 'abc', 'found the cluster with 3 replicas'],
+  [3, 'aab', 'use three zones or more'],
+  [5, 'aaabc', 'until no zone holds half of the replicas'],
+])('the cure for %i replicas in the zones %s', (copies, zones, cure) => {
+  const nodes = zones.split('').map((zone, at) => ({ index: at + 1, name: `n${at + 1}`, zone }))
+  const replicas = nodes.slice(0, copies).map(({ name }) => name)
+  const said = { nodes: { nodes }, ring: { copies, partitions: [{ replicas }] } } as unknown as Said
+  const found = diagnose([node('n1', said)], now).find(({ what }) => what === 'zones')
+  expect(found?.cure).toContain(cure)
+})
+
+test.each([
   ['', 'n1 has none; zone a in its file is ignored'],
   ['b', 'n1 has zone b; zone a in its file is ignored'],
   ['a', 'the loss of any one leaves every majority'],

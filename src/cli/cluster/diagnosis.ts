@@ -190,7 +190,9 @@ function zonesFinding(nodes: readonly Examined[], witness: Found): Finding[] {
   const [what, says] = ['zones', risks.map(harmless).join('\n')]
   const good = 'the loss of any one leaves every majority'
   const cure =
-    'use three zones or more; only a new node gets a zone: docs/operating/changing-the-cluster.md'
+    lowFactor(witness) === ''
+      ? 'use three zones or more, and add nodes until no zone holds half of the replicas; only a new node gets a zone: docs/operating/changing-the-cluster.md'
+      : `zones cannot help so few replicas: ${otherFactorCure}`
   if (says !== '') return [{ what, grade: 'care', says, cure }]
   return hasZones ? [{ what, grade: 'good', says: good, cure: '' }] : []
 }
