@@ -4,7 +4,7 @@ import { tables } from '../chat/tables.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { Effect } from '../partition/effect.ts'
 import { rowKey } from '../partition/rows.ts'
-import { nameOf, topicRowOf } from './row-facts.ts'
+import { keyText, nameOf, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
 
 /** The changes of a topic's or user's rows. `rows`: all tables below messages. */
@@ -44,7 +44,7 @@ export class ChangedRows {
     if (found === null) {
       ready.push(row)
     } else if (found.table < tables.messages) this.#gathered.push(found)
-    else if (!this.#removed.has(text(row.key))) ready.push(row)
+    else if (!this.#removed.has(keyText(row.key))) ready.push(row)
   }
 
   #finish(ready: Effect[]): void {
@@ -54,7 +54,7 @@ export class ChangedRows {
     const rows = new Map<string, Effect>()
     const put = (table: number, key: Uint8Array, value: Uint8Array | null): void => {
       const whole = rowKey(entity, table, key)
-      rows.set(text(whole), { key: whole, value })
+      rows.set(keyText(whole), { key: whole, value })
     }
     for (const { table, key, value } of this.#gathered) put(table, key, value)
     for (const { table, key, value } of this.#change(nameOf(first), this.#gathered)) {
@@ -67,8 +67,4 @@ export class ChangedRows {
     }
     this.#gathered = []
   }
-}
-
-function text(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
 }

@@ -27,7 +27,7 @@ import {
   outboxItemKey,
   readMailRow,
 } from '../partition/rows.ts'
-import { nameOf, topicRowOf, userKeyBytes } from './row-facts.ts'
+import { keyText, nameOf, topicRowOf, userKeyBytes } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
 
 const monthMs = 31 * 86_400_000
@@ -88,34 +88,46 @@ export class NewPlaces {
     if (!this.#grows) return this.#lower(old)
     if (isTopicRow(key)) return partitionOf(topicFromKey(key, 1), this.#to)
     if (isFileRow(key)) return partitionOf(fileIdFromBytes(key, 2), this.#to)
-    const place = this.#named.get(text(entityOf(key)))
+    const place = this.#named.get(keyText(entityOf(key)))
     sometimes(place === undefined, 'backup: a name that nobody has was left out')
     return place ?? null
   }
 
   /**
    * The outboxes of the new cluster: what had been sent and not taken, numbered anew. Messages from one entity to another keep their
-   * order, also with those that will follow.
+   * order, also with those that will follow. `added` come behind them, each from the sender that it names.
    */
-  mail(): ReadonlyMap<GroupId, readonly Effect[]> {
+  mail(added: readonly OutboxItem[] = []): ReadonlyMap<GroupId, readonly Effect[]> {
     const rows = new Map<GroupId, Effect[]>()
     const last = new Map<string, number>()
-    for (const [lane, waiting] of this.#sent) {
-      const taken = this.#taken.get(lane) ?? 0
-      for (const { source, counter, item } of waiting) {
-        if (counter <= taken) continue
-        const sender = this.#grows ? senderOf(item.fact, item.to) : null
-        const from = sender === null ? this.#lower(source) : partitionOf(sender, this.#to)
-        const target = partitionOf(item.to, this.#to)
-        const next = (last.get(`${from} ${target}`) ?? 0) + 1
-        last.set(`${from} ${target}`, next)
-        const of = rows.get(from) ?? []
-        of.push({ key: outboxItemKey(target, next), value: encodeOutboxItem(item) })
-        of.push({ key: outboxCounterKey(target), value: counterValue(next) })
-        rows.set(from, of)
-      }
+    const send = (from: GroupId, item: OutboxItem): void => {
+      const target = partitionOf(item.to, this.#to)
+      const next = (last.get(`${from} ${target}`) ?? 0) + 1
+      last.set(`${from} ${target}`, next)
+      const of = rows.get(from) ?? []
+      of.push({ key: outboxItemKey(target, next), value: encodeOutboxItem(item) })
+      of.push({ key: outboxCounterKey(target), value: counterValue(next) })
+      rows.set(from, of)
+    }
+    for (const { source, item } of this.#notTaken()) {
+      const sender = this.#grows ? senderOf(item.fact, item.to) : null
+      send(sender === null ? this.#lower(source) : partitionOf(sender, this.#to), item)
+    }
+    for (const item of added) {
+      send(partitionOf(senderOf(item.fact, item.to) ?? item.to, this.#to), item)
     }
     return rows
+  }
+
+  /** What had been sent and not taken. */
+  underWay(): OutboxItem[] {
+    return this.#notTaken().map(({ item }) => item)
+  }
+
+  #notTaken(): UnderWay[] {
+    return [...this.#sent].flatMap(([lane, waiting]) =>
+      waiting.filter(({ counter }) => counter > (this.#taken.get(lane) ?? 0)),
+    )
   }
 
   /** An account that was erased in the backup has not told its topics. They hear it after the restore, as from a living cluster. */
@@ -142,10 +154,6 @@ export class NewPlaces {
   }
 
   #know(name: string): void {
-    this.#named.set(text(entityKey(name)), partitionOf(name, this.#to))
+    this.#named.set(keyText(entityKey(name)), partitionOf(name, this.#to))
   }
-}
-
-function text(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
 }

@@ -9,6 +9,7 @@ import { partitionsAtOnce } from './create.ts'
 import type { BackupProgress } from './create.ts'
 import { partsIn } from './file-content.ts'
 import type { Counts, BackupManifest, StoredFile } from './manifest.ts'
+import type { Mends } from './mending.ts'
 import type { NewPlaces } from './new-places.ts'
 import type { Repository } from './repository.ts'
 import { ChangedRows } from './changed-rows.ts'
@@ -26,6 +27,7 @@ export interface RestoreTarget {
 
 export interface RestoreOptions {
   readonly places: Pick<NewPlaces, 'of' | 'mail'>
+  readonly mends?: Mends | undefined
   /** Numbers that each topic leaves out. If none is given: {@link leapAfter}, or fewer in a topic that has few left. */
   readonly leap?: number | undefined
   /** Wall time, ms. */
@@ -45,7 +47,7 @@ export async function restoreBackup(
   manifest: BackupManifest,
   from: Repository,
   to: RestoreTarget,
-  { places, leap, now }: RestoreOptions,
+  { places, mends, leap, now }: RestoreOptions,
   listener: BackupProgress,
 ): Promise<Counts> {
   const { partitions, files, id } = manifest
@@ -75,12 +77,16 @@ export async function restoreBackup(
     await writer.flush()
     listener.progress(counts, ++done, partitions.length)
   })
+  const placed = new Map(mends?.rows.map(([old, row]) => [row, places.of(old, row)]))
+  const names = new RowWriter(to, (row) => placed.get(row) ?? null)
+  await names.write([...placed.keys()])
+  await names.flush()
   for (const [i, file] of files.entries()) {
     await to.file(file, partsIn(file, from))
     counts.bytes += file.size
     listener.progress(counts, i + 1, files.length)
   }
-  await someAtOnce(partitionsAtOnce, [...places.mail()], ([partition, rows]) =>
+  await someAtOnce(partitionsAtOnce, [...places.mail(mends?.mail)], ([partition, rows]) =>
     writeRows(to, partition, rows),
   )
   // From here on a repeated restore writes nothing: outboxes are sent, and people change rows.

@@ -26,6 +26,11 @@ export function rowsIn(content: Uint8Array): Effect[] {
   return decodeEffects(content, new Uint8Array(0))
 }
 
+/** For maps and sets. */
+export function keyText(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
+}
+
 /** A row of a topic or user, taken apart. Null for other rows. */
 export interface TopicRow {
   readonly entity: Uint8Array

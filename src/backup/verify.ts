@@ -15,6 +15,8 @@ export interface Verified {
   readonly digest: string
   /** In words. Empty: the backup is complete and consistent. */
   readonly faults: readonly string[]
+  /** Its cluster has lost rows at some time, so entities may disagree. */
+  readonly showsLoss: boolean
 }
 
 export interface VerifiedBackup extends Verified {
@@ -86,5 +88,6 @@ export async function verifyRows(
     }
     listener.progress(counts, partition, source.partitions)
   }
-  return { counts, digest: check.digest, faults: check.faults() }
+  const faults = check.faults()
+  return { counts, digest: check.digest, faults, showsLoss: faults.length > 0 }
 }

@@ -156,7 +156,14 @@ export function bringBackMember(
   env: Env,
 ): EntityResult {
   const saved = Members.open(rows).subscribed(uid)
-  if (saved === undefined || s.members.subscribed(uid) !== undefined) return respond(false)
+  if (saved === undefined) return respond(false)
+  const t: Turn = { s, actor: nobody, env, d: draft() }
+  const still = s.members.subscribed(uid)
+  if (still !== undefined) {
+    // An account that was lost has not told its topics, and comes back with an empty list.
+    listed(t, still)
+    return respond(false, t.d.outbox)
+  }
   // Who had left before they read the channel comes back only as a reader.
   const last = saved.reader ? s.members.get(uid) : s.members.get(uid)?.record
   if (last !== undefined && (last.banned || !last.wentWithAccount)) return respond('kept-out')
@@ -170,7 +177,6 @@ export function bringBackMember(
   member.recv = Math.max(member.recv, member.read)
   member.own = saved.own
   s.members.touchOwn(member)
-  const t: Turn = { s, actor: nobody, env, d: draft() }
   tellModes(t, member, undefined)
   listed(t, member)
   const response: MemberBack = member.given === (saved.given & ~O) ? true : 'restricted'

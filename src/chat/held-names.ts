@@ -7,10 +7,12 @@ import type { Fact } from './fact.ts'
 import { usageOf } from './file-manifest.ts'
 import type { OutboxItem } from './outcome.ts'
 import { loginNameOf } from './name.ts'
-import { isUnique } from './tag-list.ts'
+import type { Held } from './name.ts'
+import { aliasesOf, isUnique } from './tag-list.ts'
 import { tables } from './tables.ts'
 import { decodeDescription, selfKeys } from './topic-rows.ts'
 import { UserRecord } from './user-record.ts'
+import type { Account } from './user-record.ts'
 
 /**
  * The entities that a row of a user or topic speaks of: login names, external ids, proved addresses, devices, tags, the user's files. Their own rows have only
@@ -32,6 +34,24 @@ export function namesInRow(name: TopicName, row: Row): string[] {
 export function namesInFact({ to, fact }: OutboxItem): string[] {
   if (fact.kind === 'account') return accountNames(fact.account.uid, fact.account)
   return fact.kind === 'secret-changed' ? [to, ...namesOfLogin(fact)] : [to]
+}
+
+/**
+ * The rows that the unique names of an account need, as far as it knows them. No password fits the empty secret. An address
+ * that a login service gave has no name, and a device claims its own whenever it connects.
+ */
+export function claimsOf(
+  holder: UserId,
+  account: Account,
+  { credentials }: UserRecord,
+): (readonly [name: string, row: Held])[] {
+  const { level, serial, epoch = 0, tags } = account
+  const login: Held = { holder, secret: '', level, epoch: serial }
+  const addresses = credentials.proved.map(({ meth, val }) => `${meth}:${val}`)
+  return [
+    ...namesOfLogin(account).map((name) => [name, login] as const),
+    ...[...aliasesOf(tags), ...addresses].map((tag) => [`nam:${tag}`, { holder, epoch }] as const),
+  ]
 }
 
 /** Who has sent a fact. Null: the fact does not say. */

@@ -11,7 +11,8 @@ import { draft, replies, respond } from './replies.ts'
 import { fromJsonRow, jsonRow } from './row-bytes.ts'
 import { tables } from './tables.ts'
 
-interface Held {
+/** The row of a unique name. */
+export interface Held {
   readonly holder: UserId | TopicName
   /** Only for login names. */
   readonly secret?: string
@@ -37,6 +38,11 @@ export function loginNameOf(login: string): string {
 /** What the row of a login name says. Null: it is none. */
 export function loginOf(row: Uint8Array | null | undefined): LoginRecord | null {
   return row === null || row === undefined ? null : loginRecord(fromJsonRow(row) as Held)
+}
+
+/** Undefined: the row is of another kind of entity. */
+export function holderInRow(row: Uint8Array): string | undefined {
+  return (fromJsonRow(row) as Partial<Held>).holder
 }
 
 function loginRecord(held: Held | null): LoginRecord | null {

@@ -119,7 +119,7 @@ export function tellState(
 /** What topics are told of an account. */
 export function stateOf(
   uid: UserId,
-  { state, erased }: Account,
+  { state, erased }: Pick<Account, 'state' | 'erased'>,
 ): Extract<Fact, { kind: 'user-state' }> {
   return { kind: 'user-state', uid, state, ...(erased && { erased }) }
 }

@@ -138,6 +138,11 @@ export function isTopicRow(key: Uint8Array): boolean {
   return isEntityRow(key) && (key[1] ?? 0) <= conversationKinds.last
 }
 
+/** True for rows of entities whose keys are hashes: see {@link isUniqueName}. */
+export function isNameRow(key: Uint8Array): boolean {
+  return isEntityRow(key) && key[1] === nameKind
+}
+
 export function isFileRow(key: Uint8Array): boolean {
   return isEntityRow(key) && key[1] === fileKind
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { BackupProgress } from '../../backup/create.ts'
 import type { Counts, BackupManifest } from '../../backup/manifest.ts'
+import { findMends } from '../../backup/mending.ts'
 import { NewPlaces } from '../../backup/new-places.ts'
 import type { Repository } from '../../backup/repository.ts'
 import { restoreBackup } from '../../backup/restore.ts'
@@ -118,7 +119,8 @@ async function compared(
     manifest.erased,
   )
   const backup = await verifyBackup(manifest, from, listener, places)
-  await restoreBackup(backup.usable, from, to, { places, now }, listener)
+  const mends = await findMends(backup, from, places, now)
+  await restoreBackup(backup.usable, from, to, { places, mends, now }, listener)
   // Once the cluster serves, it does what has become due: it sends scheduled messages, and removes old and deleted ones.
   const cut = await ClusterCut.take(node.admin)
   await to.finish()

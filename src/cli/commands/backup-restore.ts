@@ -1,6 +1,7 @@
 import type { CommandModule } from 'yargs'
 import { restoreLostFiles } from '../../backup/lost-files.ts'
 import type { BackupManifest } from '../../backup/manifest.ts'
+import { findMends } from '../../backup/mending.ts'
 import { NewPlaces } from '../../backup/new-places.ts'
 import type { Repository } from '../../backup/repository.ts'
 import { restoreBackup } from '../../backup/restore.ts'
@@ -38,6 +39,7 @@ import {
   refuseWrongRows,
   shownOn,
   tellDamagedFiles,
+  tellLostPasswords,
   tellMisfits,
   tellMissingFiles,
   tellUnreadable,
@@ -97,7 +99,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
     const { place, id, json, leap, 'key-file': keyFile, ...where } = options
     const line = new ProgressLine()
     const began = Date.now()
-    const { manifest, counts, damaged, misfits } = await explained(async () => {
+    const { manifest, counts, damaged, misfits, mends } = await explained(async () => {
       const from = openRepository(place, keyFile)
       const found = await from.named(id, realClock)
       acceptRows(found, id)
@@ -109,28 +111,27 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       const { partitions } = await to.prepare(found.id)
       const places = new NewPlaces(found.partitions.length, partitions, began, found.erased)
       // First all of it, because nobody can use half a cluster.
-      const { usable, faults, wrongFiles, damagedFiles } = await verifyBackup(
-        found,
-        from,
-        shownOn(line),
-        places,
-      )
+      const backup = await verifyBackup(found, from, shownOn(line), places)
+      const { usable, faults, wrongFiles, damagedFiles } = backup
       tellMisfits(found, faults)
       // If a cluster has once lost something, none of its backups may ever fit together again.
       if (id === 'latest') refuseMisfits(found, faults)
       tellWrongFiles(wrongFiles)
       tellDamagedFiles(damagedFiles)
-      const options = { places, leap, now: began }
+      const mends = await findMends(backup, from, places, began)
+      const options = { places, mends, leap, now: began }
       const counts = await restoreBackup(usable, from, to, options, shownOn(line))
       await to.finish()
-      return { manifest: usable, counts, damaged: damagedFiles, misfits: faults }
+      return { manifest: usable, counts, damaged: damagedFiles, misfits: faults, mends }
     })
     line.end()
     const tookMs = Date.now() - began
     const files = { files: manifest.files.length, missingFiles: manifest.missingFiles.length }
-    if (json) printJson({ id: manifest.id, ...counts, ...files, tookMs })
+    const { withoutPassword } = mends
+    if (json) printJson({ id: manifest.id, ...counts, ...files, withoutPassword, tookMs })
     else say(`${manifest.id} is restored: ${contentOf(counts)} in ${(tookMs / 1_000).toFixed(1)} s`)
     if (!json) tellUnreadable(manifest)
+    if (!json) tellLostPasswords(withoutPassword)
     refuseDamagedFiles(damaged, allBut)
     refuseMisfits(manifest, misfits, 'The restore has finished, so do not repeat it')
   },

@@ -189,6 +189,14 @@ export function tellMisfits({ isRescued }: BackupManifest, misfits: readonly str
   say(`${what}:\n${firstFaults(misfits)}`)
 }
 
+/** All of them, because the restore cannot be repeated to ask again. */
+export function tellLostPasswords(users: readonly string[]): void {
+  if (users.length === 0) return
+  say(
+    `these users keep their login names, but their passwords are lost. They can set a new one, or flotilla users reset-password does:\n  ${users.join('\n  ')}`,
+  )
+}
+
 /** Of a rescued backup nobody can expect that it fits together. Others may never fit again, so refuse all other damage first. */
 export function refuseMisfits(
   { id, isRescued = false }: BackupManifest,
