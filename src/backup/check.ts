@@ -7,6 +7,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { Effect } from '../partition/effect.ts'
+import { isMailLeap } from '../partition/mail-leap.ts'
 import { isEntityRow, readMailRow } from '../partition/rows.ts'
 import { nameOf, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
@@ -46,6 +47,7 @@ export class CutCheck {
     }
     for (const [lane, sent] of this.#sent) {
       const taken = this.#taken.get(lane) ?? 0
+      if (isMailLeap(sent - taken)) continue
       const waiting = this.#waiting.get(lane) ?? new Set()
       const lost = sent - taken - [...waiting].filter((n) => n > taken && n <= sent).length
       let first = taken + 1
@@ -56,6 +58,11 @@ export class CutCheck {
       if (!this.#topics.has(name)) faults.push(`a user has the topic ${name}, which is missing`)
     }
     return faults
+  }
+
+  /** A partition has gone on after `accept-loss`. Its messages may fit together again, but not what they had said. */
+  get hasLeapt(): boolean {
+    return [...this.#sent.values()].some(isMailLeap)
   }
 
   get digest(): string {

@@ -89,5 +89,5 @@ export async function verifyRows(
     listener.progress(counts, partition, source.partitions)
   }
   const faults = check.faults()
-  return { counts, digest: check.digest, faults, showsLoss: faults.length > 0 }
+  return { counts, digest: check.digest, faults, showsLoss: faults.length > 0 || check.hasLeapt }
 }

@@ -31,6 +31,8 @@ export async function acceptLoss(deps: {
   readonly rows: (id: GroupId) => Promise<{ readonly index: Index; readonly isDoubtful: boolean }>
   /** Makes `index` their applied index, on disk. */
   readonly keep: (id: GroupId, index: Index) => Promise<void>
+  /** The payload of the entry with which a group goes on. It may be empty. */
+  readonly firstEntry: (id: GroupId) => Promise<Uint8Array>
 }): Promise<AcceptedLoss[]> {
   const { log, self } = deps
   const accepted: AcceptedLoss[] = []
@@ -43,7 +45,7 @@ export async function acceptLoss(deps: {
     const keptTo = Math.max(index, here.lastIndex())
     accepted.push({ group, keptTo, isDoubtful: isAhead && isDoubtful })
     if (isAhead) await deps.keep(group, index)
-    const step = stepOf(log, group, conf, index)
+    const step = stepOf(log, group, conf, index, await deps.firstEntry(group))
     await new Promise<void>((resolve) => log.append(group, step, true, resolve))
   }
   const isWhole = log.groups().every((id) => !isBehindFence(log.group(id), log.fence))
@@ -52,20 +54,18 @@ export async function acceptLoss(deps: {
 }
 
 /** Leaves the group with a committed entry of a term above the fence. */
-function stepOf(log: Log, group: GroupId, conf: ConfState, applied: Index): Step {
+function stepOf(log: Log, group: GroupId, conf: ConfState, applied: Index, data: Uint8Array): Step {
   const here = log.group(group)
   const term = Math.max(log.fence + 1, here.initialState().hardState.term)
   const last = here.lastIndex()
-  if (applied > last) {
-    // The rows are ahead of the log, so the log goes on behind them. Its entries would undo newer rows.
-    const snapshot = { index: applied, term, conf }
-    return { hardState: { term, vote: none, commit: applied }, snapshot, entries: [], conf: null }
+  const goOn = (index: Index, snapshot: Step['snapshot']): Step => {
+    const entries = [{ index, term, kind: 'normal' as const, data }]
+    return { hardState: { term, vote: none, commit: index }, snapshot, entries, conf: null }
   }
+  // The rows are ahead of the log, so the log goes on behind them. Its entries would undo newer rows.
+  if (applied > last) return goOn(applied + 1, { index: applied, term, conf })
   // A group that has nothing at all begins as GroupHost.open would begin it.
-  const snapshot = here.isNew ? { index: 1, term: 1, conf } : null
-  const index = here.isNew ? 2 : last + 1
-  const entries = [{ index, term, kind: 'normal' as const, data: new Uint8Array(0) }]
-  return { hardState: { term, vote: none, commit: index }, snapshot, entries, conf: null }
+  return here.isNew ? goOn(2, { index: 1, term: 1, conf }) : goOn(last + 1, null)
 }
 
 function aloneWith(self: RaftId): ConfState {

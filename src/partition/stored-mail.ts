@@ -1,7 +1,9 @@
 import { rowsPerStep } from '../chat/open.ts'
 import { maxPartitions } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { keyAfter } from '../store/keys.ts'
 import type { Inbox } from './inbox.ts'
+import { mayFollowLeap } from './mail-leap.ts'
 import type { Outbox } from './outbox.ts'
 import type { PartitionDeps } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
@@ -16,7 +18,7 @@ import { inboxKey, outboxCounterKey, outboxItemKey, readMailRow, restoringKey } 
 /** Each look for the first message that waits goes back so many times as far as the one before. */
 const lookGrowth = 4
 
-/** A message of the outbox. Those that wait for one partition are its last ones, without a gap. */
+/** A message of the outbox. Those that wait for one partition are its last ones. Only a leap leaves a gap. */
 interface Place {
   readonly target: GroupId
   readonly counter: number
@@ -48,7 +50,12 @@ export async function readMail(
     else lasts.push(row)
   }
   for (const { target, counter } of lasts) outbox.restoreCounter(target, counter)
-  for (const places of stepsOf(await tailsOf(rows, lasts))) {
+  const tails = await tailsOf(rows, lasts)
+  if (tails.some(([{ counter }, length]) => mayFollowLeap(counter, length))) {
+    await readAllMessages(rows, outbox)
+    return true
+  }
+  for (const places of stepsOf(tails)) {
     const values = await valuesAt(rows, places)
     for (const [n, { target, counter }] of places.entries()) {
       const value = values[n]
@@ -56,6 +63,20 @@ export async function readMail(
     }
   }
   return true
+}
+
+/** The slow way, until each partition has taken a message since a leap: others may wait before it, and no row says where. */
+async function readAllMessages(rows: PartitionRows, outbox: Outbox): Promise<void> {
+  const lt = outboxItemKey(maxPartitions + 1, 0)
+  for (let gte = outboxItemKey(1, 0); ;) {
+    const found = await rows.between(gte, lt, { limit: rowsPerStep })
+    for (const [key, value] of found) {
+      const row = readMailRow(key, value)
+      if (row.kind === 'item') outbox.restoreItem(row.target, row.counter, value)
+    }
+    if (found.length < rowsPerStep) return
+    gte = keyAfter(found.at(-1)![0])
+  }
 }
 
 /** Looks ever further back from each last message, until there is none. No message has a counter of 0. */

@@ -9,6 +9,8 @@ import { dataMembers } from '../meta/meta-state.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { readSaved } from '../meta/saved.ts'
 import type { Saved } from '../meta/saved.ts'
+import { encodeEffects } from '../partition/effect.ts'
+import { leapOfMail } from '../partition/mail-leap.ts'
 import { PartitionRows } from '../partition/partition-rows.ts'
 import { readAhead, rewindRows } from '../partition/rewind.ts'
 import type { RowsAhead } from '../partition/rewind.ts'
@@ -116,7 +118,14 @@ export async function acceptLossIn(
     if (id !== metaGroup) await PartitionRows.writeApplied(id, store, index)
     await store.sync()
   }
-  return acceptLoss({ log, self, groups, isOwn, rows: (id) => newestRows(id, store), keep })
+  // The partitions of this node have lost the same time. Those of others remember what they were told in it.
+  const others = groups.filter((id) => id !== metaGroup && !isOwn(id))
+  const firstEntry = async (id: GroupId): Promise<Uint8Array> =>
+    id === metaGroup || others.length === 0
+      ? new Uint8Array(0)
+      : encodeEffects(await leapOfMail(id, store, others, Date.now()))
+  const rows = (id: GroupId): Promise<RowsAhead> => newestRows(id, store)
+  return acceptLoss({ log, self, groups, isOwn, rows, keep, firstEntry })
 }
 
 async function newestRows(id: GroupId, store: Store): Promise<RowsAhead> {

@@ -3,6 +3,7 @@ import { CutCheck } from '../../src/backup/check.ts'
 import { leapRows } from '../../src/chat/leap.ts'
 import { ChangedRows } from '../../src/backup/changed-rows.ts'
 import { countRow, topicRowOf } from '../../src/backup/row-facts.ts'
+import { verifyRows } from '../../src/backup/verify.ts'
 import { numberFromKey } from '../../src/chat/row-bytes.ts'
 import { tables } from '../../src/chat/tables.ts'
 import { fndTopic } from '../../src/ids/topic-name.ts'
@@ -61,6 +62,15 @@ describe('rows of one moment', () => {
     ['nothing was taken, and nothing is there', [sent(2, 2)], [], 1],
   ])('%s', (_, first, second, faults) => {
     expect(faultsOf([first, second])).toHaveLength(faults)
+  })
+
+  test.each([7, 2 ** 50])('a leap is a sign of a loss, and no fault (%i taken)', async (last) => {
+    const partitions = [[sent(2, 2 ** 50)], [taken(1, last)]]
+    const rows = async function* (partition: number) {
+      yield partitions[partition - 1]!
+    }
+    const verified = await verifyRows({ partitions: 2, rows }, { progress() {} })
+    expect(verified).toMatchObject({ faults: [], showsLoss: true })
   })
 
   test('what a missing partition had taken in all its life is one fault', () => {

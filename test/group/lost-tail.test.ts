@@ -228,6 +228,7 @@ describe('a node that is alone', () => {
         isOwn: () => true,
         rows: async (id) => ({ index: await ListMachine.appliedOf(id, store), isDoubtful: false }),
         keep: () => store.sync(),
+        firstEntry: async () => new Uint8Array(0),
       })
       await cluster.time.advance(100)
       // What the rows have beyond the log is kept as well.

@@ -4,6 +4,7 @@ import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { Inbox } from '../../src/partition/inbox.ts'
+import { leapOfMail } from '../../src/partition/mail-leap.ts'
 import { Outbox } from '../../src/partition/outbox.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { outboxCounterKey } from '../../src/partition/rows.ts'
@@ -91,3 +92,28 @@ test('a new owner finds all that waits, also if the last partition has no counte
     }),
   )
 })
+
+test.each([0, 3, 1_400])(
+  '%i messages wait before each leap, and keep their numbers',
+  async (count) => {
+    const store = new AgedStore()
+    const rows = new PartitionRows(1, store, 0, () => {})
+    const write = (effects: Effect[]) =>
+      store.write(effects.map((it) => ({ ...it, key: Buffer.concat([rows.prefix, it.key]) })))
+    const sent: string[] = []
+    // The clock of the second leap is behind.
+    for (const now of [1.8e12, 0, null]) {
+      const { outbox } = outboxWith(() => 0)
+      await readMail({ id: 1, partitions }, rows, outbox, new Inbox())
+      const effects: Effect[] = []
+      const receipts = outbox.add(Array<OutboxItem>(count).fill(item(2)), effects)
+      sent.push(...receipts.map(({ counter }) => `2 ${counter}`))
+      await write(effects)
+      if (now !== null) await write(await leapOfMail(1, store, [2, 3], now))
+    }
+    const { outbox, arrived } = outboxWith(() => Infinity)
+    await readMail({ id: 1, partitions }, rows, outbox, new Inbox())
+    outbox.sendAll()
+    expect(arrived).toEqual(sent)
+  },
+)

@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { rowsIn } from '../../src/backup/row-facts.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
 import { TailLost } from '../../src/group/lost-tail.ts'
 import { finishInstalls, markStaged, stage } from '../../src/group/staging.ts'
@@ -10,9 +11,10 @@ import type { MetaState } from '../../src/meta/meta-state.ts'
 import { readSaved, writeSaved } from '../../src/meta/saved.ts'
 import { seedState } from '../../src/meta/seed.ts'
 import { realSystem } from '../../src/node/system.ts'
+import { isMailLeap } from '../../src/partition/mail-leap.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { readAhead, rewindRows } from '../../src/partition/rewind.ts'
-import { appliedKey, counterValue } from '../../src/partition/rows.ts'
+import { appliedKey, counterValue, readMailRow } from '../../src/partition/rows.ts'
 import { readKnownMembers, rememberMembers } from '../../src/placement/known-members.ts'
 import { acceptNodeLoss, prepareGroups } from '../../src/placement/lost-tail.ts'
 import { closeNodeData, openNodeData } from '../../src/placement/node-data.ts'
@@ -208,15 +210,13 @@ describe('a founder whose log has lost the joins of the others', () => {
     expect(readKnownMembers(dir)).toHaveLength(1)
   })
 
-  test.each([
-    [1, [{ group: 1, keptTo: 7 }]],
-    [2, []],
-  ])('believes a refilled table that has a partition only on node %i', async (node, accepted) => {
-    const seed = stateOf(3, 1)
-    const partitions = seed.table.partitions.map((it) => ({ ...it, replicas: [node] }))
+  /** Each partition is only on its node in `nodes`, and the others have refilled meta. */
+  async function refilled(nodes: readonly number[], applied: number): Promise<void> {
+    const seed = seedState({ ...seedOf(3), partitions: nodes.length, replicationFactor: 1 })
+    const partitions = seed.table.partitions.map((it, n) => ({ ...it, replicas: [nodes[n]!] }))
     const state = { ...seed, table: { ...seed.table, partitions } }
     remember(state)
-    await loseTail(state, 7)
+    await loseTail(state, applied)
     expect(await acceptNodeLoss(config, 1)).toEqual([])
     await started(async ({ log, store }) => {
       const term = log.fence + 1
@@ -234,6 +234,25 @@ describe('a founder whose log has lost the joins of the others', () => {
       await writeSaved(store, { state, applied: 9 })
       await append(log, 0, { hardState, snapshot, entries: [], conf: null })
     })
+  }
+
+  test.each([
+    [1, [{ group: 1, keptTo: 7 }]],
+    [2, []],
+  ])('believes a refilled table that has a partition only on node %i', async (node, accepted) => {
+    await refilled([node], 7)
     expect(await acceptNodeLoss(config, 1)).toMatchObject(accepted)
+  })
+
+  test.each([3, 7])('uses no number of a message to them again (rows at %i)', async (applied) => {
+    await refilled([1, 2], applied)
+    await acceptNodeLoss(config, 1)
+    await started(async ({ log }) => {
+      const at = applied + 1
+      expect(log.group(1).initialState().hardState.commit).toBe(at)
+      const [entry] = log.group(1).entries(at, at + 1, Infinity)
+      const rows = rowsIn(entry!.data).map(({ key, value }) => readMailRow(key, value!))
+      expect(rows).toEqual([{ kind: 'counter', target: 2, counter: expect.toSatisfy(isMailLeap) }])
+    })
   })
 })

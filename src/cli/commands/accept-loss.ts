@@ -76,7 +76,7 @@ export const acceptLossCommand: CommandModule<object, LossArguments> = {
       'Logins that had been ended may be valid again: run flotilla secret rotate when the node is up.',
     )
     say(
-      'If the cluster has other data nodes: take a backup then, and restore it into a new cluster (docs/operating/running.md).',
+      'If the cluster has other data nodes, accounts may have lost their names: take a backup then, and restore it into a new cluster (docs/operating/running.md).',
     )
     say('If the cluster has edges: remove them and let new ones join. They know of what is lost.')
   },
