@@ -76,7 +76,7 @@ export class FileRounds {
   /** No look begins before, monotonic ms: one is under way, or the last has failed. */
   #restsUntil = -Infinity
   readonly #lastVisits = new Map<GroupId, Visit>()
-  /** The latest term in which this node has visited as the owner, and its first visit in it, monotonic ms. */
+  /** The latest term in which this node has visited as the owner, and since when it finds files in it, monotonic ms. */
   readonly #owned = new Map<GroupId, { readonly term: number; readonly since: number }>()
 
   constructor(deps: FileRoundsDeps) {
@@ -186,6 +186,8 @@ export class FileRounds {
       if (isDue && clock.isInDoubt !== true) due.push(file)
       else if (manifest.file !== undefined) known.set(file, manifest.file)
     }
+    // A restore fills an empty partition and its outboxes without a new term.
+    if (visit.files === 0) this.#owned.delete(partition)
     const swept: FileId[] = []
     for (const file of due) {
       if ((await this.#deps.ask(file, { kind: 'file-sweep', graceMs })) === true) swept.push(file)

@@ -164,16 +164,19 @@ test('while the clock is in doubt, a file that nothing names stays', async () =>
 })
 
 test.for([
-  { outage: 'that the rounds have seen', lastsMs: 2_500 },
-  { outage: 'between two visits', lastsMs: 0 },
-])('after an outage $outage, a file stays until news of it may have arrived', async (it) => {
+  { after: 'an outage that the rounds have seen', lastsMs: 2_500, term: 3, hadFile: true },
+  { after: 'an outage between two visits', lastsMs: 0, term: 3, hadFile: true },
+  { after: 'a restore, which takes no new term', lastsMs: 2_500, term: 1, hadFile: false },
+  { after: 'a restore between two visits', lastsMs: 0, term: 1, hadFile: false },
+])('after $after, a file stays until news of it may have arrived', async (it) => {
   const time = new VirtualTime()
   const now = { term: 1 as number | undefined, since: time.now(), swept: 0 }
+  let hasFile = it.hadFile
   const rounds = roundsOf({
     store: { tend: async () => undefined } as unknown as FileStore,
     partitions: () => [1],
     async *manifests() {
-      yield [file, { uid: '', named: 0, shown: 0, since: now.since }]
+      if (hasFile) yield [file, { uid: '', named: 0, shown: 0, since: now.since }]
     },
     ownedInTerm: () => now.term,
     ask: async () => ++now.swept > 0,
@@ -186,8 +189,9 @@ test.for([
   rounds.start()
   await time.advance(3_595_000) // an upload may take an hour
   now.term = undefined
+  hasFile = true
   await time.advance(it.lastsMs)
-  now.term = 3
+  now.term = it.term
   await time.advance(29_000)
   expect(now.swept).toBe(0)
   await time.advance(10_000)
