@@ -42,7 +42,7 @@ export function importReactions(
     const isFit = val !== '' && val !== clearMark && val.length <= maxReactionLength
     // Somebody who had left is there only to write, and must not read.
     const isMember = ((s.members.subscribed(uid)?.mode ?? 0) & J) !== 0
-    if (!isFit || !isMember || !s.rare.reactions.set(seq, uid, val)) {
+    if (!isFit || !isMember || !s.rare.reactions.set(seq, uid, val, s.times.gaps)) {
       refused++
       continue
     }

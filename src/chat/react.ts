@@ -45,7 +45,7 @@ export function setReaction(
     const texts = allowed.filter((one) => typeof one === 'string') // admins may write anything
     return malformedReply(`react.val is one of ${texts.join(' ')}, or ${clearMark} to take it back`)
   }
-  if (!s.rare.reactions.set(seq, actor.uid, isGone ? null : val)) {
+  if (!s.rare.reactions.set(seq, actor.uid, isGone ? null : val, s.times.gaps)) {
     return policy(`a message has at most ${maxReactions} reactions`)
   }
   const mrrid = s.rare.reactions.last

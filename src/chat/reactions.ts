@@ -71,14 +71,15 @@ export class Reactions {
 
   /**
    * A user reacts, instead of how they reacted before; null takes that back. False: there are too many
-   * reactions to this message.
+   * reactions to this message. `gaps`: what restores have left out of the topic. Clients may have seen as many reactions in a lost
+   * cluster, so the number of this one is higher.
    */
-  set(seq: number, uid: UserId, val: string | null): boolean {
+  set(seq: number, uid: UserId, val: string | null, gaps: readonly Span[] = []): boolean {
     const before = this.#reacted(seq)
     const others = without(before, uid, val)
     const count = others.reduce((sum, [, ...users]) => sum + users.length, 0)
     if (val !== null && count >= maxReactions) return false
-    this.#last++
+    this.#last = Math.max(this.#last, countIds(gaps)) + 1
     const mine = [uid, this.#last] as const
     const now = others.map((it): Reacted => (it[0] === val ? [...it, mine] : it))
     if (val !== null && !others.some(([of]) => of === val)) now.push([val, mine])

@@ -208,3 +208,33 @@ test('a topic that comes from a later backup leaps, too: the lost cluster has go
   w.ask(team, { kind: 'restore-topic', rows, claimed: [], admin: 'root' })
   expect(firstSeq(w, team)).toBeGreaterThan(usual)
 })
+
+/** Anna reacts to the first message. Returns the number of her reaction. */
+function react(w: World): unknown {
+  w.run(anna, team, { kind: 'sub' })
+  const [part] = w.run(anna, team, { kind: 'set', react: { seq: 1, val: '👍' } }).parts
+  return part?.kind === 'ctrl' ? part.params?.['mrrid'] : part
+}
+
+test('reactions leap, also where the backup has none: apps may have seen some in the lost cluster', () => {
+  const w = restored()
+  expect(w.ask(team, { kind: 'row', uid: ben })).not.toHaveProperty('mrrid')
+  expect([react(w), react(w)]).toEqual([usual + 1, usual + 2])
+})
+
+test('so do imported ones', () => {
+  const w = restored()
+  w.ask(team, { kind: 'import-reactions', seq: 1, reactions: [{ uid: ben, val: '👍' }] })
+  expect(w.ask(team, { kind: 'row', uid: ben })).toMatchObject({ mrrid: usual + 1 })
+})
+
+test('and those of a topic that comes from a later backup', () => {
+  const lost = people()
+  const w = restoredFrom(lost)
+  lost.run(anna, team, { kind: 'sub', create: 'grp' })
+  lost.run(anna, team, pub('in the later backup'))
+  expect(react(lost)).toBe(1)
+  const rows = [...lost.rows.get(team)!.values()].filter((row) => row.table < tables.messages)
+  w.ask(team, { kind: 'restore-topic', rows, claimed: [], admin: 'root' })
+  expect(react(w)).toBeGreaterThan(usual)
+})
