@@ -13,6 +13,7 @@ import { lostMajority } from './lost-majority.ts'
 import { memberNemeses } from './member-nemeses.ts'
 import type { Nemesis } from './nemesis.ts'
 import { processNemeses } from './process-nemeses.ts'
+import { restartInStall } from './restart-in-stall.ts'
 import { shapeNemeses } from './shape-nemeses.ts'
 import { zoneNemeses } from './zone-nemeses.ts'
 
@@ -34,6 +35,8 @@ const all: readonly Nemesis[] = [
 /** Every nemesis there is, as `list` shows them. */
 export const nemeses: readonly Nemesis[] = [
   ...all,
+  // Not in `everything`: other faults complain of an owner that is slow to notice them.
+  restartInStall,
   ...zoneNemeses,
   ...edgeNemeses,
   hostile,

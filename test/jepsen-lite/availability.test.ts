@@ -178,6 +178,7 @@ const large: Readonly<Record<string, readonly number[]>> = {
   'lost-majority-paused': [3, 5],
   'stale-leader': [3, 5],
   'install-under-fire': [3, 5],
+  'restart-in-stall': [3, 5],
 }
 
 describe.for([3, 5])('among %i nodes', (nodes) => {

@@ -1,3 +1,4 @@
+import { slowToNotice } from '../../jepsen-lite/nemesis/restart-in-stall.ts'
 import type { ClientAddress } from '../../jepsen-lite/client/connection.ts'
 import type { OpDraft } from '../../jepsen-lite/op.ts'
 import type { LinkFault } from '../../jepsen-lite/proxy/link-fault.ts'
@@ -120,6 +121,8 @@ export class ToyWorld implements World {
   readonly paused = new Set<string>()
   readonly out = new Set<string>()
   readonly disks = new Map<string, ToyDisk>()
+  /** The environment of each node's last start. */
+  readonly #started = new Map<string, object | undefined>()
   readonly clocks = new Map<string, ToyClock>()
   readonly links = new Map<string, ToyLink>()
   /** Each of the others is a zone of its own. */
@@ -213,10 +216,11 @@ export class ToyWorld implements World {
     if (this.out.has(node)) return
     this.#ends.delete(node)
     this.down.delete(node)
+    this.#started.set(node, environment)
     if (this.disks.get(node)?.spoiled === true) {
       this.out.add(node)
       this.#end(node, 'damaged')
-    } else if (environment !== undefined) this.#end(node, '')
+    } else if (environment?.['FLOTILLA_FAULTS'] !== undefined) this.#end(node, '')
   }
 
   async pause(node: string): Promise<void> {
@@ -283,7 +287,7 @@ export class ToyWorld implements World {
     const works = (node: string): boolean =>
       !this.down.has(node) &&
       !this.paused.has(node) &&
-      this.disks.get(node)?.orders.hangSync !== true
+      (this.disks.get(node)?.orders.hangSync !== true || this.#started.get(node) === slowToNotice)
     const able = this.nodes.filter(works)
     const led = this.nodes.map((node, i) => {
       const share = works(node)
