@@ -29,6 +29,7 @@ export const plantedBugs = {
   K40: 'a node takes no clients unless it reaches most nodes, whatever they vote in',
   K41: 'five vote in meta, though three of them are in one zone',
   K42: '`nodes replace` prints a command without the zone',
+  K43: 'every start of a node numbers its calls from 1',
 } as const
 
 export type PlantedBug = keyof typeof plantedBugs

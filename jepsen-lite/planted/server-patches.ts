@@ -318,4 +318,10 @@ export const serverPatches: readonly Patch[] = [
     find: "if (zonesOf(nodes).length === 0) return ''",
     replace: "armFromEnvironment(process.env)\n if (planted('K42')) return ''\n $&",
   },
+  {
+    plants: 'K43',
+    file: 'src/edge/hub.ts',
+    find: 'numberFloor(deps.bootId)',
+    replace: "planted('K43') ? 0 : $&",
+  },
 ]

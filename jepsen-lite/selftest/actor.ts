@@ -46,14 +46,25 @@ export class Actor {
 
   /** A new message. Under a key it is the one message of that key, whoever sends it. */
   publish(topic: string, key?: IdempotencyKey): Promise<boolean> {
+    return this.#publish(topic, key)
+  }
+
+  /** So many new messages, each without waiting for the one before. Connect first. */
+  publishMany(topic: string, count: number): Promise<boolean[]> {
+    const one = (_: unknown, i: number) => this.#publish(topic, undefined, `+${i}`)
+    return Promise.all(Array.from({ length: count }, one))
+  }
+
+  #publish(topic: string, key?: IdempotencyKey, strand = ''): Promise<boolean> {
     const n = ++this.#count
     const id = key ? `${key.producer}.${key.n}` : this.lastId
     const asked = (sender: string) => ({ id, sender, n })
-    return this.#operate('publish', topic, asked, async (client, process) => {
+    const act = async (client: ChatClient, process: string) => {
       const { outcome, error, params } = await client.publish(topic, messageBody(id), { key })
       const told = { ...asked(process), ...(outcome === 'ok' && { seq: params['seq'] }) }
       return { outcome, error, told }
-    })
+    }
+    return this.#operate('publish', topic, asked, act, strand)
   }
 
   /** Of the one register, in the description of `me`. Give each value once. */
@@ -95,17 +106,19 @@ export class Actor {
     this.#client = this.#detach = undefined
   }
 
+  /** `strand` tells operations apart that are open at once: in a history each process has only one. */
   async #operate(
     f: string,
     key: string,
     asked: (process: string) => unknown,
     act: (client: ChatClient, process: string) => Promise<Answer>,
+    strand = '',
   ): Promise<boolean> {
     const { context, name, node } = this.#options
     await this.connect()
     const client = this.#client
     if (!client) return false
-    const at = { process: `${name}/${this.#life}`, f, key, node }
+    const at = { process: `${name}/${this.#life}${strand}`, f, key, node }
     const value = asked(at.process)
     context.history.record({ ...at, type: 'invoke', ...(value !== undefined && { value }) })
     const { outcome, error, told = value } = await act(client, at.process)

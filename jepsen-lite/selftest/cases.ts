@@ -85,4 +85,5 @@ export const cases: readonly Case[] = [
   { ...inZones, bug: 'K40', nemeses: ['zone-cut'] },
   { ...inZones, bug: 'K41', nemeses: ['zone-kill'] },
   { ...inZones, bug: 'K42', nemeses: ['zone-replace'], nodes: 3 },
+  { ...scene, bug: 'K43', workload: 'late-answers', catchers: ['durable'], partitions: 4 },
 ]

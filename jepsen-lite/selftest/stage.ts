@@ -85,6 +85,22 @@ export class Stage {
     return new Stage(options, context, { seat, topic, replicas })
   }
 
+  /** Makes them. By the names of their groups, as `roles` has them. */
+  async topicOfEachPartition(): Promise<ReadonlyMap<string, string>> {
+    const { world, context, seat } = this
+    const { partitions } = await until('the table is known', () => world.view(this.owner).ring())
+    const byGroup = new Map<string, string>()
+    await until('each partition has a topic', async () => {
+      for (const topic of await makeTopics({ ...context, topics: partitions.length }, seat)) {
+        const group = await world.locate(topic)
+        if (group !== undefined) byGroup.set(group, topic)
+      }
+      return byGroup.size === partitions.length
+    })
+    this.topics.push(...byGroup.values())
+    return byGroup
+  }
+
   /** It connects when it first needs to. */
   actor(node: string, topics: readonly string[] = this.topics): Actor {
     const { context, seat } = this
@@ -109,9 +125,9 @@ export class Stage {
     return actor.lastId
   }
 
-  /** What a node says of its replica of the first partition; undefined: it does not answer. */
-  async replica(node: string): Promise<Replica | undefined> {
-    return (await this.world.view(node).status())?.groups.find(({ group }) => group === 1)
+  /** What a node says of its replica of a partition; undefined: it does not answer. */
+  async replica(node: string, partition = 1): Promise<Replica | undefined> {
+    return (await this.world.view(node).status())?.groups.find(({ group }) => group === partition)
   }
 
   /** Until the owner leads in a term after `term`, and has applied all of its log. */

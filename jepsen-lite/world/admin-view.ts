@@ -31,6 +31,8 @@ export interface Status {
     readonly state?: string
     /** `edge`: it holds nothing. */
     readonly role?: string
+    /** Of the last start of it that this node has reached. */
+    readonly bootId?: string | null
   }[]
 }
 

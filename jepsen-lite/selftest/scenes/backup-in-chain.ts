@@ -1,8 +1,6 @@
 import { BackupLane } from '../../workload/backups.ts'
-import { makeTopics } from '../../workload/seats.ts'
 import type { Scene } from '../scene.ts'
 import { until } from '../stage.ts'
-import type { Stage } from '../stage.ts'
 
 /**
  * One client writes to a topic of each partition in turn, through all of a backup. So each message follows
@@ -13,7 +11,7 @@ export const backupInChain: Scene = {
   needs: [],
   async play(stage) {
     const { world, context, seat } = stage
-    const chain = await topicOfEachPartition(stage)
+    const chain = [...(await stage.topicOfEachPartition()).values()]
     await until('several nodes lead', async () => {
       const { led } = await world.roles()
       return [...led.values()].filter((count) => count > 0).length > 1
@@ -28,18 +26,4 @@ export const backupInChain: Scene = {
     const [id] = await Promise.all([taking, write()])
     await lane.restore(id, seat, chain)
   },
-}
-
-async function topicOfEachPartition({ world, context, seat, topics }: Stage): Promise<string[]> {
-  const { partitions } = await until('the table is known', () => world.view(world.nodes[0]!).ring())
-  const byGroup = new Map<string, string>()
-  await until('each partition has a topic', async () => {
-    for (const topic of await makeTopics({ ...context, topics: partitions.length }, seat)) {
-      const group = await world.locate(topic)
-      if (group !== undefined) byGroup.set(group, topic)
-    }
-    return byGroup.size === partitions.length
-  })
-  topics.push(...byGroup.values())
-  return [...byGroup.values()]
 }

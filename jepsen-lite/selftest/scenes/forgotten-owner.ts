@@ -1,13 +1,13 @@
 import { healLinks } from '../../nemesis/nemesis.ts'
+import { slowToNotice } from '../../nemesis/restart-in-stall.ts'
 import type { Scene } from '../scene.ts'
 import { Stuck, until } from '../stage.ts'
 import type { Stage } from '../stage.ts'
 
 /*
  * An owner is cut off, and others lead. A usual node notices that within a second, which a busy machine may
- * spend on something else. This one has the longest election timeout that there is: 50 s of its own ticks.
+ * spend on something else. So this one is slow to notice.
  */
-const slowToNotice = { FLOTILLA_ELECTION_TICKS: '1000' }
 
 /** The others overwrite a register, and then the forgotten owner is asked for it. */
 export const staleRead: Scene = {

@@ -5,6 +5,7 @@ import { debtor } from './debtor.ts'
 import { blackout, failedSync } from './failing-disks.ts'
 import { flipInLog } from './flip-in-log.ts'
 import { lostProposal, staleRead } from './forgotten-owner.ts'
+import { lateAnswers } from './late-answers.ts'
 import { leftBehind } from './left-behind.ts'
 import { killWhileTold, refusedNotice } from './receivers.ts'
 import { wipedVoter } from './wiped-voter.ts'
@@ -17,6 +18,7 @@ export const scenes: readonly Scene[] = [
   failedSync,
   flipInLog,
   killWhileTold,
+  lateAnswers,
   leftBehind,
   lostProposal,
   refusedNotice,
