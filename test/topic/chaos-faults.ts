@@ -1,3 +1,4 @@
+import { overtake } from './chaos-kicks.ts'
 import type { ChaosRun } from './chaos-run.ts'
 import type { Dice } from './chaos-time.ts'
 
@@ -107,4 +108,5 @@ export const faults: Readonly<Record<string, Fault>> = {
   cutLogs,
   repeatLeads,
   slow,
+  overtake,
 }

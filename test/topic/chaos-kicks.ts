@@ -85,3 +85,27 @@ export function kickInTheMiddle(run: ChaosRun, dice: Dice): void {
     if (owner.lives) change(run, owner, topic, { kind: 'set', sub: { user, mode: 'JRWPS' } })
   })
 }
+
+/** An owner takes rights from somebody, and the next owner gives them back. That user's node hears of it in the opposite order. */
+export function overtake(run: ChaosRun, dice: Dice): void {
+  const turn = ownersTurn(run, dice)
+  if (turn === undefined) return
+  const [owner, topic, user] = turn
+  const { world } = run
+  const group = world.groupOf(topic)
+  const client = run.living.find(
+    (c) => c.uid === user && c.node.index !== group.lead && c.stay(topic) !== undefined,
+  )
+  if (client === undefined) return
+  const next = dice.pick(world.living.filter(({ index }) => index !== group.lead)).index
+  run.note(`clog ${group.lead} ${client.node.index}, then elect ${next} for ${group.id}`)
+  world.links.clog(group.lead, client.node.index, 500 + dice.below(1_500))
+  change(run, owner, topic, { kind: 'set', sub: { user, mode: dice.pick([unread, 'N']) } })
+  world.time.after(100, () => group.elect(next))
+  world.time.after(200, () => {
+    if (owner.lives) change(run, owner, topic, { kind: 'set', sub: { user, mode: 'JRWPS' } })
+  })
+  world.time.after(400, () => {
+    if (client.lives) client.send(topic, { kind: 'sub', get: { what: ['desc'] } })
+  })
+}

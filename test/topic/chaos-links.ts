@@ -60,7 +60,9 @@ export class ChaosLinks {
     const copy = structuredClone(message) as TopicMessage
     const arrive = this.#joining.send(connection, copy, (arrived) => {
       const end = this.ends.get(to)
-      if (link.connection === connection && end?.alive() === true) end.receive(from.index, arrived)
+      if (link.connection !== connection || end?.alive() !== true) return
+      this.#brought.add(connection)
+      end.receive(from.index, arrived)
     })
     if (arrive === null) return true
     const delay = this.#delay()
@@ -113,6 +115,12 @@ export class ChaosLinks {
     })
   }
 
+  /** What is sent from now on waits so long, and nothing breaks. */
+  clog(from: NodeIndex, to: NodeIndex, ms: number): void {
+    const link = this.#link(from, to)
+    link.last = Math.max(link.last, this.#time.monotonic() + ms)
+  }
+
   /** Breaks it and keeps it from being dialled anew. */
   sever(from: NodeIndex, to: NodeIndex): void {
     this.cut.add(`${from} ${to}`)
@@ -122,7 +130,8 @@ export class ChaosLinks {
   #incomingLost(end: LinkEnd | undefined, from: NodeIndex, broken: number): void {
     if (end === undefined || !end.alive() || this.#handled.has(broken)) return
     this.#handled.add(broken)
-    this.#down(end, from)
+    if (end.reaches.has(from)) this.#down(end, from)
+    else if (this.#brought.has(broken)) end.nodeDown(from) // a second time, as in src/peer/peer.ts
     // A ping on its own link shows that this one still holds.
     this.#time.after(1 + this.#dice.below(5), () => {
       if (this.#link(end.index, from).connection !== 0) this.#up(end, from)
@@ -131,6 +140,8 @@ export class ChaosLinks {
 
   /** Connections whose end has been seen by the node that received on them. */
   readonly #handled = new Set<number>()
+  /** Those that have brought a message since their node was last told to be down. */
+  readonly #brought = new Set<number>()
 
   #dial(from: NodeIndex, to: NodeIndex): void {
     const [sender, taker] = [this.ends.get(from), this.ends.get(to)]
@@ -160,6 +171,7 @@ export class ChaosLinks {
 
   #down(end: LinkEnd | undefined, node: NodeIndex): void {
     if (end === undefined || !end.alive() || !end.reaches.delete(node)) return
+    this.#brought.delete(this.#lastOf.get(this.#link(node, end.index)) ?? 0)
     end.nodeDown(node)
   }
 

@@ -127,7 +127,8 @@ export class Truth implements Oracle {
     const place = Buffer.from(key.subarray(1, rowKeyOffset - 1)).toString('hex')
     const rights = value === null ? { mode: 0, updated: 0 } : decodeMember(own, value)
     const who = `${userIdFromBytes(own)} ${place}`
-    this.#rights.changed(who, rights, sizes.get(place) ?? 0, this.#of(place).size)
+    const [before, messages] = [sizes.get(place) ?? 0, this.#of(place)]
+    this.#rights.changed(who, rights, before, messages.size, messages.get(before + 1)?.ts)
   }
 
   #message(place: string, seq: number, message: StoredMessage): void {

@@ -34,7 +34,7 @@ export async function restartOften(run: ChaosRun, dice: Dice): Promise<void> {
   }
 }
 
-/** No owner counts a session that is gone. Ask before the groups get new terms: a new owner knows only what nodes report. */
+/** No owner counts a session or a watcher that is gone. Ask before the groups get new terms: a new owner knows only what nodes report. */
 export function checkNoGhosts(run: ChaosRun): void {
   const { world, truth } = run
   for (const uid of run.uids) {
@@ -44,6 +44,9 @@ export function checkNoGhosts(run: ChaosRun): void {
       const isThere = sessions.some(({ node, sid }) => node.hub.isAttached(sid, topic))
       if (owner.reads(topic, uid) !== isThere)
         truth.wrong(`${uid} at ${topic}: the owner says ${!isThere}, the nodes say ${isThere}`)
+      const isOnMe = sessions.some(({ node, sid }) => node.hub.isAttached(sid, meTopic(uid)))
+      if (!isThere && !isOnMe && (owner.isHere(topic, uid) || owner.online(topic, uid)))
+        truth.wrong(`${uid} is not on me, and still watches ${topic} at its owner`)
     }
   }
 }

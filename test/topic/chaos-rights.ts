@@ -20,14 +20,16 @@ export class ReadRights {
 
   /**
    * `before`, `last`: the topic's last message before the log entry and after it. Rights that changed may have been
-   * away for some of its messages, though they are there behind it.
+   * away for some of its messages, though they are there behind it. `at`: the time of its first message. Changes within
+   * one millisecond look like none.
    */
-  changed(who: string, { mode, updated }: Rights, before: number, last: number): void {
+  changed(who: string, { mode, updated }: Rights, before: number, last: number, at?: number): void {
     const gaps = this.#gapsOf(who)
     const gap = gaps.at(-1)
     const reads = (mode & (J | R)) === (J | R)
+    const mayHaveChanged = this.#updated.get(who) !== updated || updated === at
     if (reads && gap?.to === Infinity) gap.to = last
-    else if (reads && this.#updated.get(who) !== updated) gaps.push({ from: before, to: last })
+    else if (reads && mayHaveChanged) gaps.push({ from: before, to: last })
     else if (!reads && gap?.to !== Infinity) gaps.push({ from: last, to: Infinity })
     if (!reads && (mode & J) !== 0) this.#blind.add(who)
     this.#updated.set(who, updated)

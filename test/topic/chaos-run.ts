@@ -64,6 +64,7 @@ export class ChaosRun {
       if (chosen.length > 0 && dice.chance(often)) dice.pick(chosen)(this, dice)
       await this.world.time.run(dice.below(gap))
     }
+    if (dice.chance(50)) await this.#settleWithOldOwners(dice.pick(this.uids))
     this.note('heal')
     await this.world.heal()
     for (const client of this.living) client.ease()
@@ -163,6 +164,17 @@ export class ChaosRun {
     }
     await world.time.run(500)
     this.#calm(false)
+  }
+
+  /** A user goes while faults still last, and owners stay: a new term would wipe out what they have kept by mistake. */
+  async #settleWithOldOwners(goes: UserId): Promise<void> {
+    const { world } = this
+    for (const client of this.living) if (client.uid === goes) client.leaveForGood()
+    this.note('the faults end')
+    await world.endFaults()
+    for (const group of world.groups) world.rescue(group)
+    await world.time.run(12_000)
+    checkNoGhosts(this)
   }
 
   #calm(calm: boolean): void {
