@@ -34,6 +34,14 @@ export const work = {
   searchedByte: 60e-6,
   /** A plain HTTP request. */
   httpRequest: 0.2,
+  /** A request of a stranger at the addresses for the API, for administration or for gRPC. */
+  strangerRequest: 0.5,
+  /** A frame of HTTP/2 that brings bytes to a call. */
+  frame: 2e-3,
+  /** A byte of HTTP/2 that no call gets: pings, settings, headers, whatever is skipped. */
+  frameByte: 100e-6,
+  /** The text of all metrics. */
+  metrics: 5,
   /** A byte of a file: kept on several nodes, or sent. */
   fileByteIn: 10e-6,
   fileByteOut: 2e-6,
@@ -146,8 +154,11 @@ export class WorkDebts {
     return this.#debtors.get(payer)?.waiting.length ?? 0
   }
 
-  /** The user has caused work, ms. `payer` '': a program of the operator, which pays nothing. */
-  charge(payer: string, ms: number): void {
+  /**
+   * The user has caused work, ms. `payer` '': a program of the operator, which pays nothing.
+   * `isWaitedFor` false: nobody waits for an answer, so heavy users need not give way to this one.
+   */
+  charge(payer: string, ms: number, isWaitedFor = true): void {
     if (ms === 0 || payer === '') return
     this.chargedMs += ms
     const debtor = this.#debtors.size === 0 ? undefined : this.#debtors.get(payer)
@@ -160,7 +171,7 @@ export class WorkDebts {
     if (debt === undefined) this.#debts.set(payer, (debt = { ms: 0, at: now }))
     debt.ms = Math.max(0, debt.ms - ((now - debt.at) * freePerS) / 1_000) + ms
     debt.at = now
-    if (debt.ms <= allowanceMs / 2) this.#pressure.light(payer, now)
+    if (isWaitedFor && debt.ms <= allowanceMs / 2) this.#pressure.light(payer, now)
     if (debt.ms <= allowanceMs) return
     this.#heavy(payer, now)
     this.#attention.rouse()

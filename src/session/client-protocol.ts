@@ -6,6 +6,7 @@ import type { CertificateSource, Clock, Logger, Timers } from '../ports.ts'
 import type { Person } from './check-secret.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { Claim } from './http-who.ts'
+import type { ReadMeterDeps } from './read-meter.ts'
 import type { Refusal } from './refusal.ts'
 import type { TurnFlusher } from './send-queue.ts'
 import type { TranslatedClient } from './translated-client.ts'
@@ -58,6 +59,7 @@ export interface ConnectionServerDeps {
   readonly flusher: TurnFlusher
   readonly timers: Timers
   readonly logger: Logger
+  readonly metering: ReadMeterDeps
   /** Whether one more client may connect from this address. Otherwise the HTTP status that says so. */
   admits(address: string): 429 | 503 | null
   /** False while the node starts, stops or is full: then clients should find another one. */

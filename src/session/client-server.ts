@@ -327,6 +327,7 @@ export class ClientServer {
       flusher: new TurnFlusher(timers, this.#queueBounds, this.#written, null, memory),
       timers,
       logger,
+      metering: { debts: topics.debts, clock, timers },
       admits: (address) => this.#http.admits(address),
       takesClients: () => this.#http.takesClients,
       guard: (server) => this.#http.guard(server),

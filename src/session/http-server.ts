@@ -119,7 +119,8 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
-    meterHttp(this.#server, this, deps)
+    const meters = meterHttp(this.#server, this, deps)
+    this.#server.prependListener('upgrade', ({ socket }) => meters.stop(socket))
     this.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))
   }

@@ -20,7 +20,6 @@ import { joinWhilePaused } from './paused-input.ts'
 import { listenAt } from './listen-at.ts'
 import { readListener } from './listener-text.ts'
 import { meterHttp, ReadMeter } from './read-meter.ts'
-import type { ReadMeterDeps } from './read-meter.ts'
 import { inTurn } from './requests-in-turn.ts'
 import { tlsServer } from './tls-server.ts'
 import { TranslatedClient } from './translated-client.ts'
@@ -44,15 +43,12 @@ export interface ProtocolServerDeps extends ConnectionServerDeps {
 /** Listens for clients of one other protocol. */
 export class ProtocolServer implements ConnectionServer {
   readonly #deps: ProtocolServerDeps
-  readonly #metering: ReadMeterDeps
   readonly #servers: Server[] = []
   readonly #open = new Set<Socket>()
   readonly #websockets: WebSocketServer
 
   constructor(deps: ProtocolServerDeps) {
     this.#deps = deps
-    const { topics, clock, timers } = deps.services
-    this.#metering = { debts: topics.debts, clock, timers }
     // A variable, because the types of `ws` lack some of its options.
     const options = {
       noServer: true,
@@ -130,7 +126,8 @@ export class ProtocolServer implements ConnectionServer {
       this.#deps.crowded,
     )
     server.on('request', notFound)
-    meterHttp(server, this.#deps, this.#metering)
+    const meters = meterHttp(server, this.#deps, this.#deps.metering)
+    server.prependListener('upgrade', ({ socket }) => meters.stop(socket))
     takeUpgrades(server, handshakeMs, (...upgrade) => this.#upgrade(...upgrade))
     return server
   }
@@ -176,7 +173,7 @@ export class ProtocolServer implements ConnectionServer {
         return client?.listener?.payer ?? address
       },
     }
-    new ReadMeter(network, sender, this.#metering).listen()
+    new ReadMeter(network, sender, this.#deps.metering).listen()
   }
 
   /** `ws` does not tell what it keeps of a message. A filter that reads beside it, and takes nothing out, does. */

@@ -5,6 +5,8 @@ import { work } from '../edge/work-debts.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import type { Clock, Timers } from '../ports.ts'
 import { holdReading } from '../tcp/hold-reading.ts'
+import { networkOf } from './address-gate.ts'
+import { canonicalAddress, TrustedProxies } from './client-address.ts'
 import type { ConnectionServerDeps } from './client-protocol.ts'
 
 /** A connection pays when its reads have cost so much, ms. Heartbeats take hours for that. */
@@ -23,6 +25,8 @@ interface Sender {
   readonly payer: string
   /** Others use the connection after the payer, so it does not wait for a debt. */
   readonly isShared?: boolean
+  /** As in `holdReading`. */
+  readonly isHttp2?: boolean
 }
 
 /**
@@ -31,6 +35,8 @@ interface Sender {
  * If that leaves the payer in debt, this connection is not read until it has paid. The payer's other connections are.
  */
 export class ReadMeter {
+  /** What was charged since the latest hold began, ms. */
+  overdraftMs = 0
   readonly #socket: Socket
   readonly #sender: Sender
   readonly #deps: ReadMeterDeps
@@ -70,11 +76,12 @@ export class ReadMeter {
     this.#unbilledMs += ms
     if (this.#unbilledMs < billMs) return
     const { debts, timers } = this.#deps
-    const { payer, isShared = false } = this.#sender
-    debts.charge(payer, this.#unbilledMs)
-    this.#unbilledMs = 0
+    const { payer, isShared = false, isHttp2 } = this.#sender
+    debts.charge(payer, this.#unbilledMs, false)
     // Also without a debt: Node reads a socket 32 times in a row, and meanwhile nobody would notice that others wait.
-    const release = holdReading(this.#socket)
+    const release = holdReading(this.#socket, isHttp2)
+    this.overdraftMs = release === null ? this.overdraftMs + this.#unbilledMs : 0
+    this.#unbilledMs = 0
     if (release !== null) timers.soon(isShared ? release : () => debts.whenPaid(payer, release))
   }
 
@@ -91,22 +98,52 @@ export function httpPayer(address: string): string {
 
 type Origins = Pick<ConnectionServerDeps, 'addressOf' | 'isShared'>
 
-/** Measures each connection of a server up to its upgrade. The address of the latest request pays: a proxy sends those of many. */
-export function meterHttp(server: Server, origins: Origins, deps: ReadMeterDeps): void {
+/** The meters of the connections of one server. */
+export interface HttpMeters {
+  /** As in ReadMeter. */
+  add(socket: Socket, ms: number): void
+  /** From now on this connection pays nothing here. */
+  stop(socket: Socket): void
+}
+
+/** Measures each connection of a server. The address of the latest request pays: a proxy sends those of many. */
+export function meterHttp(server: Server, origins: Origins, deps: ReadMeterDeps): HttpMeters {
   const open = new WeakMap<Socket, HttpSender>()
+  const stop = (socket: Socket): void => {
+    open.get(socket)?.stop()
+    open.delete(socket)
+  }
   server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
     open.set(socket, new HttpSender(socket, origins, deps))
   })
   server.prependListener('request', ({ socket, headers }, response) => {
-    const sender = open.get(socket) as HttpSender
+    const sender = open.get(socket)
+    if (sender === undefined) return
     sender.headers = headers
     // It is served after the read, when those before it have their answers.
     if (response.socket === null) sender.meter.add(work.httpRequest)
   })
-  server.prependListener('upgrade', ({ socket }) => {
-    open.get(socket)?.stop()
-    open.delete(socket)
-  })
+  return { add: (socket, ms) => open.get(socket)?.meter.add(ms), stop }
+}
+
+export interface StrangerMetering extends ReadMeterDeps {
+  /** As the option `trusted-proxies`. */
+  readonly trustedProxies: readonly string[]
+}
+
+/**
+ * For a server of the operator's programs, which pay nothing. A connection pays for its reads and for each request until
+ * the server knows that it is theirs, and calls `stop`.
+ */
+export function meterStrangers(server: Server, deps: StrangerMetering): HttpMeters {
+  const proxies = new TrustedProxies(deps.trustedProxies)
+  const origins: Origins = {
+    addressOf: ({ socket }) => networkOf(canonicalAddress(socket.remoteAddress ?? '')),
+    isShared: ({ remoteAddress = '' }) => proxies.has(remoteAddress),
+  }
+  const meters = meterHttp(server, origins, deps)
+  server.on('request', ({ socket }) => meters.add(socket, work.strangerRequest))
+  return meters
 }
 
 class HttpSender implements Sender {

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { ReadMeter } from '../../src/session/read-meter.ts'
+import { holdReading } from '../../src/tcp/hold-reading.ts'
 import { readChunks } from '../../src/tcp/read-chunks.ts'
 import { pair } from '../tcp/socket-pair.ts'
 import { eventually } from './edge-fixture.ts'
@@ -90,3 +91,18 @@ test('a connection may be gone when its debt is paid', async () => {
   read(60_000, 20)
   expect(waiting).toEqual([])
 })
+
+test.for([
+  [0, 'a'],
+  [32 * 1024 * 1024, ''],
+] as const)(
+  'HTTP/2 is read again after a hold, unless a write waits: %i bytes',
+  async ([bytes, heard]) => {
+    const it = await metered()
+    it.accepted.on('data', it.hear).write(Buffer.alloc(bytes))
+    holdReading(it.accepted, true)?.()
+    await it.heardAfter('a')
+    await eventually(() => it.heard().length >= heard.length)
+    expect(it.heard()).toBe(heard)
+  },
+)

@@ -25,6 +25,7 @@ import { tlsServer } from '../../src/session/tls-server.ts'
 import { ClientSocket } from '../../src/session/websocket.ts'
 import { freePorts } from '../../jepsen-lite/world/free-ports.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { SlowReads } from './slow-reads.ts'
 import { definition, noFiles, StockGrpcClient } from '../grpc/stock-client.ts'
 import { eventually, group, TestClient, TestEdge } from './edge-fixture.ts'
 import { liveHeap } from './heap.ts'
@@ -287,6 +288,9 @@ test('so is one of gRPC that is reset while messages are written to it', async (
     takesClients: () => true,
     admits: () => null,
     addressOf: () => 'here',
+    addressBehind: () => 'here',
+    isShared: () => false,
+    metering: new SlowReads(),
     begin: (session: SessionConnection) => `s${sessions.push(session)}`,
   } as unknown as ConnectionServerDeps)
   onTestFinished(() => server.close())

@@ -198,6 +198,8 @@ test('who sends or gets a large file does not wait for the sake of its own first
   const time = new VirtualTime()
   const pressure = new Pressure({ clock: time, timers: time, metrics: noMetrics, tell: () => {} })
   const debts = new WorkDebts({ clock: time, timers: time, metrics: noMetrics, pressure })
+  debts.charge(ben, 1, false)
+  expect(pressure.all.isWaitedFor).toBe(false) // nor for a heartbeat, or a scrape of metrics
   debts.charge(anna, 10)
   expect(pressure.all.isWaitedFor).toBe(true)
   debts.charge(anna, 100)
