@@ -1,6 +1,7 @@
 import { timingSafeEqual } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
 import { finished } from 'node:stream/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Ajv } from 'ajv'
 import fastify from 'fastify'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
@@ -15,6 +16,9 @@ import { consoleRoutes } from './console.ts'
 import type { NodeFacts, Readiness } from './facts.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import { compiledLater } from '../session/late-schema.ts'
+import { work } from '../edge/work-debts.ts'
+import { meterStrangers } from '../session/read-meter.ts'
+import type { StrangerMetering } from '../session/read-meter.ts'
 import { dropIdleType } from '../session/request-body.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
 import { tracedMessages } from './trace.ts'
@@ -58,6 +62,8 @@ export interface AdminOptions {
   readonly metrics: Pick<MetricRegistry, 'text' | 'contentType' | 'counter'>
   /** The files of the operators' page. Missing, or no such folder: there is no page. */
   readonly consoleFolder?: string
+  /** Missing: strangers pay nothing. */
+  readonly metering?: StrangerMetering
 }
 
 const maxBodyBytes = 4 * 1024
@@ -91,12 +97,6 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   app.setErrorHandler((error: { statusCode?: number; message: string }, _request, reply) =>
     reply.code(error.statusCode ?? 500).send({ error: error.message }),
   )
-  app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
-  guardLargeBodies(app, options)
-  if (options.consoleFolder !== undefined) consoleRoutes(app, options.consoleFolder)
-  health(app, options)
-  facts(app, options)
-  changes(app, options)
   const refused = options.metrics.counter(
     'admin_refused_connections_total',
     'Connections to the admin address that were closed because too many were open, or too many requests waited on them',
@@ -106,6 +106,13 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
     () => refused.add(),
   )
   app.server.removeAllListeners('request').on('request', serve)
+  if (options.metering !== undefined) chargeStrangers(app, options, options.metering)
+  app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
+  guardLargeBodies(app, options)
+  if (options.consoleFolder !== undefined) consoleRoutes(app, options.consoleFolder)
+  health(app, options)
+  facts(app, options)
+  changes(app, options)
   boundConnections(app.server, (request) => hasToken(request, options), refused)
   hurryStrangers(app.server, (request) => hasToken(request, options), requestTimeoutMs)
   const { host, port } = splitAddress(options.listen)
@@ -120,6 +127,21 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
       return app.close()
     },
   }
+}
+
+/** A connection pays until it has sent a request with the admin token, or from this machine (P10). */
+function chargeStrangers(
+  app: FastifyInstance,
+  options: AdminOptions,
+  metering: StrangerMetering,
+): void {
+  const meters = meterStrangers(app.server, metering)
+  app.addHook('onRequest', async (request) => {
+    if (isLocal(request) || hasToken(request, options)) return meters.stop(request.socket)
+    if (request.routeOptions.url !== '/metrics') return
+    meters.add(request.socket, work.metrics)
+    await nextTurn() // or all that wait on one connection would be served in a row
+  })
 }
 
 /** Bodies are parsed before a route looks at the token, and a large one holds up the node meanwhile. */

@@ -10,6 +10,8 @@ import { errors } from '../errors.ts'
 import type { Clock, Counter, Logger } from '../ports.ts'
 import { timeOf } from '../session/get-query.ts'
 import { compiledLater } from '../session/late-schema.ts'
+import { meterStrangers } from '../session/read-meter.ts'
+import type { HttpMeters, StrangerMetering } from '../session/read-meter.ts'
 import { dropIdleType, hasBody } from '../session/request-body.ts'
 import { misfit } from '../session/schema.ts'
 import { minted } from '../session/session-deps.ts'
@@ -48,7 +50,7 @@ export const operations: readonly Operation[] = [
   ...pushOperations,
 ]
 
-export interface ApiServerDeps extends ApiConnectionsDeps {
+export interface ApiServerDeps extends ApiConnectionsDeps, Omit<StrangerMetering, 'timers'> {
   readonly api: Api
   readonly version: string
   readonly maxBodyBytes: number
@@ -66,11 +68,13 @@ export type ApiFamily = (app: FastifyInstance, tools: ApiTools) => void
 export interface ApiTools {
   readonly api: Api
   /** Checks the key as for any other call. Throws a Problem. */
-  admit(authorization: string | undefined, scope: AppScope): Promise<AppKey>
+  admit(request: FastifyRequest, scope: AppScope): Promise<AppKey>
 }
 
 /** Storing thousands of levels would overflow the stack. Messages and descriptions have lower bounds of their own. */
 const bodyLimits = { ...clientObjectLimits, maxDepth: 64, maxKeys: Infinity }
+
+const jsonType = 'application/json; charset=utf-8'
 
 /** Of a part of the path, in UTF-16 units: any external id fits. Above: 400. */
 const maxParamLength = 512
@@ -85,6 +89,7 @@ export class ApiServer {
   readonly #access: AppAccess
   readonly #once: OnceOnly
   readonly #connections: ApiConnections
+  readonly #meters: HttpMeters
   readonly #refused: Counter
   #drained: Promise<void> | undefined
 
@@ -109,6 +114,7 @@ export class ApiServer {
       schemaErrorFormatter: (faults, where) =>
         new Error(misfit(places[where] ?? where, faults as Parameters<typeof misfit>[1])),
     })
+    this.#meters = meterStrangers(this.#app.server, deps)
     this.#app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
     this.#app.addHook('preClose', () => this.drain(lastAnswersMs))
     this.#app.setValidatorCompiler(({ schema, httpPart }) =>
@@ -116,15 +122,16 @@ export class ApiServer {
     )
     this.#readJsonAsText()
     this.#answerErrors()
-    const document = openApi(operations, deps.version)
-    this.#app.get('/openapi.json', () => document)
+    // Anybody may ask for it, so it is written only once.
+    const document = Buffer.from(JSON.stringify(openApi(operations, deps.version)))
+    this.#app.get('/openapi.json', (_request, reply) => reply.type(jsonType).send(document))
     for (const one of operations) {
       if (one.takesFile !== true) this.#route(this.#app, one)
       else void this.#app.register((app, _options, done) => done(this.#routeFile(app, one)))
     }
     const tools: ApiTools = {
       api: deps.api,
-      admit: (authorization, scope) => this.#admit(authorization, scope),
+      admit: (request, scope) => this.#admit(request, scope),
     }
     for (const family of deps.families ?? []) {
       void this.#app.register((app, _options, done) => {
@@ -151,9 +158,11 @@ export class ApiServer {
   }
 
   /** As in AppAccess. The key of a bot that is suspended or deleted opens nothing. */
-  async #admit(authorization: string | undefined, scope: AppScope): Promise<AppKey> {
+  async #admit({ headers, socket }: FastifyRequest, scope: AppScope): Promise<AppKey> {
     if (!this.#deps.ready()) throw new Problem('draining')
-    const app = await this.#access.admit(authorization, scope)
+    const app = await this.#access.admit(headers.authorization, scope, () =>
+      this.#meters.stop(socket),
+    )
     if (app.as !== undefined) await this.#deps.api.accounts.acting(app, undefined)
     return app
   }
@@ -183,7 +192,7 @@ export class ApiServer {
         querystring: { ...objectOf(one.query ?? {}), additionalProperties: false },
       },
       onRequest: async (request) => {
-        apps.set(request, await this.#admit(request.headers.authorization, one.scope))
+        apps.set(request, await this.#admit(request, one.scope))
         if (!request.raw.complete) admittedEarly.add(request)
       },
       // No body is an empty one: what is missing there has a name.
@@ -199,7 +208,7 @@ export class ApiServer {
           answer instanceof JsonText
             ? answer.text
             : withKeptNumbers(reply.serializeInput(answer as Record<string, Json>, shape))
-        return reply.type('application/json; charset=utf-8').send(text)
+        return reply.type(jsonType).send(text)
       },
     })
   }

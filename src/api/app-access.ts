@@ -25,8 +25,15 @@ export class AppAccess {
     this.#clock = deps.clock
   }
 
-  /** `authorization`: the header. Throws a Problem if the key is missing, wrong, too weak or too busy. */
-  async admit(authorization: string | undefined, scope: AppScope): Promise<AppKey> {
+  /**
+   * `authorization`: the header. Throws a Problem if the key is missing, wrong, too weak or too busy.
+   * `known` is called if the key is right, also if it may not make this call.
+   */
+  async admit(
+    authorization: string | undefined,
+    scope: AppScope,
+    known?: () => void,
+  ): Promise<AppKey> {
     const said = appKeyIn(authorization)
     if (said === null) {
       throw new Problem(
@@ -36,6 +43,7 @@ export class AppAccess {
     }
     const key = await this.#find(said.id)
     if (key === undefined || !isAppSecret(said.secret, key.hash)) throw noKey()
+    known?.()
     if (!key.scopes.includes(scope)) {
       throw new Problem(
         'denied',

@@ -4,7 +4,7 @@ import { takeTheRest } from '../api/api-server.ts'
 import type { ApiFamily, ApiTools } from '../api/api-server.ts'
 import { keyForTopic, keyIn } from '../api/once.ts'
 import { Problem } from '../api/problem.ts'
-import type { AppKey, AppScope } from '../chat/app-keys.ts'
+import type { AppKey } from '../chat/app-keys.ts'
 import type { TopicFacts } from '../chat/admin-views.ts'
 import type { PubCommand } from '../chat/command.ts'
 import { filesInText } from '../ids/file-id.ts'
@@ -46,7 +46,7 @@ export const pushApi =
     routePushes(app, tools)
     routeCounts(app, tools)
     app.get('/goim/nodes/weighted', async (request) => {
-      await admit(tools, request, 'read')
+      await tools.admit(request, 'read')
       return { code: 0, message: '', data: weightedNodes(nodes) }
     })
   }
@@ -58,7 +58,7 @@ function routePushes(app: FastifyInstance, tools: ApiTools): void {
     run: (request: FastifyRequest, key: AppKey) => Promise<void> | void,
   ): void => {
     app.post(`/goim/push/${path}`, async (request) => {
-      await run(request, await admit(tools, request, 'send'))
+      await run(request, await tools.admit(request, 'send'))
       return { code: 0, message: '' }
     })
   }
@@ -96,14 +96,14 @@ function routeCounts(app: FastifyInstance, tools: ApiTools): void {
   const { hub, sessions } = tools.api
   const get = (path: string, run: (request: FastifyRequest) => Promise<unknown>): void => {
     app.get(`/goim/online/${path}`, async (request) => {
-      await admit(tools, request, 'read')
+      await tools.admit(request, 'read')
       return { code: 0, message: '', data: await run(request) }
     })
   }
   get('top', async (request) => {
     const type = `${textIn(request, 'type')}://`
     // Whoever knows the id of a group may join it.
-    if (type === groupType) await admit(tools, request, 'push')
+    if (type === groupType) await tools.admit(request, 'push')
     const limit = Number(textIn(request, 'limit'))
     if (!isInt32(limit) || limit < 1) throw new Problem('malformed', 'limit: 1 or more')
     const rooms = (await sessions.top(maxTargets)).map(async ({ topic, sessions: count }) => {
@@ -127,10 +127,6 @@ function routeCounts(app: FastifyInstance, tools: ApiTools): void {
     const [connections, addresses] = [sessions.count(), sessions.countAddresses()]
     return { conn_count: await connections, ip_count: await addresses }
   })
-}
-
-function admit(tools: ApiTools, request: FastifyRequest, scope: AppScope): Promise<AppKey> {
-  return tools.admit(request.headers.authorization, scope)
 }
 
 function receiverOf(mid: bigint | null): UserId {

@@ -45,6 +45,8 @@ export function apiServerOf(
     maxConnections: deps.node.shares.apiConnections,
     stallMs: options.stallMs,
     certificate: certificates.client,
+    trustedProxies: options.trustedProxies,
+    debts: hub.debts,
     clock,
     timers,
     logger: logger.child({ room: 'api' }),

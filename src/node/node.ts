@@ -57,6 +57,7 @@ export class FlotillaNode implements RunningNode {
   readonly facts: NodeFactsReader
   readonly administration: NodeAdministration
   readonly people: People
+  readonly debts: RunningNode['debts']
   readonly #config: NodeConfig
   readonly #deps: NodeDeps
   readonly #members: () => PeerMembers
@@ -82,10 +83,7 @@ export class FlotillaNode implements RunningNode {
   #draining: Promise<void> | null = null
   #closing: Promise<void> | null = null
 
-  /**
-   * Opens everything and listens. If something cannot be had, it closes what was opened and
-   * rejects.
-   */
+  /** Opens everything and listens. If something cannot be had, it closes what was opened and rejects. */
   static async start(config: NodeConfig, machine: NodeDeps): Promise<FlotillaNode> {
     const { deps, opened } = await openNode(config, machine)
     const { meta, seed } = opened
@@ -122,6 +120,7 @@ export class FlotillaNode implements RunningNode {
     this.#groups = this.#makeGroups()
     this.#topics = this.#makeTopics(opened.partitions)
     const { hub, owner, overhearers } = this.#topics
+    this.debts = hub.debts
     this.#deliveries = deliverySideOf({ ...opened, config, node: deps, hub, owner, overhearers })
     this.#replicas = new Replicas({
       ...deps,

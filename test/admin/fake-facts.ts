@@ -85,6 +85,7 @@ export function fakeNode(
         administration: idleAdministration,
         people: {} as People,
         backups: {} as Backups,
+        debts: { chargedMs: 0, charge() {}, whenPaid() {} },
         dropUnused: async () => 0,
         drain: async () => {
           calls.push('drain')

@@ -7,26 +7,38 @@ import type { ApiFamily } from '../../src/api/api-server.ts'
 import type { Api } from '../../src/api/operation.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Timers } from '../../src/ports.ts'
+import { appKeyHash, appKeyText, newAppKey } from '../../src/session/app-key.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { RawClient } from '../session/raw-client.ts'
+import { SlowReads } from '../session/slow-reads.ts'
 
 const call = 'GET /call HTTP/1.1\r\nHost: x\r\n\r\n'
 
+const key = newAppKey()
+const keys = [{ id: key.id, hash: appKeyHash(key.secret), scopes: ['read'], perSecond: 100 }]
+
 /** An API with one more call. Its time passes only if the test calls what is `due`. */
-async function apiWith(family: ApiFamily, stallMs = 3_600_000, ready = () => true) {
+async function apiWith(
+  family: ApiFamily,
+  stallMs = 3_600_000,
+  ready = () => true,
+  reads = new SlowReads(),
+) {
   const due: (() => void)[] = []
   const after: Timers['after'] = (_ms, run) => {
     due.push(run)
     return () => {}
   }
   const server = new ApiServer({
-    api: {} as Api,
+    debts: reads.debts,
+    trustedProxies: reads.trustedProxies,
+    api: { hub: { ask: async () => keys } } as unknown as Api,
     version: '',
     maxBodyBytes: 1_024,
     maxConnections: 8,
     stallMs,
     clock: { now: Date.now, monotonic: () => 1 },
-    timers: { after } as Timers,
+    timers: { ...reads.timers, after } as Timers,
     logger: silentLogger,
     metrics: noMetrics,
     ready,
@@ -52,7 +64,8 @@ test.for(['answered', 'cut'])('at a stop a call is %s, and all connections end',
 })
 
 test('a node that stops ends the connection of a new call, so that the next goes elsewhere', async () => {
-  const family: ApiFamily = (app, tools) => app.get('/call', () => tools.admit('', 'read'))
+  const family: ApiFamily = (app, tools) =>
+    app.get('/call', (request) => tools.admit(request, 'read'))
   const { server, port } = await apiWith(family, undefined, () => false)
   const { status, headers } = await fetch(`http://127.0.0.1:${port}/call`)
   await server.close()
@@ -118,4 +131,59 @@ test('a program that reads only when it has sent all gets the refusal of a large
   for (let n = 0; n < pieces; n++) program.socket.write(piece)
   await once(program.socket, 'drain')
   expect(await program.status()).toBe(404)
+})
+
+const wrongKey = appKeyText({ ...newAppKey(), id: key.id })
+
+/** `/call` needs the scope `read`. Each connection is held with its first bill. */
+async function meteredApi(reads = new SlowReads()) {
+  reads.owe()
+  const family: ApiFamily = (app, tools) =>
+    app.get('/call', (request) => tools.admit(request, 'read'))
+  const { server, port } = await apiWith(family, undefined, undefined, reads)
+  onTestFinished(() => server.close())
+  const client = await RawClient.open(port)
+  const answers = (): number => client.received.toString().split('HTTP/1.1 ').length - 1
+  /** Asks so often, each time after the answer before. */
+  const ask = async (times: number, path: string, said: string): Promise<void> => {
+    for (let n = 0; n < times; n++) {
+      const before = answers()
+      client.socket.write(
+        `GET ${path} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${said}\r\n\r\n`,
+      )
+      while (answers() === before) await once(client.socket, 'data')
+    }
+  }
+  return { reads, ask, answers }
+}
+
+test.for([
+  ['without a key', '/call', ''],
+  ['with a wrong key', '/call', wrongKey],
+  ['of no path', '/none', ''],
+  ['for the description', '/openapi.json', ''],
+] as const)('P10: calls %s are charged, and wait until that is paid', async ([, path, said]) => {
+  const { reads, ask, answers } = await meteredApi()
+  const asked = ask(15, path, said)
+  await eventually(() => reads.waiting.length === 1)
+  await (await meteredApi()).ask(5, '/none', '')
+  expect([reads.bills, answers()]).toEqual([[['http 127.0.0.1', 5]], 10])
+  reads.pay()
+  await asked
+})
+
+test.for([
+  ['is served', '/call'],
+  ['lacks the scope', '/v1/users'],
+] as const)('a program with a key pays nothing, also if it %s', async ([, path]) => {
+  const { reads, ask } = await meteredApi()
+  await ask(120, path, appKeyText(key)) // more than its rate
+  expect(reads.bills).toEqual([])
+})
+
+test('the connection of a trusted proxy does not wait: the next call may have a key', async () => {
+  const reads = new SlowReads()
+  reads.trustedProxies.push('127.0.0.1')
+  await (await meteredApi(reads)).ask(25, '/call', '')
+  expect([reads.bills.length, reads.waiting]).toEqual([2, []])
 })
