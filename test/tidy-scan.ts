@@ -38,7 +38,7 @@ export const floors: Readonly<Record<string, readonly string[]>> = {
   web: ['session'],
   goim: ['ids', 'types:chat', 'types:edge', 'wire', 'session', 'api'],
   kim: ['ids', 'chat', 'edge', 'session', 'config'],
-  grpc: ['wire', 'tcp', 'types:edge', 'session'],
+  grpc: ['wire', 'tcp', 'edge', 'session'],
   validators: ['types:chat', 'types:session', 'config'],
   files: ['ids', 'chat', 'wire', 'store', 'peer', 'partition', 'edge', 'session', 'config'],
   providers: ['ids', 'types:chat', 'session', 'config', 'hooks'],

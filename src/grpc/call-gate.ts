@@ -5,6 +5,7 @@ import { Shares } from '../limits.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import { joinWhilePaused } from '../session/paused-input.ts'
 import type { UnfinishedMessages } from '../session/unfinished-messages.ts'
+import { socketName } from '../tcp/socket-name.ts'
 import { joinSmallParts } from '../wire/small-parts.ts'
 import { grpcStatus } from './grpc-stream.ts'
 
@@ -145,12 +146,12 @@ export class CallGate {
 const tooMany = 'too many calls for files begin at the same time: try again in 2 s'
 
 /** The library has no public way to it. test/grpc/strangers.test.ts fails if a new version moves it. */
-function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
+export function streamOf(call: ServerInterceptingCallInterface): Http2Stream {
   return (call as unknown as { readonly stream: Http2Stream }).stream
 }
 
 /** Whole messages that the library has not passed on. Private as well, and watched by the same test. */
-function queuedMessages(call: ServerInterceptingCallInterface): number {
+export function queuedMessages(call: ServerInterceptingCallInterface): number {
   return (call as unknown as { readonly readQueue: readonly unknown[] }).readQueue.length
 }
 
@@ -181,12 +182,15 @@ export function ignoreDeadline(call: ServerInterceptingCallInterface): void {
 
 /**
  * A call may have ended before the library sees it. The library does not expect that, and its error would end the process.
- * The method is private, and the same test watches it.
+ * The method is private, and the same test watches it. `seen` hears the connection of every call, after its handler if it has one.
  */
-export function skipEndedCalls(rpc: Server): void {
+export function skipEndedCalls(rpc: Server, seen: (connection: string) => void): void {
   const handle = rpc['_streamHandler'].bind(rpc) as (...call: unknown[]) => void
   rpc['_streamHandler'] = (interceptors: unknown, stream: Http2Stream, headers: unknown): void => {
+    const socket = stream.session?.socket
+    const connection = socket === undefined ? '' : socketName(socket)
     if (stream.closed || stream.destroyed) stream.on('error', () => {}).destroy()
     else handle(interceptors, stream, headers)
+    seen(connection)
   }
 }

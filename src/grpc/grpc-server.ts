@@ -7,7 +7,8 @@ import type {
   Metadata,
   sendUnaryData,
   ServerDuplexStream,
-  ServerInterceptor,
+  ServerInterceptingCall,
+  ServerInterceptingCallInterface,
   ServerReadableStream,
   ServerWritableStream,
   UntypedServiceImplementation,
@@ -24,13 +25,16 @@ import {
   CallGate,
   ignoreDeadline,
   keepPartsJoined,
+  queuedMessages,
   refuseCompressed,
   skipEndedCalls,
+  streamOf,
 } from './call-gate.ts'
 import { fieldCheck } from './field-count.ts'
 import type { Fields } from './fields.ts'
 import { FileCalls, TooSlow } from './file-calls.ts'
 import type { Caller, DownloadRequest, FileAnswer, UploadPart } from './file-calls.ts'
+import { FrameMeter, lookMs } from './frame-meter.ts'
 import type { GrpcOptions } from './grpc-protocol.ts'
 import { finishCall, GrpcStream, grpcStatus } from './grpc-stream.ts'
 import type { NodeMessages } from './grpc-stream.ts'
@@ -61,9 +65,10 @@ export class GrpcServer implements ConnectionServer {
   readonly #listeners: Server[] = []
   readonly #streams = new Set<GrpcStream>()
   /** Open connections, by their ends. */
-  readonly #sockets = new Map<string, Socket>()
+  readonly #connections = new Map<string, FrameMeter>()
   /** The connection of a call, by its headers. Handlers are told only one of its ends. */
-  readonly #socketOf = new WeakMap<Metadata, Socket | undefined>()
+  readonly #connectionOf = new WeakMap<Metadata, FrameMeter | undefined>()
+  #stopLooks: Cancel = () => {}
   #rpc: RpcServer | null = null
   #injector: ConnectionInjector | null = null
   /** Clients were told to make their next calls elsewhere. */
@@ -89,19 +94,8 @@ export class GrpcServer implements ConnectionServer {
       >
     }
     const messages = messagesOf(counting(MessageLoop, types, 'ClientMsg'), maxMessageBytes)
-    const gate: ServerInterceptor = ({ path }, call) => {
-      refuseCompressed(call)
-      ignoreDeadline(call)
-      keepPartsJoined(call)
-      const addressOf = (metadata: Metadata): string => {
-        this.#socketOf.set(metadata, this.#sockets.get(socketName(call.getConnectionInfo())))
-        return this.#callerOf({ metadata })?.address ?? ''
-      }
-      if (path === MessageLoop.path) return this.#gate.ofSession(call, addressOf)
-      return this.#gate.ofFile(call, addressOf)
-    }
     const rpc = new RpcServer({
-      interceptors: [gate],
+      interceptors: [({ path }, call) => this.#intercept(call, path !== MessageLoop.path)],
       'grpc.max_receive_message_length': Math.max(2 * maxMessageBytes, filePartBytes),
       'grpc.max_send_message_length': -1,
       'grpc.max_concurrent_streams': maxStreams,
@@ -111,7 +105,7 @@ export class GrpcServer implements ConnectionServer {
       'grpc-node.max_session_memory': maxConnectionMb,
       'grpc.enable_channelz': 0,
     })
-    skipEndedCalls(rpc)
+    skipEndedCalls(rpc, (connection) => this.#connections.get(connection)?.called())
     const asBytes = { requestDeserialize: bytesOf, responseSerialize: bytesOf }
     rpc.addService(
       {
@@ -141,31 +135,66 @@ export class GrpcServer implements ConnectionServer {
       .splice(0)
       .map((server) => new Promise<void>((resolve) => void server.close(() => resolve())))
     this.#rpc?.forceShutdown()
-    for (const socket of this.#sockets.values()) socket.destroy()
+    for (const { socket } of this.#connections.values()) socket.destroy()
     await Promise.all(closed)
   }
 
   /** By TLS if the node has a certificate. */
   #listener(): Server {
     const { certificate } = this.#deps
-    const opened = (socket: Socket): void => this.#opened(socket)
+    const opened = (socket: Socket): void => this.#accepted(socket)
     if (certificate === undefined) return createServer({ noDelay: true }, opened)
     const own = { noDelay: true, ALPNProtocols: ['h2'] }
     return tlsServer((tls) => createTlsServer({ ...own, ...tls }, opened), certificate, handshakeMs)
   }
 
+  #accepted(socket: Socket): void {
+    const deps = this.#deps
+    const connections = this.#connections
+    const name = socketName(socket)
+    const meter = new FrameMeter(
+      socket,
+      deps.addressBehind(socket),
+      deps.isShared(socket),
+      deps.metering,
+    )
+    if (connections.size === 0) {
+      this.#stopLooks = deps.timers.every(lookMs, () => connections.forEach((it) => it.look()))
+    }
+    connections.set(name, meter)
+    socket.on('error', () => {}) // `close` follows
+    socket.on('close', () => {
+      if (connections.get(name) !== meter) return // it had gone before its name was asked for
+      meter.look()
+      connections.delete(name)
+      if (connections.size === 0) this.#stopLooks()
+    })
+    meter.whenPaid(() => this.#opened(socket))
+  }
+
   /** A client that has several addresses takes the next one when a connection fails, but not when a call does. */
   #opened(socket: Socket): void {
-    socket.on('error', () => {}) // `close` follows
     if (!this.#deps.takesClients()) return void socket.destroy()
     this.#isLeft = false
-    const name = socketName(socket)
-    this.#sockets.set(name, socket)
-    socket.on('close', () => this.#sockets.delete(name))
     // Pings do not end a connection whose write hangs.
     const stopLooking = this.#deps.timers.every(pingMs, () => cutIfGone(socket))
     socket.on('close', stopLooking)
     this.#injector?.injectConnection(socket)
+  }
+
+  #intercept(call: ServerInterceptingCallInterface, isFile: boolean): ServerInterceptingCall {
+    refuseCompressed(call)
+    ignoreDeadline(call)
+    keepPartsJoined(call)
+    const meter = this.#connections.get(socketName(call.getConnectionInfo()))
+    streamOf(call).on('data', ({ length }: Buffer) => {
+      meter?.delivered(length, isFile ? queuedMessages(call) : 0)
+    })
+    const addressOf = (metadata: Metadata): string => {
+      this.#connectionOf.set(metadata, meter)
+      return this.#callerOf({ metadata })?.address ?? ''
+    }
+    return isFile ? this.#gate.ofFile(call, addressOf) : this.#gate.ofSession(call, addressOf)
   }
 
   /** So open connections take no further calls either (GOAWAY). They end with their last one. */
@@ -209,11 +238,16 @@ export class GrpcServer implements ConnectionServer {
   /** Null: the client has gone. */
   #callerOf(call: { readonly metadata: Metadata }): Caller | null {
     this.#sendNextElsewhere()
-    const socket = this.#socketOf.get(call.metadata)
-    if (socket === undefined || socket.destroyed) return null
+    const meter = this.#connectionOf.get(call.metadata)
+    if (meter === undefined || meter.socket.destroyed) return null
+    const { socket } = meter
     const headers = call.metadata.getMap() as Readonly<Record<string, string>>
     const address = this.#deps.addressOf({ socket, headers })
-    return { socket, address, proven: () => this.#gate.proven(call.metadata) }
+    const proven = (): void => {
+      meter.admitted('file')
+      this.#gate.proven(call.metadata)
+    }
+    return { socket, address, proven }
   }
 
   #called(call: ServerDuplexStream<Buffer, Buffer>, messages: NodeMessages): void {
@@ -241,7 +275,9 @@ export class GrpcServer implements ConnectionServer {
       stream.gone()
     })
     call.on('data', ({ length }: Buffer) => this.#gate.taken(call.metadata, length))
-    stream.open()
+    const meter = this.#connectionOf.get(call.metadata)
+    meter?.admitted('session')
+    stream.open((ms) => meter?.add(ms))
   }
 }
 

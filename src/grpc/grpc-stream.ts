@@ -1,5 +1,6 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js'
 import type { Encoding } from '../edge/server-message.ts'
+import { requestWork } from '../edge/work-debts.ts'
 import type { SessionConnection } from '../session/client-protocol.ts'
 import type { ConnectionListener } from '../session/connection.ts'
 import { cures } from '../session/cures.ts'
@@ -49,9 +50,16 @@ export class GrpcStream implements SessionConnection {
     this.#queue = new SendQueue(new CallOutlet(call), flusher, () => this.listener?.eased())
   }
 
-  /** Begins to read. Call it once, when there is a listener. */
-  open(): void {
-    this.#call.on('data', (bytes: Buffer) => this.#heard(bytes))
+  /**
+   * Begins to read. Call it once, when there is a listener. The session charges for the JSON that it gets. `wasted`: what a
+   * message has cost besides, ms, because it was refused or had more in it.
+   */
+  open(wasted: (ms: number) => void): void {
+    this.#call.on('data', (bytes: Buffer) => {
+      const text = this.#heard(bytes)
+      const ms = requestWork(bytes.length) - (text ? requestWork(text.length) : 0)
+      if (ms > 0) wasted(ms)
+    })
     this.#call.on('end', () => this.listener?.heardLast())
   }
 
@@ -64,7 +72,8 @@ export class GrpcStream implements SessionConnection {
     listener?.closed(abnormal)
   }
 
-  #heard(bytes: Buffer): void {
+  /** Returns the request that the session got, if any. */
+  #heard(bytes: Buffer): Buffer | void {
     const { listener } = this
     if (!this.#isOpen || listener === null) return
     listener.heardBytes()
@@ -94,8 +103,9 @@ export class GrpcStream implements SessionConnection {
           : cures.notJson
       return listener.heardMalformed(identityOf(message), why)
     }
-    if (text.length > this.#messages.maxBytes) listener.heardTooLarge(identityOf(message))
-    else listener.heardMessage(text, 'json')
+    if (text.length > this.#messages.maxBytes) return listener.heardTooLarge(identityOf(message))
+    listener.heardMessage(text, 'json')
+    return text
   }
 
   // --- for the session ---

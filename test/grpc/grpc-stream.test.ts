@@ -40,7 +40,28 @@ test.for([
     heardMessage: () => heard.push('passed on'),
     heardMalformed: (request: object, why: object) => heard.push(request, JSON.stringify(why)),
   } as never
-  stream.open()
+  stream.open(() => {})
   call.emit('data', Buffer.alloc(1))
   expect(heard).toEqual(expected)
+})
+
+test.for([
+  ['nothing for a request', { hi: {} }, 4, 0],
+  [
+    'the price of a request for one that is refused',
+    { pub: { content: Buffer.from('no') } },
+    4,
+    0.1,
+  ],
+  ['its size if little of it is a request', { hi: {} }, 10_000, 0.65],
+] as const)('P10: beside the session, a message costs %s', ([, message, bytes, expected]) => {
+  const call = new EventEmitter()
+  const messages = { maxBytes: 10_000, read: () => message }
+  const flusher = new TurnFlusher(new VirtualTime(), { frames: 10, bytes: 1_000 })
+  const stream = new GrpcStream(call as never, messages as never, flusher, () => {})
+  stream.listener = { heardBytes() {}, heardMessage() {}, heardMalformed() {} } as never
+  let wasted = 0
+  stream.open((ms) => (wasted += ms))
+  call.emit('data', Buffer.alloc(bytes))
+  expect(wasted).toBeCloseTo(expected)
 })

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { connect } from 'node:http2'
 import type { ClientHttp2Session } from 'node:http2'
 import { connect as connectTcp } from 'node:net'
@@ -7,14 +8,18 @@ import { deflateSync, gzipSync } from 'node:zlib'
 import { Server } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { skipEndedCalls } from '../../src/grpc/call-gate.ts'
+import { FrameMeter } from '../../src/grpc/frame-meter.ts'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { ConnectionServerDeps, SessionConnection } from '../../src/session/client-protocol.ts'
+import type { SentFile } from '../../src/session/sent-file.ts'
 import { UnfinishedMessages } from '../../src/session/unfinished-messages.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { liveHeap } from '../session/heap.ts'
+import { SlowReads } from '../session/slow-reads.ts'
+import { pair } from '../tcp/socket-pair.ts'
 import { definition, noFiles } from './stock-client.ts'
 
 /** Clients without a login, which write HTTP/2 by hand. */
@@ -29,6 +34,8 @@ let held: number
 let ports: readonly number[]
 /** The port of the connection of each call that was asked for its address. */
 let askedAt: Set<number | undefined>
+let reads: SlowReads
+let isProxy: boolean
 
 beforeEach(async () => {
   time = new VirtualTime()
@@ -36,6 +43,8 @@ beforeEach(async () => {
   sessions = []
   held = 0
   askedAt = new Set()
+  reads = new SlowReads()
+  isProxy = false
   const memory = new MemoryShare(1_000, { set: (bytes) => void (held = bytes) })
   const deps = {
     unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
@@ -43,6 +52,9 @@ beforeEach(async () => {
     flusher: { memory },
     timers: time,
     logger: silentLogger,
+    metering: reads,
+    addressBehind: () => 'here',
+    isShared: () => isProxy,
     guard: () => {},
     withFile: (_: string, use: () => unknown) => use(),
     takesClients: () => true,
@@ -54,7 +66,8 @@ beforeEach(async () => {
     who: ({ secret }: { secret: string }) =>
       secret === 'y' ? Promise.resolve({}) : new Promise(() => {}),
   } as unknown as ConnectionServerDeps
-  const files = { ...noFiles, uploads: { takeFor: () => new Promise<never>(() => {}) } }
+  const takeFor = (_: unknown, { body }: SentFile) => new Promise<never>(() => body.resume())
+  const files = { ...noFiles, uploads: { takeFor } }
   const options = {
     listen: ['127.0.0.1:0', '127.0.0.1:0'],
     definition,
@@ -161,7 +174,7 @@ test.for([
   expect(rpc['_streamHandler']).toHaveLength(3)
   let handled = 0
   rpc['_streamHandler'] = () => void handled++
-  skipEndedCalls(rpc)
+  skipEndedCalls(rpc, () => {})
   const stream = { on: () => new PassThrough(), ...state }
   rpc['_streamHandler']([], stream, {})
   expect(handled).toBe(expected)
@@ -275,3 +288,89 @@ test.for([
   await eventually(() => made.status !== null)
   expect(made.status).toBe(12)
 })
+
+const billedMs = (): number => reads.bills.reduce((sum, [, ms]) => sum + ms, 0)
+const ping = (over = connection): Promise<unknown> => new Promise((answered) => over.ping(answered))
+const refused = (method: string): Promise<unknown> =>
+  once(call(method, Buffer.alloc(0)).stream, 'response')
+
+test.for([
+  [
+    'frames that no call gets',
+    () => refused(`Nothing${'~'.repeat(8_000)}`).then(() => time.advance(100)),
+    8,
+  ],
+  ['calls of no method', () => refused('Nothing'), 20],
+  ['calls that are refused', () => refused('MessageLoop'), 20],
+] as const)(
+  'P10: %s are charged, and the connection is not read until that is paid',
+  async ([, ask, times]) => {
+    const other = connect(`http://127.0.0.1:${ports[0]}`).on('error', () => {})
+    await Promise.all([seen(), once(other, 'remoteSettings')])
+    reads.owe()
+    let isDone = false
+    void (async () => {
+      for (let n = 0; n < times; n++) await ask()
+      isDone = true
+    })()
+    await eventually(() => reads.waiting.length === 1)
+    for (let n = 0; n < 30; n++) await ping(other)
+    expect([isDone, reads.bills.map(([payer]) => payer)]).toEqual([false, ['grpc here']])
+    reads.pay()
+    await eventually(() => isDone)
+  },
+)
+
+test('P10: a new connection waits for the debts of its address', async () => {
+  await seen()
+  reads.owe()
+  const next = connect(`http://127.0.0.1:${ports[0]}`).on('error', () => {})
+  const served = once(next, 'remoteSettings')
+  await eventually(() => reads.waiting.length === 1)
+  reads.pay()
+  await served
+  await ping(next)
+})
+
+test('the connection of a trusted proxy is charged, but does not wait', async () => {
+  await seen()
+  isProxy = true
+  reads.owe()
+  connection = connect(`http://127.0.0.1:${ports[0]}`).on('error', () => {})
+  for (let n = 0; n < 25; n++) await refused('Nothing')
+  expect([reads.bills.length, reads.waiting]).toEqual([2, []])
+})
+
+test('sessions, and the bytes of a file, cost the connection next to nothing', async () => {
+  refusal = null
+  for (let n = 0; n < 40; n++) call('MessageLoop', Buffer.alloc(0))
+  const { stream } = call('LargeFileReceive', claim('y'))
+  await seen()
+  const part = framed(Buffer.concat([Buffer.from([0x2a, 0x80, 0x80, 0x10]), Buffer.alloc(2 ** 18)]))
+  for (let n = 0; n < 8; n++) await new Promise((sent) => stream.write(part, sent))
+  await seen()
+  time.advance(100)
+  expect([sessions.length, stream.closed, reads.bills]).toEqual([40, false, []])
+})
+
+test('P10: empty parts of a file are charged', async () => {
+  const { stream } = call('LargeFileReceive', claim('y'))
+  await seen()
+  stream.write(Buffer.alloc(5 * 100))
+  await eventually(() => billedMs() >= 10)
+})
+
+test.for([
+  [false, true],
+  [true, false],
+])(
+  'P10: a connection that goes on while it is held is cut; shared: %s',
+  async ([isShared, isCut]) => {
+    const { accepted } = await pair()
+    const meter = new FrameMeter(accepted, 'here', isShared!, reads)
+    for (const ms of [700, 300, 300]) meter.add(ms)
+    expect(accepted.destroyed).toBe(false)
+    meter.add(5)
+    expect(accepted.destroyed).toBe(isCut)
+  },
+)
