@@ -45,7 +45,7 @@ export class FrameMeter {
     this.add(work.strangerRequest)
   }
 
-  /** One is none. A file costs as much as by HTTP. A session costs nothing: `admits` bounds those, as it does WebSockets. */
+  /** One is none. A file costs as much as by HTTP. A session costs nothing, unless it ends without a login. */
   admitted(kind: 'file' | 'session'): void {
     this.add((kind === 'file' ? work.httpRequest : 0) - work.strangerRequest)
   }

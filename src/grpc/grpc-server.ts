@@ -269,14 +269,15 @@ export class GrpcServer implements ConnectionServer {
       return finishCall(call, grpcStatus.unavailable, noPlace)
     }
     this.#streams.add(stream)
+    const meter = this.#connectionOf.get(call.metadata)
+    meter?.admitted('session')
     call.on('cancelled', () => {
       cancel()
       this.#streams.delete(stream)
+      if (stream.listener?.payer === address) meter?.called() // nobody has logged in
       stream.gone()
     })
     call.on('data', ({ length }: Buffer) => this.#gate.taken(call.metadata, length))
-    const meter = this.#connectionOf.get(call.metadata)
-    meter?.admitted('session')
     stream.open((ms) => meter?.add(ms))
   }
 }

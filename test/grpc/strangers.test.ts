@@ -353,6 +353,19 @@ test('sessions, and the bytes of a file, cost the connection next to nothing', a
   expect([sessions.length, stream.closed, reads.bills]).toEqual([40, false, []])
 })
 
+test.for([
+  ['without a login', 'here', 10],
+  ['after a login', 'usrAnn', 0],
+] as const)('P10: what sessions cost that end %s', async ([, payer, ms]) => {
+  refusal = null
+  const calls = Array.from({ length: 21 }, () => call('MessageLoop', Buffer.alloc(0)))
+  await eventually(() => sessions.length === 21)
+  for (const session of sessions) session.listener = { payer, heardLast() {}, closed() {} } as never
+  for (const { stream } of calls) stream.close(8)
+  await eventually(() => server.size === 0)
+  expect(Math.floor(billedMs())).toBe(ms)
+})
+
 test('P10: empty parts of a file are charged', async () => {
   const { stream } = call('LargeFileReceive', claim('y'))
   await seen()
