@@ -125,10 +125,7 @@ export class HttpServer {
     this.#websockets = new WebSocketServer(websocketOptions(options))
   }
 
-  /**
-   * Counts the connections of a server with all others, and takes the PROXY headers off them, if proxies write them. Call it
-   * before that listens.
-   */
+  /** Counts the connections of a server with all others, and takes PROXY headers off them. Call it before that listens. */
   guard(server: TcpServer): void {
     if (this.#deps.options.proxyProtocol) this.#proxyProtocol.guard(server)
     this.shares.guard(server)

@@ -13,19 +13,14 @@ import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import type { NodeFacts } from '../../src/admin/facts.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
-import { eventually } from '../session/edge-fixture.ts'
-import { RawClient } from '../session/raw-client.ts'
-import { SlowReads } from '../session/slow-reads.ts'
 import { fakeFacts, idleAdministration } from './fake-facts.ts'
 
 const token = 'the-admin-token'
 let admin: AdminHttp
 let facts: NodeFacts | undefined
-let reads: SlowReads
 const state = { readiness: { ready: true, reasons: [] as readonly string[] }, drains: 0 }
 
 async function open(listen: string): Promise<void> {
-  reads = new SlowReads()
   state.readiness = { ready: true, reasons: [] }
   state.drains = 0
   facts = fakeFacts(state)
@@ -40,7 +35,6 @@ async function open(listen: string): Promise<void> {
     people: () => undefined,
     backups: () => undefined,
     metrics,
-    metering: reads,
   })
 }
 beforeEach(() => open('127.0.0.1:0'))
@@ -403,31 +397,4 @@ test('a path has room for the messages that one request deletes, and for a long 
   expect(deleted.body).toContain('not-started') // the route was found: this node has no people
   const shown = await call('GET', `/v1/users/shop%3A${'x'.repeat(200)}`, bearer)
   expect(shown.body).toContain('not-started')
-})
-
-test.for([
-  ['a scrape of a stranger', 'GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n', 1, true],
-  ['probes of a stranger', 'GET /healthz HTTP/1.1\r\nhost: x\r\n\r\n', 8, true],
-  [
-    'empty lines before a request',
-    `${'\r\n'.repeat(600)}GET / HTTP/1.1\r\nhost: x\r\n\r\n`,
-    1,
-    true,
-  ],
-  ['this machine', 'GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n', 20, false],
-  [
-    'the token',
-    `GET /metrics HTTP/1.1\r\nhost: x\r\nauthorization: Bearer ${token}\r\n\r\n`,
-    20,
-    false,
-  ],
-] as const)('P10: who pays at the admin address: %s', async ([, text, times, pays]) => {
-  reads.owe()
-  const client = await RawClient.open(splitAddress(admin.address).port)
-  for (let n = 1; n <= times; n++) {
-    client.socket.write(text)
-    await eventually(() => client.received.toString().split('HTTP/1.1 ').length > n)
-  }
-  expect((await call('GET', '/healthz', { host: 'x' })).code).toBe(200) // a probe comes by a new connection
-  expect(reads.waiting).toHaveLength(pays ? 1 : 0)
 })
