@@ -132,7 +132,8 @@ export class Reports {
       // Who is here when it is sent: it may wait for an owner, and some leave meanwhile.
       (call) => {
         proxy.announcements++ // each attempt lacks those who are just entering
-        return [topicKinds.interest, call, proxy.name, sessionsOf(proxy), proxy.allWatchers]
+        const term = this.#deps.calls.termOf(proxy.partition)
+        return [topicKinds.interest, call, proxy.name, sessionsOf(proxy), proxy.allWatchers, term]
       },
       limits.requestDeadlineMs,
       (m) => {

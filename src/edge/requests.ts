@@ -93,8 +93,9 @@ export class Requests {
     let awaited: AwaitedPage | null = null
     const isDeleted = this.#deletedFromNow(from, request)
     const settle = this.#awaitOwnNews(from, request)
+    const partition = partitionOf(request.topic, this.#count)
     this.#calls.call(
-      partitionOf(request.topic, this.#count),
+      partition,
       (call, isDoubtful) => [
         topicKinds.request,
         call,
@@ -109,6 +110,7 @@ export class Requests {
         ],
         awaited?.command ?? marked(command, isDoubtful || isDoubted),
         limits.historyPageBytes,
+        this.#calls.termOf(partition),
       ],
       until - this.#clock.monotonic(),
       (m, _isLast, isDoubtful) => {

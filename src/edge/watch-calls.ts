@@ -96,11 +96,12 @@ export class WatchCalls {
   }
 
   #call(proxy: ProxyTopic, watcher: Watcher, since: number | undefined, done: EndTask): void {
-    const [uid] = watcher
+    const [uid, ua, visibility = 'shown', isNew = false] = watcher
     const deps = this.#deps
+    const term = (): number => deps.calls.termOf(proxy.partition)
     deps.calls.call(
       proxy.partition,
-      (call) => [topicKinds.watch, call, proxy.name, ...watcher],
+      (call) => [topicKinds.watch, call, proxy.name, uid, ua, visibility, isNew, term()],
       limits.requestDeadlineMs,
       (m) => {
         if (m[0] !== topicKinds.interested) return 'more'

@@ -9,7 +9,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { OwnerError } from '../errors.ts'
 import type { Sink } from '../partition/evaluation.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { Interest, MemberModes, Post, Watch } from '../wire/topic-messages.ts'
+import type { Interest, MemberModes, Post, Watch, Watcher } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
 import type { OwnerTopics } from './owner-topics.ts'
 
@@ -54,9 +54,10 @@ export class Interests {
   }
 
   /** A member has opened their `me` on some node, or others may see something else of them. */
-  watch(from: NodeIndex, [, call, name, ...watcher]: Watch, partition: Partition | null): void {
+  watch(from: NodeIndex, m: Watch, partition: Partition | null): void {
     if (partition === null) return
-    const [uid] = watcher
+    const [, call, name, uid, ua, visibility = 'shown', isNew = false] = m
+    const watcher: Watcher = [uid, ua, visibility, isNew]
     // Counts from now on: that they went away again may come before the answer.
     const before = this.#topics.open(partition.id, name).presence.watch(from, watcher)
     this.#modesOf(partition, name, new Map([[uid, 'auth']]), from, call, (_mode, member) => {

@@ -184,11 +184,11 @@ export class TopicOwner implements PartitionListener {
       case topicKinds.request:
         return this.#request(from, m)
       case topicKinds.interest:
-        return this.#interests.interest(from, m, this.#owner(m[2], from, m[1]))
+        return this.#interests.interest(from, m, this.#ownerIn(m[5], m[2], from, m[1]))
       case topicKinds.reporting:
         return this.#topics.reporting(from, m)
       case topicKinds.watch:
-        return this.#interests.watch(from, m, this.#owner(m[2], from, m[1]))
+        return this.#interests.watch(from, m, this.#ownerIn(m[7], m[2], from, m[1]))
       case topicKinds.unwatch:
         this.#topics.find(m[1])?.unwatch(from, m[2])
         return this.#topics.flush()
@@ -232,7 +232,8 @@ export class TopicOwner implements PartitionListener {
 
   #request(from: NodeIndex, m: Request): void {
     const [, call, topic, [uid, level, sid, asChan, attached, principal], command] = m
-    const partition = this.#owner(topic, from, call, isGrowing(command))
+    const term = command.kind === 'sub' ? m[6] : undefined
+    const partition = this.#ownerIn(term, topic, from, call, isGrowing(command))
     if (partition === null) return
     if (this.#revocations.refuses(uid, sid, principal)) return this.#deny(from, call, partition)
     const realUser = principal?.[0] ?? undefined
@@ -293,6 +294,17 @@ export class TopicOwner implements PartitionListener {
     if (partition === undefined || !partition.isOwner) this.#refuseIn(from, call, id, 'not-owner')
     else if (grows && !this.#deps.mayGrow(id)) this.#refuse(from, call, entity, 'disk-full')
     else return partition
+    return null
+  }
+
+  /**
+   * As `#owner`, for a call that says who is there. If it was meant for an earlier term, they may have gone since, and their
+   * node may have told that to an owner in between. A node that still waits asks again.
+   */
+  #ownerIn(term: Term | undefined, name: string, from: NodeIndex, call: number, grows = false) {
+    const partition = this.#owner(name, from, call, grows)
+    if (partition === null || term === undefined || term >= partition.term) return partition
+    this.#refuse(from, call, name, 'not-owner')
     return null
   }
 

@@ -9,9 +9,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-
 import type { OwnerError } from '../errors.ts'
-
 import type { Term } from '../raft/entry.ts'
 
 /**
@@ -92,11 +90,9 @@ export type Request = readonly [
   topic: TopicName,
   actor: ActorTuple,
   command: Command,
-  /**
-   * How many bytes a page of history may have. The page is cut behind the message that passes the
-   * bound. Missing: no bound.
-   */
+  /** How many bytes a page of history may have. It is cut behind the message that passes them. Missing: no bound. */
   pageBytes?: number,
+  term?: Term, // as in Interest; it counts only for `{sub}`
 ]
 /** edge → owner: a publish. It is flat, because it is the most frequent message. */
 export type Publish = readonly [
@@ -235,6 +231,8 @@ export type Interest = readonly [
   topic: TopicName,
   sids: readonly (readonly [sid: SessionId, uid: UserId, ua: string, level?: AuthLevel])[],
   watchers: readonly Watcher[],
+  /** Of the owner for whom it is meant. A later one refuses it. Nodes up to 0.3.23 do not say. */
+  term?: Term,
 ]
 /**
  * edge → owner: whether reports of this node about the partition are still to come. While they are, the node gets the events of all
@@ -264,7 +262,7 @@ export type Interested = readonly [
  * edge → owner: a member has a session on `me` on this node, or others may see something else of them.
  * The owner answers with `interested`. Unwatch: they have none any more.
  */
-export type Watch = readonly [28, call: number, topic: TopicName, ...watcher: Watcher]
+export type Watch = readonly [28, call: number, TopicName, ...watcher: Watcher, term?: Term]
 export type Unwatch = readonly [29, topic: TopicName, uid: UserId]
 /** edge → owner: an attached session is gone. `bkg`: it never came to the foreground. Owners of 0.3.7 ignore that. */
 export type Dropped = readonly [30, TopicName, SessionId, UserId, ua?: string, bkg?: boolean]

@@ -174,3 +174,50 @@ test('of other notes a full backlog keeps the latest', () => {
   expect(got).toHaveLength(maxNotes + 1)
   expect(got.at(-1).info.seq).toBe(maxBacklog)
 })
+
+test.for(['report', 'sub', 'watch'] as const)(
+  'an owner that has got its partition back takes no %s that was meant for its earlier term',
+  async (late) => {
+    const scene = await Scene.make({ nodes: 3, owner: 1, place: (i) => i + 2 }, 2)
+    const { world } = scene
+    const guest = scene.client(1)
+    const elect = async (node: number): Promise<void> => {
+      for (const line of world.groups.slice(1)) line.elect(node)
+      await world.settle(500)
+    }
+    if (late !== 'report') await guest.ask(group, { kind: 'leave', unsub: false })
+    const kind = { report: topicKinds.interest, sub: topicKinds.request, watch: topicKinds.watch }
+    // From this message on the link to node 1 stands still.
+    let isStill = false
+    const letGo = hold(
+      world,
+      (from, to, m) => from === 3 && to === 1 && (isStill ||= m[0] === kind[late]),
+    )
+    if (late === 'report') world.node(1).topics.nodeUp(3)
+    else guest.send(late === 'sub' ? group : meTopic(guest.uid), { kind: 'sub' })
+    await world.settle()
+    await elect(2)
+    expect([isStill, world.node(2).owner.isHere(group, guest.uid)]).toEqual([true, true])
+    guest.gone()
+    await world.settle()
+    await elect(1)
+    letGo()
+    await world.settle(3_000)
+    expect(world.node(1).owner.isHere(group, guest.uid)).toBe(false)
+  },
+)
+
+test('a {sub} that meets its owner in a later term is asked again, and holds', async () => {
+  const scene = await Scene.make({ nodes: 3, owner: 1, place: (i) => i + 2 }, 2)
+  const { world } = scene
+  const guest = scene.client(1)
+  await guest.ask(group, { kind: 'leave', unsub: false })
+  const letGo = hold(world, (_from, to, [kind]) => to === 3 && kind === topicKinds.leads)
+  world.groupOf(group).elect(1)
+  await world.settle()
+  expect(await guest.sub(group)).toMatchObject({ code: 200 })
+  letGo()
+  scene.client(0).publish(group, 'heard')
+  await world.settle()
+  expect(guest.data(group)).toEqual([[1, 'heard']])
+})

@@ -203,7 +203,7 @@ test('of many changes that wait for their turn the owner is told only the last',
     answers.push(answered)
   }
   const watchCalls = new WatchCalls({
-    calls: { call, ownerOf: (_partition) => 1 } as Calls,
+    calls: { call, ownerOf: (_partition) => 1, termOf: (_partition) => 7 } as Calls,
     metrics: noMetrics,
     isCurrent: () => true,
     isWatching: () => true,
@@ -217,7 +217,7 @@ test('of many changes that wait for their turn the owner is told only the last',
   for (let n = 1; n <= 10; n++) watchCalls.watch(proxy, [uid, `app ${n}`, 'hidden'])
   for (const answered of answers) answered([topicKinds.interested, 0, 1, 0, []], true, false)
   expect(sent.slice(maxWatchCalls)).toEqual([
-    [topicKinds.watch, 0, proxy.name, uid, 'app 10', 'hidden', true],
+    [topicKinds.watch, 0, proxy.name, uid, 'app 10', 'hidden', true, 7],
   ])
 })
 
