@@ -109,12 +109,12 @@ export class PasswordQueue {
   }
 
   /**
-   * Checks a password. `stored` undefined: there is no such login. The check then takes as long as
-   * any other and returns false.
+   * Checks a password. `stored` undefined: there is no such login; empty: its password is lost. The check
+   * then takes as long as any other and returns false.
    */
   check(guess: Guess, stored: string | undefined): Promise<boolean | Unchecked> {
     const { address, login, password } = guess
-    const against = stored ?? nobodysPassword(this.#cost)
+    const against = stored || nobodysPassword(this.#cost)
     return this.#take(address, guess, async (priority) => {
       this.#backoff.began(address, login, this.#clock.monotonic())
       const isRight = await isPassword(password, against, priority)

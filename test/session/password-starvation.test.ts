@@ -152,3 +152,13 @@ test('the few passwords of people are free, however long they take', async () =>
   expect(node.hashed).toHaveLength(2)
   expect(charge).not.toHaveBeenCalled()
 })
+
+test('a login name whose password is lost takes as long as any other', async () => {
+  const node = busyNode(100)
+  const answered = vi.fn()
+  void node.queue.check({ address: 'home', login: 'ben', password: '' }, '').then(answered)
+  await node.pass(50)
+  expect(answered).not.toHaveBeenCalled()
+  await node.pass(100)
+  expect(answered).toHaveBeenCalled()
+})
