@@ -7,7 +7,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import { topicFromKey } from '../ids/topic-key.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { Effect } from '../partition/effect.ts'
-import { isMailLeap } from '../partition/mail-leap.ts'
+import { hasMailLeapt, mayLeapBetween } from '../partition/mail-leap.ts'
 import { isEntityRow, readMailRow } from '../partition/rows.ts'
 import { nameOf, topicRowOf } from './row-facts.ts'
 import type { TopicRow } from './row-facts.ts'
@@ -47,7 +47,7 @@ export class CutCheck {
     }
     for (const [lane, sent] of this.#sent) {
       const taken = this.#taken.get(lane) ?? 0
-      if (isMailLeap(sent - taken)) continue
+      if (mayLeapBetween(taken, sent)) continue
       const waiting = this.#waiting.get(lane) ?? new Set()
       const lost = sent - taken - [...waiting].filter((n) => n > taken && n <= sent).length
       let first = taken + 1
@@ -60,9 +60,9 @@ export class CutCheck {
     return faults
   }
 
-  /** A partition has gone on after `accept-loss`. Its messages may fit together again, but not what they had said. */
+  /** A partition has gone on after `accept-loss`. Names and lists may then disagree, also if no message is missing. */
   get hasLeapt(): boolean {
-    return [...this.#sent.values()].some(isMailLeap)
+    return [...this.#sent.values()].some(hasMailLeapt)
   }
 
   get digest(): string {

@@ -4,7 +4,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { Logger } from '../ports.ts'
 import type { Evaluation } from './evaluation.ts'
 import type { Inbox } from './inbox.ts'
-import { isMailLeap } from './mail-leap.ts'
+import { mayLeapBetween } from './mail-leap.ts'
 
 const noResult: EntityResult = { response: null, events: [], outbox: [] }
 
@@ -47,7 +47,8 @@ export class IncomingFacts {
           released: (result, receipts, after) => {
             this.#broken.delete(key)
             // Only now: an owner that was deposed misses messages, too, but commits nothing.
-            if (missed > 0 && !isMailLeap(missed)) this.#tellMissed(source, missed)
+            const isLoss = missed > 0 && !mayLeapBetween(counter - missed - 1, counter)
+            if (isLoss) this.#tellMissed(source, missed)
             committed(item.to, result)
             sink.released(result, receipts, after)
           },

@@ -9,19 +9,19 @@ import { counterValue, outboxCounterKey, readMailRow } from './rows.ts'
  * messages as repeats. So its counters leap. Messages that wait keep their numbers: they may have arrived already.
  */
 
-/** A leap ends on a multiple of this, one for each second since 1970. No partition sends so many messages in a second. */
+/** A leap ends on this times the seconds since 1970. No partition sends so many messages in a second, so it gets past them all. */
 const countersPerSecond = 2 ** 20
-/** A leap is at least twice as long, and no real loss is. */
-const leapDistance = 2 ** 32
+/** If the clock says less than this second (in 1978), a leap ends here. Counting alone never gets so far. */
+const earliestSecond = 2 ** 28
 
-/** True if only a leap explains so many numbers. */
-export function isMailLeap(distance: number): boolean {
-  return distance >= leapDistance
+/** True for a counter that has leapt at some time. */
+export function hasMailLeapt(counter: number): boolean {
+  return counter >= earliestSecond * countersPerSecond
 }
 
-/** True if a leap may have ended at `counter`, or up to `back` numbers before it. */
-export function mayFollowLeap(counter: number, back: number): boolean {
-  return isMailLeap(counter) && counter % countersPerSecond <= back
+/** True if a leap may have ended above the counter `after`, and at most at `upTo`. */
+export function mayLeapBetween(after: number, upTo: number): boolean {
+  return hasMailLeapt(upTo) && upTo - (upTo % countersPerSecond) > after
 }
 
 /** The rows by which partition `id` goes on behind all that it can have sent to `targets`. `now`: wall time, ms. */
@@ -38,7 +38,7 @@ export async function leapOfMail(
   const used = (await store.range({ gte, lt })).map(
     ([key, value]) => readMailRow(key.subarray(prefix.length), value).counter,
   )
-  const least = (Math.max(0, ...used) + 2 * leapDistance) / countersPerSecond
-  const value = counterValue(Math.ceil(Math.max(least, now / 1_000)) * countersPerSecond)
+  const second = Math.max(earliestSecond, now / 1_000, Math.max(...used) / countersPerSecond + 1)
+  const value = counterValue(Math.ceil(second) * countersPerSecond)
   return targets.map((target) => ({ key: outboxCounterKey(target), value }))
 }

@@ -3,7 +3,7 @@ import { maxPartitions } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import { keyAfter } from '../store/keys.ts'
 import type { Inbox } from './inbox.ts'
-import { mayFollowLeap } from './mail-leap.ts'
+import { mayLeapBetween } from './mail-leap.ts'
 import type { Outbox } from './outbox.ts'
 import type { PartitionDeps } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
@@ -51,7 +51,7 @@ export async function readMail(
   }
   for (const { target, counter } of lasts) outbox.restoreCounter(target, counter)
   const tails = await tailsOf(rows, lasts)
-  if (tails.some(([{ counter }, length]) => mayFollowLeap(counter, length))) {
+  if (tails.some(([{ counter }, length]) => mayLeapBetween(counter - length - 1, counter))) {
     await readAllMessages(rows, outbox)
     return true
   }
@@ -65,7 +65,7 @@ export async function readMail(
   return true
 }
 
-/** The slow way, until each partition has taken a message since a leap: others may wait before it, and no row says where. */
+/** Older messages may wait before a leap, and no row says where. So all are read, until each target has taken one behind it. */
 async function readAllMessages(rows: PartitionRows, outbox: Outbox): Promise<void> {
   const lt = outboxItemKey(maxPartitions + 1, 0)
   for (let gte = outboxItemKey(1, 0); ;) {

@@ -1,13 +1,14 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
+import { groupPrefix } from '../../src/ids/group-id.ts'
 import { partitionOf } from '../../src/ids/routing-key.ts'
 import type { Effect } from '../../src/partition/effect.ts'
 import { Inbox } from '../../src/partition/inbox.ts'
 import { leapOfMail } from '../../src/partition/mail-leap.ts'
 import { Outbox } from '../../src/partition/outbox.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
-import { outboxCounterKey } from '../../src/partition/rows.ts'
+import { outboxCounterKey, readMailRow } from '../../src/partition/rows.ts'
 import { readMail } from '../../src/partition/stored-mail.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { AgedStore } from './aged-store.ts'
@@ -117,3 +118,15 @@ test.each([0, 3, 1_400])(
     expect(arrived).toEqual(sent)
   },
 )
+
+test('a leap ends behind the earlier ones, also if they were lost', async () => {
+  const leap = async (store: AgedStore, minute: number): Promise<number> => {
+    const [row] = await leapOfMail(1, store, [2], 1.8e12 + minute * 60_000)
+    await store.write([{ ...row!, key: Buffer.concat([groupPrefix(1), row!.key]) }])
+    return readMailRow(row!.key, row!.value!).counter
+  }
+  const store = new AgedStore()
+  await leap(store, 0)
+  const second = await leap(store, 10)
+  expect(await leap(new AgedStore(), 20)).toBeGreaterThan(second)
+})

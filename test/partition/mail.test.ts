@@ -194,7 +194,11 @@ test('a message that was taken before is not evaluated again', () => {
   expect(rules).toEqual([])
 })
 
-test('a partition that has lost messages which it had taken goes on behind them, and says so once', () => {
+test.each([
+  ['a loss, and says so once', 3, 6, [{ partition: target, source: 7, missed: 2 }]],
+  ['a leap, and says nothing', 3, 2 ** 50 + 1, []],
+  ['a loss that follows a leap', 2 ** 50 + 3, 2 ** 50 + 6, [{ missed: 2 }]],
+])('a partition goes on behind %s', (_, taken, next, told) => {
   const said: object[] = []
   const logger = { ...silentLogger, error: (fields: object) => void said.push(fields) }
   const facts = new IncomingFacts(target, logger, (it) => {
@@ -202,8 +206,8 @@ test('a partition that has lost messages which it had taken goes on behind them,
     it.sink.released({ response: null, events: [], outbox: [] }, [], 0)
   })
   const made = new Inbox()
-  made.restore(7, 3)
-  const messages = [6, 7].map((counter) => ({ counter, item: item(counter) }))
+  made.restore(7, taken)
+  const messages = [0, 1].map((n) => ({ counter: next + n, item: item(6 + n) }))
   const done: unknown[] = []
   facts.take(
     made,
@@ -212,8 +216,8 @@ test('a partition that has lost messages which it had taken goes on behind them,
     (upTo) => done.push(upTo),
     (entity) => done.push(entity),
   )
-  expect(done).toEqual([item(6).to, item(7).to, 7])
-  expect(said).toMatchObject([{ partition: target, source: 7, missed: 2 }])
+  expect(done).toEqual([item(6).to, item(7).to, next + 1])
+  expect(said).toMatchObject(told)
 })
 
 test('a second delivery of the same source waits for the first', () => {

@@ -11,7 +11,7 @@ import type { MetaState } from '../../src/meta/meta-state.ts'
 import { readSaved, writeSaved } from '../../src/meta/saved.ts'
 import { seedState } from '../../src/meta/seed.ts'
 import { realSystem } from '../../src/node/system.ts'
-import { isMailLeap } from '../../src/partition/mail-leap.ts'
+import { hasMailLeapt } from '../../src/partition/mail-leap.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { readAhead, rewindRows } from '../../src/partition/rewind.ts'
 import { appliedKey, counterValue, readMailRow } from '../../src/partition/rows.ts'
@@ -252,7 +252,9 @@ describe('a founder whose log has lost the joins of the others', () => {
       expect(log.group(1).initialState().hardState.commit).toBe(at)
       const [entry] = log.group(1).entries(at, at + 1, Infinity)
       const rows = rowsIn(entry!.data).map(({ key, value }) => readMailRow(key, value!))
-      expect(rows).toEqual([{ kind: 'counter', target: 2, counter: expect.toSatisfy(isMailLeap) }])
+      expect(rows).toEqual([
+        { kind: 'counter', target: 2, counter: expect.toSatisfy(hasMailLeapt) },
+      ])
     })
   })
 })
