@@ -202,7 +202,8 @@ class Mending {
         if (this.#unreadable.has(uid)) continue
         const user = this.#users.get(uid)
         if (user === undefined) {
-          if (kindOf(topic) !== 'grp' || uid === owner) continue
+          const mayOwn = uid === owner || this.#users.get(owner as UserId)?.state === 'del'
+          if (kindOf(topic) !== 'grp' || mayOwn) continue
           yield { to: topic, fact: stateOf(uid, { state: 'del' }) }
           continue
         }

@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { findMends } from '../../src/backup/mending.ts'
 import { NewPlaces } from '../../src/backup/new-places.ts'
@@ -7,6 +8,7 @@ import { keyText, rowsIn } from '../../src/backup/row-facts.ts'
 import { withMail } from '../../src/backup/added-mail.ts'
 import { verifyBackup } from '../../src/backup/verify.ts'
 import type { AccountFacts } from '../../src/chat/admin-views.ts'
+import type { EntityRequest } from '../../src/chat/ask.ts'
 import type { Row } from '../../src/chat/entity.ts'
 import type { OutboxItem } from '../../src/chat/outcome.ts'
 import { ifReadable } from '../../src/chat/row-bytes.ts'
@@ -22,7 +24,8 @@ import { entityKey, entityOf, outboxItemKey } from '../../src/partition/rows.ts'
 import { rowKey, rowKeyOffset } from '../../src/partition/rows.ts'
 import { accountOf } from '../../src/session/external-ids.ts'
 import { isNobodysPassword, isPassword } from '../../src/session/password.ts'
-import { anna, ben, carl, chat, pub, team, World } from '../chat/world.ts'
+import { step } from '../chat/commands.ts'
+import { anna, ben, carl, chat, dora, pub, team, World } from '../chat/world.ts'
 
 // A cluster has lost some entities, or has them as they were earlier. Then it is restored.
 
@@ -38,7 +41,7 @@ function signUp(w: World, uid: UserId, name: string) {
 }
 
 /** Anna owns a group and has a chat with Ben, who has a name of each kind. */
-function town(): World {
+function town(create: 'grp' | 'chn' = 'grp'): World {
   const w = new World()
   signUp(w, anna, 'anna')
   signUp(w, ben, 'ben')
@@ -48,7 +51,7 @@ function town(): World {
   const tagged = (...tags: string[]) => ({ tags, claimed: { tags, epoch: 0 } })
   w.run(ben, ben, { kind: 'set', ...tagged('alias:benny', 'chess') }, { attached: true })
   w.ask(ben, { kind: 'proof-add', meth: 'email', val: 'b@example.com', epoch: 0 })
-  w.run(anna, team, { kind: 'sub', create: 'grp', ...tagged('alias:lunch') })
+  w.run(anna, team, { kind: 'sub', create, ...tagged('alias:lunch') })
   w.run(ben, team, { kind: 'sub' })
   w.run(anna, chat, { kind: 'sub' })
   w.run(anna, chat, pub('hello'))
@@ -69,7 +72,7 @@ function setBack(w: World, names: string[], later: () => void): World {
 }
 
 /** Rescues `w` as 4 partitions, and restores it into `count`. `underWay` waits in an outbox. */
-async function restored(w: World, count = 4, underWay: OutboxItem[] = []) {
+async function restored(w: World, count = 4, underWay: OutboxItem[] = [], isRescued = true) {
   const chunks: Effect[][] = [withMail([], underWay, 4), [], [], []]
   for (const [name, rows] of w.rows) {
     for (const { table, key, value } of rows.values())
@@ -78,7 +81,7 @@ async function restored(w: World, count = 4, underWay: OutboxItem[] = []) {
   for (const rows of chunks) rows.sort((a, b) => Buffer.compare(a.key, b.key))
   const from = { get: async (n: number) => encodeEffects(chunks[n]!) } as never
   const partitions = chunks.map((_, n) => [n])
-  const manifest = { id: 'b', at: w.now, partitions, files: [], missingFiles: [], isRescued: true }
+  const manifest = { id: 'b', at: w.now, partitions, files: [], missingFiles: [], isRescued }
   const places = new NewPlaces(4, count, w.now)
   const backup = await verifyBackup(manifest as never, from, quiet, places)
   const mends = await findMends(backup, from, places, w.now)
@@ -103,7 +106,10 @@ async function restored(w: World, count = 4, underWay: OutboxItem[] = []) {
   }
   await restoreBackup(backup.usable, from, to, { places, mends, now: w.now }, quiet)
   for (const name of back.rows.keys()) ifReadable(() => back.open(name))
+  // What this mail causes queues up behind it.
+  for (const name of back.rows.keys()) back.late.add(name)
   for (const { to, fact } of mail) back.fact(to, fact)
+  back.catchUp()
   return { back, mends }
 }
 
@@ -119,6 +125,51 @@ test('where nothing is lost, nothing is mended', async () => {
   const w = town()
   w.ask(ben, { kind: 'set-state', state: 'susp', admin })
   expect((await restored(w)).mends).toEqual({ rows: [], mail: [], withoutPassword: [] })
+})
+
+/** All rows as text. Of a list it counts only whether a topic is in it, and not since when. */
+function rowsOfAll(w: World): string[] {
+  const texts = [...w.rows].flatMap(([name, rows]) =>
+    [...rows].map(([id, { table, value }]) => {
+      const text = table === tables.list ? value.at(-1) === 0 : keyText(value)
+      return `${name} ${id} ${text}`
+    }),
+  )
+  return texts.sort()
+}
+
+test('whatever people have done, and whatever is under way: without a loss the mends change nothing', async () => {
+  const users = [anna, ben, carl, dora]
+  const order = fc.record({
+    uid: fc.constantFrom(...users),
+    ask: fc.constantFrom<EntityRequest>(
+      { kind: 'set-state', state: 'susp', admin },
+      { kind: 'set-state', state: 'ok', admin },
+      { kind: 'close', admin },
+    ),
+  })
+  const steps = fc.array(fc.oneof({ arbitrary: step, weight: 5 }, order), {
+    minLength: 10,
+    maxLength: 30,
+  })
+  const late = fc.subarray([...users, team, chat, ...bensNames, 'tag:chess'])
+  const play = fc.asyncProperty(fc.boolean(), steps, late, async (isChannel, steps, late) => {
+    const w = town(isChannel ? 'chn' : 'grp')
+    w.shadowed = false
+    signUp(w, carl, 'carl')
+    signUp(w, dora, 'dora')
+    w.run(carl, team, { kind: 'sub' }, { asChan: isChannel })
+    w.run(anna, 'sys', { kind: 'sub' }, { level: 'root' })
+    for (const name of late) w.late.add(name)
+    for (const it of steps) {
+      if ('ask' in it) w.ask(it.uid, it.ask)
+      else w.run(it.uid, it.name, it.command, { asChan: it.asChan && it.name === team })
+    }
+    const { back, mends } = await restored(w, 4, w.waiting)
+    if (w.waiting.length === 0) expect(mends).toEqual({ rows: [], mail: [], withoutPassword: [] })
+    expect(rowsOfAll(back)).toEqual(rowsOfAll((await restored(w, 4, w.waiting, false)).back))
+  })
+  await fc.assert(play, { numRuns: 20 })
 })
 
 describe.each([1, 4, 64])('in %i partitions', (count) => {
@@ -228,6 +279,15 @@ test.each([
     back.ask(topic, { kind: 'restore-member', uid, rows: saved })
   }
   expect(listOf(back, uid)).toEqual([team, chat])
+})
+
+test('a group whose owner was deleted is not deleted with a lost heir', async () => {
+  const w = town()
+  w.run(anna, team, { kind: 'set', sub: { user: ben, mode: 'JRWPA' } })
+  setBack(w, [team], () => w.ask(anna, { kind: 'close', admin }))
+  const { back } = await restored(lose(w, ben))
+  expect(membersOf(back, team)).toEqual([ben])
+  expect(stateOf(back, team).live).toBe(true)
 })
 
 test.each([ben, team])('%s, which cannot be parsed, does not count as lost', async (name) => {

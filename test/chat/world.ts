@@ -64,7 +64,7 @@ export class World {
   written: (Write & { entity: string })[] = []
   /** Facts for these entities wait in the outbox, until {@link catchUp}. */
   readonly late = new Set<string>()
-  readonly #waiting: OutboxItem[] = []
+  readonly waiting: OutboxItem[] = []
 
   entity(name: string): Entity {
     let entity = this.#entities.get(name)
@@ -172,7 +172,7 @@ export class World {
 
   catchUp(): void {
     this.late.clear()
-    for (const { to, fact } of this.#waiting.splice(0)) this.fact(to, fact)
+    for (const { to, fact } of this.waiting.splice(0)) this.fact(to, fact)
   }
 
   /** The command with what its rule has asked for. Null: the rule has asked for nothing. */
@@ -212,7 +212,7 @@ export class World {
     else seen.push(...result.events)
     this.#save(name, writes)
     for (const item of result.outbox as readonly OutboxItem[]) {
-      if (this.late.has(item.to)) this.#waiting.push(item)
+      if (this.late.has(item.to)) this.waiting.push(item)
       else this.fact(item.to, item.fact)
     }
     return result
