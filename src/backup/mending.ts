@@ -60,11 +60,12 @@ export async function findMends(
 }
 
 interface SeenUser extends Pick<Account, 'state' | 'erased'> {
-  readonly list: Set<TopicName>
+  /** The names of its topics, with spaces between. One text takes far less memory than a set. */
+  readonly list: string
 }
 
 interface SeenTopic {
-  readonly members: ReadonlySet<UserId>
+  readonly name: TopicName
   readonly suspended: readonly UserId[]
   readonly owner: string
 }
@@ -77,8 +78,8 @@ class Mending {
   readonly #partitions: number
   readonly #now: number
   readonly #users = new Map<UserId, SeenUser>()
-  /** Those that are live. */
-  readonly #topics = new Map<TopicName, SeenTopic>()
+  /** The live topics that have this user as a member. */
+  readonly #memberOf = new Map<UserId, SeenTopic[]>()
   readonly #unreadable = new Set<string>()
   /** The unique names that have a row, by their keys. */
   readonly #held = new Map<string, { partition: GroupId; holder: string }>()
@@ -123,14 +124,15 @@ class Mending {
   }
 
   mends(): Mends {
-    return { ...this.#names(), mail: [...this.#tags(), ...this.#lists(), ...this.#members()] }
+    const mail = [...this.#tags(), ...this.#memberships(), ...this.#lostMembers()]
+    return { ...this.#names(), mail }
   }
 
   #takeUser(uid: UserId, record: UserRecord): void {
     const { account } = record
     if (account === null) return
     const { state, erased, tags } = account
-    const list = new Set([...record.list].flatMap(([topic, { left }]) => (left > 0 ? [] : topic)))
+    const list = [...record.list].flatMap(([topic, { left }]) => (left > 0 ? [] : topic)).join(' ')
     this.#users.set(uid, { state, ...(erased && { erased }), list })
     for (const [name, held] of claimsOf(uid, account, record)) this.#claims.set(name, held)
     for (const tag of tags) this.#tagged.push([tag, uid as string as TopicName])
@@ -139,8 +141,13 @@ class Mending {
   #takeTopic(s: TopicState): void {
     if (!s.live) return
     const { owner, suspended, tags, epoch = 0 } = s.description
-    const members = [...s.members.all()].filter((it) => it.subscribed && !isNobody(s, it))
-    this.#topics.set(s.name, { members: new Set(members.map(({ uid }) => uid)), suspended, owner })
+    const topic = { name: s.name, suspended, owner }
+    for (const member of s.members.all()) {
+      if (!member.subscribed || isNobody(s, member)) continue
+      const topics = this.#memberOf.get(member.uid) ?? []
+      topics.push(topic)
+      this.#memberOf.set(member.uid, topics)
+    }
     for (const alias of aliasesOf(tags)) this.#claims.set(`nam:${alias}`, { holder: s.name, epoch })
     for (const tag of tags) this.#tagged.push([tag, s.name])
   }
@@ -182,36 +189,37 @@ class Mending {
     }
   }
 
-  /** A topic leaves the list of whoever is no member. */
-  *#lists(): Generator<OutboxItem> {
-    for (const [uid, { list }] of this.#users) {
-      for (const topic of list) {
-        if (this.#topics.get(topic)?.members.has(uid) || this.#unreadable.has(topic)) continue
-        yield { to: uid, fact: { kind: 'list', topic, gone: true, at: this.#now } }
+  /** Each list gets exactly the topics that have its user as a member. These hear the state of the account, if they have missed it. */
+  *#memberships(): Generator<OutboxItem> {
+    const at = this.#now
+    for (const [uid, user] of this.#users) {
+      const unmatched = new Set(user.list === '' ? [] : (user.list.split(' ') as TopicName[]))
+      for (const { name: topic, suspended } of this.#memberOf.get(uid) ?? []) {
+        const assumed = suspended.includes(uid) ? 'susp' : 'ok'
+        if (user.state !== assumed) yield { to: topic, fact: stateOf(uid, user) }
+        if (unmatched.delete(topic) || user.state === 'del') continue
+        const fact: Fact = { kind: 'list', topic, gone: false, at }
+        yield { to: uid, fact: user.state === 'susp' ? { ...fact, suspended: true } : fact }
+      }
+      for (const topic of unmatched) {
+        if (this.#unreadable.has(topic)) continue
+        yield { to: uid, fact: { kind: 'list', topic, gone: true, at } }
       }
     }
   }
 
   /**
-   * A topic enters the list of each member, and hears what has become of them. It is not told of a lost account if that would
-   * delete it: an older backup may bring the account back, but not the newer messages.
+   * A group hears of a lost member as of a deleted one. No topic is told if that could delete it: an older backup may bring
+   * the account back, but not the newer messages.
    */
-  *#members(): Generator<OutboxItem> {
-    for (const [topic, { members, suspended, owner }] of this.#topics) {
-      for (const uid of members) {
-        if (this.#unreadable.has(uid)) continue
-        const user = this.#users.get(uid)
-        if (user === undefined) {
-          const mayOwn = uid === owner || this.#users.get(owner as UserId)?.state === 'del'
-          if (kindOf(topic) !== 'grp' || mayOwn) continue
-          yield { to: topic, fact: stateOf(uid, { state: 'del' }) }
-          continue
-        }
-        const assumed = suspended.includes(uid) ? 'susp' : 'ok'
-        if (user.state !== assumed) yield { to: topic, fact: stateOf(uid, user) }
-        if (user.state === 'del' || user.list.has(topic)) continue
-        const fact: Fact = { kind: 'list', topic, gone: false, at: this.#now }
-        yield { to: uid, fact: user.state === 'susp' ? { ...fact, suspended: true } : fact }
+  *#lostMembers(): Generator<OutboxItem> {
+    for (const [uid, topics] of this.#memberOf) {
+      if (this.#users.has(uid) || this.#unreadable.has(uid)) continue
+      for (const { name, owner } of topics) {
+        // If the owner is deleted, this member may inherit the group first.
+        const mayOwn = uid === owner || this.#users.get(owner as UserId)?.state === 'del'
+        if (kindOf(name) !== 'grp' || mayOwn) continue
+        yield { to: name, fact: stateOf(uid, { state: 'del' }) }
       }
     }
   }
