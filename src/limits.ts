@@ -147,6 +147,16 @@ export class FairQueue<Key> {
     this.#next()
   }
 
+  /** Like `add`, for a task that has ended when its promise has. */
+  async run<T>(key: Key, task: () => Promise<T>): Promise<T> {
+    const done = await new Promise<() => void>((begin) => this.add(key, begin))
+    try {
+      return await task()
+    } finally {
+      done()
+    }
+  }
+
   #next(): void {
     if (this.#isStarting) return // a task has ended at once, and the loop goes on with the next
     this.#isStarting = true

@@ -4,6 +4,7 @@ import type { SentScheduled } from '../chat/scheduled.ts'
 import type { Clock, Counter, Metrics } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import { keyAfter } from '../store/keys.ts'
+import type { PartitionMemory } from './entity-memory.ts'
 import type { Sink } from './evaluation.ts'
 import type { PartitionListener } from './partition-deps.ts'
 import type { PartitionRows } from './partition-rows.ts'
@@ -26,6 +27,7 @@ const send: EntityRequest = { kind: 'send-scheduled' }
 
 export interface DueTopicsDeps {
   readonly rows: PartitionRows
+  readonly memory: Pick<PartitionMemory, 'loads'>
   readonly clock: Clock
   readonly metrics: Metrics
   readonly listener: Pick<PartitionListener, 'happened'>
@@ -94,7 +96,7 @@ export class DueTopics {
   }
 
   #send(): void {
-    const { rows, clock, broken } = this.#deps
+    const { rows, memory, clock, broken } = this.#deps
     if (this.#round !== null || clock.now() < this.#next) return
     if (clock.monotonic() < this.#notBefore) return
     const round = {}
@@ -102,10 +104,10 @@ export class DueTopics {
     // LevelDB would step over the rows of all that were sent before. But those of a topic that is left alone lie there.
     const since = this.#failed.size === 0 ? this.#next : 0
     this.#next = Infinity // `noticed` lowers it if something is scheduled meanwhile
+    const read = async () => (this.#round === round ? this.#nextDue(since) : [])
     rows.whenApplied(this.#lastIndex, () => {
-      if (this.#round !== round) return // the term ended meanwhile
-      this.#nextDue(since).then((found) => {
-        if (this.#round === round) this.#ask(found, round)
+      memory.loads.run('upkeep', read).then((found) => {
+        if (this.#round === round) this.#ask(found, round) // else the term ended meanwhile
       }, broken)
     })
   }

@@ -9,7 +9,7 @@ export interface PartitionMemory {
   readonly entities: EntityMemory
   /** Entries that are proposed and not committed. Above: requests fail as `queue-full`. */
   readonly uncommitted: MemoryShare
-  /** Entities whose rows are read, by the kind of request that needs them. */
+  /** Entities whose rows are read, by the kind of request that needs them, and what partitions read for themselves. */
   readonly loads: FairQueue<string>
   /** For evaluations and releases. */
   readonly slice: TimeSlice
@@ -19,8 +19,9 @@ export interface PartitionMemory {
 }
 
 /**
- * Entities whose rows are read at the same time. Above: they wait, and kinds of requests take turns. The log needs the same threads,
- * and a leader whose writes stand behind thousands of reads loses its term.
+ * Entities whose rows are read at the same time. A partition that reads as a new owner, or for its upkeep, counts as one. Above: they
+ * wait, and kinds of requests take turns. The log needs the same threads, and a leader whose writes stand behind thousands of reads
+ * loses its term.
  */
 export const maxLoads = 128
 
@@ -40,7 +41,7 @@ export function partitionMemory(
   )
   const waiting = metrics.gauge(
     'partition_loads_waiting',
-    'Requests that wait until the rows of their entity may be read',
+    'Requests and partitions that wait until their rows may be read',
   )
   const outboxes = metrics.gauge(
     'partition_outbox_messages',

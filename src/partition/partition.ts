@@ -351,11 +351,14 @@ export class Partition {
       batchDue: () => void (this.#owned && this.#batch()),
       broken: (error) => this.#broken(error),
     })
-    this.#rows.whenApplied(this.#lastIndex, () => {
-      if (this.#outbox !== outbox) return // the term ended meanwhile
+    const read = async (): Promise<boolean> => {
+      if (this.#outbox !== outbox) return false // the term ended meanwhile
       const mail = readMail(this.#deps, this.#rows, outbox, this.#inbox)
-      Promise.all([mail, deliveries?.begin()]).then(
-        ([isReady]) => {
+      return (await Promise.all([mail, deliveries?.begin()]))[0]
+    }
+    this.#rows.whenApplied(this.#lastIndex, () => {
+      this.#memory.loads.run('new-owner', read).then(
+        (isReady) => {
           if (this.#outbox !== outbox || !isReady) return deliveries?.close()
           this.#deliveries = deliveries
           this.#owned = true

@@ -5,6 +5,7 @@ import type { TimeMark, Vague } from '../chat/retention.ts'
 import { tables } from '../chat/tables.ts'
 import { emptyHead, encodeHead, selfKeys } from '../chat/topic-rows.ts'
 import { murmur3 } from '../ids/routing-key.ts'
+import type { FairQueue } from '../limits.ts'
 import type { Cancel, Clock, Logger, Timers } from '../ports.ts'
 import type { Index } from '../raft/entry.ts'
 import { DueTopics, leftAloneMs } from './due-topics.ts'
@@ -51,6 +52,7 @@ function roundFrom(begin: Uint8Array): Round {
 export class Sweeper {
   readonly #due: DueTopics
   readonly #rows: PartitionRows
+  readonly #loads: FairQueue<string>
   readonly #clock: Clock
   readonly #timers: Timers
   readonly #limits: ChatLimits
@@ -76,6 +78,7 @@ export class Sweeper {
   constructor(deps: DueTopicsDeps & Pick<PartitionDeps, 'timers' | 'limits' | 'logger'>) {
     this.#due = new DueTopics(deps)
     this.#rows = deps.rows
+    this.#loads = deps.memory.loads
     this.#clock = deps.clock
     this.#timers = deps.timers
     this.#limits = deps.limits
@@ -190,8 +193,11 @@ export class Sweeper {
     const [ticking, round] = [this.#ticking, this.#round]
     await new Promise<void>((resolve) => this.#rows.whenApplied(this.#lastIndex, resolve))
     const times = new Map<string, number>()
-    for (const name of planned) times.set(name, await this.#timeOf(name))
-    const isRoundOver = round !== null && (await this.#goOn(round, times))
+    const isRoundOver = await this.#loads.run('upkeep', async () => {
+      if (this.#ticking !== ticking) return false
+      for (const name of planned) times.set(name, await this.#timeOf(name))
+      return round !== null && this.#goOn(round, times)
+    })
     if (this.#ticking !== ticking) return // the term ended meanwhile
     this.#isBusy = false
     if (isRoundOver) this.#round = null

@@ -1,6 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { tables } from '../../src/chat/tables.ts'
 import { emptyDescription, encodeDescription, selfKeys } from '../../src/chat/topic-rows.ts'
+import type { EndTask } from '../../src/limits.ts'
+import { maxLoads } from '../../src/partition/entity-memory.ts'
 import { PartitionRows } from '../../src/partition/partition-rows.ts'
 import { entityKey, rowKey } from '../../src/partition/rows.ts'
 import { publish, topic, uid, withGroup, world } from './world.ts'
@@ -188,4 +190,25 @@ test('a message of another partition whose rows break an invariant is refused on
     await it.commit()
   }
   expect(answers).toEqual([null, 1])
+})
+
+test('a new owner and its upkeep read only when the node has room for that', async () => {
+  const it = world()
+  const reads = [vi.spyOn(it.store, 'range'), vi.spyOn(it.store, 'getMany')]
+  const readsWhileFull = async (act: () => unknown): Promise<number> => {
+    const ends: EndTask[] = []
+    for (let n = 0; n < maxLoads; n++) it.memory.loads.add('others', (end) => void ends.push(end))
+    for (const read of reads) read.mockClear()
+    await act()
+    await it.run()
+    const count = reads.reduce((sum, read) => sum + read.mock.calls.length, 0)
+    expect(ends).toHaveLength(maxLoads) // no place was lost
+    for (const end of ends) end()
+    await it.run()
+    expect(reads[0]).toHaveBeenCalled()
+    return count
+  }
+  expect(await readsWhileFull(() => it.lead(1).then(() => it.lead(2)))).toBe(0)
+  expect(it.told).toEqual(['owned 2'])
+  expect(await readsWhileFull(() => it.time.advance(500))).toBe(0)
 })
