@@ -28,6 +28,7 @@ import { SnapshotSink } from './snapshot-sink.ts'
 import { SnapshotSource } from './snapshot-source.ts'
 import { SpareAppends } from './spare-appends.ts'
 import type { StateMachine } from './state-machine.ts'
+import { TickPace } from './tick-pace.ts'
 import { Ticker } from './ticker.ts'
 
 export interface GroupHostDeps {
@@ -74,6 +75,7 @@ export class GroupHost {
   #dirty: Group[] = []
   #isScheduled = false
   readonly #ticker: Ticker
+  readonly #tickPace: TickPace
   #isStopped = false
   #isGuarded = false
   /**
@@ -89,6 +91,7 @@ export class GroupHost {
     this.#options = options
     this.#readContext = deps.random.below(2 ** 20) * 2 ** 32
     this.#ticker = new Ticker(deps, options.tickMs, () => this.#tick())
+    this.#tickPace = new TickPace(deps.clock, options)
     this.#beats = new Beats(deps.peers)
     this.#appends = new SpareAppends(deps)
     this.#catchUp = new CatchUpWindow(deps.clock)
@@ -291,9 +294,7 @@ export class GroupHost {
     this.#guard(() => {
       let hangs = false
       const hasSent = this.#quiescence.tick()
-      for (const group of this.#groups.values()) {
-        if (!group.isQuiescent) hangs = group.tick() || hangs
-      }
+      for (const group of this.#tickPace.due(this.#groups.values())) hangs = group.tick() || hangs
       const isCalm = countGroups(this.#groups.values(), this.#meters) === this.#groups.size
       // Then only the heartbeats of this node need ticks.
       if (!isCalm || hasSent) this.#ticker.pace(isCalm ? this.#quiescence.heartbeatTicks : 1)
