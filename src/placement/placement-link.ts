@@ -33,6 +33,8 @@ const reportEveryMs = 250
  * leader knows it from the start. While nothing happens there are no others.
  */
 const toAllEvery = 4
+/** With thousands of groups a turn takes long. Until so many times as long has passed, only the turns for all nodes are taken. */
+const restFactor = 10
 /** An older report no longer counts, ms. */
 const freshMs = 2_000
 /**
@@ -56,6 +58,8 @@ export class PlacementLink {
   readonly #seals = new Seals()
   readonly #ticking: Cancel
   #turns = 0
+  /** Monotonic ms. */
+  #restsUntil = -Infinity
   /** Since when this node leads meta, ms. Null: it does not. */
   #leadsSince: number | null = null
   /** Nothing had to be done, and nobody has reported anything new since. */
@@ -129,9 +133,18 @@ export class PlacementLink {
   }
 
   #turn(): void {
+    const { clock } = this.#deps
+    const toAll = this.#turns++ % toAllEvery === 0
+    const began = clock.monotonic()
+    if (!toAll && began < this.#restsUntil) return
+    this.#reportAndDecide(toAll)
+    const restMs = restFactor * (clock.monotonic() - began)
+    this.#restsUntil = began + Math.min(restMs, freshMs / 2)
+  }
+
+  #reportAndDecide(toAll: boolean): void {
     const { self, meta, replicas, clock } = this.#deps
     const lead = replicas.get(metaGroup)?.lead ?? noNode
-    const toAll = this.#turns++ % toAllEvery === 0
     const isCalm = this.#isCalm()
     if (!isCalm) this.#quiet = null
     else if (!toAll) return

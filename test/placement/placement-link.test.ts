@@ -125,3 +125,32 @@ test('a removal is judged by what the groups of this node are now, not at its la
   expect(judgedBy().get(1)?.leads).toMatchObject([{ group: 0, pending: true }])
   link.close()
 })
+
+test.each([
+  [1, 16],
+  [40, 8],
+  [200, 4],
+])('if a report takes %i ms, the leader of meta gets %i in 4 s', (takesMs, count) => {
+  const time = new VirtualTime()
+  let reports = 0
+  const deps = {
+    self: 1,
+    meta: { removals: { judgeBy() {} }, state: () => null },
+    replicas: { groups: () => [], get: () => ({ lead: 2 }) },
+    others: () => [2],
+    files() {
+      time.work(takesMs)
+      return {}
+    },
+    secrets: { accepted: [] },
+    space: {},
+    post: () => ++reports > 0,
+    clock: time,
+    timers: time,
+    metrics: noMetrics,
+  }
+  const link = new PlacementLink(deps as unknown as PlacementLinkDeps)
+  time.advance(4_000)
+  expect(reports).toBe(count)
+  link.close()
+})
