@@ -101,6 +101,7 @@ export class ClusterSide {
     })
     this.#firstLeaders = new FirstLeaders({
       ...leading,
+      clock,
       isComplete: () => replicas.tableVersion === meta.state()?.table.version,
     })
     this.announcer = announcerOf(deps)

@@ -3,7 +3,7 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import { noNode } from '../ids/node-index.ts'
 import { isMajority } from '../majority.ts'
-import type { Cancel, Timers } from '../ports.ts'
+import type { Cancel, Clock, Timers } from '../ports.ts'
 import type { Table } from '../ring/table.ts'
 import { leadOrder } from './succession.ts'
 
@@ -12,6 +12,8 @@ const lookEveryMs = 50
 const patience = 2
 /** Looks by which each member campaigns later than the one before it. */
 const headStart = 5
+/** After a look the node rests `lookEveryMs` for each so many groups that wait. Otherwise it asks faster than the others answer. */
+const groupsPerLook = 128
 
 export interface FirstLeadersDeps {
   readonly self: NodeIndex
@@ -20,6 +22,7 @@ export interface FirstLeadersDeps {
   isUp(node: NodeIndex): boolean
   /** True when every group is open here that the table gives this node. */
   isComplete(): boolean
+  readonly clock: Clock
   readonly timers: Timers
 }
 
@@ -36,6 +39,8 @@ export class FirstLeaders {
   /** For how many looks each group could have had a leader, and its term at the first of them. */
   readonly #waited = new Map<GroupId, { looks: number; readonly term: number }>()
   readonly #looking: Cancel
+  /** No look until then, monotonic ms. */
+  #restsUntil = -Infinity
 
   constructor(deps: FirstLeadersDeps) {
     this.#deps = deps
@@ -47,14 +52,20 @@ export class FirstLeaders {
   }
 
   #look(): void {
+    const now = this.#deps.clock.monotonic()
+    if (now < this.#restsUntil) return
     const table = this.#deps.table()
     let leaderless = 0
+    let waiting = 0
     for (const group of this.#deps.groups()) {
       if (group.lead !== noNode) continue
       leaderless++
       const rank = this.#rank(group, table)
-      if (rank !== null) this.#wait(group, rank)
+      if (rank === null) continue
+      waiting++
+      this.#wait(group, rank)
     }
+    this.#restsUntil = now + Math.floor(waiting / groupsPerLook) * lookEveryMs
     if (leaderless === 0 && this.#deps.isComplete()) this.close()
   }
 

@@ -1,5 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
+import type { Group } from '../../src/group/group.ts'
 import { FirstLeaders } from '../../src/placement/first-leaders.ts'
+import type { FirstLeadersDeps } from '../../src/placement/first-leaders.ts'
 import type { Table } from '../../src/ring/table.ts'
 import { Cluster } from '../group/cluster.ts'
 
@@ -21,7 +23,7 @@ afterEach(() => {
   expect(cluster.fatal).toEqual([])
 })
 
-function watch(self: number): void {
+function watch(self: number, other: Partial<FirstLeadersDeps> = {}): void {
   running.push(
     new FirstLeaders({
       self,
@@ -29,7 +31,9 @@ function watch(self: number): void {
       table: () => table,
       isUp: (node) => cluster.nodes.has(node),
       isComplete: () => true,
+      clock: cluster.time,
       timers: cluster.time,
+      ...other,
     }),
   )
 }
@@ -77,4 +81,19 @@ test('who starts alone waits, and does not disturb those that lead', async () =>
   for (const id of [1, 2, 3]) watch(id)
   await cluster.time.advance(3_000)
   expect([leaders(), groups.map((group) => cluster.group(1, group).term)]).toEqual([before, terms])
+})
+
+test.each([
+  [65, 20],
+  [1_024, 3],
+])('with %i groups and no answer, each campaigns %i times in 2 s', async (count, times) => {
+  cluster = await Cluster.start({ groups: [] })
+  const partitions = Array.from({ length: count }, () => ({ replicas: [1, 2, 3] }))
+  let campaigns = 0
+  const status = () => ({ config: cluster.conf, role: 'pre-candidate' })
+  const campaign = (): void => void campaigns++
+  const all = partitions.map((_, at) => ({ id: at + 1, lead: 0, term: 1, status, campaign }))
+  watch(1, { groups: () => all as unknown as Group[], table: () => ({ version: 1, partitions }) })
+  await cluster.time.advance(2_000)
+  expect(campaigns).toBe(count * times)
 })
