@@ -39,6 +39,7 @@ const versions = [
   '0.3.21',
   '0.3.22',
   '0.3.23',
+  '0.3.24',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
