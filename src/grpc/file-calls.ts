@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { ServerReadableStream, ServerWritableStream } from '@grpc/grpc-js'
+import { work } from '../edge/work-debts.ts'
 import { errors } from '../errors.ts'
 import type { ErrorCode } from '../errors.ts'
 import { Shares } from '../limits.ts'
@@ -77,8 +78,8 @@ export class FileCalls {
     call: ServerReadableStream<UploadPart, FileAnswer>,
     caller: Caller,
   ): Promise<FileAnswer> {
-    const { address, socket } = caller
-    const parts = this.#parts(call, socket)
+    const { address } = caller
+    const parts = this.#parts(call, caller)
     const { value: first } = await parts.next()
     const { id = '', auth, meta } = first ?? {}
     const who = await this.#who(auth, caller)
@@ -157,14 +158,17 @@ export class FileCalls {
     const { scheme = '', secret = '' } = auth ?? {}
     if (scheme === '' || secret === '') return refusal('auth-required')
     const who = await this.#deps.who({ scheme, secret }, caller.address)
-    if (!isRefusal(who)) caller.proven()
+    if (isRefusal(who)) return who
+    // First this: until it is proven, a call has a place, and brings only one message.
+    await this.#deps.pays(caller.address, work.httpRequest)
+    caller.proven()
     return who
   }
 
   /** What the client sends. Throws if it has broken off, or hardly sends anything. */
   async *#parts(
     call: ServerReadableStream<UploadPart, FileAnswer>,
-    socket: Socket,
+    { address, socket }: Caller,
   ): AsyncGenerator<UploadPart, undefined> {
     const parts = call[Symbol.asyncIterator]() as AsyncIterator<UploadPart>
     for (;;) {
@@ -172,6 +176,7 @@ export class FileCalls {
       const { done, value } = await this.#whileBytesFlow(next, () => socket.bytesRead, call)
       if (done === true) return undefined
       yield value
+      await this.#deps.pays(address, work.request) // besides its bytes: a part may be empty
     }
   }
 

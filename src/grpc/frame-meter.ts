@@ -12,6 +12,7 @@ const maxOverdraftMs = 600
 /**
  * Charges a connection for what its sessions and files do not pay for (P10). Node reads HTTP/2 inside, where nobody can
  * time a read. So this has prices, and counts the bytes that no call has got.
+ * Charge nothing here of which an honest client causes much: by TLS, a connection cannot be made to wait, only be cut.
  */
 export class FrameMeter {
   readonly socket: Socket
@@ -45,15 +46,15 @@ export class FrameMeter {
     this.add(work.strangerRequest)
   }
 
-  /** One is none. A file costs as much as by HTTP. A session costs nothing, unless it ends without a login. */
-  admitted(kind: 'file' | 'session'): void {
-    this.add((kind === 'file' ? work.httpRequest : 0) - work.strangerRequest)
+  /** Takes that back: the call has become a session or a file, and those pay for themselves. */
+  admitted(): void {
+    this.add(-work.strangerRequest)
   }
 
-  /** A call has got a frame with so many bytes, and so many parts of a file. A file has a price by its size, but parts may be empty. */
-  delivered(bytes: number, parts: number): void {
+  /** A call has got a frame with so many bytes. */
+  delivered(bytes: number): void {
     this.#countedBytes += bytes
-    this.add(work.frame + parts * work.request)
+    this.add(work.frame)
   }
 
   look(): void {

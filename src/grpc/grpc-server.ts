@@ -15,6 +15,7 @@ import type {
 } from '@grpc/grpc-js'
 import { load } from '@grpc/proto-loader'
 import type { MethodDefinition, PackageDefinition } from '@grpc/proto-loader'
+import { work } from '../edge/work-debts.ts'
 import type { Cancel } from '../ports.ts'
 import type { ConnectionServer, ConnectionServerDeps } from '../session/client-protocol.ts'
 import { listenAt } from '../session/listen-at.ts'
@@ -187,9 +188,9 @@ export class GrpcServer implements ConnectionServer {
     ignoreDeadline(call)
     keepPartsJoined(call)
     const meter = this.#connections.get(socketName(call.getConnectionInfo()))
-    streamOf(call).on('data', ({ length }: Buffer) => {
-      meter?.delivered(length, isFile ? queuedMessages(call) : 0)
-    })
+    const stream = streamOf(call).on('data', ({ length }: Buffer) => meter?.delivered(length))
+    // A file pays only for the parts that it takes.
+    if (isFile) stream.once('close', () => meter?.add(queuedMessages(call) * work.request))
     const addressOf = (metadata: Metadata): string => {
       this.#connectionOf.set(metadata, meter)
       return this.#callerOf({ metadata })?.address ?? ''
@@ -244,7 +245,7 @@ export class GrpcServer implements ConnectionServer {
     const headers = call.metadata.getMap() as Readonly<Record<string, string>>
     const address = this.#deps.addressOf({ socket, headers })
     const proven = (): void => {
-      meter.admitted('file')
+      meter.admitted()
       this.#gate.proven(call.metadata)
     }
     return { socket, address, proven }
@@ -270,7 +271,7 @@ export class GrpcServer implements ConnectionServer {
     }
     this.#streams.add(stream)
     const meter = this.#connectionOf.get(call.metadata)
-    meter?.admitted('session')
+    meter?.admitted()
     call.on('cancelled', () => {
       cancel()
       this.#streams.delete(stream)

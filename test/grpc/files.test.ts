@@ -84,7 +84,9 @@ test('P10: a download is charged as by HTTP', async () => {
   onTestFinished(() => charge.mockRestore())
   await client.download({ auth, uri: meta.name })
   const charged = charge.mock.calls.filter(([payer]) => payer === 'http 127.0.0.1')
-  expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(1_000_000 * work.fileByteOut)
+  expect(charged.reduce((sum, [, ms]) => sum + ms, 0)).toBeCloseTo(
+    work.httpRequest + 1_000_000 * work.fileByteOut,
+  )
 })
 
 test('an upload that breaks off leaves nothing', async () => {

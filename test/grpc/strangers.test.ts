@@ -36,6 +36,8 @@ let ports: readonly number[]
 let askedAt: Set<number | undefined>
 let reads: SlowReads
 let isProxy: boolean
+/** What files were charged, ms. */
+let fileBills: number[]
 
 beforeEach(async () => {
   time = new VirtualTime()
@@ -45,6 +47,7 @@ beforeEach(async () => {
   askedAt = new Set()
   reads = new SlowReads()
   isProxy = false
+  fileBills = []
   const memory = new MemoryShare(1_000, { set: (bytes) => void (held = bytes) })
   const deps = {
     unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
@@ -57,6 +60,10 @@ beforeEach(async () => {
     isShared: () => isProxy,
     guard: () => {},
     withFile: (_: string, use: () => unknown) => use(),
+    pays: (_: string, ms: number) => {
+      fileBills.push(ms)
+      return new Promise<void>((paid) => reads.debts.whenPaid('', paid))
+    },
     takesClients: () => true,
     admits: () => refusal,
     addressOf: ({ headers, socket }: { headers: { from?: string }; socket: Socket }) => {
@@ -366,10 +373,21 @@ test.for([
   expect(Math.floor(billedMs())).toBe(ms)
 })
 
-test('P10: empty parts of a file are charged', async () => {
+test('P10: an upload pays and waits for its parts itself, so its connection is not cut for them', async () => {
   const { stream } = call('LargeFileReceive', claim('y'))
-  await seen()
+  await eventually(() => fileBills.length === 2)
+  reads.owe()
   stream.write(Buffer.alloc(5 * 100))
+  await eventually(() => reads.waiting.length === 1)
+  expect([fileBills, reads.bills]).toEqual([[0.2, 0.1, 0.1], []])
+  reads.pay()
+  await eventually(() => fileBills.length === 102)
+})
+
+test('P10: the connection pays for parts that no upload takes', async () => {
+  const { stream } = call('LargeFileReceive', Buffer.concat([claim('n'), Buffer.alloc(5 * 100)]))
+  await seen()
+  stream.close(8)
   await eventually(() => billedMs() >= 10)
 })
 
