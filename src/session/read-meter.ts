@@ -107,14 +107,19 @@ export interface HttpMeters {
 }
 
 /** Measures each connection of a server. The address of the latest request pays: a proxy sends those of many. */
-export function meterHttp(server: Server, origins: Origins, deps: ReadMeterDeps): HttpMeters {
+export function meterHttp(
+  server: Server,
+  origins: Origins,
+  deps: ReadMeterDeps,
+  payerOf = httpPayer,
+): HttpMeters {
   const open = new WeakMap<Socket, HttpSender>()
   const stop = (socket: Socket): void => {
     open.get(socket)?.stop()
     open.delete(socket)
   }
   server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
-    open.set(socket, new HttpSender(socket, origins, deps))
+    open.set(socket, new HttpSender(socket, origins, deps, payerOf))
   })
   server.prependListener('request', ({ socket, headers }, response) => {
     const sender = open.get(socket)
@@ -141,7 +146,8 @@ export function meterStrangers(server: Server, deps: StrangerMetering): HttpMete
     addressOf: ({ socket }) => networkOf(canonicalAddress(socket.remoteAddress ?? '')),
     isShared: ({ remoteAddress = '' }) => proxies.has(remoteAddress),
   }
-  const meters = meterHttp(server, origins, deps)
+  // Apart from the HTTP of clients, so that a health check does not wait for the files of its address.
+  const meters = meterHttp(server, origins, deps, (address) => `stranger ${address}`)
   server.on('request', ({ socket }) => meters.add(socket, work.strangerRequest))
   return meters
 }
@@ -152,16 +158,18 @@ class HttpSender implements Sender {
   readonly stop: () => void
   readonly #socket: Socket
   readonly #origins: Origins
+  readonly #payerOf: typeof httpPayer
 
-  constructor(socket: Socket, origins: Origins, deps: ReadMeterDeps) {
+  constructor(socket: Socket, origins: Origins, deps: ReadMeterDeps, payerOf: typeof httpPayer) {
     this.#socket = socket
     this.#origins = origins
+    this.#payerOf = payerOf
     this.meter = new ReadMeter(socket, this, deps)
     this.stop = this.meter.listen()
   }
 
   get payer(): string {
-    return httpPayer(this.#origins.addressOf({ socket: this.#socket, headers: this.headers }))
+    return this.#payerOf(this.#origins.addressOf({ socket: this.#socket, headers: this.headers }))
   }
 
   get isShared(): boolean {

@@ -167,7 +167,7 @@ test.for([
   const asked = ask(15, path, said)
   await eventually(() => reads.waiting.length === 1)
   await (await meteredApi()).ask(5, '/none', '')
-  expect([reads.bills, answers()]).toEqual([[['http 127.0.0.1', 5]], 10])
+  expect([reads.bills, answers()]).toEqual([[['stranger 127.0.0.1', 5]], 10])
   reads.pay()
   await asked
 })
