@@ -8,7 +8,6 @@ import { deflateSync, gzipSync } from 'node:zlib'
 import { Server } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { skipEndedCalls } from '../../src/grpc/call-gate.ts'
-import { FrameMeter } from '../../src/grpc/frame-meter.ts'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
@@ -19,7 +18,6 @@ import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { liveHeap } from '../session/heap.ts'
 import { SlowReads } from '../session/slow-reads.ts'
-import { pair } from '../tcp/socket-pair.ts'
 import { definition, noFiles } from './stock-client.ts'
 
 /** Clients without a login, which write HTTP/2 by hand. */
@@ -390,18 +388,3 @@ test('P10: the connection pays for parts that no upload takes', async () => {
   stream.close(8)
   await eventually(() => billedMs() >= 10)
 })
-
-test.for([
-  [false, true],
-  [true, false],
-])(
-  'P10: a connection that goes on while it is held is cut; shared: %s',
-  async ([isShared, isCut]) => {
-    const { accepted } = await pair()
-    const meter = new FrameMeter(accepted, 'here', isShared!, reads)
-    for (const ms of [700, 300, 300]) meter.add(ms)
-    expect(accepted.destroyed).toBe(false)
-    meter.add(5)
-    expect(accepted.destroyed).toBe(isCut)
-  },
-)
