@@ -19,6 +19,7 @@ import type { ReactionsRequest } from './imported-reactions.ts'
 import type { Invitation, InvitationRequest } from './invitations.ts'
 import type { Shown, ShownRequest } from './oldest-shown.ts'
 import type { EraseTraces, TopicPart } from './moderate.ts'
+import type { RowTimes } from './read-marks.ts'
 import type { TimeMark } from './retention.ts'
 import type { ScheduleRequest, ScheduleResponse } from './scheduled.ts'
 
@@ -338,13 +339,8 @@ export interface MeRow extends Readonly<ShownColumns & OwnColumns> {
   readonly visits?: boolean
   /** When the user became a member, ms. Missing for a user, and from nodes of version 0.2.0. */
   readonly joined?: number
-}
-
-/** Times in ms. `touched`: of the last message, or `updated` without R; 0 for a user. `online` as in MeRow; false for a user. */
-export interface RowTimes {
-  readonly updated: number
-  readonly touched: number
-  readonly online: boolean
+  /** As `updated`, but neither marks nor deletions raise it. Owners up to 0.3.24 do not say it. */
+  readonly described?: number
 }
 
 export interface FoundRow extends Readonly<ShownColumns> {

@@ -5,7 +5,7 @@ import type { UserId } from '../ids/user-id.ts'
 import { J, P } from './access-mode.ts'
 import { aliasOrEnd } from './aliases.ts'
 import { isRequestOf } from './ask.ts'
-import type { EntityRequest, MeRow, RowTimes } from './ask.ts'
+import type { EntityRequest, MeRow } from './ask.ts'
 import { namedAt } from './attachments.ts'
 import { ownColumns, pickColumns } from './columns.ts'
 import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
@@ -21,6 +21,7 @@ import { evaluateNote } from './evaluate-note.ts'
 import { earlierAnswer, evaluatePub } from './evaluate-pub.ts'
 import { evaluateSet, followLimit } from './evaluate-set.ts'
 import { evaluateSub } from './evaluate-sub.ts'
+import type { TopicEvent } from './event.ts'
 import type { Fact } from './fact.ts'
 import { foundGroup } from './found-group.ts'
 import { noteDone, wasDone } from './keyed.ts'
@@ -51,6 +52,7 @@ import {
   sweepMembers,
 } from './unsubscribe.ts'
 import { missedAfter, ownReadOf, ownRecvOf, timesOfRow } from './read-marks.ts'
+import type { RowTimes } from './read-marks.ts'
 
 /** A p2p topic, a group or channel, the saved messages of a user, or `sys`. */
 export class Conversation implements Entity {
@@ -236,8 +238,7 @@ export class Conversation implements Entity {
         member.isUnknown = true
         s.members.touch(member)
       }
-      const events =
-        s.live && s.kind === 'p2p' ? [pres('watchers', 'upd', contactOf(s, fact.uid))] : []
+      const events = s.live && s.kind === 'p2p' ? tellContact(s, fact.uid, env.now) : []
       return { response: null, events, outbox: [] }
     }
     if (fact.kind === 'login-level') return dismiss(s, fact.holder, env)
@@ -331,6 +332,7 @@ export class Conversation implements Entity {
       ...(description.channel ? { isChannel: true } : {}),
       ...(s.members.subscribed(uid) === undefined ? { visits: true } : {}),
       joined: member.created,
+      described: Math.max(description.updated, member.updated),
     }
   }
 
@@ -375,12 +377,13 @@ function noteSuspended(s: TopicState, uid: UserId, isSuspended: boolean): void {
   s.touchDescription()
 }
 
-/** The other side of a p2p hears that `uid` shows himself otherwise now. */
-function contactOf(
-  s: TopicState,
-  uid: UserId,
-): { onlyUser: UserId; needs: number; evenAttached: true } {
-  return { onlyUser: otherUser(s.name, uid), needs: J, evenAttached: true }
+/** The other side of a p2p hears that `uid` has another card. Their row keeps the time, for a node that misses this. */
+function tellContact(s: TopicState, uid: UserId, at: number): TopicEvent[] {
+  const contact = s.members.subscribed(otherUser(s.name, uid))
+  if (contact === undefined) return []
+  contact.updated = at
+  s.members.touch(contact)
+  return [pres('watchers', 'upd', { onlyUser: contact.uid, needs: J, evenAttached: true, at })]
 }
 
 /**

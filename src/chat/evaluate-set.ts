@@ -99,8 +99,8 @@ function setDesc(t: Turn, member: Member, said: SetDesc, files: SetCommand['file
 }
 
 /** Tells the other sessions of the user, and for public changes all members, attached or not. */
-function tellUpdate({ actor, d }: Turn, everybody: boolean): void {
-  const common = { needs: J, evenAttached: true }
+function tellUpdate({ actor, env, d }: Turn, everybody: boolean): void {
+  const common = { needs: J, evenAttached: true, at: env.now }
   const own = { ...common, onlyUser: actor.uid, skipSid: actor.sid }
   d.events.push(pres('watchers', 'upd', own))
   if (everybody) d.events.push(pres('watchers', 'upd', { ...common, exceptUser: actor.uid }))

@@ -57,6 +57,13 @@ export function missedAfter(s: TopicState, member: Member, most: number): number
   return first === undefined ? seq : first[0] - 1
 }
 
+/** Times in ms. `touched`: of the last message, or `updated` without R; 0 for a user. `online` as in MeRow; false for a user. */
+export interface RowTimes {
+  readonly updated: number
+  readonly touched: number
+  readonly online: boolean
+}
+
 /**
  * When the member's row on `me` last changed: `touched` by a message, `updated` by anything else. A deletion changes what is
  * unread. Who may not read hears of neither messages nor deletions.

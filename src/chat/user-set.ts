@@ -165,7 +165,7 @@ function setDesc(t: MeTurn, said: SetDesc, files: SetCommand['files']): CtrlPart
   if (isForAll) account.updated = env.now
   if (isOwn) account.privateUpdated = env.now
   record.touchAccount()
-  d.events.push(pres('attached', 'upd', { src: 'me', needs: J, skipSid: actor.sid }))
+  d.events.push(pres('attached', 'upd', { src: 'me', needs: J, skipSid: actor.sid, at: env.now }))
   if (isShown) tellContacts(t)
   return replies.ok
 }

@@ -342,9 +342,10 @@ function rename(uid: UserId, account: Account, login: string): OutboxItem[] {
 }
 
 /** Of this row only the rights on `me` have a meaning. */
-function ownRow({ want }: Account): MeRow {
+function ownRow({ want, updated, privateUpdated }: Account): MeRow {
   const acs = { want, given: selfTopicMode }
-  return { updated: 0, touched: 0, acs, seq: 0, clear: 0, read: 0, recv: 0, online: false }
+  const times = { updated: 0, touched: 0, described: Math.max(updated, privateUpdated) }
+  return { ...times, acs, seq: 0, clear: 0, read: 0, recv: 0, online: false }
 }
 
 /** Root may describe, suspend and delete the account of another user, and nothing more. */

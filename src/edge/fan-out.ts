@@ -7,6 +7,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
 import type { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
+import type { KnownWatchers } from './known-watchers.ts'
 import { MessageRun } from './server-message.ts'
 import type { ServerMessage } from './server-message.ts'
 import type { MemberRights } from './member-rights.ts'
@@ -19,8 +20,7 @@ export interface FanOutTopic {
   readonly name: TopicName
   readonly sessions: AttachedSessions
   readonly watchers: ReadonlyMap<UserId, Watcher>
-  /** A watcher is told that somebody is on or off. False if that is what they were told last. */
-  hears(uid: UserId, what: string): boolean
+  readonly known: KnownWatchers
   /** Messages are fetched at the session's own pace. `missed`: the first for which it was too slow; null after a pause or a hole. */
   behind(attachment: Attachment, missed: DataEvent | null): void
 }
@@ -114,6 +114,8 @@ export class FanOut {
   }
 
   pres(event: PresEvent): void {
+    const isOfRow = event.what === 'read' || event.at !== undefined
+    if (isOfRow && !this.#topic.known.follow(event) && event.isRepeat === true) return
     if (event.to === 'watchers') return this.presToWatchers(event)
     if (event.delseq !== undefined) this.#noteDeletion(event, event.delseq)
     this.#toAttached(event, event.onlyUser)
@@ -168,7 +170,7 @@ export class FanOut {
       const { what } = event
       const reachesHidden = what === 'off' && event.needs === 0
       if (isPresence(event) && (asChan || (!reachesHidden && !this.#deps.seesOthers(uid)))) continue
-      if ((what === 'on' || what === 'off') && !this.#topic.hears(uid, what)) continue
+      if ((what === 'on' || what === 'off') && !this.#topic.known.hears(uid, what)) continue
       for (const me of this.#deps.meSessions(uid)) {
         if (!isAllowed && me.subscriber.isTranslated !== true) continue
         const here = this.#sessions.get(me.subscriber.sid)

@@ -1,12 +1,19 @@
+import type { PresEvent } from '../chat/event.ts'
 import type { UserId } from '../ids/user-id.ts'
 
+/** What the apps of a user know of a topic's row in their list. The fields are those of MeRow. */
+interface KnownRow {
+  read: number
+  described: number
+}
+
 /**
- * The watchers of a topic whom an owner has confirmed, and what each was last told of who is online there. Owners
- * repeat that now and then, because they cannot know what has arrived.
+ * The watchers of a topic whom an owner has confirmed, and what each was last told: of their row, and of who is online there.
+ * Owners repeat both now and then, because they cannot know what has arrived. On `me` it holds the row of the user.
  */
 export class KnownWatchers {
-  /** Null: none, as in a topic that is only attached to. */
-  #confirmed: Set<UserId> | null = null
+  /** Null: none, as in a topic that is only attached to. A row is null until an owner says it. */
+  #confirmed: Map<UserId, KnownRow | null> | null = null
   /** Null: nobody was told anything yet, as in most topics. */
   #latest: Map<UserId, string> | null = null
 
@@ -14,9 +21,28 @@ export class KnownWatchers {
     return this.#confirmed?.has(uid) === true
   }
 
-  confirm(uid: UserId): void {
-    this.#confirmed ??= new Set()
-    this.#confirmed.add(uid)
+  /** Only the first row counts: apps fetch it when they come, and later learn only what they are told. */
+  confirm(uid: UserId, read = 0, described?: number): void {
+    if (this.rowOf(uid) !== null) return
+    this.#confirmed ??= new Map()
+    this.#confirmed.set(uid, described === undefined ? null : { read, described })
+  }
+
+  rowOf(uid: UserId): KnownRow | null {
+    return this.#confirmed?.get(uid) ?? null
+  }
+
+  /** Takes note of a `read` or an `upd` that is passed on. False if everybody knew it. */
+  follow({ what, seq = 0, at = 0, onlyUser, exceptUser }: PresEvent): boolean {
+    const [field, value] = what === 'read' ? (['read', seq] as const) : (['described', at] as const)
+    let isNews = false
+    for (const uid of onlyUser === undefined ? (this.#confirmed?.keys() ?? []) : [onlyUser]) {
+      const row = this.rowOf(uid)
+      if (row === null || uid === exceptUser || row[field] >= value) continue
+      row[field] = value
+      isNews = true
+    }
+    return isNews
   }
 
   /** Takes note that the user is told `on` or `off`. Returns false if it is what they were told last. */

@@ -18,7 +18,7 @@ import { topicKinds, expandData } from '../wire/topic-messages.ts'
 import { newsOf } from './fan-out.ts'
 import { LostChanges } from './lost-changes.ts'
 import { LostDeletions } from './lost-deletions.ts'
-import { tellLostRights } from './lost-rights.ts'
+import { tellLostNews } from './lost-news.ts'
 import { ProxyTopic } from './proxy-topic.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import { pullPage } from './reads.ts'
@@ -91,7 +91,7 @@ export class Proxies {
       answered: (proxy, [, , term, seq, modes]) => {
         if (proxy.isUnconfirmed) {
           lostDeletions.compare(proxy, modes) // nothing else loses news
-          tellLostRights(proxy, modes)
+          tellLostNews(proxy, modes)
         }
         proxy.attached(term, seq, modes)
         if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
@@ -236,8 +236,9 @@ export class Proxies {
     until: number,
     ready: () => void,
   ): void {
-    const isHere = this.#proxies.get(meTopic(from.uid))?.sessions.has(from.sid) === true
-    if (!isHere) return ready() // it went away while the owner let it in
+    const me = this.#proxies.get(meTopic(from.uid))
+    if (me?.sessions.has(from.sid) !== true) return ready() // it went away while the owner let it in
+    me.known.confirm(from.uid, 0, ts)
     const isHidden = (want & given & P) === 0
     const left = until - this.#clock.monotonic()
     const withinMs = Math.max(0, Math.min(maxWatchMs, left / 2))

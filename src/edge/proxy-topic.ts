@@ -31,7 +31,7 @@ export class ProxyTopic {
   readonly sessions = new AttachedSessions()
   /** Users who have a session on `me` here and this topic in their list, as others may see them. */
   readonly watchers = new Map<UserId, Watcher>()
-  readonly #known = new KnownWatchers()
+  readonly known = new KnownWatchers()
   /** Rises whenever the owner may have forgotten a session that is just entering: with each report, and on `me` whenever an owner begins. */
   announcements = 0
   /** Set by Reports: higher for the topic in which something has happened later. */
@@ -60,13 +60,9 @@ export class ProxyTopic {
     this.#fanOut = new FanOut(this, this.rights, deps)
   }
 
-  hears(uid: UserId, what: string): boolean {
-    return this.#known.hears(uid, what)
-  }
-
   /** A list has shown `uid` that nobody is online here, or that `member` is not. A new owner may not have known better yet. */
   shownOffline(uid: UserId, member?: UserId): void {
-    if (member === undefined) this.#known.doubt(uid)
+    if (member === undefined) this.known.doubt(uid)
     else this.#present.doubt(member)
   }
 
@@ -155,13 +151,13 @@ export class ProxyTopic {
   /** As an owner is told of them. */
   get allWatchers(): readonly Watcher[] {
     return [...this.watchers.values()].map(([uid, ua, visibility]) => {
-      return [uid, ua, visibility ?? 'shown', !this.#known.has(uid)]
+      return [uid, ua, visibility ?? 'shown', !this.known.has(uid)]
     })
   }
 
   unwatch(uid: UserId): void {
     this.watchers.delete(uid)
-    this.#known.forget(uid)
+    this.known.forget(uid)
     if (this.isIdle) this.#deps.idle(this)
   }
 
@@ -179,9 +175,9 @@ export class ProxyTopic {
     this.isUnconfirmed = false
     const users = modes.map(([uid]) => uid)
     this.#backlog &&= withoutRightsOf(this.#backlog, users)
-    for (const [uid, want, given, member, reader] of modes) {
+    for (const [uid, want, given, member, reader, , read, described] of modes) {
       this.#modes(uid, want, given, member, reader)
-      if (this.watchers.has(uid)) this.#known.confirm(uid)
+      if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
       if (!this.rights.has(uid, J)) this.#evict({ kind: 'evict', uid, unsub: false })
     }
     const from = (this.#cursor ??= seq)
@@ -196,10 +192,10 @@ export class ProxyTopic {
   /** The owner has accepted a watcher. The stream goes on as before. */
   watched(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (term < this.#term) return
-    for (const [uid, want, given, member, reader] of modes) {
-      if (this.#known.has(uid)) continue // the stream tells their rights, or the next report finds what it has lost
+    for (const [uid, want, given, member, reader, , read, described] of modes) {
+      if (this.known.has(uid)) continue // the stream tells their rights, or the next report finds what it has lost
       this.#modes(uid, want, given, member, reader)
-      if (this.watchers.has(uid)) this.#known.confirm(uid)
+      if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
     }
     this.#cursor ??= seq
   }
@@ -371,7 +367,7 @@ export class ProxyTopic {
       if (isOut && attachment.subscriber.isTranslated === true) this.#tellEvicted(attachment, true)
     }
     this.watchers.clear()
-    this.#known.clear()
+    this.known.clear()
     if (this.isIdle) this.#deps.idle(this)
   }
 

@@ -97,7 +97,8 @@ export class Interests {
           const { want, given } = row?.acs ?? (own ? ownTopicModes : { want: 0, given: 0 })
           const member = own || row !== null
           const reader = row?.chan === true
-          modes.push([uid, want, given, member, reader, row?.clear ?? 0])
+          const { clear = 0, read = 0, described = 0 } = row ?? {}
+          modes.push([uid, want, given, member, reader, clear, read, described])
           this.#topics.find(name)?.knows(uid, want & given, reader || row?.visits === true)
           each(want & given, member, uid)
           done()

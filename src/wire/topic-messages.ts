@@ -247,6 +247,8 @@ export type MemberModes = readonly [
   member: boolean,
   reader: boolean,
   clear?: number, // as in Attached
+  read?: number, // these two as in MeRow; owners up to 0.3.24 do not say them
+  described?: number,
 ]
 /** owner → edge: the stream of events begins here. `seq`: the last message before it. */
 export type Interested = readonly [

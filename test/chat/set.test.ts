@@ -276,6 +276,7 @@ describe('descriptions', () => {
       needs: 1,
       anyOf: 0,
       evenAttached: true,
+      at: w.now,
     }
     expect(events).toEqual([
       { ...common, onlyUser: anna, skipSid: sid },

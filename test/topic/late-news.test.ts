@@ -3,8 +3,8 @@ import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { unheard, ways } from './unheard.ts'
 import { Client } from './world.ts'
-import type { World } from './world.ts'
 
 // News of deletions that overtake a page of history, and news that are lost between nodes.
 
@@ -85,24 +85,6 @@ test.for([
   expect(seqs(reader)).toEqual([3, 1])
   expect(reader.answer(id)).toMatchObject({ code: 208, params: { count: 3 } })
 })
-
-/** How node 3 comes to hear the owner again. */
-const repairs = {
-  'its link is back': (world: World) => world.node(1).topics.nodeUp(3),
-  'another node owns the topic': (world: World) => {
-    world.kill(1)
-    for (const each of world.groups.slice(1)) each.elect(2)
-  },
-}
-const ways = Object.keys(repairs) as (keyof typeof repairs)[]
-
-async function unheard(world: World, act: () => Promise<unknown>, way = ways[0]!): Promise<void> {
-  world.cut.add('1 3')
-  await act()
-  world.cut.clear()
-  repairs[way](world)
-  await world.settle()
-}
 
 test.for(ways)('a deletion that a node has missed is told when %s', async (way) => {
   const { world, admin, reader, remove } = await scene()

@@ -321,7 +321,7 @@ test.for([
   await world.settle(graceMs + 5_000)
   const ofA = b.got.filter(({ pres }) => pres?.src === a.uid && /^o(n|ff)$/.test(pres.what))
   expect(ofA.at(-1).pres.what).toBe('off')
-  expect(told().filter((what) => what !== 'acs')).toEqual(['on', 'off'])
+  expect(told().filter((what) => what !== 'acs' && what !== 'upd')).toEqual(['on', 'off'])
 })
 
 test('who is hidden does not learn by muting a chat that the other one is online', async () => {

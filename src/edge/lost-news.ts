@@ -1,22 +1,40 @@
-import { J, P } from '../chat/access-mode.ts'
+import { J, P, R } from '../chat/access-mode.ts'
 import { dacsOf, pres } from '../chat/turn.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 
 /**
- * Tells users what a change of their rights would have told them, if its news were lost with a link or an owner. To be called
- * before the proxy takes the rights in the answer to its report.
+ * Tells users what a change of their rights or of their row would have told them, if its news were lost with a link or an owner.
+ * To be called before the proxy takes the rights in the answer to its report.
  */
-export function tellLostRights(proxy: ProxyTopic, all: readonly MemberModes[]): void {
+export function tellLostNews(proxy: ProxyTopic, all: readonly MemberModes[]): void {
   const kind = kindOf(proxy.name)
-  if (kind !== 'p2p' && kind !== 'grp') return
   for (const modes of all) {
     const [, , , isMember] = modes
     if (!isMember) continue
-    tellRights(proxy, modes)
-    repeatLastOff(proxy, modes)
+    if (kind === 'p2p' || kind === 'grp') {
+      tellRights(proxy, modes)
+      repeatLastOff(proxy, modes)
+    }
+    tellRow(proxy, modes)
   }
+}
+
+/** Apps fetch the row after an `upd`, and count what is unread from `read`. Neither shows as news, so one too many does no harm. */
+function tellRow(proxy: ProxyTopic, modes: MemberModes): void {
+  const [uid, , , , isReader, , read = 0, at = 0] = modes
+  const known = proxy.known.rowOf(uid)
+  if (known === null) return
+  const whom = { onlyUser: uid, evenAttached: true, needs: J, isRepeat: true } as const
+  if (at > known.described) {
+    const isMe = kindOf(proxy.name) === 'me'
+    const about = isMe ? ({ src: 'me' } as const) : {}
+    proxy.receive(pres(isMe ? 'attached' : 'watchers', 'upd', { ...whom, ...about, at }))
+  }
+  // The marks of readers are never told.
+  if (read > known.read && !isReader)
+    proxy.receive(pres('watchers', 'read', { ...whom, needs: J | R | P, seq: read }))
 }
 
 /** In full: apps apply each `acs` to the rights that they know, so no later one would mend them. */
