@@ -110,9 +110,12 @@ export function readableHit(client: Client, hit: { readonly [key: string]: Json 
 
 /**
  * The app for iOS has not stored all that happened before its `ims`, so it gets every row. The list has only those
- * deleted topics that it asked for. Whoever asks for pages needs `ims` to get on.
+ * deleted topics that it asked for. After an `upd` the app for Android asks for one row, with the time of its newest: that
+ * may be later than the change. Whoever asks for pages needs `ims` to get on.
  */
 export function neededList(client: Client, list: ListPart): ListPart {
   const isWhole = list.limit === Number.MAX_SAFE_INTEGER
-  return appOf(client) === ios && list.ims !== undefined && isWhole ? { ...list, ims: 0 } : list
+  const app = appOf(client)
+  const needsAll = app === ios || (app === android && list.topics.length === 1)
+  return needsAll && list.ims !== undefined && isWhole ? { ...list, ims: 0 } : list
 }
