@@ -192,8 +192,9 @@ export class Proxies {
   }
 
   /** An answer lets the user in. Its rights count at once, also if the session must wait for something else. */
-  granted({ topic, asChan }: TopicRequest, uid: UserId, [want, given, , isReader]: Attached): void {
-    this.#proxies.get(topic)?.grant(uid, want, given, asChan || isReader)
+  granted({ topic, asChan }: TopicRequest, uid: UserId, attached: Attached): void {
+    const [want, given, , isReader, term] = attached
+    this.#proxies.get(topic)?.grant(term, uid, want, given, asChan || isReader)
   }
 
   /** The owner has let the session in. The answer holds the last message before its live stream. */

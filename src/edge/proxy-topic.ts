@@ -50,7 +50,6 @@ export class ProxyTopic {
   /** How many of them stayed when the messages were last taken out. That is not tried again until they have doubled. */
   #stayed = 0
   readonly #present = new PresentMembers()
-  /** Streams of earlier terms are ignored. */
   #term: Term = 0
 
   constructor(name: TopicName, partition: GroupId, deps: ProxyDeps) {
@@ -81,7 +80,8 @@ export class ProxyTopic {
   // --- who listens ---
 
   /** The owner lets the user in with these rights. What still waits here about them is older. */
-  grant(uid: UserId, want: number, given: number, reader: boolean): void {
+  grant(term: Term, uid: UserId, want: number, given: number, reader: boolean): void {
+    this.#follow(term)
     const turns = this.rights.set(uid, want, given, true, reader)
     const others = turns ? this.sessions.ofUser(uid) : []
     for (const other of others) other.asChan ||= reader // they may be of the user's time as a member
@@ -170,8 +170,7 @@ export class ProxyTopic {
 
   /** The answer of the owner: rights as of `seq`, the last message before its stream. Those that still wait here are older. */
   attached(term: Term, seq: number, modes: readonly MemberModes[]): void {
-    if (term < this.#term) return
-    this.#term = term
+    if (!this.#follow(term)) return
     this.isUnconfirmed = false
     const users = modes.map(([uid]) => uid)
     this.#backlog &&= withoutRightsOf(this.#backlog, users)
@@ -191,7 +190,7 @@ export class ProxyTopic {
 
   /** The owner has accepted a watcher. The stream goes on as before. */
   watched(term: Term, seq: number, modes: readonly MemberModes[]): void {
-    if (term < this.#term) return
+    if (!this.#follow(term)) return
     for (const [uid, want, given, member, reader, , read, described] of modes) {
       if (this.known.has(uid)) continue // the stream tells their rights, or the next report finds what it has lost
       this.#modes(uid, want, given, member, reader)
@@ -206,8 +205,7 @@ export class ProxyTopic {
   }
 
   events(term: Term, events: readonly TopicEvent[]): void {
-    if (term < this.#term) return
-    this.#term = term
+    if (!this.#follow(term)) return
     for (const event of events) this.receive(event)
     this.#fanOut.flush()
     const hasMessages = events.some(({ kind }) => kind === 'data')
@@ -216,9 +214,13 @@ export class ProxyTopic {
 
   /** The owner has left out messages, because nobody here might read them. */
   passed(term: Term, seq: number): void {
-    if (term < this.#term) return
-    this.#term = term
-    this.receive({ kind: 'passed', seq })
+    if (this.#follow(term)) this.receive({ kind: 'passed', seq })
+  }
+
+  /** An owner speaks. False: a later one has spoken before, so the rights that this one tells may be old. */
+  #follow(term: Term): boolean {
+    this.#term = Math.max(this.#term, term)
+    return term === this.#term
   }
 
   /** The event is passed on, or waits until missed messages have come. */

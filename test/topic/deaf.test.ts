@@ -1,7 +1,7 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { DataEvent, TopicEvent } from '../../src/chat/event.ts'
 import { maxBacklog, maxNotes, withoutMessages } from '../../src/edge/backlog.ts'
-import { meTopic } from '../../src/ids/topic-name.ts'
+import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
@@ -220,4 +220,37 @@ test('a {sub} that meets its owner in a later term is asked again, and holds', a
   scene.client(0).publish(group, 'heard')
   await world.settle()
   expect(guest.data(group)).toEqual([[1, 'heard']])
+})
+
+// In a chat, because the owner of a small group greets each node with a list, and so with its term.
+describe.for(['stays', 'enters anew', 'watches anew'] as const)('for a user who %s', (how) => {
+  test.for([
+    ['taken', 'JWPA', 'JRWPA', 1],
+    ['given', 'JRWPA', 'JWPA', 0],
+  ] as const)(
+    'it does not count that an earlier owner has %s the right to read',
+    async ([, earlier, now, count]) => {
+      const scene = await Scene.make({ nodes: 3, owner: 1, place: (i) => i + 2 }, 2)
+      const { world } = scene
+      const [host, guest] = [scene.client(0), scene.client(1)]
+      const chat = p2pName(host.uid, guest.uid)
+      for (const client of [host, guest]) await client.sub(chat)
+      await new Client(world, 2, guest.uid, 'elsewhere').me() // so it is no news that he comes
+      const give = (mode: string) => host.ask(chat, { kind: 'set', sub: { user: guest.uid, mode } })
+      await give(now)
+      const letGo = hold(world, (from, to) => from === 1 && to === 3)
+      await give(earlier)
+      for (const line of world.groups.slice(1)) line.elect(2)
+      await world.settle(3_000)
+      await give(now)
+      if (how !== 'stays') await guest.ask(chat, { kind: 'leave', unsub: false })
+      if (how === 'enters anew') await guest.sub(chat)
+      if (how === 'watches anew') await guest.me()
+      letGo()
+      await world.settle()
+      host.publish(chat, 'hello')
+      await world.settle(3_000)
+      expect(how === 'watches anew' ? guest.pres('msg') : guest.data(chat)).toHaveLength(count)
+    },
+  )
 })

@@ -64,7 +64,7 @@ function world() {
   const enter = (sid: string, seq: number, given = mode) => {
     const { attachment, seqs } = listener(sid)
     proxy.sessions.set(sid, attachment)
-    proxy.grant(uid, mode, given, false)
+    proxy.grant(1, uid, mode, given, false)
     proxy.enter(attachment, seq)
     return seqs
   }
@@ -89,7 +89,7 @@ test('what comes between the request and the answer is not missed, what is histo
   proxy.sessions.set('a', attachment)
   proxy.events(1, [message(5), message(6), message(7)])
   expect(seqs).toEqual([])
-  proxy.grant(uid, mode, mode, false)
+  proxy.grant(1, uid, mode, mode, false)
   proxy.enter(attachment, 5)
   proxy.events(1, [message(8)])
   expect(seqs).toEqual([6, 7, 8])
@@ -233,6 +233,6 @@ test('a paused stream of a removed member goes on as that of a reader, who learn
   proxy.enter(attachment, 0)
   proxy.watched(1, 0, [[uid, 0, 0, false, false]])
   // Another session of the user begins to read the channel.
-  proxy.grant(uid, mode, mode, true)
+  proxy.grant(1, uid, mode, mode, true)
   expect([attachment.isPaused, attachment.asChan]).toEqual([false, true])
 })

@@ -45,6 +45,6 @@ export function proxyWorld(mode = 0x0f) {
     proxy.sessions.set(sid, attachment)
     return attachment
   }
-  proxy.grant(uid, mode, mode, false)
+  proxy.grant(1, uid, mode, mode, false)
   return { proxy, asked, got, session }
 }
