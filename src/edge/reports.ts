@@ -31,7 +31,7 @@ interface Lane {
   turns: Iterator<ProxyTopic, undefined>
   /** Those that have left `waiting`, and have no answer yet. */
   open: number
-  /** The owner was told that reports wait here, and not yet that all have arrived. */
+  /** The owner may have been told that reports wait here, and not yet that all have arrived. */
   isLate: boolean
 }
 
@@ -79,6 +79,7 @@ export class Reports {
     this.#count(lane.proxies.size - lane.waiting.size)
     lane.waiting = new Set([...lane.proxies].sort((a, b) => b.lastUse - a.lastUse))
     lane.turns = lane.waiting.values()
+    lane.isLate = true // it may hear that only now, if it has owned the partition before
     if (lane.open + lane.waiting.size > maxReports) this.#sayLate(partition, lane, true)
     this.#goOn(partition, lane)
   }

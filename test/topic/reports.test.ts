@@ -210,3 +210,21 @@ test('a session whose `{sub}` has waited for the new owner causes no report', as
   const reports = sent.filter(({ from, message: m }) => from === 3 && m[0] === topicKinds.interest)
   expect(reports.map(({ message }) => message[2])).not.toContain(topics[1])
 })
+
+test('an owner that has got its partition back does not wait for the reports to its earlier term', async () => {
+  const { world, anna, ben } = await scene()
+  const post = world.post.bind(world)
+  const held: Parameters<typeof post>[] = []
+  world.post = (...sent) => (sent[0] === 2 && sent[1] === 1 ? held.push(sent) > 0 : post(...sent))
+  world.node(1).topics.nodeUp(2)
+  await world.settle()
+  world.groups[1]!.elect(3)
+  await world.settle(1_000)
+  anna.gone() // so the next owner is not told that reports wait
+  world.groups[1]!.elect(1)
+  await world.settle()
+  world.post = post
+  for (const sent of held) post(...sent)
+  await world.settle(5_000)
+  expect(ben.pres('off').map(({ src }) => src)).toEqual([anna.uid])
+})
