@@ -22,7 +22,7 @@ export const optionTable = {
     min: 10,
     max: 1_000,
     section: 'raft',
-    says: 'Length of a Raft tick. All Raft times are counted in it.',
+    says: 'Length of a Raft tick. All Raft times are counted in it. While 512 or more partitions of a node are active, it lasts up to three times as long.',
   },
   'election-ticks': {
     type: 'number',

@@ -78,10 +78,7 @@ export class GroupHost {
   readonly #tickPace: TickPace
   #isStopped = false
   #isGuarded = false
-  /**
-   * Contexts of reads. Half of the number is random for each run of the node, so that none is ever
-   * used again.
-   */
+  /** Contexts of reads. Half of the number is random for each run of the node, so that none is ever used again. */
   #readContext: number
 
   constructor(deps: GroupHostDeps) {
@@ -294,10 +291,11 @@ export class GroupHost {
     this.#guard(() => {
       let hangs = false
       const hasSent = this.#quiescence.tick()
-      for (const group of this.#tickPace.due(this.#groups.values())) hangs = group.tick() || hangs
-      const isCalm = countGroups(this.#groups.values(), this.#meters) === this.#groups.size
-      // Then only the heartbeats of this node need ticks.
-      if (!isCalm || hasSent) this.#ticker.pace(isCalm ? this.#quiescence.heartbeatTicks : 1)
+      const awake = this.#groups.size - countGroups(this.#groups.values(), this.#meters)
+      if (this.#tickPace.isDue(awake))
+        for (const it of this.#groups.values()) if (!it.isQuiescent && it.tick()) hangs = true
+      // If none is awake, only the heartbeats of this node need ticks.
+      if (awake > 0 || hasSent) this.#ticker.pace(awake > 0 ? 1 : this.#quiescence.heartbeatTicks)
       // A leader with nothing to write would notice a hanging disk too late by itself.
       if (hangs) for (const group of this.#groups.values()) if (group.isLeader) group.handOver()
       if (this.#beats.tick()) this.#schedule()

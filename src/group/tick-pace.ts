@@ -1,9 +1,10 @@
 import type { Clock } from '../ports.ts'
-import type { Group } from './group.ts'
 import type { GroupOptions } from './group-options.ts'
 
 /** With twice as many groups that need ticks, a tick lasts twice as long. */
 const groupsPerTick = 256
+/** A tick lasts so many times as long at most: a frozen leader is missed that much later. */
+const maxStretch = 3
 
 /**
  * Each tick of a group that is not quiescent brings heartbeats or a campaign nearer. With thousands of them a node that keeps up
@@ -11,25 +12,27 @@ const groupsPerTick = 256
  * many. This goes by the clock: a node that comes late to its timer leaves out nothing more.
  */
 export class TickPace {
-  readonly #clock: Clock
+  readonly #clock: Pick<Clock, 'monotonic'>
   readonly #tickMs: number
   /** Two heartbeats still fit into the shortest election timeout of a node whose ticks are not longer. */
   readonly #maxStretch: number
   #tickedAt = -Infinity
 
-  constructor(clock: Clock, { tickMs, electionTick, heartbeatTick }: GroupOptions) {
+  constructor(
+    clock: Pick<Clock, 'monotonic'>,
+    { tickMs, electionTick, heartbeatTick }: GroupOptions,
+  ) {
     this.#clock = clock
     this.#tickMs = tickMs
-    this.#maxStretch = Math.floor(electionTick / (2 * heartbeatTick))
+    this.#maxStretch = Math.min(Math.floor(electionTick / (2 * heartbeatTick)), maxStretch)
   }
 
-  /** The groups that get a tick at this run of the timer. */
-  due(groups: Iterable<Group>): Group[] {
-    const awake = [...groups].filter((group) => !group.isQuiescent)
-    const stretch = Math.min(Math.floor(awake.length / groupsPerTick), this.#maxStretch)
+  /** Whether the groups get a tick at this run of the timer. `awake`: how many of them are not quiescent. */
+  isDue(awake: number): boolean {
+    const stretch = Math.min(Math.floor(awake / groupsPerTick), this.#maxStretch)
     const now = this.#clock.monotonic()
-    if (stretch > 1 && now - this.#tickedAt < (stretch - 0.5) * this.#tickMs) return []
+    if (stretch > 1 && now - this.#tickedAt < (stretch - 0.5) * this.#tickMs) return false
     this.#tickedAt = now
-    return awake
+    return true
   }
 }

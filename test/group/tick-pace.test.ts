@@ -1,4 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
+import { defaultGroupOptions } from '../../src/group/group-options.ts'
+import { TickPace } from '../../src/group/tick-pace.ts'
 import { Cluster } from './cluster.ts'
 
 let cluster: Cluster
@@ -27,6 +29,14 @@ test.each([
   expect(preVotes()).toBe(0)
   await cluster.time.advance(250)
   expect(preVotes()).toBeGreaterThan(0)
+})
+
+test('a tick lasts three times as long at most, also if the election timeout has room for more', () => {
+  let now = 0
+  const pace = new TickPace({ monotonic: () => now }, { ...defaultGroupOptions, electionTick: 60 })
+  let ticks = 0
+  for (; now < 3_000; now += 50) if (pace.isDue(4_096)) ticks++
+  expect(ticks).toBe(20)
 })
 
 test('a leader with long ticks keeps followers with short ones', async () => {
