@@ -38,6 +38,10 @@ export interface RestoreOptions {
 const entryBytes = 1024 * 1024
 /** Rows of one old partition may spread over thousands of new ones. After so many bytes all entries are sent, full or not. */
 const gatheredBytes = 32 * entryBytes
+/** An entry below this size takes longer for its commit than for its way, bytes. */
+const smallBytes = 16 * 1024
+/** So many small entries travel in place of a large one, and share a sync. In all they need 12 of a node's 32 admin connections. */
+const smallAtOnce = 3
 
 /**
  * Writes a backup into an empty cluster. Returns what it has written. The cluster serves nobody until it is told to finish.
@@ -55,8 +59,11 @@ export async function restoreBackup(
   const counts: Counts = { users: 0, topics: 0, messages: 0, bytes: 0, addedBytes: 0 }
   if (isComplete) return manifest.counts
   const all = Array.from({ length: count }, (_, i) => i + 1)
-  const mark = (text: string) => [{ key: restoringKey, value: Buffer.from(text) }]
-  await someAtOnce(partitionsAtOnce, all, (partition) => writeRows(to, partition, mark(id)))
+  const markAll = (text: string): Promise<void> => {
+    const mark = encodeEffects([{ key: restoringKey, value: Buffer.from(text) }])
+    return someAtOnce(partitionsAtOnce * smallAtOnce, all, (partition) => to.put(partition, mark))
+  }
+  await markAll(id)
   await to.prepare(id) // somebody else may have begun another restore at the same moment
   const gap = { by: leap ?? leapAfter(manifest.at, now), isExact: leap !== undefined, now }
   let done = 0
@@ -90,9 +97,7 @@ export async function restoreBackup(
     writeRows(to, partition, rows),
   )
   // From here on a repeated restore writes nothing: outboxes are sent, and people change rows.
-  await someAtOnce(partitionsAtOnce, all, (partition) =>
-    writeRows(to, partition, mark(completeMark(id))),
-  )
+  await markAll(completeMark(id))
   return counts
 }
 
@@ -126,9 +131,11 @@ class RowWriter {
   }
 
   async flush(): Promise<void> {
-    for (const [partition, { rows }] of this.#batches) {
-      await this.#to.put(partition, encodeEffects(rows))
-    }
+    const batches = [...this.#batches]
+    const atOnce = batches.every(([, { bytes }]) => bytes < smallBytes) ? smallAtOnce : 1
+    await someAtOnce(atOnce, batches, ([partition, { rows }]) =>
+      this.#to.put(partition, encodeEffects(rows)),
+    )
     this.#batches.clear()
     this.#gathered = 0
   }

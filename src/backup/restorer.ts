@@ -1,5 +1,6 @@
 import { groupPrefix } from '../ids/group-id.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { someAtOnce } from '../limits.ts'
 import { decodeEffects, encodeEffects } from '../partition/effect.ts'
 import type { Effect } from '../partition/effect.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -58,6 +59,8 @@ export function completeMark(backup: string): string {
 
 /** A commit takes ms; if it takes this long the group has no majority, ms. */
 const commitMs = 8_000
+/** Partitions that `prepare` looks at together. One after the other, thousands would take longer than its caller waits. */
+const readsAtOnce = 64
 
 const overtaken =
   'another restore has taken over, or people use the cluster already. Let that one go on: flotilla status tells while a restore is not finished'
@@ -95,18 +98,15 @@ export class Restorer {
 
   /** The same backup may be restored again after an interruption; then nothing counts as occupied. */
   async prepare(backup: string): Promise<RestoreState> {
-    const led: GroupId[] = []
+    const held = this.#deps.held()
+    const led = held.filter(({ group }) => group.isLeader).map(({ partition }) => partition.id)
     const occupied: GroupId[] = []
     const complete: GroupId[] = []
-    for (const { partition, group } of this.#deps.held()) {
-      if (!group.isLeader) continue
-      led.push(partition.id)
-      const mark = await this.#markOf(partition.id)
-      if (mark === completeMark(backup)) complete.push(partition.id)
-      else if (mark === null ? !(await this.#isEmpty(partition.id)) : mark !== backup) {
-        occupied.push(partition.id)
-      }
-    }
+    await someAtOnce(readsAtOnce, led, async (id) => {
+      const mark = await this.#markOf(id)
+      if (mark === completeMark(backup)) complete.push(id)
+      else if (mark === null ? !(await this.#isEmpty(id)) : mark !== backup) occupied.push(id)
+    })
     if (occupied.length === 0 && complete.length === 0) this.#isOpened = false
     return [led, occupied, complete]
   }

@@ -172,6 +172,33 @@ test('each kind of entity finds its place among more partitions, and among fewer
   }
 })
 
+test.each([
+  ['small', 100, [12, 12, 12]],
+  ['large', 100_000, [12, 4, 12]],
+])('marks and %s entries of a restore travel so many at once', async (_, bytes, expected) => {
+  const key = rowKey(entityKey('tag:a'), tables.self, new Uint8Array(0))
+  const chunk = encodeEffects(Array(16).fill({ key, value: Buffer.alloc(bytes) }))
+  const from = { get: async () => chunk } as unknown as Repository
+  const most = new Map<string, number>()
+  let open = 0
+  const to: RestoreTarget = {
+    prepare: async () => ({ partitions: 64, isComplete: false }),
+    async put(_, entry) {
+      const [row] = rowsIn(entry)
+      const phase = isEntityRow(row!.key) ? 'rows' : String(Buffer.from(row!.value!))
+      most.set(phase, Math.max(most.get(phase) ?? 0, ++open))
+      await new Promise(setImmediate)
+      open--
+    },
+    file: async () => undefined,
+  }
+  let turn = 0
+  const places = { of: () => (turn++ % 64) + 1, mail: () => new Map() }
+  const manifest = { id: 'b', at: 0, files: [], partitions: Array(4).fill(['chunk']) }
+  await restoreBackup(manifest as never, from, to, { places, now: 0 }, { progress: () => {} })
+  expect([...most.values()]).toEqual(expected)
+})
+
 test('a restore into many more partitions does not gather a whole partition in memory', async () => {
   const [chunks, value] = [48, Buffer.alloc(16 * 1024)]
   const rows = Array.from({ length: 64 }, (_, n) => ({

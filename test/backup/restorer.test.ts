@@ -125,6 +125,23 @@ function isTaken(id: number, rows: readonly Effect[], run = ''): Promise<boolean
 const complete = { key: restoringKey, value: Buffer.from(completeMark('backup 1')) }
 const mark = { key: restoringKey, value: Buffer.from('backup 1') }
 
+test('a node says within 10 s that 4,096 partitions are empty, also if each read takes 20 ms', async () => {
+  const { time } = world
+  const slow = <T>(found: T) => new Promise<T>((resolve) => time.after(20, () => resolve(found)))
+  const all = Array.from({ length: 4_096 }, (_, i) => i + 1)
+  const deps = {
+    store: { get: () => slow(undefined), range: () => slow([]) },
+    held: () => all.map((id) => ({ partition: { id }, group: { isLeader: true } })),
+  }
+  let state: unknown
+  void new Restorer(deps as never).prepare('backup 1').then((it) => (state = it))
+  for (let ms = 0; ms < 10_000; ms += 20) {
+    await new Promise(setImmediate)
+    time.advance(20)
+  }
+  expect(state).toEqual([all, [], []])
+})
+
 describe('a restore', () => {
   test('into an empty cluster: people find everything, and go on', async () => {
     expect(await settled(restorer.prepare('backup 1'))).toEqual([ids, [], []])
