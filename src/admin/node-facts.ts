@@ -45,15 +45,14 @@ const unknownLagMs = 1_000
 /** A node that has got no snapshot for so long after its start has all that it had missed, ms. */
 const noSnapshotMs = 30_000
 
-/**
- * How long a group may have no leader before the node calls itself not ready, ms. An election takes
- * less, and clients should stay for that.
- */
+/** How long a group may have no leader before the node calls itself not ready, ms. Clients should stay for an election. */
 const leaderlessMs = 2_000
 /** How often the node looks at its groups, ms. */
 const lookEveryMs = 250
 /** For so long a node that was ready counts as ready, where every request asks, ms. */
 const readyForMs = 100
+/** One that was not ready counts as that for so many times as long as the look took, up to `lookEveryMs`. */
+const restFactor = 50
 
 export interface NodeFactsDeps {
   readonly identity: Identity
@@ -98,8 +97,8 @@ export class NodeFactsReader implements NodeFacts {
   readonly #looking: Cancel
   /** Since when each group has had no leader that this node knows of. */
   readonly #leaderless = new Map<GroupId, number>()
-  /** Until then nobody looks again, monotonic ms. */
-  #readyUntil = -Infinity
+  /** What `isReady` says without another look, and until when, monotonic ms. */
+  #last = { isReady: false, until: -Infinity }
   /** When all groups first had a leader at the same time, monotonic ms. Infinity: not yet. */
   #settledAt = Infinity
   /** Until then snapshots bring what the node had missed when it started, monotonic ms. */
@@ -121,15 +120,13 @@ export class NodeFactsReader implements NodeFacts {
     this.#looking()
   }
 
-  /**
-   * The same as `ready`, for every call and connection: that looks at each group, and so costs more than a message.
-   * Whoever became unready is believed to be ready for a moment.
-   */
+  /** What `ready` has said a moment ago, for every call and connection: that looks at each group, and so costs more than a message. */
   get isReady(): boolean {
     const now = this.#of.clock.monotonic()
-    if (now < this.#readyUntil) return true
+    if (now < this.#last.until) return this.#last.isReady
     const { ready } = this.ready()
-    if (ready) this.#readyUntil = now + readyForMs
+    const restMs = Math.min(restFactor * (this.#of.clock.monotonic() - now), lookEveryMs)
+    this.#last = { isReady: ready, until: now + (ready ? readyForMs : restMs) }
     return ready
   }
 
@@ -184,6 +181,8 @@ export class NodeFactsReader implements NodeFacts {
     if (complaint !== null) reasons.push(complaint)
     // Clients must reach a node with a full disk to read and to delete.
     if (this.#of.space.reason !== null) remarks.push(this.#of.space.reason)
+    // A client that hears this must be let in at once.
+    if (reasons.length === 0 && !this.#last.isReady) this.#last.until = -Infinity
     return { ready: reasons.length === 0, reasons: [...reasons, ...remarks] }
   }
 

@@ -123,7 +123,7 @@ export class NodeRun {
   async untilReady(deadlineMs = readyDeadlineMs): Promise<boolean> {
     const end = performance.now() + deadlineMs
     while (!this.#isClosed && performance.now() < end) {
-      if (this.#node!.facts.ready().ready) return true
+      if (this.#node!.facts.isReady) return true
       await pause(readyLookMs)
     }
     return false

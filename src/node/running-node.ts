@@ -37,7 +37,7 @@ export interface NodeDeps extends System {
 }
 
 export interface RunningNode {
-  readonly facts: NodeFacts
+  readonly facts: NodeFacts & { readonly isReady: boolean }
   readonly administration: Administration
   readonly people: People
   readonly backups: Backups

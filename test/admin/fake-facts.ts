@@ -81,7 +81,12 @@ export function fakeNode(
       calls.push('start')
       if (behaviour.failStart !== undefined) throw behaviour.failStart
       return {
-        facts: fakeFacts(state),
+        facts: {
+          ...fakeFacts(state),
+          get isReady() {
+            return state.readiness.ready
+          },
+        },
         administration: idleAdministration,
         people: {} as People,
         backups: {} as Backups,

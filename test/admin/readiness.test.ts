@@ -92,6 +92,22 @@ test('requests that ask whether the node is ready do not look at all groups each
   expect(facts.isReady).toBe(false)
 })
 
+test('a node that is not ready spends little of its time on looks, however often it is asked', () => {
+  const time = new VirtualTime()
+  let looks = 0
+  const statuses = () => (looks++, time.work(2), well.statuses())
+  const groups = { ...well, statuses, refilling: 1 }
+  const facts = reader({}, { clock: time, groups } as unknown as NodeFactsDeps)
+  for (let ms = 0; ms < 1_000; ms++) {
+    time.advance(1)
+    expect(facts.isReady).toBe(false)
+  }
+  expect(looks).toBeLessThan(15)
+  // Whom /readyz has told that it is ready is let in.
+  groups.refilling = 0
+  expect([facts.ready().ready, facts.isReady]).toEqual([true, true])
+})
+
 test.each([
   ['waits for its turn to come here', [1, 2, 3], [], true],
   ['has moved away, and waits to be removed here', [2, 3, 4], [1, 2, 3], true],
