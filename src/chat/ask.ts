@@ -51,11 +51,8 @@ export type EntityRequest =
   | { readonly kind: 'row-times'; readonly uid: UserId }
   /** p2p: does `uid` want nothing of the other one any more? → boolean */
   | { readonly kind: 'blocks'; readonly uid: UserId }
-  /**
-   * User: the topics in the user's list, without those that the user has left. → TopicName[]. `since`: only those that
-   * came then or later, ms. Owners up to 0.3.24 ignore that.
-   */
-  | { readonly kind: 'list'; readonly since?: number }
+  /** User: the topics in the user's list, without those that the user has left. → TopicName[] */
+  | { readonly kind: 'list' }
   /** User: works with that program from now on, and all nodes of the user learn it. → true */
   | { readonly kind: 'agent'; readonly ua: string }
   /** User: a session has begun that takes the place of others like it, and all sessions on `me` hear of it. → true */

@@ -89,11 +89,8 @@ export class User implements Entity {
         return respond(this.#card())
       case 'row-times':
         return respond(account && { updated: account.updated, touched: 0, online: false })
-      case 'list': {
-        const { since = 0 } = ask
-        const topics = [...list].filter(([, { left, updated }]) => left === 0 && updated >= since)
-        return respond(topics.map(([topic]) => topic))
-      }
+      case 'list':
+        return respond([...list].filter(([, { left }]) => left === 0).map(([topic]) => topic))
       case 'row':
         return respond(account === null ? null : ownRow(account))
       case 'agent':

@@ -56,11 +56,6 @@ export class LostChanges {
     this.#enqueue(change, me)
   }
 
-  /** The user has read a channel, and may be a member of it now. Then its `chn` name is gone. */
-  doubtReader(uid: UserId, topic: TopicName): void {
-    if (!this.#untold.has(keyOf(uid, topic))) this.add({ uid, topic, gone: true, wasReader: true })
-  }
-
   /** The stream has told the user's sessions how it is. */
   forget(uid: UserId, topic: TopicName): void {
     this.#untold.delete(keyOf(uid, topic))
@@ -85,13 +80,8 @@ export class LostChanges {
 
 /** Nothing if the topic says otherwise than the list. Then the list will change again, and that is told. */
 function tell(me: ProxyTopic, { topic, gone, wasReader }: LostChange, row: MeRow | null): void {
-  const goneNews = pres('attached', 'gone', { src: topic, srcChan: wasReader === true })
   if (row === null || row.visits === true) {
-    if (gone) me.receive(goneNews)
-  } else if (wasReader === true && row.chan !== true) {
-    me.receive({ kind: 'list', topic, gone: false }) // the node forgets the old name, too
-    me.receive(goneNews)
-    me.receive(pres('attached', 'acs', { src: topic, dacs: dacsOf(undefined, row.acs) }))
+    if (gone) me.receive(pres('attached', 'gone', { src: topic, srcChan: wasReader === true }))
   } else if (!gone) {
     const about = { src: topic, srcChan: row.chan === true, unlessAttachedTo: topic }
     me.receive(pres('attached', 'acs', { ...about, dacs: dacsOf(undefined, row.acs) }))

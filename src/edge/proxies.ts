@@ -110,8 +110,7 @@ export class Proxies {
       later: (task, why) => this.#later(task, why),
     })
     this.#watches = new Watches({
-      list: async (uid, since) =>
-        (await this.#ask(uid, { kind: 'list', since })) as TopicName[] | undefined,
+      list: async (uid) => (await this.#ask(uid, { kind: 'list' })) as TopicName[] | undefined,
       watch: (topic, watcher, since) => this.#watchCalls.watch(this.#proxy(topic), watcher, since),
       unwatch: (topic, uid) => this.#unwatch(topic, uid),
       isWatching,
@@ -242,7 +241,8 @@ export class Proxies {
     if (me?.sessions.has(from.sid) !== true) return ready() // it went away while the owner let it in
     me.known.confirm(from.uid, 0, ts)
     const isHidden = (want & given & P) === 0
-    const withinMs = Math.max(0, Math.min(maxWatchMs, (until - this.#clock.monotonic()) / 2))
+    const left = until - this.#clock.monotonic()
+    const withinMs = Math.max(0, Math.min(maxWatchMs, left / 2))
     this.#watches.arrive(from, { isAlone: isAnother !== true, isHidden, ts }, withinMs, ready)
   }
 

@@ -46,8 +46,8 @@ interface Watching {
 }
 
 export interface WatchesDeps {
-  /** Reads the names in the user's list that came at `since` or later, ms. Undefined if they are not available now. */
-  list(uid: UserId, since: number): Promise<readonly TopicName[] | undefined>
+  /** Reads the names in the user's list. Undefined if they are not available now. */
+  list(uid: UserId): Promise<readonly TopicName[] | undefined>
   /**
    * Tells the topic's owner. {@link Watches.known} is called when it has confirmed. If the topic's latest
    * message came at `since` or later, the user is told about it, ms.
@@ -59,7 +59,7 @@ export interface WatchesDeps {
   /** Tells all nodes of the user that the user works with that program. */
   agent(uid: UserId, userAgent: string): void
   after(ms: number, task: () => void): void
-  readonly lostChanges: Pick<LostChanges, 'add' | 'doubtReader' | 'forget'>
+  readonly lostChanges: Pick<LostChanges, 'add' | 'forget'>
 }
 
 /**
@@ -195,14 +195,10 @@ export class Watches {
     const changed = new Set<TopicName>()
     watching.changed = changed
     const again = (): void => this.#deps.after(listRetryMs, () => this.again(uid))
-    // A reader who is made a member leaves the list and enters it again. Only the time shows that.
-    const newer = watching.channels === null ? [] : this.#deps.list(uid, watching.since)
-    Promise.all([this.#deps.list(uid, 0), newer]).then(([topics, latest]) => {
+    this.#deps.list(uid).then((topics) => {
       if (watching.changed !== changed) return // the list is being read again
-      if (topics === undefined || latest === undefined) return again()
-      for (const topic of latest)
-        if (watching.channels?.has(topic) === true) this.#deps.lostChanges.doubtReader(uid, topic)
-      this.#listed(uid, watching, new Set(topics), changed)
+      if (topics === undefined) again()
+      else this.#listed(uid, watching, new Set(topics), changed)
     }, again)
   }
 

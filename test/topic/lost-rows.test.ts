@@ -134,36 +134,14 @@ test('a reader of a channel hears of its name, and as ever of no mark', async ()
   expect(told()).toEqual([{ topic: 'me', src: chn, what: 'upd' }])
 })
 
-test.for(['the user', 'the channel', 'both', 'neither'])(
-  'a reader who is made a member is told the other name once, if news of %s were lost',
-  async (lost) => {
-    const { world, anna, ben, app, channel, chn } = await channelScene()
-    if (lost === 'the user' || lost === 'neither') world.groupOf(channel).elect(2)
-    if (lost === 'the channel' || lost === 'neither') world.groupOf(ben.uid).elect(2)
-    await world.settle()
-    await unheard(world, () => anna.ask(channel, { kind: 'set', sub: { user: ben.uid } }))
-    await unheard(world, async () => {})
-    world.groupOf(ben.uid).elect(1)
-    await world.settle()
-    expect(app.pres('gone')).toEqual([{ topic: 'me', src: chn, what: 'gone' }])
-    expect(app.pres('acs')).toContainEqual(expect.objectContaining({ topic: 'me', src: channel }))
-  },
-)
-
-test('who still reads is told nothing, and only channels that came during the session are asked', async () => {
-  const { world, app, channel } = await channelScene()
-  const post = world.post.bind(world)
-  const asked: string[] = []
-  world.post = (from, to, m) => {
-    if (from === 3 && m[0] === topicKinds.entityRequest && m[3].kind === 'row') asked.push(m[2])
-    return post(from, to, m)
-  }
-  await unheard(world, async () => {})
-  app.gone()
-  const later = app.beside('later')
-  await later.me()
-  await unheard(world, async () => {})
-  expect(asked).toEqual([channel])
-  for (const client of [app, later])
-    expect([client.pres('gone'), client.pres('acs')]).toEqual([[], []])
+test('a reader who is made a member while their list has no owner hears one `gone`', async () => {
+  const { world, anna, ben, app, channel, chn } = await channelScene()
+  const own = world.groupOf(ben.uid)
+  own.commits = false
+  await anna.ask(channel, { kind: 'set', sub: { user: ben.uid } })
+  await world.settle()
+  own.commits = true
+  own.elect(2)
+  await world.settle(10_000)
+  expect(app.pres('gone')).toEqual([{ topic: 'me', src: chn, what: 'gone' }])
 })

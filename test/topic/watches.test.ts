@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { Subscriber } from '../../src/edge/topics.ts'
 import { topicsPerTurn, Watches } from '../../src/edge/watches.ts'
@@ -26,7 +25,7 @@ async function arrived() {
     unwatch: (topic) => void told.delete(topic),
     isWatching: (_uid, topic) => told.has(topic),
     agent() {},
-    lostChanges: { add: (change) => void lost.push(change), doubtReader() {}, forget() {} },
+    lostChanges: { add: (change) => void lost.push(change), forget() {} },
     after: (ms, task) => void (ms === 1 && later.push(task)),
   })
   const session = { uid: anna, sid: 's', userAgent: 'a', isBackground: false } as Subscriber
@@ -36,7 +35,7 @@ async function arrived() {
     4_000,
     () => (state.isReady = true),
   )
-  await setImmediate()
+  await Promise.resolve()
   const finish = (): void => {
     while (later.length > 0) later.shift()?.()
   }
@@ -58,7 +57,7 @@ test('very many topics are watched over several turns, and the session is ready 
 test('if the list has to be read again meanwhile, the others still tell what came since the user did', async () => {
   const { watches, sinces, told, lost, finish } = await arrived()
   watches.again(anna)
-  await setImmediate()
+  await Promise.resolve()
   finish()
   expect([told.size, [...sinces], lost]).toEqual([topics.length, [0], []])
 })
