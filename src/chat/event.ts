@@ -125,8 +125,6 @@ export interface PresEvent {
   readonly ua?: string
   /** Of an `upd` on `me`: when it happened, ms. Only edges see it. Owners up to 0.3.24 do not say it. */
   readonly at?: number
-  /** An edge has made this `read` or `upd`, because it may have missed one. It is dropped if that has come meanwhile. */
-  readonly isRepeat?: true
   /** Who did it. Left out for that user, or if it equals src. */
   readonly act?: UserId
   /** Whom it is about. Left out for that user, or if it equals src. */

@@ -114,8 +114,7 @@ export class FanOut {
   }
 
   pres(event: PresEvent): void {
-    const isOfRow = event.what === 'read' || event.at !== undefined
-    if (isOfRow && !this.#topic.known.follow(event) && event.isRepeat === true) return
+    this.#topic.known.follow(event)
     if (event.to === 'watchers') return this.presToWatchers(event)
     if (event.delseq !== undefined) this.#noteDeletion(event, event.delseq)
     this.#toAttached(event, event.onlyUser)

@@ -32,17 +32,15 @@ export class KnownWatchers {
     return this.#confirmed?.get(uid) ?? null
   }
 
-  /** Takes note of a `read` or an `upd` that is passed on. False if everybody knew it. */
-  follow({ what, seq = 0, at = 0, onlyUser, exceptUser }: PresEvent): boolean {
-    const [field, value] = what === 'read' ? (['read', seq] as const) : (['described', at] as const)
-    let isNews = false
+  /** Takes note of news that is passed on, if it is a `read` or an `upd`. */
+  follow({ what, seq = 0, at, onlyUser, exceptUser }: PresEvent): void {
+    if (what !== 'read' && at === undefined) return
     for (const uid of onlyUser === undefined ? (this.#confirmed?.keys() ?? []) : [onlyUser]) {
       const row = this.rowOf(uid)
-      if (row === null || uid === exceptUser || row[field] >= value) continue
-      row[field] = value
-      isNews = true
+      if (row === null || uid === exceptUser) continue
+      if (at === undefined) row.read = Math.max(row.read, seq)
+      else row.described = Math.max(row.described, at)
     }
-    return isNews
   }
 
   /** Takes note that the user is told `on` or `off`. Returns false if it is what they were told last. */

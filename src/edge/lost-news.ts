@@ -26,7 +26,7 @@ function tellRow(proxy: ProxyTopic, modes: MemberModes): void {
   const [uid, , , , isReader, , read = 0, at = 0] = modes
   const known = proxy.known.rowOf(uid)
   if (known === null) return
-  const whom = { onlyUser: uid, evenAttached: true, needs: J, isRepeat: true } as const
+  const whom = { onlyUser: uid, evenAttached: true, needs: J } as const
   if (at > known.described) {
     const isMe = kindOf(proxy.name) === 'me'
     const about = isMe ? ({ src: 'me' } as const) : {}

@@ -99,7 +99,7 @@ test('a message that is deleted meanwhile no longer counts as unread', async () 
   await change()
   await ben.ask(group, { kind: 'del', what: 'msg', hard: true, delseq: [{ low: 1, hi: 2 }] })
   await world.settle(8_000)
-  expect(anna.pres('read')).toHaveLength(1)
+  expect(anna.pres('read').at(-1)).toMatchObject({ src: group, seq: 1 })
 })
 
 test('after a broken link the node hears who has come and gone before its report', async () => {

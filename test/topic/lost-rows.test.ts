@@ -55,6 +55,15 @@ test.for(kinds.flatMap((kind) => ways.map((way) => [kind[0], way, kind[1]] as co
   },
 )
 
+test('so is a session that changes its own note before the report is answered', async () => {
+  const { world, app, change, told } = await scene()
+  await unheard(world, async () => {
+    await change('a name of the group', 'lost')
+    app.send(group, { kind: 'set', desc: { private: { note: 'mine' } } })
+  })
+  expect(told()).toEqual([{ topic: 'me', src: group, what: 'upd' }])
+})
+
 test.for(ways)('a missed read mark is told once, behind the messages, when %s', async (way) => {
   const { world, app, publish, read } = await scene()
   await unheard(world, () => publish().then(() => read(3)), way)
