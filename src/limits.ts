@@ -129,6 +129,8 @@ export class FairQueue<Key> {
   readonly #gauge: Gauge
   /** In the order of their turns. */
   readonly #lines = new Map<Key, Line>()
+  /** It never reaches the end. A new one for each task would step over all that were deleted: thousands, in a crowd. */
+  readonly #turns = this.#lines.entries()
   #running = 0
   #waiting = 0
   #isStarting = false
@@ -166,9 +168,7 @@ export class FairQueue<Key> {
   }
 
   #startNext(): void {
-    const first = this.#lines.entries().next().value
-    if (first === undefined) return
-    const [key, line] = first
+    const [key, line] = this.#turns.next().value as [Key, Line]
     const task = line.tasks[line.begun++] as Task
     this.#lines.delete(key)
     if (line.begun < line.tasks.length) this.#lines.set(key, line)
