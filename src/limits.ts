@@ -16,6 +16,11 @@ export const limits = {
    */
   requestDeadlineMs: 4_000,
   /**
+   * How long a request waits in a line at its owner, ms. Above: 503 queue-full. While more come than are served, each waits
+   * about that long. So it must leave time for the work and the ways, or every answer would come just too late.
+   */
+  maxWaitAtOwnerMs: 3_000,
+  /**
    * Requests of one session that have no answer yet. Above: the node stops reading its socket until
    * answers leave.
    */

@@ -105,13 +105,13 @@ export class OwnerReads {
     })
   }
 
-  /** The same read, when it is its turn. Null: that took so long that the edge has given up. */
+  /** The same read, when it is its turn. Null: that took so long that the edge is about to give up. */
   #inTurn(
     line: FairQueue<TopicName>,
     topic: TopicName,
     find: Find<PastPage>,
   ): Find<PastPage | null> {
-    const until = this.#clock.monotonic() + limits.requestDeadlineMs
+    const until = this.#clock.monotonic() + limits.maxWaitAtOwnerMs
     return async (rows) => {
       const done = await new Promise<EndTask>((begin) => line.add(topic, begin))
       try {

@@ -60,7 +60,7 @@ test('what waits is certainly not done if the term ends, or if it has waited too
   const it = await slow()
   for (const name of names(3)) it.ask(name, getDesc)
   it.ask('late', publish(1))
-  it.time.advance(limits.requestDeadlineMs + 1, true)
+  it.time.advance(limits.requestDeadlineMs - 500, true) // too late for a commit and an answer
   expect(it.sent.splice(0)).toEqual(['late queue-full'])
 
   for (const name of names(3)) it.ask(name, getDesc)

@@ -107,6 +107,31 @@ test.each([
   expect(a.answer(ids[0]!)).toMatchObject({ code: 208 })
 })
 
+test('an owner that is asked for twice the pages that it can read goes on to serve in time', async () => {
+  const world = await new World(2).start(1)
+  await account(world, 1, anna, anna)
+  const a = new Client(world, 2, anna, 'sa')
+  const group = grpTopic(9, 1)
+  await a.ask(group, { kind: 'sub', create: 'grp' })
+  a.publish(group, 'tea')
+  await world.settle()
+  const { rows } = world.node(1).partition(world.groupOf(group).id)
+  const history = rows.history.bind(rows)
+  rows.history = async (...asked) => {
+    await new Promise<void>((go) => world.time.after(400, go))
+    return history(...asked)
+  }
+  const readers = Array.from({ length: 8 }, (_, n) => a.beside(`reader ${n}`))
+  for (const reader of readers) await reader.sub(group)
+  for (let step = 0; step < 140; step++) {
+    if (step === 100) for (const { got } of readers) got.length = 0
+    for (const reader of readers) reader.send(group, { kind: 'get', query: { what: ['data'] } })
+    await world.settle(90)
+  }
+  const served = readers.flatMap(({ got }) => got).filter(({ ctrl }) => ctrl?.code === 208)
+  expect(served.length).toBeGreaterThan(9 * maxPages) // it reads ten times in these 4 s
+})
+
 test('every part of a request to `fnd` is carried out, whether the node or the owner has it', async () => {
   const world = await new World(2).start(1)
   await account(world, 1, anna, anna)
