@@ -41,6 +41,10 @@ export class LoginBackoff {
     return failures === undefined || nowMs >= failures.until
   }
 
+  hasFailed(address: string, login: string): boolean {
+    return this.#failures.has(`${address}|${login}`)
+  }
+
   /** A password is being checked. Once there is a pause, no second one is checked beside it. */
   began(address: string, login: string, nowMs: number): void {
     const pair = `${address}|${login}`

@@ -22,6 +22,11 @@ const maxGuessesWaiting = 8
  */
 const maxWaitMs = 3_500
 /**
+ * One that has waited this long gives way to younger ones, ms. Otherwise, while more come than are hashed, each would begin just
+ * before `maxWaitMs`, and end too late for its request.
+ */
+const lateMs = 1_500
+/**
  * On a busy machine a low priority gets next to no time, and people may share their address with a flood. So of the derivations
  * that have waited this long, one in each such time gets the priority of the node, ms.
  */
@@ -163,7 +168,8 @@ export class PasswordQueue {
   /** False: no such thread is free, or no such job may run. */
   #start(priority: HashPriority, now: number, isWanted: (job: Job) => boolean): boolean {
     if (this.#freeThreads[priority] === 0) return false
-    const job = this.#pick((it) => isWanted(it) && !this.#mustRest(it, now))
+    const mayRun = (it: Job): boolean => isWanted(it) && !this.#mustRest(it, now)
+    const job = this.#pick((it) => mayRun(it) && !this.#isLate(it, now)) ?? this.#pick(mayRun)
     if (job === undefined) return false
     this.#freeThreads[priority]--
     void job.run(priority).finally(() => {
@@ -221,6 +227,12 @@ export class PasswordQueue {
       }
       if (line.length === 0) this.#lines.delete(address)
     }
+  }
+
+  /** Guesses that wait for a pause keep their order: one of them may be that of the login's owner. */
+  #isLate({ since, guess }: Job, now: number): boolean {
+    if (now - since <= lateMs) return false
+    return guess === null || !this.#backoff.hasFailed(guess.address, guess.login)
   }
 
   #mustRest({ guess }: Job, now: number): boolean {

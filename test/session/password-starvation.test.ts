@@ -39,6 +39,7 @@ function busyNode(hashMs = 0) {
   })
   const hashed: string[] = []
   return {
+    time,
     queue,
     speed,
     pressure,
@@ -161,4 +162,34 @@ test('a login name whose password is lost takes as long as any other', async () 
   expect(answered).not.toHaveBeenCalled()
   await node.pass(100)
   expect(answered).toHaveBeenCalled()
+})
+
+test('while more passwords come than can be hashed, those that are hashed have time left', async () => {
+  const node = busyNode(100)
+  const tookMs: number[] = []
+  for (let step = 0; step < 150; step++) {
+    if (step === 100) tookMs.length = 0
+    for (let n = 0; n < 6; n++) {
+      const guess = { address: `home ${step} ${n}`, login: 'ben', password: '' }
+      const began = node.time.now()
+      const done = n % 2 ? node.queue.hash('secret', guess.address) : node.queue.check(guess, '')
+      void done.then((it) => {
+        if (it !== undefined && it !== 'queue-full') tookMs.push(node.time.now() - began)
+      })
+    }
+    await node.pass(100)
+    for (const end of starved.splice(0)) end()
+  }
+  expect(tookMs.length).toBeGreaterThanOrEqual(100)
+  expect(Math.max(...tookMs)).toBeLessThan(2_500)
+})
+
+test('a burst is still hashed to its end', async () => {
+  const node = busyNode(100)
+  for (let n = 0; n < 80; n++) node.signUp(`home ${n}`)
+  for (let step = 0; step < 35; step++) {
+    await node.pass(100)
+    for (const end of starved.splice(0)) end()
+  }
+  expect(node.hashed).toHaveLength(80)
 })
