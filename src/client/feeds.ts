@@ -1,4 +1,3 @@
-import { sometimes } from '../assert.ts'
 import type { LiveSession } from './live-session.ts'
 import { isFinal, outcomeOf, type CallOutcome } from './outcome.ts'
 import type { Ctrl, Data, Meta, ServerObject } from './protocol.ts'
@@ -108,40 +107,44 @@ export class Feeds {
     }
     const extra = { cursor: place ?? beyondAll, ...(wasAttached && { attachOnly: true }) }
     subscription.isAttaching = true
-    this.#session.request('sub', body, { extra }, ({ outcome }) => {
-      subscription.isAttaching = false
-      if (outcome.kind !== 'ok' || !this.#isOpen(subscription)) {
-        done(outcome)
-        return
-      }
-      this.#rename(subscription, outcome.topic ?? topic)
-      subscription.isAttached = true
-      const { seq } = outcome.params
-      if (place !== null && typeof seq === 'number') {
-        subscription.resumed(seq, place)
-        subscription.wasAttached = true
-        handlers.attached?.(outcome)
-        return done(outcome)
-      }
-      if (typeof seq === 'number') subscription.learnSeq(seq)
-      this.#learnSeq(subscription, (known) => {
-        if (known) {
+    this.#session.request(
+      'sub',
+      body,
+      { extra, ...(wasAttached && { timeoutMs: reattachMs }) },
+      ({ outcome }) => {
+        subscription.isAttaching = false
+        if (outcome.kind !== 'ok' || !this.#isOpen(subscription)) {
+          done(outcome)
+          return
+        }
+        this.#rename(subscription, outcome.topic ?? topic)
+        subscription.isAttached = true
+        const { seq } = outcome.params
+        if (place !== null && typeof seq === 'number') {
+          subscription.resumed(seq, place)
           subscription.wasAttached = true
           handlers.attached?.(outcome)
-          this.#fetch(subscription)
+          return done(outcome)
         }
-        done(known ? outcome : { kind: 'unknown', code: outcome.code, text: 'seq not known' })
-      })
-    })
+        if (typeof seq === 'number') subscription.learnSeq(seq)
+        this.#learnSeq(subscription, (known) => {
+          if (known) {
+            subscription.wasAttached = true
+            handlers.attached?.(outcome)
+            this.#fetch(subscription)
+          }
+          done(known ? outcome : { kind: 'unknown', code: outcome.code, text: 'seq not known' })
+        })
+      },
+    )
   }
 
-  #reattach(subscription: Subscription): void {
+  #reattach(subscription: Subscription, pauseMs?: number): void {
     if (subscription.isAttached || subscription.isAttaching) return
-    sometimes(true, 'client: attached anew after a reconnect')
     this.#attach(subscription, (outcome) => {
       if (outcome.kind === 'ok') return
       if (isFinal(outcome)) this.end(subscription, outcome)
-      else this.#later(subscription, () => this.#reattach(subscription))
+      else this.#later(subscription, (next) => this.#reattach(subscription, next), pauseMs)
     })
   }
 
@@ -175,7 +178,7 @@ export class Feeds {
   }
 
   /** Asks history for the next hole, unless there is none or a fetch is under way. */
-  #fetch(subscription: Subscription): void {
+  #fetch(subscription: Subscription, pauseMs?: number): void {
     const span = subscription.nextFetch()
     if (span === null) return
     const { topic } = subscription
@@ -185,7 +188,7 @@ export class Feeds {
       if (!subscription.fetched(span, outcome.kind === 'ok')) return
       if (outcome.kind === 'ok') this.#fetch(subscription)
       else if (isFinal(outcome)) this.end(subscription, outcome)
-      else this.#later(subscription, () => this.#fetch(subscription))
+      else this.#later(subscription, (next) => this.#fetch(subscription, next), pauseMs)
     })
   }
 
@@ -204,11 +207,12 @@ export class Feeds {
 
   /**
    * Tries again after a pause, unless the subscription is over by then or a reconnect attaches it
-   * anyway.
+   * anyway. `again` gets the pause for the time after.
    */
-  #later(subscription: Subscription, again: () => void): void {
-    this.#deps.timers.after(retryMs, () => {
-      if (this.#isOpen(subscription) && this.#session.state === 'ready') again()
+  #later(subscription: Subscription, again: (nextMs: number) => void, pauseMs = retryMs): void {
+    this.#deps.timers.after(pauseMs, () => {
+      if (this.#isOpen(subscription) && this.#session.state === 'ready')
+        again(Math.min(2 * pauseMs, maxRetryMs))
     })
   }
 
@@ -220,8 +224,15 @@ export class Feeds {
   }
 }
 
-/** Pause before repeating a request that the server could not answer, ms. */
+/** Pause before repeating a request that the server could not answer, ms. It doubles with each failure. */
 const retryMs = 200
+const maxRetryMs = 3_200
+
+/**
+ * The deadline of a `{sub}` that attaches again, ms. The node takes them one after the other, so with many topics the last ones
+ * wait long. A repetition would only stand behind them, and be late, too.
+ */
+const reattachMs = 600_000
 
 /** A cursor for which the server sends only new messages, and says behind which seq they begin. */
 const beyondAll = 2 ** 53 - 1

@@ -1,4 +1,3 @@
-import { sometimes } from '../assert.ts'
 import type { Cancel } from '../ports.ts'
 import { clientProtocol } from '../wire/versions.ts'
 import { Connection, keyRefused, nothingHeard } from './connection.ts'
@@ -274,7 +273,6 @@ export class LiveSession {
     }
     this.#direct('login', secretFields(secret), undefined, ({ outcome }) => {
       if (outcome.kind === 'ok' && outcome.code < 300) {
-        sometimes(true, 'client: logged in again after a reconnect')
         this.keepLogin(outcome, null)
         this.#becomeReady()
       } else if (!isFinal(outcome)) {

@@ -32,20 +32,22 @@ const line = vi.hoisted(() => {
 
   function answersTo(text: string): string[] {
     if (text === '1') return ['0']
-    const { hi, pub, get } = JSON.parse(text) as Record<string, { id: string } | undefined>
-    if (pub !== undefined) state.copies++
-    const ctrl = { id: (hi ?? pub ?? get)?.id, code: 200, text: 'ok', params: { seq: 1 } }
+    const { hi, pub, get, sub } = JSON.parse(text) as Record<string, { id: string } | undefined>
+    if ((pub ?? sub) !== undefined) state.copies++
+    const code = sub === undefined ? 200 : state.subCode
+    const ctrl = { id: (hi ?? pub ?? get ?? sub)?.id, code, text: 'ok', params: { seq: 1 } }
     const data = { topic: 'slf', seq: 1, content: 'x'.repeat(131_000) }
     return [...(get === undefined ? [] : [{ data }]), { ctrl }].map((it) => JSON.stringify(it))
   }
 
-  const state = { Socket, copies: 0 }
+  const state = { Socket, copies: 0, subCode: 200 }
   return state
 })
 vi.mock('ws', () => ({ default: line.Socket }))
 
 beforeEach(() => {
   line.copies = 0
+  line.subCode = 200
   vi.useFakeTimers()
 })
 afterEach(() => void vi.useRealTimers())
@@ -83,4 +85,33 @@ test('the largest message comes in, if each new connection asks for it', async (
   void client.connect()
   await vi.advanceTimersByTimeAsync(120_000)
   expect(isThere).toBe(true)
+})
+
+/** A client that reads so many topics loses its connection. Returns how many of them it has attached again. */
+async function attachedAgain(topics: number, subCode: number): Promise<number> {
+  const client = new FlotillaClient({ addresses: ['node:1'] })
+  onTestFinished(() => client.close())
+  void client.connect()
+  await vi.advanceTimersByTimeAsync(10_000)
+  let attached = 0
+  for (let n = 0; n < topics; n++) {
+    void client.subscribe(`grp${n}`, { since: 1, attached: () => attached++ })
+    await vi.advanceTimersByTimeAsync(100)
+  }
+  await vi.advanceTimersByTimeAsync(5_000)
+  attached = 0
+  Object.assign(line, { copies: 0, subCode })
+  client.reconnect()
+  await vi.advanceTimersByTimeAsync(120_000)
+  return attached
+}
+
+test('topics whose attaching takes longer than one request may are all attached again, each by one request', async () => {
+  expect([await attachedAgain(500, 200), line.copies]).toEqual([500, 500])
+})
+
+test('a node that refuses to attach again is asked less and less often', async () => {
+  await attachedAgain(1, 503)
+  expect(line.copies).toBeGreaterThan(20)
+  expect(line.copies).toBeLessThan(30)
 })
