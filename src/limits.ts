@@ -146,6 +146,15 @@ export class FairQueue<Key> {
     this.#gauge = gauge
   }
 
+  get waiting(): number {
+    return this.#waiting
+  }
+
+  /** True if one more task would wait. */
+  get isFull(): boolean {
+    return this.#running >= this.#maxRunning
+  }
+
   add(key: Key, task: Task): void {
     const line = this.#lines.get(key)
     if (line === undefined) this.#lines.set(key, { tasks: [task], begun: 0 })

@@ -8,7 +8,7 @@ import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { Metrics, Timers } from '../ports.ts'
+import type { Clock, Metrics, Timers } from '../ports.ts'
 import { payerOf } from './addressee.ts'
 import type { Calls } from './calls.ts'
 import type { Cards } from './cards.ts'
@@ -16,6 +16,7 @@ import type { AskEntity } from './cards.ts'
 import { PageFrames } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import { ListFrames } from './list-frames.ts'
+import { ListTurns } from './list-turns.ts'
 import { LongAnswers } from './long-answers.ts'
 import type { Steps } from './long-answers.ts'
 import { inOrder, meList } from './me-list.ts'
@@ -43,6 +44,8 @@ export interface Answer {
   readonly ts: number
   /** The deadline for the first part of it, monotonic ms. */
   readonly until: number
+  /** The client has its answer, and this is what it asked for besides. */
+  readonly isAnswered: boolean
   /** What was asked for, if that is a search for words or for a time. */
   readonly search?: GetQuery['data'] | undefined
   /** Says which messages were deleted since the request. */
@@ -55,6 +58,7 @@ export interface AnsweringDeps {
   readonly ask: AskEntity
   readonly calls: Calls
   readonly proxies: Pick<Proxies, 'get'>
+  readonly clock: Clock
   readonly timers: Timers
   readonly metrics: Metrics
   readonly debts: WorkDebts
@@ -81,10 +85,12 @@ const noMessages: ReadAnswer = { parts: [], page: null }
 export class Answering {
   readonly #deps: AnsweringDeps
   readonly #long: LongAnswers
+  readonly #lists: ListTurns
 
   constructor(deps: AnsweringDeps) {
     this.#deps = deps
     this.#long = new LongAnswers(deps.metrics, deps.debts)
+    this.#lists = new ListTurns(deps)
   }
 
   /** True if the session has so many open answers that it must wait for one of them. */
@@ -230,7 +236,7 @@ export class Answering {
     yield [unreachable(to, ts)]
   }
 
-  async *#list({ reader, to, ts, until }: Answer, part: ListPart): Steps {
+  async *#list({ reader, to, ts, ...time }: Answer, part: ListPart): Steps {
     const { cards, ask, debts } = this.#deps
     const { uid } = reader.subscriber
     const payer = payerOf(reader.subscriber)
@@ -239,8 +245,9 @@ export class Answering {
     const frames = new ListFrames(to, ts)
     let failed = 0
     const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
-    const list = neededList(reader.subscriber, part)
-    for await (const rows of meList(list, { uid, payer, cards, ask, offline }, until)) {
+    const list = (until: number) =>
+      meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline }, until)
+    for await (const rows of this.#lists.inTurn(reader.subscriber, time, list)) {
       if (rows !== undefined) {
         failed = 0
         yield frames.add(readable(reader.subscriber, rows))

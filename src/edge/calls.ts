@@ -140,6 +140,11 @@ export class Calls {
     return this.#lanes[partition]?.owner ?? 0
   }
 
+  /** True if a call waits for a partition whose owner is unknown. */
+  get lacksOwner(): boolean {
+    return this.#lanes.some(({ owner, open }) => owner === 0 && open > 0)
+  }
+
   termOf(partition: GroupId): Term {
     return this.#lanes[partition]?.term ?? 0
   }

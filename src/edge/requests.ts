@@ -291,15 +291,17 @@ export class Requests {
     if (detach) this.#proxies.expelled(from.sid, request.topic)
     if (rest.length === 0) return done()
     // Later requests need not wait for the lists of a `{sub}`, unless too many answers are open.
-    const isEarly = request.command.kind === 'sub' && !this.#answering.isCrowded(from.sid)
+    const isAnswered = request.command.kind === 'sub'
+    const isEarly = isAnswered && !this.#answering.isCrowded(from.sid)
     // But a session that ends when all is answered must wait for them.
     const written = isEarly ? from.begin?.(false, false) : done
     if (isEarly) done()
     const { topic, asChan } = request
     const reader = { topic, partition: partitionOf(topic, this.#count), asChan, subscriber: from }
+    const search = searchOf(request.command)
     this.#answering
       .writeRest(
-        { reader, to, ts, until, search: searchOf(request.command), isDeleted: awaited?.isDeleted },
+        { reader, to, ts, until, isAnswered, search, isDeleted: awaited?.isDeleted },
         rest,
         () => awaited?.page ?? nothing,
       )

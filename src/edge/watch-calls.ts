@@ -12,9 +12,9 @@ import type { ProxyTopic } from './proxy-topic.ts'
 
 /**
  * Calls of one node that tell owners who watches their topics. Above: they wait, and users take turns.
- * A user may have thousands of topics, and other requests need calls, too (`maxCalls`).
+ * When a crowd comes back, every other call stands behind these, and each may need rows from the disk.
  */
-export const maxWatchCalls = 10_000
+export const maxWatchCalls = 1_000
 
 export interface WatchCallsDeps {
   readonly calls: Calls
@@ -60,7 +60,9 @@ export class WatchCalls {
     const key = keyOf(uid, proxy)
     const before = this.#waiting.get(key)
     const earlier = before?.proxy === proxy ? before : undefined
-    const watcher: Watcher = earlier?.watcher[3] === true ? [uid, ua, visibility, true] : latest
+    // The user's list may overtake a call that waits. Then the owner must say who has come since.
+    const isNew = earlier?.watcher[3] === true || this.#queue.isFull
+    const watcher: Watcher = isNew ? [uid, ua, visibility, true] : latest
     proxy.watch(watcher)
     this.#waiting.set(key, { proxy, watcher, since: since ?? earlier?.since })
     if (before === undefined) this.#enqueue(uid, key)

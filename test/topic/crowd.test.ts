@@ -1,0 +1,159 @@
+import { expect, test } from 'vitest'
+import type { Command } from '../../src/chat/command.ts'
+import { maxLists } from '../../src/edge/list-turns.ts'
+import { maxWatchCalls } from '../../src/edge/watch-calls.ts'
+import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { limits } from '../../src/limits.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { account, Client, World } from './world.ts'
+
+const upTo = (n: number) => Array.from({ length: n }, (_, i) => i + 1)
+const subMe: Command = { kind: 'sub', get: { what: ['sub'] } }
+const getList: Command = { kind: 'get', query: { what: ['sub'] } }
+
+const [anna, bot] = [userIdFromHalves(3, 1), userIdFromHalves(3, 2)]
+const me = meTopic(anna)
+
+/** Each session asks for a list of its own, so those of one user can stand for a crowd. */
+async function crowdOf(sessions: number, groups: number) {
+  const world = await new World(3).start(1)
+  await account(world, 1, anna, anna)
+  const first = new Client(world, 1, anna, 'first')
+  for (const n of upTo(groups)) first.send(grpTopic(9, n), { kind: 'sub', create: 'grp' })
+  await world.settle()
+  return { world, crowd: upTo(sessions).map((n) => new Client(world, 2, anna, `s${n}`)) }
+}
+
+async function attach(world: World, crowd: readonly Client[]): Promise<void> {
+  for (const client of crowd) client.send(me, { kind: 'sub' })
+  await world.settle()
+}
+
+/** From now on the owner takes 500 messages a second from the edge, in their order. Counts the questions for lists. */
+function slowOwner(world: World): { questions: number } {
+  const post = world.post.bind(world)
+  const waiting: (() => unknown)[] = []
+  const count = { questions: 0 }
+  world.post = (from, to, m) => {
+    if (from !== 2) return post(from, to, m)
+    if (m[0] === topicKinds.entityRequest && m[3].kind.startsWith('row')) count.questions++
+    return waiting.push(() => post(from, to, m)) > 0
+  }
+  world.time.every(10, () => waiting.splice(0, 5).forEach((arrive) => arrive()))
+  return count
+}
+
+const rowsOf = ({ got }: Client): number => got.flatMap(({ meta }) => meta?.sub ?? []).length
+
+test('a crowd that comes back at once gets all its lists, and nothing is asked twice', async () => {
+  const { world, crowd } = await crowdOf(250, 8)
+  const owner = slowOwner(world)
+  for (const client of crowd) client.send(me, subMe)
+  await world.settle(10_000)
+  expect(crowd.filter((client) => rowsOf(client) === 8).length).toBe(250)
+  expect(owner.questions).toBe(250 * 8 * 2)
+})
+
+test('of a crowd that asks for its lists, each gets it in time or is refused at no cost', async () => {
+  const { world, crowd } = await crowdOf(250, 8)
+  await attach(world, crowd)
+  const owner = slowOwner(world)
+  const ids = crowd.map((client) => client.send(me, getList))
+  await world.settle(limits.requestDeadlineMs)
+  const served = crowd.filter((client) => rowsOf(client) === 8).length
+  const refused = crowd.filter((client, i) => client.answer(ids[i]!)?.code === 503).length
+  expect(served).toBeGreaterThanOrEqual(2 * maxLists)
+  expect(served + refused).toBe(250)
+  expect(owner.questions).toBe(served * 8 * 2)
+})
+
+test('the lists of a crowd outlast owners that are slow for longer than a request may take', async () => {
+  const { world, crowd } = await crowdOf(maxLists + 1, 2)
+  const post = world.post.bind(world)
+  const until = world.time.now() + 6_000
+  world.post = (from, to, m) => {
+    if (m[0] !== topicKinds.entityRequest || m[3].kind !== 'row-times') return post(from, to, m)
+    world.time.after(Math.max(0, until - world.time.now()), () => post(from, to, m))
+    return true
+  }
+  for (const client of crowd) client.send(me, subMe)
+  await world.settle(7_000)
+  expect(crowd.filter((client) => rowsOf(client) !== 2).length).toBe(0)
+})
+
+test('who has gone while the list waited causes no questions', async () => {
+  const { world, crowd } = await crowdOf(3 * maxLists, 2)
+  await attach(world, crowd)
+  const owner = slowOwner(world)
+  for (const client of crowd) client.send(me, getList)
+  await world.settle(200) // the owner has answered each, and no question yet
+  for (const client of crowd) client.gone()
+  await world.settle(2_000)
+  expect(owner.questions).toBe(maxLists * 2 * 2)
+})
+
+test('lists that wait for a lost owner do not hold up the others until their deadline', async () => {
+  const { world, crowd } = await crowdOf(maxLists, 8)
+  const lost = world.groups
+    .slice(1)
+    .find((it) => ![anna, bot].some((uid) => world.groupOf(uid) === it))!
+  await account(world, 1, bot, bot)
+  const other = new Client(world, 2, bot, 'bot')
+  await other.me()
+  await attach(world, crowd)
+  lost.elect(3)
+  await world.settle()
+  world.kill(3)
+  for (const client of crowd) client.send(me, getList)
+  await world.settle()
+  const id = other.send(meTopic(bot), getList)
+  await world.settle(500)
+  expect(crowd.filter((client) => rowsOf(client) > 0)).toEqual([])
+  expect(other.answer(id)).toMatchObject({ code: 204 })
+})
+
+test('a login is answered in time while the owner is told what a crowd watches', async () => {
+  const { world } = await crowdOf(0, 0)
+  await account(world, 1, bot, bot)
+  const post = world.post.bind(world)
+  const topics = upTo(3_000).map((n) => grpTopic(8, n))
+  world.post = (from, to, m) =>
+    m[0] === topicKinds.entityRequest && m[3].kind === 'list'
+      ? post(to, from, [topicKinds.entityResponse, m[1], topics])
+      : post(from, to, m)
+  new Client(world, 2, bot, 'bot').send(meTopic(bot), { kind: 'sub' })
+  slowOwner(world)
+  await world.settle()
+  const card = world.node(2).hub.ask(anna, { kind: 'card' })
+  await world.settle(limits.requestDeadlineMs)
+  expect(await card).toMatchObject({ serial: 1 })
+})
+
+test('who has come while a watch waited for its turn is shown as online', async () => {
+  const { world } = await crowdOf(0, 0)
+  await account(world, 1, bot, bot)
+  const chat = p2pName(anna, bot)
+  const other = new Client(world, 1, bot, 'bot')
+  await other.sub(chat)
+  other.gone()
+  await world.settle(2_000)
+  const post = world.post.bind(world)
+  const topics = [...upTo(maxWatchCalls).map((n) => grpTopic(8, n)), chat]
+  const held: (() => unknown)[] = []
+  world.post = (from, to, m) => {
+    if (m[0] === topicKinds.entityRequest && m[2] === anna && m[3].kind === 'list')
+      return post(to, from, [topicKinds.entityResponse, m[1], topics])
+    const isHeld = m[0] === topicKinds.watch && from === 2
+    return isHeld ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+  }
+  const a = new Client(world, 2, anna, 'sa')
+  a.send(me, subMe)
+  await world.settle(2_500)
+  expect(rowsOf(a)).toBe(1)
+  await other.beside('back').me()
+  world.post = post
+  for (const arrive of held) arrive()
+  await world.settle()
+  expect(a.pres('on')).toMatchObject([{ src: bot }])
+})
