@@ -17,6 +17,7 @@ import { backupRange } from '../partition/rows.ts'
 import type { BackupSource } from './create.ts'
 import { chooseSource, isDoubtful, isOutdated } from './rescue-source.ts'
 import type { SourceChoice, LeftFolder, RescueSource } from './rescue-source.ts'
+import { keyText } from './row-facts.ts'
 import { unusable } from './storage.ts'
 
 /** Entries that are read at once. */
@@ -184,7 +185,7 @@ async function newerRows({ log, rows: stored }: RescueSource, id: GroupId): Prom
     for (const { kind, data } of entries) {
       if (kind !== 'normal' || data.length === 0) continue
       for (const row of decodeEffects(data, new Uint8Array(0))) {
-        rows.set(Buffer.from(row.key).toString('latin1'), row)
+        rows.set(keyText(row.key), row)
       }
     }
     at += entries.length
