@@ -4,7 +4,6 @@ import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue } from '../limits.ts'
-import type { EndTask } from '../limits.ts'
 import type { Metrics, Timers } from '../ports.ts'
 import type { AskEntity } from './cards.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
@@ -53,7 +52,7 @@ export class LostChanges {
     const me = this.#deps.proxy(meTopic(change.uid))
     if (me === undefined) return
     this.#untold.set(keyOf(change.uid, change.topic), change)
-    this.#enqueue(change, me)
+    void this.#ask(change, me)
   }
 
   /** The stream has told the user's sessions how it is. */
@@ -61,18 +60,15 @@ export class LostChanges {
     this.#untold.delete(keyOf(uid, topic))
   }
 
-  #enqueue(change: LostChange, me: ProxyTopic): void {
-    this.#queue.add(change.uid, (done) => void this.#ask(change, me, done))
-  }
-
-  async #ask(change: LostChange, me: ProxyTopic, done: EndTask): Promise<void> {
+  async #ask(change: LostChange, me: ProxyTopic): Promise<void> {
     const { uid, topic } = change
     const isUntold = (): boolean => this.#untold.get(keyOf(uid, topic)) === change
-    const row = isUntold() && !me.isIdle ? await this.#deps.ask(topic, { kind: 'row', uid }) : null
-    done()
+    const row = await this.#queue.run(uid, async () =>
+      isUntold() && !me.isIdle ? await this.#deps.ask(topic, { kind: 'row', uid }) : null,
+    )
     if (!isUntold()) return
     if (row === undefined)
-      return void this.#deps.timers.after(askAgainMs, () => this.#enqueue(change, me))
+      return void this.#deps.timers.after(askAgainMs, () => void this.#ask(change, me))
     this.forget(uid, topic)
     if (!me.isIdle) tell(me, change, row as MeRow | null)
   }

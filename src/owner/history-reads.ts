@@ -12,7 +12,6 @@ import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { FairQueue, limits } from '../limits.ts'
-import type { EndTask } from '../limits.ts'
 import { listAudit, listEntities, listUploads } from '../partition/listing.ts'
 import type { Listing } from '../partition/listing.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -112,14 +111,8 @@ export class OwnerReads {
     find: Find<PastPage>,
   ): Find<PastPage | null> {
     const until = this.#clock.monotonic() + limits.maxWaitAtOwnerMs
-    return async (rows) => {
-      const done = await new Promise<EndTask>((begin) => line.add(topic, begin))
-      try {
-        return this.#clock.monotonic() > until ? null : await find(rows)
-      } finally {
-        done()
-      }
-    }
+    return (rows) =>
+      line.run(topic, async () => (this.#clock.monotonic() > until ? null : await find(rows)))
   }
 
   /** Finds what the rule for a command of `actor` must know of messages. */
