@@ -2,6 +2,7 @@ import { request } from 'node:http'
 import type { Agent, ClientRequest } from 'node:http'
 import { splitAddress } from '../config/address.ts'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
+import { gatewayStatuses } from '../tcp/gateway-statuses.ts'
 import { afterLookup, machineTimers, sharedLookup } from '../tcp/name-lookups.ts'
 import { answerAtUpgrade } from '../tcp/switched-protocol.ts'
 import { parseKeepingNumbers } from '../wire/exact-numbers.ts'
@@ -70,7 +71,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
         answer.on('data', (part: Buffer) => {
           if ((bytes % stepBytes) + part.length >= stepBytes) beginAnew()
           bytes += part.length
-          if (bytes > maxReplyBytes) sent.destroy(new Error(`${address} answers without end`))
+          if (bytes > maxReplyBytes) sent.destroy(new Error('it answers without end'))
           else parts.push(part)
         })
         answer.on('error', reject)
@@ -90,7 +91,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
     sent.once('socket', (socket) => {
       const begin = () =>
         afterLookup({ socket, host }, machineTimers, timeoutMs, (why) => {
-          const says = why === 'deadline' ? `${address} did not answer in ${timeoutMs} ms` : why
+          const says = why === 'deadline' ? `it did not answer in ${timeoutMs} ms` : why
           sent.destroy(new Error(says))
         })
       let cancel = begin()
@@ -101,7 +102,7 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
       sent.on('close', () => cancel())
     })
     allowEarlyAnswers()
-    endIfFrozen(address, sent)
+    endIfFrozen(sent)
     answerAtUpgrade(sent)
     sent.on('error', (error: NodeJS.ErrnoException) => {
       // The node had closed a connection that nobody used, so it has not seen the request.
@@ -117,13 +118,13 @@ export function adminCall(address: string, call: AdminCall): Promise<AdminReply>
  * The buffers on the way take megabytes, so the request itself does not show whether anybody reads it. Only silence ends the
  * call: a node that hangs up or refuses may just have no room for a further connection.
  */
-function endIfFrozen(address: string, sent: ClientRequest): void {
+function endIfFrozen(sent: ClientRequest): void {
   let asked: ClientRequest | undefined
   const asking = setInterval(() => {
     // Its name may stand for several nodes.
     const { remoteAddress: host, remotePort: port } = sent.socket ?? {}
     if (host === undefined) return
-    const says = `${address} did not answer in ${lifeMs.within} ms whether it lives`
+    const says = `it did not answer in ${lifeMs.within} ms whether it lives`
     const late = setTimeout(() => sent.destroy(new Error(says)), lifeMs.within)
     const heard = (): void => clearTimeout(late)
     asked = request({ host, port, path: '/healthz', agent: false }, (answer) => answer.resume())
@@ -135,9 +136,11 @@ function endIfFrozen(address: string, sent: ClientRequest): void {
   })
 }
 
+const hungUp = 'it has hung up: the node has ended, or this is no admin address of a node'
 const unanswered: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'nobody listens there',
-  ECONNRESET: 'whoever listens there hangs up: is this the admin address of a node?',
+  ECONNRESET: hungUp,
+  EPIPE: hungUp,
   HPE_INVALID_CONSTANT: 'this is no admin address of a node',
   ENOTFOUND: 'no machine has this name',
   EAI_AGAIN: 'no machine has this name, as far as this one can find out',
@@ -151,6 +154,13 @@ export function whyUnanswered(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   const { code, message, name } = error as NodeJS.ErrnoException
   return unanswered[String(code)] ?? (message || (code ?? name))
+}
+
+/** For people, about a reply with this status that is not of a node's admin address. */
+export function whyNotNode(status: number): string {
+  return gatewayStatuses.has(status)
+    ? `a proxy answers there, and does not reach the node (status ${status})`
+    : `something else answers there (status ${status}). Name the admin address of a node, which has no TLS`
 }
 
 function parsed(text: string): unknown {

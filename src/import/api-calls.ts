@@ -9,6 +9,7 @@ import { TLSSocket } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { splitAddress } from '../config/address.ts'
 import { allowEarlyAnswers } from '../tcp/early-answer.ts'
+import { gatewayStatuses } from '../tcp/gateway-statuses.ts'
 import { withEachAttempt } from '../tcp/name-lookups.ts'
 import { answerAtUpgrade } from '../tcp/switched-protocol.ts'
 
@@ -75,8 +76,6 @@ const longestPauseMs = 2_000
 const silenceMs = 60_000
 /** A node that could not be reached is left alone for so long, ms, if there are others. */
 const avoidMs = 5_000
-/** What a proxy answers while it cannot reach the node behind it. */
-const gatewayStatuses: ReadonlySet<number> = new Set([502, 503, 504])
 
 /** Calls the server's API (docs/api.md) of any node, again and again until one has an answer. */
 export class ApiCalls {

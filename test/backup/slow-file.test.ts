@@ -116,7 +116,7 @@ test.for([
 ] as const)('a part of a backup %s', async ([, bytes, outcome]) => {
   const { ended, response } = await onLine('GET')
   const begun = published<{ response: IncomingMessage }>('http.client.response.finish')
-  response.flushHeaders()
+  response.setHeader('content-type', 'application/octet-stream').flushHeaders()
   const answer = (await begun).response
   for (let step = 0; step < 2; step++) {
     response.write(Buffer.alloc(bytes))

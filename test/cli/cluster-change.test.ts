@@ -286,8 +286,8 @@ describe('nodes', () => {
     down.add(2)
     let looks = 0
     looking = () => {
-      if (++looks === 4) join(5, { role: 'edge' })
-      if (looks === 6) join(6, {})
+      if (++looks === 5) join(5, { role: 'edge' })
+      if (looks === 7) join(6, {})
     }
     expect(await run('nodes', 'replace', 'n2')).toBe('ok')
     expect(err).toContain('n6 is active')

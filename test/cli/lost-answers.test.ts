@@ -9,7 +9,7 @@ import type { EntityRequest } from '../../src/chat/ask.ts'
 import type { Invitation } from '../../src/chat/invitations.ts'
 import { AdminRefused } from '../../src/cli/cluster/admin-client.ts'
 import { findCluster } from '../../src/cli/cluster/find-cluster.ts'
-import { newToken, revokeToken } from '../../src/cli/commands/token.ts'
+import { revokeToken } from '../../src/cli/commands/token.ts'
 import { program } from '../../src/cli/program.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import type { MetaCommand } from '../../src/meta/command.ts'
@@ -85,7 +85,7 @@ afterEach(async () => {
 })
 
 const make = (what: string): Promise<{ id: string }> =>
-  what === 'token' ? newToken(findCluster(where()), '1h') : run(what, 'new')
+  what === 'token' ? findCluster(where())[0]!.admin.newToken(3_600_000) : run(what, 'new')
 
 async function listed(what: string): Promise<string[]> {
   const [all] = Object.values<{ id: string }[]>(await run(what, 'list'))

@@ -227,7 +227,7 @@ test('what every node refuses is refused, and not unreachable', async () => {
 
 test('a new node is sent to members of now, and not to the one that it replaces', async () => {
   const known = [{ name: 'n1', admin: new AdminClient(nodes[0]!.address) }]
-  const joins = (without?: string) => joinCommand(known, 'join-x', without)
+  const joins = async (without?: string) => (await joinCommand(known, without))('join-x')
   const [first, second] = nodes.map(({ address }) => address)
   expect(await joins()).toBe(`flotilla serve --join ${first} --join ${second} --token join-x`)
   expect(await joins('n1')).toBe(`flotilla serve --join ${second} --token join-x`)
@@ -237,8 +237,8 @@ test('an IPv6 address in the command for a new node is quoted for the shell', as
   const second = nodes[1]!
   nodes[1] = { ...second, address: '[fd00::2]:7000' }
   const known = [{ name: 'n1', admin: new AdminClient(nodes[0]!.address) }]
-  const command = await joinCommand(known, 'join-x').finally(() => (nodes[1] = second))
-  expect(command).toContain(' --join "[fd00::2]:7000" ')
+  const command = await joinCommand(known).finally(() => (nodes[1] = second))
+  expect(command('join-x')).toContain(' --join "[fd00::2]:7000" ')
 })
 
 const removal = ['nodes', 'remove', 'n1', '--admin-token', 't']

@@ -1,7 +1,7 @@
 import type { Agent } from 'node:http'
 import { userInfo } from 'node:os'
-import { adminCall } from '../../admin/admin-call.ts'
-import type { AdminReply } from '../../admin/admin-call.ts'
+import { adminCall, whyNotNode, whyUnanswered } from '../../admin/admin-call.ts'
+import type { AdminCall, AdminReply } from '../../admin/admin-call.ts'
 import { isAdminRefusal } from '../../admin/admin-refusals.ts'
 import type { AdminRefusal } from '../../admin/admin-refusals.ts'
 import type {
@@ -22,6 +22,8 @@ import type {
   Readiness,
   RingReport,
 } from '../../admin/facts.ts'
+import { CommandFailed } from '../exit-codes.ts'
+import { sentChanges } from './sent-changes.ts'
 
 /**
  * Returns the admin tokens that can be had, the most likely first. `realm`: the name of the cluster, as the node gave it.
@@ -62,11 +64,27 @@ export class AdminUnclear extends Error {
   }
 }
 
+/** No node has answered: the connection has failed, or something else has spoken. */
+export class AdminUnanswered extends CommandFailed {
+  /** Without the address of the node. */
+  readonly reason: string
+  /** Nobody listens there, so the request has not arrived. */
+  readonly isAbsent: boolean
+
+  constructor(address: string, reason: string, isAbsent = false) {
+    super('unreachable', `${address}: ${reason}`)
+    this.reason = reason
+    this.isAbsent = isAbsent
+  }
+}
+
 export const otherToken =
   'this cluster does not take the admin token that was sent. Was its secret changed, or is it another cluster? `secrets.json` in the data folder of a node has the secret that counts: say --secret-file'
 
 /** A change waits for the meta leader, and perhaps for another node in between, ms. */
 const changeTimeoutMs = 9_000
+/** A node answers `setState` with these words. All else that it sends is JSON or bytes. */
+const plainAnswers = ['active', 'draining']
 
 /**
  * Sends requests to the admin address of one node. Rejects if the node does not answer in time, or
@@ -236,7 +254,8 @@ export class AdminClient {
     body?: unknown,
     key?: string,
   ): Promise<unknown> {
-    const reply = await this.#call(method, path, body, changeTimeoutMs, { key })
+    const isChange = method !== 'GET'
+    const reply = await this.#call(method, path, body, changeTimeoutMs, { key, isChange })
     if (reply.code === 200) return reply.body
     throw this.#refusal(reply)
   }
@@ -247,18 +266,33 @@ export class AdminClient {
     path: string,
     body: unknown,
     timeoutMs: number,
-    more: { readonly agent?: Agent; readonly key?: string | undefined } = {},
+    { isChange = false, ...more }: Pick<AdminCall, 'agent' | 'key'> & { isChange?: boolean } = {},
   ): Promise<AdminReply> {
     const call = { method, path, body, timeoutMs, ...more, operator: operatorName() }
     const sent = this.#adminToken // another call may set it meanwhile
-    let reply = await adminCall(this.address, { ...call, adminToken: sent })
+    let reply = await this.#send({ ...call, adminToken: sent }, isChange && sent !== undefined)
     if (reply.code !== 401 || reply.realm === null || sent !== undefined) return reply
     const known = this.#adminToken
     for (const adminToken of known === undefined ? this.#credentials(reply.realm) : [known]) {
-      reply = await adminCall(this.address, { ...call, adminToken })
+      reply = await this.#send({ ...call, adminToken }, isChange)
       this.#adminToken = adminToken
       if (reply.code !== 401) break
     }
+    return reply
+  }
+
+  /** Throws AdminUnanswered. `mayChange`: it asks for a change, and has the token for that. */
+  async #send(call: AdminCall, mayChange: boolean): Promise<AdminReply> {
+    const reply = await adminCall(this.address, call).catch((error: NodeJS.ErrnoException) => {
+      const isAbsent = error.code === 'ECONNREFUSED'
+      if (mayChange && !isAbsent) sentChanges.inDoubt++
+      throw new AdminUnanswered(this.address, whyUnanswered(error), isAbsent)
+    })
+    // A web page with status 200 must not pass for the consent of a node.
+    const isText = typeof reply.body === 'string' && !plainAnswers.includes(reply.body)
+    if (mayChange && (isText || reply.code === 504)) sentChanges.inDoubt++
+    if (isText) throw new AdminUnanswered(this.address, whyNotNode(reply.code))
+    if (mayChange && reply.code === 200) sentChanges.confirmed++
     return reply
   }
 
@@ -276,10 +310,10 @@ export class AdminClient {
     }
     if (isAdminRefusal(error)) return new AdminRefused(error, String(says))
     if (error === 'starting') return new AdminUnclear(this.address, 'it is still starting')
-    if (code === 400) return new AdminUnclear(this.address, String(error), true)
+    if (typeof error !== 'string') return new AdminUnanswered(this.address, whyNotNode(code))
+    if (code === 400) return new AdminUnclear(this.address, error, true)
     const cure = code === 404 ? '. If that node is older than this command, upgrade all nodes' : ''
-    const text = typeof error === 'string' ? `, ${error}${cure}` : ''
-    return new AdminUnclear(this.address, `it answered ${code}${text}`)
+    return new AdminUnclear(this.address, `it answered ${code}, ${error}${cure}`)
   }
 }
 

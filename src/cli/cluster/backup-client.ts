@@ -15,7 +15,7 @@ import type { FileFacts } from '../../chat/ask.ts'
 import type { FileId } from '../../ids/file-id.ts'
 import type { GroupId } from '../../ids/group-id.ts'
 import type { AdminClient } from './admin-client.ts'
-import { AdminRefused, AdminUnclear } from './admin-client.ts'
+import { AdminRefused, AdminUnanswered, AdminUnclear } from './admin-client.ts'
 
 /** A part is there within ms, or after an election. ms */
 const partTimeoutMs = 40_000
@@ -152,7 +152,10 @@ export class ClusterCut implements BackupSource {
 
   async end(): Promise<void> {
     clearInterval(this.#touching)
-    await this.#parts.call('DELETE', this.#path)
+    await this.#parts.call('DELETE', this.#path).catch((error: unknown) => {
+      // What was read stays good, and the nodes give up the cut by themselves.
+      if (!(error instanceof AdminUnanswered)) throw error
+    })
     this.#parts.close()
   }
 

@@ -5,7 +5,7 @@ import { ConfigRefused } from '../../config/cluster-file.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { AdminRefused, refusesToken } from './admin-client.ts'
 import type { AdminClient } from './admin-client.ts'
-import { askAll, reasonOf } from './find-cluster.ts'
+import { askAll, NobodyAnswered, reasonOf, reasonsOf } from './find-cluster.ts'
 import type { KnownNode } from './find-cluster.ts'
 import { askForNodes, fullTargets, stayingFirst, unledPartitions } from './members.ts'
 
@@ -31,8 +31,6 @@ const spreadsMs = 5_000
 const settleMs = 10_000
 /** Nodes check their files within seconds. Only after so long is anybody told how to go on without them, ms. */
 const filesCheckedMs = 10_000
-/** The reason of each node follows. */
-const nobody = 'nobody could do it:\n'
 
 /** The cluster was asked to remove a node, and nobody has said whether it did. */
 export class RemovalUnconfirmed extends CommandFailed {
@@ -107,7 +105,7 @@ export class ClusterChange {
 
   async #askSince<T>(began: number, request: (admin: AdminClient) => Promise<T>): Promise<T> {
     for (;;) {
-      const reasons: string[] = []
+      const errors: unknown[] = []
       let refusal: AdminRefused | undefined
       let unaccepted: string | undefined
       for (const { admin } of this.#nodes) {
@@ -121,16 +119,17 @@ export class ClusterChange {
             throw new CommandFailed('refused', error.message)
           }
           if (isRefused) refusal ??= error
-          reasons.push(`  ${admin.address}: ${reasonOf(error)}`)
+          errors.push(error)
         }
       }
       if (refusal === undefined && unaccepted !== undefined) {
         throw new CommandFailed('refused', unaccepted)
       }
+      if (refusal === undefined) throw new NobodyAnswered(this.#nodes, errors)
       const waitedMs = performance.now() - began
-      if (waitedMs > this.#patienceMs || refusal === undefined) {
-        const exit = refusal === undefined ? 'unreachable' : 'refused'
-        throw new CommandFailed(exit, `${nobody}${reasons.join('\n')}`)
+      if (waitedMs > this.#patienceMs) {
+        const reasons = reasonsOf(this.#nodes, errors)
+        throw new CommandFailed('refused', `no node can do it now:\n${reasons}`)
       }
       this.#heardAt = performance.now()
       const isEarly = refusal.code === 'endangers-files' && waitedMs < filesCheckedMs
@@ -208,11 +207,10 @@ export class ClusterChange {
     } catch (error) {
       if (!(error instanceof CommandFailed)) throw error
       // The answer may have been lost, so look at the state.
-      const isUnanswered = error.exit === 'unreachable'
       const reports = await askAll(this.#nodes, (admin) => admin.nodes())
       const report = reports.find((it) => 'value' in it)?.value
       if (report?.nodes.every((node) => node.index !== index)) return
-      throw isUnanswered ? new RemovalUnconfirmed(name, error.message.replace(nobody, '')) : error
+      throw error instanceof NobodyAnswered ? new RemovalUnconfirmed(name, error.reasons) : error
     }
   }
 

@@ -9,7 +9,13 @@ import { withCure } from '../../config/machine-cure.ts'
 import { currentSecrets } from '../../config/secret-versions.ts'
 import { accessKeys, readSecret } from '../../config/secrets.ts'
 import { CommandFailed } from '../exit-codes.ts'
-import { AdminClient, AdminRefused, AdminUnclear, refusesToken } from './admin-client.ts'
+import {
+  AdminClient,
+  AdminRefused,
+  AdminUnanswered,
+  AdminUnclear,
+  refusesToken,
+} from './admin-client.ts'
 import type { Credentials } from './admin-client.ts'
 import { joinedNodes } from './joined-nodes.ts'
 
@@ -161,8 +167,7 @@ export async function askAny<T>(
   nodes: readonly KnownNode[],
   ask: (admin: AdminClient) => Promise<T>,
 ): Promise<T> {
-  const reasons: string[] = []
-  let isStopped = true
+  const errors: unknown[] = []
   let unaccepted: string | undefined
   for (const { admin } of nodes) {
     try {
@@ -173,17 +178,35 @@ export async function askAny<T>(
       else if (error instanceof AdminRefused) throw new CommandFailed('refused', error.message)
       if (error instanceof AdminUnclear && error.isFinal)
         throw new CommandFailed('refused', error.reason)
-      reasons.push(`  ${admin.address}: ${reasonOf(error)}`)
-      isStopped &&= (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
+      errors.push(error)
     }
   }
   if (unaccepted !== undefined) throw new CommandFailed('refused', unaccepted)
-  if (isStopped) reasons.push(howToStart(nodes))
-  throw new CommandFailed('unreachable', `no node answered:\n${reasons.join('\n')}`)
+  throw new NobodyAnswered(nodes, errors)
 }
 
-/** A node that is known only by its address may be one of many that run. */
-function howToStart(nodes: readonly KnownNode[]): string {
+/** No node has given an answer that is of use. `errors`: of each node, in their order. */
+export class NobodyAnswered extends CommandFailed {
+  /** Without the cure. */
+  readonly reasons: string
+
+  constructor(nodes: readonly KnownNode[], errors: readonly unknown[], what = 'no node answered') {
+    const reasons = reasonsOf(nodes, errors)
+    super('unreachable', `${what}:\n${reasons}\n${howToReach(nodes, errors)}`)
+    this.reasons = reasons
+  }
+}
+
+/** A line for each node. */
+export function reasonsOf(nodes: readonly KnownNode[], errors: readonly unknown[]): string {
+  return nodes.map(({ admin }, at) => `  ${admin.address}: ${reasonOf(errors[at])}`).join('\n')
+}
+
+function howToReach(nodes: readonly KnownNode[], errors: readonly unknown[]): string {
+  if (!errors.every((error) => error instanceof AdminUnanswered && error.isAbsent)) {
+    return 'If this lasts, look at the log of the node, or name another address with --admin HOST:PORT'
+  }
+  // A node that is known only by its address may be one of many that run.
   return nodes.every(({ name }) => name === null)
     ? 'Start that node, or name another with --admin HOST:PORT'
     : 'Start the nodes: systemctl start flotilla, or flotilla serve. Only for a cluster that up has made: flotilla up'
@@ -207,6 +230,6 @@ export function askAll<T>(
 }
 
 export function reasonOf(error: unknown): string {
-  if (error instanceof AdminUnclear) return error.reason
+  if (error instanceof AdminUnclear || error instanceof AdminUnanswered) return error.reason
   return whyUnanswered(error)
 }

@@ -8,7 +8,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { takeLowPriority } from '../low-priority.ts'
 import { printJson, say } from '../output.ts'
-import { aloneIn, explained, nodeOf, openRepository, withPlace } from './backup-place.ts'
+import { aloneIn, brokenOff, explained, nodeOf, openRepository, withPlace } from './backup-place.ts'
 import type { PlaceArguments } from './backup-place.ts'
 import { stillThereText } from './backup-texts.ts'
 
@@ -36,7 +36,7 @@ export const backupEraseCommand: CommandModule<object, PlaceArguments & Whereabo
       if (at.unusable.size > 0) {
         throw new CommandFailed('failed', `some backups ${stillThereText(at.unusable)}`)
       }
-    }),
+    }, brokenOff.erase),
 }
 
 async function erasedUsers(where: Whereabouts): Promise<UserId[]> {

@@ -6,9 +6,9 @@ import { BackupUnusable, minKeyBytes, Seal } from '../../backup/seal.ts'
 import { openStorage } from '../../backup/storage.ts'
 import { isNoSpace, NewerFormat } from '../../errors.ts'
 import { realClock } from '../../node/system.ts'
-import { AdminRefused } from '../cluster/admin-client.ts'
+import { AdminRefused, AdminUnanswered, AdminUnclear } from '../cluster/admin-client.ts'
 import type { AdminClient } from '../cluster/admin-client.ts'
-import { findCluster, reasonOf } from '../cluster/find-cluster.ts'
+import { findCluster, NobodyAnswered } from '../cluster/find-cluster.ts'
 import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed, endSignals } from '../exit-codes.ts'
 import { say } from '../output.ts'
@@ -113,16 +113,17 @@ function keyIn(file: string): Buffer {
 
 /** The first node that answers. */
 export async function nodeOf(where: Whereabouts): Promise<AdminClient> {
-  const reasons: string[] = []
-  for (const { admin } of findCluster(where)) {
+  const nodes = findCluster(where)
+  const errors: unknown[] = []
+  for (const { admin } of nodes) {
     try {
       if ((await admin.ready()).ready) return admin
-      reasons.push(`  ${admin.address}: not ready`)
+      errors.push('it is not ready; flotilla doctor says why')
     } catch (error) {
-      reasons.push(`  ${admin.address}: ${reasonOf(error)}`)
+      errors.push(error)
     }
   }
-  throw new CommandFailed('unreachable', `no node is ready:\n${reasons.join('\n')}`)
+  throw new NobodyAnswered(nodes, errors, 'no node is ready')
 }
 
 /**
@@ -158,14 +159,26 @@ export async function tellOldSecret(
   )
 }
 
-/** Gives errors that people can do something about their exit codes. */
-export async function explained<T>(work: () => Promise<T>): Promise<T> {
+/** How things are when the node of a command fails to answer on the way, and the cure. */
+export const brokenOff = {
+  create: 'The backup is not finished. Run the command again when a node is ready',
+  erase: 'Nobody was erased from the backups. Run the command again when a node is ready',
+  restore:
+    'The restore may be half done. Run it again with the same backup when the node is back: it goes on, or says what is left to do',
+} as const
+
+/** Gives errors that people can do something about their exit codes. `ifUnanswered`: for work that asks a node. */
+export async function explained<T>(work: () => Promise<T>, ifUnanswered?: string): Promise<T> {
   try {
     return await work()
   } catch (error) {
     if (error instanceof NewerFormat) throw new CommandFailed('format', error.message)
     if (error instanceof BackupUnusable) throw new CommandFailed('failed', error.message)
     if (error instanceof AdminRefused) throw new CommandFailed('refused', error.message)
+    const isUnanswered = error instanceof AdminUnanswered || error instanceof AdminUnclear
+    if (isUnanswered && ifUnanswered !== undefined) {
+      throw new CommandFailed('unreachable', `${error.message}\n${ifUnanswered}`)
+    }
     if (isNoSpace(error)) {
       throw new CommandFailed(
         'failed',

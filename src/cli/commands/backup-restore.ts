@@ -22,6 +22,7 @@ import type { Whereabouts } from '../cluster/find-cluster.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { printJson, ProgressLine, say } from '../output.ts'
 import {
+  brokenOff,
   explained,
   nodeOf,
   oneOf,
@@ -123,7 +124,7 @@ export const restoreCommand: CommandModule<object, RestoreArguments> = {
       const counts = await restoreBackup(usable, from, to, options, shownOn(line))
       await to.finish()
       return { manifest: usable, counts, damaged: damagedFiles, misfits: faults, mends }
-    })
+    }, brokenOff.restore)
     line.end()
     const tookMs = Date.now() - began
     const files = { files: manifest.files.length, missingFiles: manifest.missingFiles.length }
@@ -234,7 +235,7 @@ function intoClusterInUse<T>(
     } finally {
       to.close()
     }
-  })
+  }, brokenOff.restore)
 }
 
 async function restoreFiles(options: OneBackup & Whereabouts): Promise<void> {

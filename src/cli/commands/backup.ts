@@ -22,7 +22,15 @@ import { harmlessJson } from '../harmless.ts'
 import { takeLowPriority } from '../low-priority.ts'
 import { printJson, printOneOfMany, printTable, ProgressLine, say } from '../output.ts'
 import { backupEraseCommand } from './backup-erase.ts'
-import { aloneIn, explained, nodeOf, oneOf, openRepository, withPlace } from './backup-place.ts'
+import {
+  aloneIn,
+  brokenOff,
+  explained,
+  nodeOf,
+  oneOf,
+  openRepository,
+  withPlace,
+} from './backup-place.ts'
 import type { OneBackup, PlaceArguments } from './backup-place.ts'
 import { rescueCommand } from './backup-rescue.ts'
 import { drillCommand, restoreCommand } from './backup-restore.ts'
@@ -116,7 +124,7 @@ const createCommand: CommandModule<object, PlaceArguments & Whereabouts & { keep
         // Also a backup that fails may have mended parts, and no later one would find them.
         return await endingWith(write, () => cut.end()).finally(() => reportRotten([...to.rotten]))
       })
-    })
+    }, brokenOff.create)
     line.end()
     const { manifest, removed, erasedFrom, spared, future, failure } = made
     if (json) printJson({ ...summaryOf(manifest), removed, erasedFrom })

@@ -42,6 +42,7 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const account = await silenced(who, where)
     const { uid } = account
     const { messages, topics, unreadable } = await removeAllWritten(account, where, line)
+    const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     // Whoever repeats this command finds the account erased, and the cluster would say that there is none.
     const changed =
       account.erased !== true &&
@@ -50,7 +51,6 @@ export const eraseCommand: CommandModule<object, EraseArguments> = {
     const { files, left } = await withCure(uid, filesLeft, deleteUploads(uid, where, line))
     const tracesLeft = 'is erased, but groups may still know them'
     unreadable.push(...(await withCure(uid, tracesLeft, tellUnlisted(account, where, line))))
-    const { backups = null }: NodeStatus = await askPeople(where, (it) => it.status())
     line.end()
     const faults = [
       ...(unreadable.length > 0 ? [new TopicsUnreadable([...new Set(unreadable)]).message] : []),

@@ -9,7 +9,7 @@ import { askForNodes, fullTargets, unledPartitions } from '../cluster/members.ts
 import { Replacement } from '../cluster/replacement.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { bar, print, printJson, printNeeded, ProgressLine, say, table } from '../output.ts'
-import { joinCommand, newToken, validOption } from './token.ts'
+import { newJoin, validOption } from './token.ts'
 
 type Asked = Whereabouts & { readonly json: boolean }
 type Named = Asked & { readonly name: string }
@@ -103,9 +103,8 @@ const replaceCommand: CommandModule<object, Named & { valid: string; with: strin
       const old = await change.member(argv.name)
       const replacement = new Replacement(change, line, old)
       if (argv.with === undefined) {
-        const { token } = await newToken(nodes, argv.valid)
+        const { join } = await newJoin(nodes, argv.valid, argv.name)
         say('On the new machine:\n')
-        const join = await joinCommand(nodes, token, argv.name)
         if (argv.json) say(join)
         else printNeeded(join)
         say(`\nIf this is interrupted: flotilla nodes replace ${argv.name} --with NEW-NODE\n`)

@@ -30,8 +30,7 @@ const newCommand: CommandModule<object, Asked & { valid: string }> = {
     y.options(whereaboutsOptions).option('valid', validOption).option('json', jsonOption) as never,
   handler: async (argv) => {
     const nodes = findCluster(argv)
-    const made = await newToken(nodes, argv.valid)
-    const join = await joinCommand(nodes, made.token)
+    const { made, join } = await newJoin(nodes, argv.valid)
     if (argv.json) {
       printJson({ ...made, expires: new Date(made.expiresAtMs).toISOString(), join })
       return
@@ -84,13 +83,22 @@ export const tokenCommand: CommandModule = {
   handler: () => {},
 }
 
-/** Throws CommandFailed. */
-export async function newToken(nodes: readonly KnownNode[], valid: string): Promise<NewToken> {
+/**
+ * A new token, and the command that has it. The token is made last: a failure after that would leave one that nobody has
+ * seen. `leaving`: a node that will soon be gone. Throws CommandFailed.
+ */
+export async function newJoin(
+  nodes: readonly KnownNode[],
+  valid: string,
+  leaving = '',
+): Promise<{ readonly made: NewToken; readonly join: string }> {
   const validForMs = parseDuration(valid)
   if (validForMs === undefined) {
     throw new CommandFailed('usage', '--valid takes a number and s, m, h or d: 30s, 15m, 1h, 7d')
   }
-  return new ClusterChange(nodes, silent).ask((admin) => admin.newToken(validForMs))
+  const commandWith = await joinCommand(nodes, leaving)
+  const made = await new ClusterChange(nodes, silent).ask((admin) => admin.newToken(validForMs))
+  return { made, join: commandWith(made.token) }
 }
 
 /** A node that is behind does not know a token that is valid. So only one that has listed it can tell that it has ended. */
@@ -114,9 +122,8 @@ export async function revokeToken(nodes: readonly KnownNode[], id: string): Prom
  */
 export async function joinCommand(
   known: readonly KnownNode[],
-  token: string,
   leaving = '',
-): Promise<string> {
+): Promise<(token: string) => string> {
   const members = (await allMembers(known)).filter(({ name }) => name !== leaving)
   const live = members.toSorted((a, b) => Number(a.vitals === null) - Number(b.vitals === null))
   const addresses = live.flatMap(({ admins }) => admins.slice(0, 1)).slice(0, maxJoinAddresses)
@@ -125,7 +132,7 @@ export async function joinCommand(
     ({ address }) => `--join ${address.startsWith('[') ? `"${address}"` : address}`,
   )
   const { nodes } = await askForNodes(known)
-  return `flotilla serve ${joins.join(' ')} --token ${token}${zoneFlag(nodes, leaving)}`
+  return (token) => `flotilla serve ${joins.join(' ')} --token ${token}${zoneFlag(nodes, leaving)}`
 }
 
 const maxJoinAddresses = 3
