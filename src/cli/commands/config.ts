@@ -1,20 +1,14 @@
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CommandModule } from 'yargs'
 import { environmentName, optionNames, optionRow, shownOptions } from '../../config/options.ts'
-import { minKeyBytes } from '../../backup/seal.ts'
-import { checkCertificates } from '../../config/certificates.ts'
 import type { CertificateRemark } from '../../config/certificates.ts'
 import { loadCluster } from '../../config/config.ts'
-import type { NodeConfig, ResolvedCluster } from '../../config/config.ts'
-import { clusterFileSchema, ConfigRefused } from '../../config/cluster-file.ts'
+import type { ResolvedCluster } from '../../config/config.ts'
+import { clusterFileSchema } from '../../config/cluster-file.ts'
 import type { Profile } from '../../config/cluster-file.ts'
 import { changeMembership, memberConfig, membershipFile } from '../../config/membership.ts'
-import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
-import { refuseOpenSecrets } from '../../config/secret-versions.ts'
-import { readSecret } from '../../config/secrets.ts'
-import { slipsOf } from '../../config/slips.ts'
-import { checkSettingsFiles } from '../../node/settings-files.ts'
+import { checkConfig } from '../cluster/config-check.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { optionFlags, overridesOf } from '../option-flags.ts'
 import { optionReference } from '../option-reference.ts'
@@ -64,7 +58,7 @@ const checkCommand: CommandModule<object, CheckArguments> = {
         ? memberConfig(source, {}, overrides)
         : { ...loadCluster(source, overrides), joined: null }
     const { cluster, nodes } = config
-    const remarks = await checked(config)
+    const remarks = await checkConfig(config)
     if (argv.json) {
       const names = nodes.map((node) => node.name)
       return printJson({ ok: true, cluster: cluster.name, nodes: names, remarks })
@@ -100,7 +94,12 @@ const setCommand: CommandModule<object, SetArguments> = {
       throw new CommandFailed('usage', 'say what to set: --profile production, or an option')
     }
     refuseOtherUser(join(argv.data, membershipFile))
-    const { config, remarks } = await changeMembership(argv.data, argv.profile, overrides, checked)
+    const { config, remarks } = await changeMembership(
+      argv.data,
+      argv.profile,
+      overrides,
+      checkConfig,
+    )
     const { self, cluster } = config
     if (argv.json) return printJson({ node: self.name, profile: cluster.profile, remarks })
     print(`stored; ${self.name} has it from its next start, in ${cluster.profile}. Restart it`)
@@ -118,46 +117,6 @@ function refuseOtherUser(path: string): void {
   if (owner === undefined || owner === (process.getuid?.() ?? owner)) return
   const cure = `Run this as the user of the node: sudo -u '#${owner}' flotilla config set …`
   throw new CommandFailed('usage', `${path} belongs to another user. ${cure}`)
-}
-
-/** Reads the files that a start reads. Throws ConfigRefused; returns what else there is to say. */
-async function checked(config: Omit<NodeConfig, 'self'>): Promise<CertificateRemark[]> {
-  const { cluster, nodes, options, joined } = config
-  // Others make their secret at the first start.
-  if (cluster.profile === 'production' || joined !== null) readSecret(cluster.secret)
-  for (const { data } of nodes) refuseOpenSecrets(data)
-  checkSettingsFiles(options)
-  checkBackupKey(options['backup-key-file'])
-  const addresses = nodes.map(({ client }) => client)
-  return [
-    ...(await checkCertificates(options, addresses, Date.now())),
-    ...slipsOf(config).map((slip) => ({ ...slip, isRefused: false })),
-    ...factorRemarks(cluster.replicationFactor),
-    ...backupRemarks(options['backup-folder']),
-  ]
-}
-
-/** A node starts with such a key, and each of its backups fails. */
-function checkBackupKey(file: string): void {
-  if (file === '' || readFileSync(file).length >= minKeyBytes) return
-  const says = `${file} has fewer than ${minKeyBytes} bytes: no backup is made with it`
-  const cure = 'make another one: flotilla key new --secret-file FILE'
-  throw new ConfigRefused('the key of backups', [{ at: 'options.backup-key-file', says, cure }])
-}
-
-/** Also for one node: the factor stays when others join. */
-function factorRemarks(replicationFactor: number): CertificateRemark[] {
-  const says = riskOfFactor(replicationFactor)
-  if (says === '') return []
-  return [{ at: 'cluster.replicationFactor', says, cure: otherFactorCure, isRefused: false }]
-}
-
-/** Where a share is not mounted, the nodes would make the folder on their own disks. */
-function backupRemarks(folder: string): CertificateRemark[] {
-  if (folder === '' || existsSync(folder)) return []
-  const says = `there is no ${folder} on this machine`
-  const cure = 'mount the share that all nodes see; otherwise each makes a folder on its own disk'
-  return [{ at: 'options.backup-folder', says, cure, isRefused: false }]
 }
 
 const printCommand: CommandModule<object, ConfigArguments> = {

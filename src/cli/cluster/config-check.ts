@@ -1,0 +1,51 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { minKeyBytes } from '../../backup/seal.ts'
+import { checkCertificates } from '../../config/certificates.ts'
+import type { CertificateRemark } from '../../config/certificates.ts'
+import { ConfigRefused } from '../../config/cluster-file.ts'
+import type { NodeConfig } from '../../config/config.ts'
+import { otherFactorCure, riskOfFactor } from '../../config/replication-factor.ts'
+import { refuseOpenSecrets } from '../../config/secret-versions.ts'
+import { readSecret } from '../../config/secrets.ts'
+import { slipsOf } from '../../config/slips.ts'
+import { checkSettingsFiles } from '../../node/settings-files.ts'
+
+/** Reads the files that a start reads. Throws ConfigRefused; returns what else there is to say. */
+export async function checkConfig(config: Omit<NodeConfig, 'self'>): Promise<CertificateRemark[]> {
+  const { cluster, nodes, options, joined } = config
+  // Others make their secret at the first start.
+  if (cluster.profile === 'production' || joined !== null) readSecret(cluster.secret)
+  for (const { data } of nodes) refuseOpenSecrets(data)
+  checkSettingsFiles(options)
+  checkBackupKey(options['backup-key-file'])
+  const addresses = nodes.map(({ client }) => client)
+  return [
+    ...(await checkCertificates(options, addresses, Date.now())),
+    ...slipsOf(config).map((slip) => ({ ...slip, isRefused: false })),
+    ...factorRemarks(cluster.replicationFactor),
+    ...backupRemarks(options['backup-folder']),
+  ]
+}
+
+/** A node starts with such a key, and each of its backups fails. */
+function checkBackupKey(file: string): void {
+  if (file === '' || readFileSync(file).length >= minKeyBytes) return
+  const says = `${file} has fewer than ${minKeyBytes} bytes: no backup is made with it`
+  const cure = 'make another one: flotilla key new --secret-file FILE'
+  throw new ConfigRefused('the key of backups', [{ at: 'options.backup-key-file', says, cure }])
+}
+
+/** Also for one node: the factor stays when others join. */
+function factorRemarks(replicationFactor: number): CertificateRemark[] {
+  const says = riskOfFactor(replicationFactor)
+  if (says === '') return []
+  return [{ at: 'cluster.replicationFactor', says, cure: otherFactorCure, isRefused: false }]
+}
+
+/** Where a share is not mounted, the nodes would make the folder on their own disks. */
+function backupRemarks(folder: string): CertificateRemark[] {
+  if (folder === '' || existsSync(folder)) return []
+  const says = `there is no ${folder} on this machine`
+  const cure = 'mount the share that all nodes see; otherwise each makes a folder on its own disk'
+  return [{ at: 'options.backup-folder', says, cure, isRefused: false }]
+}
