@@ -101,9 +101,10 @@ function join(app: FastifyInstance, deps: ChangeRoutesDeps): void {
     handler: async (request, reply) => {
       if (!bucket.take(joinsPerSecond, performance.now()))
         return sendRefusal(reply, 'too-many-joins')
-      const holdsData = (request.query as Record<string, unknown>)['role'] === 'data'
-      return answered(request, reply, deps, (to) =>
-        to.admit(request.body as JoinRequest, holdsData),
+      const { role, preview } = request.query as Record<string, unknown>
+      const asked = request.body as JoinRequest
+      return answered(request, reply, deps, async (to) =>
+        preview === 'yes' ? to.preview(asked.tokenHash) : to.admit(asked, role === 'data'),
       )
     },
   })

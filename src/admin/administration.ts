@@ -24,6 +24,8 @@ export interface Administration {
    * `holdsData`: it has said that it is no edge, so it needs a zone where all have one.
    */
   admit(request: JoinRequest, holdsData?: boolean): Promise<AdminAnswer<Admission>>
+  /** What a node with this token would be told of the cluster. It changes nothing. */
+  preview(tokenHash: string): AdminAnswer<Pick<Admission, 'cluster'>>
   /**
    * `draining`: the cluster moves away whatever the node holds. `active`: the node may be given
    * partitions again.

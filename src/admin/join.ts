@@ -1,9 +1,10 @@
 import { readdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { joinTokenHash } from '../meta/join-token.ts'
 import type { Clock } from '../ports.ts'
 import { makeFolder } from '../store/make-folder.ts'
-import { whyUnanswered } from './admin-call.ts'
+import { whyNotNode, whyUnanswered } from './admin-call.ts'
 import type { AdminCall, AdminReply } from './admin-call.ts'
 import { adminRefusals, isAdminRefusal } from './admin-refusals.ts'
 import type { AdminRefusal } from './admin-refusals.ts'
@@ -18,7 +19,7 @@ import {
   secretFile,
   writeMembership,
 } from '../config/membership.ts'
-import type { Membership } from '../config/membership.ts'
+import type { DraftMembership, Membership } from '../config/membership.ts'
 import { optionNames } from '../config/options.ts'
 import type { Options } from '../config/options.ts'
 import { readBundle, secretsFile } from '../config/secret-versions.ts'
@@ -33,6 +34,8 @@ export interface JoinOptions {
   readonly self: Membership['self']
   /** Chooses what the node keeps of the options of the member that lets it in. Missing: all. */
   readonly inherit?: (offered: Partial<Options>) => Promise<Partial<Options>>
+  /** Rejects if the node could not start like that. Then it does not join. Missing: nothing is checked. */
+  readonly check?: ((draft: DraftMembership) => Promise<void>) | undefined
 }
 
 export interface JoinDeps {
@@ -81,6 +84,7 @@ const ownFiles = new Set([
   'lost+found',
 ])
 
+type Preview = Pick<Admission, 'cluster'> & Partial<Pick<Admission, 'index'>>
 type Attempt = Omit<JoinRequest, 'tokenHash'> & Pick<Membership['self'], 'admin' | 'role'>
 
 /**
@@ -90,7 +94,7 @@ type Attempt = Omit<JoinRequest, 'tokenHash'> & Pick<Membership['self'], 'admin'
  * any crash. The request is on disk before it is sent, so it is repeated with the same boot id and
  * gets the same node index. The membership comes last.
  *
- * Throws JoinRefused or ConfigRefused.
+ * Throws JoinRefused, ConfigRefused, or what `check` throws.
  */
 export async function joinCluster(options: JoinOptions, deps: JoinDeps): Promise<Membership> {
   const data = resolve(options.data)
@@ -107,40 +111,49 @@ export async function joinCluster(options: JoinOptions, deps: JoinDeps): Promise
   }
   makeFolder(data)
   refuseUsed(data)
-  const attempt = takeAttempt(data, options.self, deps.clock.now())
-  const { admin: _admin, role: _role, ...asked } = attempt
-  const request: JoinRequest = { ...asked, tokenHash: joinTokenHash(options.token) }
-  let admission: Admission
-  try {
-    admission = await ask(options, request, deps)
-  } catch (error) {
-    const isRefused = error instanceof JoinRefused && error.code !== 'unreachable'
-    if (isRefused) rmSync(join(data, attemptFile))
-    throw error
+  const mayBeMember = storedAttempt(data) !== undefined
+  const { bootId, incarnation, ...self } = takeAttempt(data, options.self, deps.clock.now())
+  const { admin: _admin, role: _role, ...asked } = self
+  const tokenHash = joinTokenHash(options.token)
+  const request: JoinRequest = { ...asked, bootId, incarnation, tokenHash }
+  const draftOf = async ({ options: changed, ...cluster }: Admission['cluster']) => {
+    const shared = Object.fromEntries(
+      optionNames.flatMap((it) => (changed[it] === undefined ? [] : [[it, changed[it]]])),
+    )
+    return { cluster, self, options: (await options.inherit?.(shared)) ?? shared }
   }
+  let checked:
+    | { readonly offered: Admission['cluster']; readonly draft: DraftMembership }
+    | undefined
+  if (options.check !== undefined) {
+    // A member up to 0.3.24 knows no preview, and admits the node at once. It gets the same index below.
+    const { cluster: offered, index } = await ask<Preview>(options, request, deps, '&preview=yes')
+    if (!hasOptions(offered)) throw forged()
+    checked = { offered, draft: await draftOf(offered) }
+    await options.check(checked.draft).catch((error: unknown) => {
+      if (mayBeMember || index !== undefined) deps.say(giveUpCure(self.name))
+      else rmSync(join(data, attemptFile))
+      throw error
+    })
+  }
+  const admission = await ask<Admission>(options, request, deps)
   const bundle = opened(admission, request, options.token)
   const { first, versions } = readBundle(bundle)
   const { index, clusterId, members } = admission
-  const { options: changed, ...cluster } = admission.cluster
-  const { bootId, incarnation, ...self } = attempt
-  const shared = Object.fromEntries(
-    optionNames.flatMap((it) => (changed[it] === undefined ? [] : [[it, changed[it]]])),
-  )
-  const membership: Membership = {
-    format: 1,
-    clusterId,
-    index,
-    cluster,
-    self,
-    members,
-    options: (await options.inherit?.(shared)) ?? shared,
-  }
+  // Only the admission is proven, and another member may have given it.
+  const isChecked = isDeepStrictEqual(checked?.offered, admission.cluster)
+  const draft = isChecked ? checked!.draft : await draftOf(admission.cluster)
+  const membership: Membership = { format: 1, clusterId, index, ...draft, members }
   writeDurably(join(data, secretFile), first)
   if (versions[0]?.secret !== first) writeDurably(join(data, secretsFile), bundle)
   storeIdentity(data, { clusterId, name: self.name, index, bootId, incarnation })
   writeMembership(data, membership)
   rmSync(join(data, attemptFile))
   return membership
+}
+
+function giveUpCure(name: string): string {
+  return `the cluster may have ${name} as a member. The same command goes on with the join; to give it up: flotilla nodes remove ${name}`
 }
 
 /** What an interrupted join from this folder asked for. */
@@ -202,28 +215,37 @@ function takeAttempt(data: string, self: Membership['self'], nowMs: number): Att
 
 /**
  * Asks one member after the other until one lets the node in, one refuses for good, or the time is
- * up.
+ * up. After a refusal the folder forgets the attempt.
  */
-async function ask(options: JoinOptions, request: JoinRequest, deps: JoinDeps): Promise<Admission> {
+async function ask<T>(
+  options: JoinOptions,
+  request: JoinRequest,
+  deps: JoinDeps,
+  moreQuery = '',
+): Promise<T> {
   const began = deps.clock.monotonic()
   const since = () => deps.clock.monotonic() - began
   let pauseMs = minPauseMs
   let reason = ''
   // The role is not in the body, where nodes of 0.3.9 refuse what they do not know.
-  const path = `/v1/join?role=${options.self.role ?? 'data'}`
+  const path = `/v1/join?role=${options.self.role ?? 'data'}${moreQuery}`
   const call = { method: 'POST', path, body: request, timeoutMs: attemptMs } as const
   for (let turn = 0; ; turn++) {
     const address = options.members[turn % options.members.length] as string
     const answer = await askOne(address, call, deps)
-    if ('admission' in answer) return answer.admission
+    if ('body' in answer) return answer.body as T
     const { code } = answer
     const mayPass =
       code === 'unreachable' ||
       adminRefusals[code].passing ||
       (code === 'token-unknown' && since() < tokenSpreadsMs)
-    if (!mayPass) throw new JoinRefused(code, answer.says)
+    if (!mayPass) {
+      rmSync(join(options.data, attemptFile))
+      throw new JoinRefused(code, answer.says)
+    }
     if (since() + pauseMs > joinDeadlineMs) {
-      throw new JoinRefused('unreachable', `nobody could let this node in: ${answer.says}`)
+      const says = `nobody has let this node in. ${address}: ${answer.says}\nRun the same command again when a member answers`
+      throw new JoinRefused('unreachable', says)
     }
     if (answer.says !== reason) deps.say(`${address}: ${answer.says} (trying again)`)
     reason = answer.says
@@ -233,7 +255,7 @@ async function ask(options: JoinOptions, request: JoinRequest, deps: JoinDeps): 
 }
 
 type Asked =
-  | { readonly admission: Admission }
+  | { readonly body: object }
   | { readonly code: AdminRefusal | 'unreachable'; readonly says: string }
 
 async function askOne(address: string, call: AdminCall, deps: JoinDeps): Promise<Asked> {
@@ -244,21 +266,29 @@ async function askOne(address: string, call: AdminCall, deps: JoinDeps): Promise
     return { code: 'unreachable', says: whyUnanswered(error) }
   }
   const { error, says } = (reply.body ?? {}) as { error?: unknown; says?: unknown }
-  if (reply.code === 200) return { admission: reply.body as Admission }
+  if (reply.code === 200 && typeof reply.body === 'object') return { body: reply.body ?? {} }
   if (isAdminRefusal(error)) return { code: error, says: String(says) }
-  return { code: 'unreachable', says: `this is no admin address of Flotilla (${reply.code})` }
+  return { code: 'unreachable', says: whyNotNode(reply.code) }
 }
 
 function opened(admission: Admission, request: JoinRequest, token: string): Uint8Array {
   const { sealed, clusterId, cluster, members, proof } = admission
   const isForm =
     [sealed, clusterId, proof].every((it) => typeof it === 'string') &&
-    typeof cluster?.options === 'object' &&
+    hasOptions(cluster) &&
     Array.isArray(members)
   const bundle = isForm ? unsealSecret(sealed, token, clusterId) : null
   const newest = bundle === null ? undefined : readBundle(bundle).versions[0]?.secret
   if (newest !== undefined && isAdmissionProven(newest, request, admission)) return bundle!
-  throw new JoinRefused(
+  throw forged()
+}
+
+function hasOptions(cluster: Admission['cluster'] | undefined): boolean {
+  return typeof cluster?.options === 'object' && cluster.options !== null
+}
+
+function forged(): JoinRefused {
+  return new JoinRefused(
     'forged',
     'the answer was not made by the cluster that made this token, or was changed on the way. Check the address and the token',
   )

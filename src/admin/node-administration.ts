@@ -112,6 +112,13 @@ export class NodeAdministration implements Administration {
     return this.#submit(command, name, (index) => this.#admission(index, token.sealed, request))
   }
 
+  preview(tokenHash: string): AdminAnswer<Pick<Admission, 'cluster'>> {
+    const token = this.#currentTokens().find((it) => it.hash === tokenHash)
+    if (token === undefined) return refusalOf('token-unknown')
+    if (token.expiresAtMs <= this.#deps.clock.now()) return refusalOf('token-expired')
+    return { ok: true, value: { cluster: this.#cluster() } }
+  }
+
   async setState(node: string, state: 'active' | 'draining'): Promise<AdminAnswer<MemberState>> {
     const found = this.#member(node)
     if ('ok' in found) return found
@@ -179,27 +186,26 @@ export class NodeAdministration implements Administration {
   }
 
   #admission(index: number, sealed: string, request: JoinRequest): Admission {
-    const { config, clusterId, secrets, meta } = this.#deps
-    const { name, profile } = config.cluster
+    const { clusterId, secrets, meta } = this.#deps
     const state = meta.state() as MetaState
-    const { partitions, replicationFactor, vnodes } = state
     const facts = {
       index,
       clusterId,
-      cluster: {
-        name,
-        profile,
-        partitions,
-        replicationFactor,
-        virtualNodes: vnodes,
-        options: changedOptions(config.options),
-      },
+      cluster: this.#cluster(),
       members: liveMembers(state)
         .filter((it) => it.index !== index)
         .map((it) => ({ index: it.index, name: it.name, peer: it.address })),
       sealed,
     }
     return { ...facts, proof: admissionProof(secrets.newest.secret, request, facts) }
+  }
+
+  #cluster(): Admission['cluster'] {
+    const { config, meta } = this.#deps
+    const { name, profile } = config.cluster
+    const { partitions, replicationFactor, vnodes: virtualNodes } = meta.state() as MetaState
+    const options = changedOptions(config.options)
+    return { name, profile, partitions, replicationFactor, virtualNodes, options }
   }
 
   async #submit<T>(

@@ -120,6 +120,26 @@ export function memberConfig(
   return configOf(membershipIn(folder), folder, addresses, overrides, listen)
 }
 
+/** What a node would have as its membership if it joined now. */
+export type DraftMembership = Pick<Membership, 'cluster' | 'self' | 'options'>
+
+/** As `memberConfig`, for a node that has not joined yet. It is good for checks only: it has no index. */
+export function draftConfig(
+  draft: DraftMembership,
+  data: string,
+  addresses: Partial<Addresses> & { readonly api?: string },
+  overrides: Overrides,
+  listen: Partial<Addresses>,
+): NodeConfig {
+  const known = { format: 1, clusterId: '', index: 0, members: [], ...draft } as const
+  try {
+    return configOf(known, resolve(data), addresses, overrides, listen)
+  } catch (error) {
+    if (!(error instanceof ConfigRefused)) throw error
+    throw new ConfigRefused('the configuration of the new node', error.complaints) // no file has it yet
+  }
+}
+
 /**
  * Stores a profile and the options of `overrides.flags` for the next start. Throws ConfigRefused, and changes
  * nothing, if the node would refuse the result or `check` does.

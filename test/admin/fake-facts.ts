@@ -57,6 +57,7 @@ export const idleAdministration: Administration = {
     rotate: async () => ({ ok: true, value: { ...idleSecret, adminToken: 'x' } }),
     endOlder: () => ({ ok: true, value: idleSecret }),
   },
+  preview: () => ({ ok: false, error: 'token-unknown', says: 'no such token' }),
   admit: async () => ({ ok: false, error: 'token-unknown', says: 'no such token' }),
   setState: async (_node, state) => ({ ok: true, value: state }),
   remove: async () => ({ ok: true, value: null }),

@@ -1,4 +1,12 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer, Socket } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -142,7 +150,7 @@ test('paths that this machine lacks stay, and are told with their cure', async (
   }
   expect(await inherited(offered)).toEqual(offered)
   expect(said).toContain(`has peer-tls-cert at ${join(dir, 'n1.pem')}`)
-  expect(said).toContain(`another path in the options of ${join(dir, 'n2', 'membership.json')}`)
+  expect(said).toContain('another path with --peer-tls-cert')
   expect(said).toContain('mount the share')
   expect(said).not.toContain('peer-tls-ca')
 })
@@ -290,9 +298,63 @@ test('ports in use are passed over', async () => {
 })
 
 test.for(['--peer', '--api', '--listen-client'])('with a wrong %s nobody joins', async (flag) => {
-  const words = ['serve', '--join', admin.address, '--token', token, '--data', join(dir, 'new')]
-  await expect(program([...words, flag, '8080']).parseAsync()).rejects.toThrow(
+  await expect(serve(flag, '8080')).rejects.toThrow(
     `the command line cannot be used:\n  ${flag}: "8080" is not host:port`,
   )
   expect(readdirSync(dir)).toEqual([])
+})
+
+function serve(...more: string[]): Promise<unknown> {
+  const words = ['serve', '--join', admin.address, '--token', token, '--data', join(dir, 'new')]
+  return program([...words, ...more]).parseAsync()
+}
+
+test.for([
+  ['--hooks /no/such/file', 'options.hooks'],
+  ['--client-tls-cert /no/such/file --client-tls-key /no/such/file', 'client-tls-cert'],
+  ['--max-tag-count many', 'the configuration of the new node cannot be used'],
+  ['--client TAKEN', 'the client address cannot be used: listen EADDRINUSE'],
+  ['--listen-admin TAKEN', 'the admin address cannot be used'],
+  ['--peer 192.0.2.1:7444', 'the peer address cannot be used: listen EADDRNOTAVAIL'],
+  ['--client FREE --api FREE', 'the api address cannot be used'],
+  ['--grpc-listen TAKEN', 'grpc-listen cannot be used'],
+  ['--goim-listen tcp://TAKEN', 'goim-listen cannot be used'],
+] as const)('a node that could not start with %s does not join', async ([flags, says]) => {
+  const free = `127.0.0.1:${(await freePorts(1, '127.0.0.1'))[0]}`
+  const words = flags.replace('TAKEN', admin.address).replaceAll('FREE', free).split(' ')
+  await expect(serve(...words)).rejects.toThrow(says)
+  expect(meta.state().members).toHaveLength(1)
+  expect(readdirSync(dir)).toEqual([])
+})
+
+test.for([
+  [{ options: { hooks: '/no/such/file' } }, [], 'options.hooks'],
+  [{ profile: 'production' }, ['--debug-code', '123456'], 'debug-code'],
+] as const)(
+  'nor does one that could not start in a cluster with %j',
+  async ([has, flags, says]) => {
+    administration = administrationOf(meta, secret, has)
+    await expect(serve(...flags)).rejects.toThrow(says)
+    expect(meta.state().members).toHaveLength(1)
+  },
+)
+
+test('if a member of 0.3.24 admits the node before the check, it keeps its index for the next try', async () => {
+  const member = administration
+  const preview = (tokenHash: string) => {
+    const asked = JSON.parse(readFileSync(join(dir, 'n2/joining.json'), 'utf8'))
+    return member.admit({ ...asked, tokenHash })
+  }
+  vi.spyOn(member, 'preview').mockImplementation(preview as never)
+  await expect(joinHere(wish({ check: () => Promise.reject(new Error('no')) }))).rejects.toThrow(
+    'no',
+  )
+  expect(said).toContain('flotilla nodes remove n2')
+  expect(readMembership(await joinHere(wish({ check: async () => {} })))?.index).toBe(2)
+})
+
+test('a node keeps the options that are proven, whatever the preview has said', async () => {
+  const cluster = { name: 'c', options: { 'max-tag-count': 5 } }
+  vi.spyOn(administration, 'preview').mockReturnValue({ ok: true, value: { cluster } } as never)
+  expect(readMembership(await joinHere(wish({ check: async () => {} })))?.options).toEqual({})
 })

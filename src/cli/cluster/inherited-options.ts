@@ -22,7 +22,7 @@ export async function inheritedOptions(
   overrides: Overrides,
   file: string,
 ): Promise<Partial<Options>> {
-  const kept = { ...offered, ...ownPaths(offered, overrides, file) }
+  const kept = { ...offered, ...ownPaths(offered, overrides) }
   for (const name of placeOptions) {
     const value = offered[name]
     if (value === undefined) continue
@@ -43,7 +43,7 @@ export async function inheritedOptions(
  * The paths that the node is given in place of offered ones that this machine lacks, so that it starts again without
  * its flags. Where it is given none, the offered one stays, and a person is told: a node must not go without TLS unasked.
  */
-function ownPaths(offered: Partial<Options>, overrides: Overrides, file: string): Partial<Options> {
+function ownPaths(offered: Partial<Options>, overrides: Overrides): Partial<Options> {
   const paths: Record<string, string> = {}
   for (const name of optionNames) {
     const path = String(offered[name] ?? '')
@@ -58,7 +58,7 @@ function ownPaths(offered: Partial<Options>, overrides: Overrides, file: string)
         ? 'mount the share there, or this node makes a folder on its own disk'
         : 'put the file there'
     say(`the node that let this one in has ${name} at ${path}; this user finds nothing there`)
-    say(`  cure: ${bring}; or name another path in the options of ${file}`)
+    say(`  cure: ${bring}; or name another path with --${name}`)
   }
   return paths
 }

@@ -8,7 +8,7 @@ import { membershipFile, readMembership } from '../../config/membership.ts'
 import type { Addresses } from '../../config/cluster-file.ts'
 import type { Overrides } from '../../config/config.ts'
 import type { Options } from '../../config/options.ts'
-import type { Membership } from '../../config/membership.ts'
+import type { DraftMembership, Membership } from '../../config/membership.ts'
 import { realClock } from '../../node/system.ts'
 import { afterLookup, machineTimers } from '../../tcp/name-lookups.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -28,6 +28,8 @@ export interface JoinHere {
   readonly overrides: Overrides
   /** Missing: the node may hold partitions. */
   readonly role?: 'edge' | undefined
+  /** Rejects if the node could not start like that from this folder. Then it does not join. */
+  readonly check?: ((draft: DraftMembership, data: string) => Promise<void>) | undefined
 }
 
 /** Away from the ports that `up` uses, even while its nodes do not run. */
@@ -64,7 +66,8 @@ export async function joinHere(options: JoinHere): Promise<string> {
     try {
       const inherit = (offered: Partial<Options>) =>
         inheritedOptions(offered, self.peer, options.overrides, join(data, membershipFile))
-      const joinOptions = { members: options.members, token, data, self, inherit }
+      const check = options.check && ((draft: DraftMembership) => options.check!(draft, data))
+      const joinOptions = { members: options.members, token, data, self, inherit, check }
       tell(await joinCluster(joinOptions, deps), data)
       return data
     } catch (error) {

@@ -8,7 +8,7 @@ import type { ResolvedCluster } from '../../config/config.ts'
 import { clusterFileSchema } from '../../config/cluster-file.ts'
 import type { Profile } from '../../config/cluster-file.ts'
 import { changeMembership, memberConfig, membershipFile } from '../../config/membership.ts'
-import { checkConfig } from '../cluster/config-check.ts'
+import { checkForStart } from '../cluster/config-check.ts'
 import { CommandFailed } from '../exit-codes.ts'
 import { optionFlags, overridesOf } from '../option-flags.ts'
 import { optionReference } from '../option-reference.ts'
@@ -58,7 +58,7 @@ const checkCommand: CommandModule<object, CheckArguments> = {
         ? memberConfig(source, {}, overrides)
         : { ...loadCluster(source, overrides), joined: null }
     const { cluster, nodes } = config
-    const remarks = await checkConfig(config)
+    const remarks = await checkForStart(config)
     if (argv.json) {
       const names = nodes.map((node) => node.name)
       return printJson({ ok: true, cluster: cluster.name, nodes: names, remarks })
@@ -98,7 +98,7 @@ const setCommand: CommandModule<object, SetArguments> = {
       argv.data,
       argv.profile,
       overrides,
-      checkConfig,
+      checkForStart,
     )
     const { self, cluster } = config
     if (argv.json) return printJson({ node: self.name, profile: cluster.profile, remarks })

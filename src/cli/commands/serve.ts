@@ -6,7 +6,8 @@ import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { Addresses } from '../../config/cluster-file.ts'
 import { loadCluster, nodeConfig } from '../../config/config.ts'
 import type { NodeConfig } from '../../config/config.ts'
-import { memberConfig, rememberAddresses } from '../../config/membership.ts'
+import { draftConfig, memberConfig, rememberAddresses } from '../../config/membership.ts'
+import type { DraftMembership } from '../../config/membership.ts'
 import type { NodeRun } from '../../node/run-node.ts'
 import type { StartNode } from '../../node/running-node.ts'
 import { CommandFailed } from '../exit-codes.ts'
@@ -180,13 +181,13 @@ async function configOf(argv: ServeArguments): Promise<NodeConfig> {
       }),
     )
   const addresses = given('')
-  const ownApi = argv.api === undefined ? {} : { api: argv.api }
+  const withApi = { ...addresses, ...(argv.api === undefined ? {} : { api: argv.api }) }
   const listen = given('listen-')
   const { join: members, token, name, data, zone } = argv
   const role = argv.role === 'edge' ? 'edge' : undefined
   if (members === undefined) {
     if (data !== undefined) {
-      const config = memberConfig(data, { ...addresses, ...ownApi }, overrides, listen)
+      const config = memberConfig(data, withApi, overrides, listen)
       refuseOtherNode(argv, config)
       return config
     }
@@ -195,8 +196,15 @@ async function configOf(argv: ServeArguments): Promise<NodeConfig> {
   }
   if (argv.explain) throw new CommandFailed('usage', '--explain does not go with --join')
   const { joinHere } = await import('../cluster/join-here.ts')
-  const folder = await joinHere({ members, token, name, data, zone, addresses, overrides, role })
-  return memberConfig(folder, { ...addresses, ...ownApi }, overrides, listen)
+  const { checkNewNode } = await import('../cluster/config-check.ts')
+  // An edge beside a node has the options of that node, which runs, and shares its ports with other edges.
+  const check = argv['beside-data-node']
+    ? undefined
+    : async (draft: DraftMembership, home: string) =>
+        checkNewNode(draftConfig(draft, home, withApi, overrides, listen), addresses)
+  const wanted = { members, token, name, data, zone, addresses, overrides }
+  const folder = await joinHere({ ...wanted, role, check })
+  return memberConfig(folder, withApi, overrides, listen)
 }
 
 const addressFlags = [
