@@ -67,7 +67,7 @@ test('ports in use are passed by', async () => {
 })
 
 test('another number of nodes is a contradiction', async () => {
-  await openClusterFolder(wish({ nodes: 1, basePort: 20_000 }))
+  await openClusterFolder(wish({ nodes: 1 }))
   await expect(openClusterFolder(wish({ nodes: 3 }))).rejects.toThrow('--dir')
 })
 
@@ -93,7 +93,7 @@ test('a folder with TLS may be moved, and is not switched back', async () => {
 })
 
 test('a cluster that another process runs is not switched to TLS', async () => {
-  const { file } = await openClusterFolder(wish({ nodes: 1, basePort: 20_000 }))
+  const { file } = await openClusterFolder(wish({ nodes: 1 }))
   const before = readFileSync(file, 'utf8')
   writeFileSync(join(dir, 'up.pid'), `${process.ppid}\n`)
   const listener = { nodeReady: () => {}, nodeDied: () => {} }
@@ -102,7 +102,7 @@ test('a cluster that another process runs is not switched to TLS', async () => {
 })
 
 test('a start that is refused does not switch to TLS', async () => {
-  await openClusterFolder(wish({ nodes: 1, basePort: 20_000 }))
+  await openClusterFolder(wish({ nodes: 1 }))
   await expect(openClusterFolder(wish({ nodes: 3, tls: true }))).rejects.toThrow('--dir')
   expect((await openClusterFolder(wish())).isTls).toBe(false)
 })
@@ -138,9 +138,10 @@ test.for(['a founder', 'a node that joined', 'gRPC'])(
   'nothing is switched to TLS while the port of %s is in use',
   async (whose) => {
     const port = await takenPort()
-    const basePort = whose === 'a founder' ? port : 20_000
     const options = whose === 'gRPC' ? { 'grpc-listen': [`127.0.0.1:${port}`] } : {}
-    const { file } = await openClusterFolder(wish({ nodes: 1, basePort, options }))
+    const { file, nodes } = await openClusterFolder(wish({ nodes: 1, options }))
+    const moved = readFileSync(file, 'utf8').replace(nodes[0]!.client, `127.0.0.1:${port}`)
+    if (whose === 'a founder') writeFileSync(file, moved)
     if (whose === 'a node that joined') addJoined(port)
     const before = readFileSync(file, 'utf8')
     await expect(openClusterFolder(wish({ tls: true }))).rejects.toThrow(String(port))
@@ -150,7 +151,7 @@ test.for(['a founder', 'a node that joined', 'gRPC'])(
 )
 
 test('a node that joined may run by hand beside a cluster that has TLS already', async () => {
-  await openClusterFolder(wish({ nodes: 1, basePort: 20_000, tls: true }))
+  await openClusterFolder(wish({ nodes: 1, tls: true }))
   addJoined(await takenPort())
   expect((await openClusterFolder(wish({ tls: true }))).joined).toHaveLength(1)
 })
@@ -195,3 +196,11 @@ test.for([
     expect(await cluster.start().then(() => 'ready', String)).toBe(outcome)
   },
 )
+
+test('a first start that cannot succeed leaves no folder, which would keep its ports and size', async () => {
+  const basePort = await takenPort()
+  await expect(openClusterFolder(wish({ basePort }))).rejects.toThrow('another --base-port')
+  const environment = { FLOTILLA_MAX_TAG_COUNT: 'many' }
+  await expect(openClusterFolder(wish({ environment }))).rejects.toThrow('max-tag-count')
+  expect(existsSync(dir)).toBe(false)
+})

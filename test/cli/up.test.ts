@@ -214,7 +214,14 @@ test('a node without the others does not say that it is ready, and is asked why'
 })
 
 test('a log that somebody has removed is no reason for up to end', async () => {
-  const options = { dir, nodes: 1, basePort: 1_024, name: 'local', options: {}, environment: {} }
+  const options = {
+    dir,
+    nodes: 1,
+    basePort: undefined,
+    name: 'local',
+    options: {},
+    environment: {},
+  }
   const { nodes } = await LocalCluster.open(options, { nodeReady() {}, nodeDied() {} })
   expect(nodes[0]!.logTail(3)).toMatch(/no such file.*n1\.log/)
 })

@@ -169,6 +169,13 @@ async function newFolder(
     nodes,
     options: { ...requested.options, ...(requested.tls === true ? tlsOptions : {}) },
   }
+  // Before anything is written: a later start keeps the ports and the number of nodes.
+  resolveCluster(content, file, { environment: requested.environment, flags: {} })
+  const busy = requested.basePort === undefined ? [] : await busyPorts(nodes.flatMap(portsOf))
+  if (busy.length > 0) {
+    const cure = 'Say another --base-port, or leave it out: then free ports are taken'
+    throw new CommandFailed('failed', `another program listens at port ${busy.join(', ')}. ${cure}`)
+  }
   makeFolder(dir)
   createSecretFile(join(dir, 'secret'))
   writeClusterFile(file, content)
