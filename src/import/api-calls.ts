@@ -48,6 +48,9 @@ export class ApiRefused extends Error {
   }
 }
 
+/** No node has given an answer for long. */
+export class ApiUnanswered extends Error {}
+
 /** True if the cluster refuses because of one account or group, so that other calls may succeed. */
 export function isLocalRefusal(error: unknown): error is ApiRefused {
   return error instanceof ApiRefused && [403, 404, 422].includes(error.status)
@@ -98,7 +101,7 @@ export class ApiCalls {
     this.#agent.destroy()
   }
 
-  /** Throws ApiRefused, or an Error that says what kept all nodes from answering. */
+  /** Throws ApiRefused, ApiUnanswered, or an Error that says what has answered instead of the API. */
   async call<T>(method: string, path: string, body: ApiBody = {}): Promise<T> {
     let giveUpAt: number | undefined
     for (let wait = firstPauseMs; ; wait = Math.min(2 * wait, longestPauseMs)) {
@@ -117,7 +120,7 @@ export class ApiCalls {
       }
       giveUpAt ??= performance.now() + patienceMs
       if (performance.now() > giveUpAt)
-        throw new Error(`no node could do ${method} ${path}: ${why}`)
+        throw new ApiUnanswered(`no node could do ${method} ${path}: ${why}`)
       await pause(wait * (0.5 + Math.random()))
     }
   }

@@ -3,7 +3,7 @@ import type { RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { ApiCalls } from '../../src/import/api-calls.ts'
+import { ApiCalls, ApiUnanswered } from '../../src/import/api-calls.ts'
 
 async function callsTo(answer: RequestListener): Promise<ApiCalls> {
   const server = createServer(answer)
@@ -42,7 +42,9 @@ test('an upload that breaks off after ten minutes is tried again, but not for ev
     tries++
     request.socket.destroy()
   })
-  await expect(calls.call('POST', '/')).rejects.toThrow('no node could do POST /')
+  const called = calls.call('POST', '/')
+  await expect(called).rejects.toThrow('no node could do POST /')
+  await expect(called).rejects.toBeInstanceOf(ApiUnanswered)
   expect(tries).toBe(2)
 })
 

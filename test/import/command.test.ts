@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { makeOwnCertificates } from '../../src/cli/cluster/own-certificates.ts'
 import { importCommand } from '../../src/cli/commands/import.ts'
-import { ApiCalls } from '../../src/import/api-calls.ts'
+import { ApiCalls, ApiUnanswered } from '../../src/import/api-calls.ts'
 import { ImportProgress } from '../../src/import/import-progress.ts'
 import { mattermostLines, writeFolder } from './old-exports.ts'
 
@@ -71,9 +71,10 @@ test('a dry run tells of files that will stay as their names', async () => {
 })
 
 test('a run that fails tells what it has left out', async () => {
-  vi.spyOn(ApiCalls.prototype, 'call').mockRejectedValue(new Error('no node'))
+  vi.spyOn(ApiCalls.prototype, 'call').mockRejectedValue(new ApiUnanswered('no node'))
   const { said, done } = run('failed')
-  await expect(done).rejects.toThrow('no node')
+  const message = expect.stringMatching(/no node.*flotilla doctor/)
+  await expect(done).rejects.toMatchObject({ exit: 'unreachable', message })
   expect(said).toContain(leftOut)
 })
 
