@@ -1,6 +1,7 @@
 import type { Server, Socket } from 'node:net'
 import { Shares } from '../limits.ts'
 import type { MemoryShare } from '../limits.ts'
+import { beforeServing } from './before-serving.ts'
 
 /** The memory that requests of clients take together. */
 export class RequestMemory {
@@ -54,11 +55,8 @@ export class ConnectionShares {
 
   /** Counts the connections of this server. Call it before that listens. */
   guard(server: Server): void {
-    const served = server.listeners('connection') as ((socket: Socket) => void)[]
-    server.removeAllListeners('connection')
-    server.on('connection', (socket: Socket) => {
-      if (!this.#takes(socket)) return
-      for (const listener of served) listener.call(server, socket)
+    beforeServing(server, (socket, serve) => {
+      if (this.#takes(socket)) serve()
     })
   }
 

@@ -64,7 +64,7 @@ export interface ConnectionServerDeps {
   admits(address: string): 429 | 503 | null
   /** False while the node starts, stops or is full: then clients should find another one. */
   takesClients(): boolean
-  /** As in HttpServer. */
+  /** As in Entrance. */
   guard(server: Server): void
   addressOf(request: Pick<IncomingMessage, 'socket' | 'headers'>): string
   addressBehind(socket: Socket): string

@@ -12,6 +12,7 @@ import { Codes } from './codes.ts'
 import type { CodeSender } from './codes.ts'
 import { sendAllAway } from './drain.ts'
 import type { SessionOptions } from './session-options.ts'
+import { Entrance } from './entrance.ts'
 import { Heartbeat } from './heartbeat.ts'
 import type { HttpRoute } from './http-route.ts'
 import { HttpServer } from './http-server.ts'
@@ -104,6 +105,7 @@ export class ClientServer {
   readonly #flusher: TurnFlusher
   readonly #messageBounds: MessageBounds
   readonly #unfinished: UnfinishedMessages
+  readonly #entrance: Entrance
   readonly #http: HttpServer
   readonly #polls: LongPolling
   readonly #others: readonly ConnectionServer[]
@@ -115,6 +117,7 @@ export class ClientServer {
     const metrics = sessionMetrics(deps.metrics)
     const times = { idleMs: options.idleMs, deadlineMs: options.handshakeMs }
     const { requiredCredentials: required, fixedCode } = options
+    this.#entrance = new Entrance(deps, metrics)
     this.#deps = {
       topics: deps.topics,
       options,
@@ -167,6 +170,7 @@ export class ClientServer {
       timers,
       metrics,
       logger: deps.logger,
+      entrance: this.#entrance,
       debts: deps.topics.debts,
       limits,
       certificate,
@@ -257,7 +261,7 @@ export class ClientServer {
    */
   async drain(windowMs: number, transfersMs = 0): Promise<void> {
     this.#isDraining = true
-    const { shares } = this.#http
+    const { shares } = this.#entrance
     shares.refuseFiles()
     const transfers = this.#waitWhile(() => shares.files > 0, transfersMs)
     await this.sendAway(windowMs)
@@ -330,13 +334,13 @@ export class ClientServer {
       metering: { debts: topics.debts, clock, timers },
       admits: (address) => this.#http.admits(address),
       takesClients: () => this.#http.takesClients,
-      guard: (server) => this.#http.guard(server),
-      addressOf: (request) => this.#http.addressOf(request),
-      addressBehind: (socket) => this.#http.addressBehind(socket),
-      isShared: (socket) => this.#http.isShared(socket),
+      guard: (server) => this.#entrance.guard(server),
+      addressOf: (request) => this.#entrance.addressOf(request),
+      addressBehind: (socket) => this.#entrance.addressBehind(socket),
+      isShared: (socket) => this.#entrance.isShared(socket),
       who: (claim, address) => whoClaims(deps, claim, address),
       pays: (address, ms) => this.#http.pays(address, ms),
-      withFile: (address, use) => this.#http.shares.withFile(address, use),
+      withFile: (address, use) => this.#entrance.shares.withFile(address, use),
       unfinished: this.#unfinished,
       begin: (connection, address) => this.#begin(connection, address, deps),
     }

@@ -3,7 +3,7 @@ import { maxRestBytes } from '../wire/oversize-filter.ts'
 import { createServer, STATUS_CODES } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import type { AddressInfo, Server as TcpServer, Socket } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { WebSocketServer } from 'ws'
 import type { ServerOptions } from 'ws'
@@ -19,10 +19,8 @@ import type { HttpCall, HttpRoute } from './http-route.ts'
 import type { FormFields } from './http-who.ts'
 import type { Person } from './check-secret.ts'
 import type { Refusal } from './refusal.ts'
-import { AddressGate, networkOf } from './address-gate.ts'
-import { canonicalAddress, TrustedProxies } from './client-address.ts'
-import { ConnectionShares } from './address-shares.ts'
-import { ProxyProtocol } from './proxy-protocol.ts'
+import { AddressGate } from './address-gate.ts'
+import type { Entrance } from './entrance.ts'
 import { apiKeyOf, isValidApiKey } from './api-key.ts'
 import { httpPayer, meterHttp } from './read-meter.ts'
 import { hasBody, watchTransfer } from './request-body.ts'
@@ -31,7 +29,6 @@ import type { SessionOptions } from './session-options.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
 import { tlsServer } from './tls-server.ts'
-import { UntrustedProxies } from './untrusted-proxies.ts'
 import { OnlyWebSocketsUpgrade, takeUpgrades } from './upgrades.ts'
 import { ClientSocket, maxBufferedChunks, maxFragments } from './websocket.ts'
 
@@ -62,6 +59,7 @@ export interface HttpServerDeps {
     form: FormFields | undefined,
     address: string,
   ): Promise<Person | Refusal | null>
+  readonly entrance: Entrance
   readonly debts: WorkDebts
   readonly limits: SharedLimits
   /** False while this node takes no clients. */
@@ -81,14 +79,10 @@ export interface HttpServerDeps {
  * HTTP status, because stock clients only back off after that.
  */
 export class HttpServer {
-  readonly shares: ConnectionShares
   readonly #deps: HttpServerDeps
   readonly #server: Server
   readonly #websockets: WebSocketServer
   readonly #gate: AddressGate
-  readonly #proxies: TrustedProxies
-  readonly #untrusted: UntrustedProxies
-  readonly #proxyProtocol: ProxyProtocol
   readonly #routes: HttpRoutes
   readonly #open = new Set<ClientSocket>()
 
@@ -96,18 +90,6 @@ export class HttpServer {
     const { options } = deps
     this.#deps = deps
     this.#gate = new AddressGate(options.upgradesPerAddress, 1, deps.limits('connections'))
-    this.#proxies = new TrustedProxies(options.trustedProxies)
-    this.#untrusted = new UntrustedProxies(this.#proxies, deps)
-    this.#proxyProtocol = new ProxyProtocol(this.#proxies, deps.timers, options.handshakeMs, () =>
-      deps.metrics.badProxyHeaders.add(),
-    )
-    this.shares = new ConnectionShares({
-      most: options.maxConnections + options.spareConnections,
-      spareFiles: options.spareConnections,
-      addressOf: ({ remoteAddress = '' }) =>
-        this.#proxies.has(remoteAddress) ? null : networkOf(canonicalAddress(remoteAddress)),
-      refused: () => deps.metrics.refusedUpgrades.add(),
-    })
     this.#routes = new HttpRoutes(deps.routes)
     this.#server = serverFor(options, deps.certificate)
     this.#server.timeout = options.stallMs
@@ -119,16 +101,10 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
-    const meters = meterHttp(this.#server, this, deps)
+    const meters = meterHttp(this.#server, deps.entrance, deps)
     this.#server.prependListener('upgrade', ({ socket }) => meters.stop(socket))
-    this.guard(this.#server)
+    deps.entrance.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))
-  }
-
-  /** Counts the connections of a server with all others, and takes PROXY headers off them. Call it before that listens. */
-  guard(server: TcpServer): void {
-    if (this.#deps.options.proxyProtocol) this.#proxyProtocol.guard(server)
-    this.shares.guard(server)
   }
 
   /** The number of open WebSockets. */
@@ -177,7 +153,7 @@ export class HttpServer {
       return this.#answer(response, 405, route.methods)
     }
     if (route.needsKey && !this.#hasKey(request, query)) return this.#answer(response, 403)
-    const address = this.addressOf(request)
+    const address = this.#deps.entrance.addressOf(request)
     if (this.#deps.debts.waitingOf(httpPayer(address)) >= maxUnpaid) {
       this.#deps.metrics.rateLimited.add()
       return this.#answer(response, 429)
@@ -208,7 +184,8 @@ export class HttpServer {
       const isPaid = call.pays(work.httpRequest)
       if (isPaid !== undefined) await isPaid
       if (route.holdsFile !== true) return route.handle(call)
-      const done = await this.shares.withFile(call.address, () => route.handle(call))
+      const { shares } = this.#deps.entrance
+      const done = await shares.withFile(call.address, () => route.handle(call))
       if (done === null) this.#answer(call.response, 503)
     }
     serve().catch(failed)
@@ -236,8 +213,8 @@ export class HttpServer {
   // --- upgrades ---
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    this.#untrusted.notice(this.#proxyProtocol.sourceOf(socket), request.headers)
-    const address = this.addressOf(request)
+    this.#deps.entrance.noticeProxy(request)
+    const address = this.#deps.entrance.addressOf(request)
     const status = this.#upgradeStatus(request, address)
     if (status !== 101) return this.#refuse(socket, status)
     const sid = this.#deps.sessionId()
@@ -312,22 +289,6 @@ export class HttpServer {
           : 400
     if (status === 408) this.#deps.metrics.handshakeTimeouts.add()
     this.#refuse(socket, status)
-  }
-
-  /** The network that counts as one client for the limits. */
-  addressOf(request: Pick<IncomingMessage, 'socket' | 'headers'>): string {
-    const from = this.#proxyProtocol.sourceOf(request.socket)
-    return networkOf(this.#proxies.clientOf(from, request.headers))
-  }
-
-  /** The same for a connection that carries no HTTP. */
-  addressBehind(socket: Socket): string {
-    return networkOf(this.#proxyProtocol.sourceOf(socket))
-  }
-
-  /** Whether a proxy may send the plain requests of many clients over this connection. */
-  isShared(socket: Socket): boolean {
-    return this.#proxies.has(this.#proxyProtocol.sourceOf(socket))
   }
 
   #urlOf(request: IncomingMessage): { path: string; query: URLSearchParams } {

@@ -1,6 +1,7 @@
 import type { Server, Socket } from 'node:net'
 import type { Timers } from '../ports.ts'
 import { socketName } from '../tcp/socket-name.ts'
+import { beforeServing } from './before-serving.ts'
 import { canonicalAddress } from './client-address.ts'
 import type { TrustedProxies } from './client-address.ts'
 import { cutAtClose } from './cut-at-close.ts'
@@ -29,18 +30,15 @@ export class ProxyProtocol {
 
   /** Call it before the server listens, also for a TLS server. */
   guard(server: Server): void {
-    const served = server.listeners('connection') as ((socket: Socket) => void)[]
-    server.removeAllListeners('connection')
     const opening = new Set<Socket>()
-    const serve = (socket: Socket): void => {
-      opening.delete(socket)
-      for (const listener of served) listener.call(server, socket)
-    }
-    server.on('connection', (socket: Socket) => {
-      if (!this.#trusted.has(socket.remoteAddress ?? '')) return serve(socket)
+    beforeServing(server, (socket, serve) => {
+      if (!this.#trusted.has(socket.remoteAddress ?? '')) return serve()
       opening.add(socket)
       socket.once('close', () => opening.delete(socket))
-      this.#read(socket, () => serve(socket))
+      this.#read(socket, () => {
+        opening.delete(socket)
+        serve()
+      })
     })
     cutAtClose(server, opening)
   }
