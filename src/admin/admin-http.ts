@@ -17,8 +17,8 @@ import type { NodeFacts, Readiness } from './facts.ts'
 import { parseTopicName } from '../ids/topic-name.ts'
 import { compiledLater } from '../session/late-schema.ts'
 import { work } from '../edge/work-debts.ts'
-import { meterStrangers } from '../session/read-meter.ts'
-import type { StrangerMetering } from '../session/read-meter.ts'
+import { meterStrangers } from '../session/stranger-meters.ts'
+import type { StrangerMetering } from '../session/stranger-meters.ts'
 import { dropIdleType } from '../session/request-body.ts'
 import { inTurn } from '../session/requests-in-turn.ts'
 import { tracedMessages } from './trace.ts'
@@ -68,6 +68,8 @@ export interface AdminOptions {
 
 const maxBodyBytes = 4 * 1024
 const maxTopicLength = 256
+/** New connections that wait for the debts of their addresses. Above: cut. */
+const maxHeldConnections = 8
 /** For the headers, and then for a body without the admin token, ms. Above: closed. */
 const requestTimeoutMs = 10_000
 /** A connection on which nothing moves for so long is closed, ms: longer than a part of a restore takes on a slow disk. */
@@ -106,6 +108,7 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
     () => refused.add(),
   )
   app.server.removeAllListeners('request').on('request', serve)
+  boundConnections(app.server, (request) => hasToken(request, options), refused)
   if (options.metering !== undefined) chargeStrangers(app, options, options.metering)
   app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
   guardLargeBodies(app, options)
@@ -113,7 +116,6 @@ export async function openAdminHttp(options: AdminOptions): Promise<AdminHttp> {
   health(app, options)
   facts(app, options)
   changes(app, options)
-  boundConnections(app.server, (request) => hasToken(request, options), refused)
   hurryStrangers(app.server, (request) => hasToken(request, options), requestTimeoutMs)
   const { host, port } = splitAddress(options.listen)
   const closeOthers = await listenAtEach(app.server, host, (first) =>
@@ -135,7 +137,12 @@ function chargeStrangers(
   options: AdminOptions,
   metering: StrangerMetering,
 ): void {
-  const meters = meterStrangers(app.server, metering)
+  const listeners = {
+    name: 'admin',
+    maxHeld: maxHeldConnections,
+    metrics: options.metrics,
+  } as const
+  const meters = meterStrangers(app.server, listeners, metering)
   app.addHook('onRequest', async (request) => {
     if (isLocal(request) || hasToken(request, options)) return meters.stop(request.socket)
     if (request.routeOptions.url !== '/metrics') return

@@ -10,8 +10,9 @@ import { errors } from '../errors.ts'
 import type { Clock, Counter, Logger } from '../ports.ts'
 import { timeOf } from '../session/get-query.ts'
 import { compiledLater } from '../session/late-schema.ts'
-import { meterStrangers } from '../session/read-meter.ts'
-import type { HttpMeters, StrangerMetering } from '../session/read-meter.ts'
+import type { HttpMeters } from '../session/read-meter.ts'
+import { meterStrangers } from '../session/stranger-meters.ts'
+import type { StrangerMetering } from '../session/stranger-meters.ts'
 import { dropIdleType, hasBody } from '../session/request-body.ts'
 import { misfit } from '../session/schema.ts'
 import { minted } from '../session/session-deps.ts'
@@ -114,7 +115,10 @@ export class ApiServer {
       schemaErrorFormatter: (faults, where) =>
         new Error(misfit(places[where] ?? where, faults as Parameters<typeof misfit>[1])),
     })
-    this.#meters = meterStrangers(this.#app.server, deps)
+    // Held connections take places, too. Most must stay for programs.
+    const maxHeld = Math.ceil(deps.maxConnections / 4)
+    const listeners = { name: 'api', maxHeld, metrics: deps.metrics } as const
+    this.#meters = meterStrangers(this.#app.server, listeners, deps)
     this.#app.addHook('onRequest', async ({ raw }) => dropIdleType(raw))
     this.#app.addHook('preClose', () => this.drain(lastAnswersMs))
     this.#app.setValidatorCompiler(({ schema, httpPart }) =>

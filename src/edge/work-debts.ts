@@ -32,6 +32,10 @@ export const work = {
   searched: 7e-3,
   /** A byte of it. Texts with accents take most. */
   searchedByte: 60e-6,
+  /** A connection that is accepted, and closed. */
+  connection: 0.2,
+  /** Its handshake of TLS. */
+  handshake: 3,
   /** A plain HTTP request. */
   httpRequest: 0.2,
   /** A request of a stranger at the addresses for the API, for administration or for gRPC. */
@@ -177,6 +181,15 @@ export class WorkDebts {
     this.#attention.rouse()
     if (this.#share.isUnlimited) debt.ms = allowanceMs
     else this.#begin(payer, debt)
+  }
+
+  /** Takes up to `ms` off a debt, because somebody else pays them. Returns how much that was. */
+  relieve(payer: string, ms: number): number {
+    const debtor = this.#debtors.get(payer)
+    if (debtor === undefined) return 0
+    const relief = Math.min(ms, debtor.ms)
+    debtor.ms -= relief
+    return relief
   }
 
   /** Calls `then` when the user may cause more work: at once, or when the debt is paid. */

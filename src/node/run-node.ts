@@ -22,7 +22,7 @@ import { createSecretFile, lastingKeys, readSecret } from '../config/secrets.ts'
 import type { LastingKeys } from '../config/secrets.ts'
 import { slipsOf } from '../config/slips.ts'
 import { isNoSpace } from '../errors.ts'
-import type { ReadMeterDeps } from '../session/read-meter.ts'
+import type { NewConnectionsDeps } from '../session/new-connections.ts'
 import { DiskSpace } from '../store/disk-space.ts'
 import { makeFolder } from '../store/make-folder.ts'
 import { NodeVolume } from '../store/volume.ts'
@@ -41,7 +41,13 @@ const noDeadlineMs = 2 ** 31 - 1
 /** How long a stop waits for the collectors of spans, ms. */
 const lastSpansMs = 2_000
 /** Until the node has started it has no clients, so nobody has to give way. */
-const noDebts: ReadMeterDeps['debts'] = { chargedMs: 0, charge() {}, whenPaid: (_, then) => then() }
+const noDebts: NewConnectionsDeps['debts'] = {
+  chargedMs: 0,
+  charge() {},
+  isInDebt: () => false,
+  relieve: () => 0,
+  whenPaid: (_, then) => then(),
+}
 
 /**
  * One process with one node. It runs the start plan, waits for a signal, and runs the stop plan.
@@ -272,7 +278,7 @@ export class NodeRun {
   }
 
   async #openAdmin(): Promise<void> {
-    const debts = (): ReadMeterDeps['debts'] => this.#node?.debts ?? noDebts
+    const debts = (): NewConnectionsDeps['debts'] => this.#node?.debts ?? noDebts
     this.#admin = await openAdminHttp({
       listen: this.config.self.listen?.admin ?? this.config.self.admin,
       token: () => this.#secrets!.adminToken,

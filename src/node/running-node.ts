@@ -10,7 +10,7 @@ import type { LastingKeys } from '../config/secrets.ts'
 import type { DataNodeBeside } from './data-node-beside.ts'
 import type { NodeCertificates } from './certificate-watch.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
-import type { ReadMeterDeps } from '../session/read-meter.ts'
+import type { NewConnectionsDeps } from '../session/new-connections.ts'
 import type { DiskSpace } from '../store/disk-space.ts'
 import type { PublishSpans } from './publish-spans.ts'
 import type { System } from './system.ts'
@@ -41,7 +41,7 @@ export interface RunningNode {
   readonly administration: Administration
   readonly people: People
   readonly backups: Backups
-  readonly debts: ReadMeterDeps['debts']
+  readonly debts: NewConnectionsDeps['debts']
   /**
    * Lets go of the entities that nobody has needed since the last call, and of the rows that the store holds in memory.
    * Resolves with the bytes of the entities that are left.

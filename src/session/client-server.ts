@@ -127,6 +127,7 @@ export class ClientServer {
       metrics,
       mint: deps.mint,
       table: tableFor(options, metrics, limits),
+      newConnections: this.#entrance.newConnections,
       heartbeat: new Heartbeat(clock, timers, times, metrics.roundTrip),
       tokens: new TokenMint((nowMs) => deps.tokenKeys(nowMs)),
       passwords: new PasswordQueue({
@@ -153,16 +154,7 @@ export class ClientServer {
     )
     const memory = new MemoryShare(options.allQueuesBytes, metrics.queuedBytes)
     this.#flusher = new TurnFlusher(timers, this.#queueBounds, this.#written, progressPing, memory)
-    this.#polls = new LongPolling({
-      clock,
-      timers,
-      messageBounds: this.#messageBounds,
-      queueBounds: this.#flusher,
-      unfinished: this.#unfinished,
-      relay: deps.polls,
-      admits: (address) => this.#http.admits(address),
-      begin: (connection, address) => this.#begin(connection, address) !== null,
-    })
+    this.#polls = this.#longPolling(deps.polls)
     this.#http = new HttpServer({
       options,
       apiKeySalt: deps.apiKeySalt,
@@ -183,6 +175,21 @@ export class ClientServer {
       opened: (socket, network, sid, address) => this.#opened(socket, network, sid, address),
     })
     this.#others = protocols.map((protocol) => this.#serverFor(protocol, certificate, memory))
+  }
+
+  #longPolling(relay: PollRelay | undefined): LongPolling {
+    const { clock, timers, newConnections } = this.#deps
+    return new LongPolling({
+      clock,
+      timers,
+      messageBounds: this.#messageBounds,
+      queueBounds: this.#flusher,
+      unfinished: this.#unfinished,
+      relay,
+      newConnections,
+      admits: (address) => this.#http.admits(address),
+      begin: (connection, address) => this.#begin(connection, address) !== null,
+    })
   }
 
   /** The ports of other protocols, in the order of their addresses. Known once this listens. */
@@ -331,7 +338,7 @@ export class ClientServer {
       flusher: new TurnFlusher(timers, this.#queueBounds, this.#written, null, memory),
       timers,
       logger,
-      metering: { debts: topics.debts, clock, timers },
+      metering: this.#entrance.newConnections.metering,
       admits: (address) => this.#http.admits(address),
       takesClients: () => this.#http.takesClients,
       guard: (server) => this.#entrance.guard(server),
@@ -354,8 +361,7 @@ export class ClientServer {
   #opened(socket: ClientSocket, network: Socket, sid: SessionId, address: string): void {
     const session = new Session(this.#deps, socket, sid, address)
     socket.onHeld = (bytes) => this.#unfinished.holds(address, socket, bytes)
-    const { topics, clock, timers } = this.#deps
-    const meter = new ReadMeter(network, session, { debts: topics.debts, clock, timers })
+    const meter = new ReadMeter(network, session, this.#entrance.newConnections.metering)
     socket.attach(session, network, this.#flusher, this.#messageBounds, meter)
   }
 }

@@ -101,7 +101,7 @@ export class HttpServer {
     takeUpgrades(this.#server, options.stallMs, (...upgrade) => this.#upgrade(...upgrade))
     this.#server.on('clientError', (error, socket) => this.#broken(error, socket))
     this.#server.on('tlsClientError', () => deps.metrics.tlsFailures.add())
-    const meters = meterHttp(this.#server, deps.entrance, deps)
+    const meters = meterHttp(this.#server, deps.entrance, deps.entrance.newConnections.metering)
     this.#server.prependListener('upgrade', ({ socket }) => meters.stop(socket))
     deps.entrance.guard(this.#server)
     this.#websockets = new WebSocketServer(websocketOptions(options))

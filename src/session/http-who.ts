@@ -32,6 +32,7 @@ export async function whoSends(
 ): Promise<Person | Refusal | null> {
   const claim = claimOf(request, query, form)
   const who = claim === null ? null : await whoClaims(deps, claim, address)
+  if (who !== null && !isRefusal(who)) deps.newConnections.requestedBy(who.uid, request.socket)
   return who === unproved ? null : who
 }
 

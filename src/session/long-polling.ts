@@ -11,6 +11,7 @@ import type { HttpCall, HttpRoute } from './http-route.ts'
 import { LongPoll } from './long-poll.ts'
 import type { QueueLimits } from './long-poll.ts'
 import { readMessageBody } from './message-body.ts'
+import type { NewConnections } from './new-connections.ts'
 import { hasBody } from './request-body.ts'
 import type { UnfinishedMessages } from './unfinished-messages.ts'
 
@@ -44,6 +45,7 @@ export interface LongPollingDeps {
   readonly queueBounds: QueueLimits
   readonly unfinished: UnfinishedMessages
   readonly relay: PollRelay | undefined
+  readonly newConnections: Pick<NewConnections, 'requestedBy'>
   /** Whether one more session may begin. If not, the HTTP status that says so. */
   admits(address: string): 429 | 503 | null
   /** Begins a session on this connection. False: it cannot be had now. */
@@ -122,6 +124,7 @@ export class LongPolling {
     const { request, response, query, address } = call
     const sid = query.get('sid') ?? ''
     if (sid === '') return this.#open(call)
+    this.#chargeUser(sid, request)
     if (!hasBody(request)) return this.#poll(sid, response)
     const sender = { hoards: () => this.#cut(sid, request) }
     const holds = (bytes: number): void => this.#deps.unfinished.holds(address, sender, bytes)
@@ -130,6 +133,14 @@ export class LongPolling {
     } finally {
       holds(0)
     }
+  }
+
+  /** Some clients open a connection for each request. Only the node of the session knows its user. */
+  #chargeUser(sid: string, { socket }: IncomingMessage): void {
+    const poll = this.#polls.get(sid)
+    const payer = poll?.listener?.payer
+    if (payer === undefined || payer === poll?.address) return
+    this.#deps.newConnections.requestedBy(payer, socket)
   }
 
   /** Ends the session, too: it may be what keeps the message waiting. */

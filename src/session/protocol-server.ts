@@ -169,6 +169,7 @@ export class ProtocolServer implements ConnectionServer {
   /** Call it when all others listen. A client that was refused has no session, but is read until it closes. */
   #meter(network: Socket, client: TranslatedClient | null, address: string): void {
     const sender = {
+      address,
       get payer(): string {
         return client?.listener?.payer ?? address
       },

@@ -5,8 +5,6 @@ import { work } from '../edge/work-debts.ts'
 import type { WorkDebts } from '../edge/work-debts.ts'
 import type { Clock, Timers } from '../ports.ts'
 import { holdReading } from '../tcp/hold-reading.ts'
-import { networkOf } from './address-gate.ts'
-import { canonicalAddress, TrustedProxies } from './client-address.ts'
 import type { ConnectionServerDeps } from './client-protocol.ts'
 
 /** A connection pays when its reads have cost so much, ms. Heartbeats take hours for that. */
@@ -19,10 +17,14 @@ export interface ReadMeterDeps {
   readonly debts: Pick<WorkDebts, 'charge' | 'chargedMs' | 'whenPaid'>
   readonly clock: Pick<Clock, 'monotonic'>
   readonly timers: Pick<Timers, 'soon'>
+  /** Hears what a connection without a user costs up to its first bill, ms. A flood could avoid that bill by connecting again. */
+  readonly firstReads?: (socket: Socket, ms: number) => void
 }
 
 interface Sender {
   readonly payer: string
+  /** If given, any other payer is a user. */
+  readonly address?: string
   /** Others use the connection after the payer, so it does not wait for a debt. */
   readonly isShared?: boolean
   /** As in `holdReading`. */
@@ -41,6 +43,7 @@ export class ReadMeter {
   readonly #sender: Sender
   readonly #deps: ReadMeterDeps
   #unbilledMs = 0
+  #firstReadsMs = 0
   #began = 0
 
   constructor(socket: Socket, sender: Sender, deps: ReadMeterDeps) {
@@ -73,6 +76,7 @@ export class ReadMeter {
 
   /** For work that follows after a read, ms. */
   add(ms: number): void {
+    if (ms > 0 && this.#firstReadsMs < billMs) this.#addToFirstReads(ms)
     this.#unbilledMs += ms
     if (this.#unbilledMs < billMs) return
     const { debts, timers } = this.#deps
@@ -83,6 +87,13 @@ export class ReadMeter {
     this.overdraftMs = release === null ? this.overdraftMs + this.#unbilledMs : 0
     this.#unbilledMs = 0
     if (release !== null) timers.soon(isShared ? release : () => debts.whenPaid(payer, release))
+  }
+
+  #addToFirstReads(ms: number): void {
+    const { address } = this.#sender
+    if (address !== undefined && address !== this.#sender.payer) return
+    this.#firstReadsMs += ms
+    this.#deps.firstReads?.(this.#socket, ms)
   }
 
   /** A clock that is put back by all that is charged, ms. */
@@ -129,27 +140,6 @@ export function meterHttp(
     if (response.socket === null) sender.meter.add(work.httpRequest)
   })
   return { add: (socket, ms) => open.get(socket)?.meter.add(ms), stop }
-}
-
-export interface StrangerMetering extends ReadMeterDeps {
-  /** As the option `trusted-proxies`. */
-  readonly trustedProxies: readonly string[]
-}
-
-/**
- * For a server of the operator's programs, which pay nothing. A connection pays for its reads and for each request until
- * the server knows that it is theirs, and calls `stop`.
- */
-export function meterStrangers(server: Server, deps: StrangerMetering): HttpMeters {
-  const proxies = new TrustedProxies(deps.trustedProxies)
-  const origins: Origins = {
-    addressOf: ({ socket }) => networkOf(canonicalAddress(socket.remoteAddress ?? '')),
-    isShared: ({ remoteAddress = '' }) => proxies.has(remoteAddress),
-  }
-  // Apart from the HTTP of clients, so that a health check does not wait for the files of its address.
-  const meters = meterHttp(server, origins, deps, (address) => `stranger ${address}`)
-  server.on('request', ({ socket }) => meters.add(socket, work.strangerRequest))
-  return meters
 }
 
 class HttpSender implements Sender {

@@ -10,6 +10,7 @@ import type { SessionOptions } from './session-options.ts'
 import type { Codes } from './codes.ts'
 import type { Heartbeat } from './heartbeat.ts'
 import type { LoginProviders } from './login-providers.ts'
+import type { NewConnections } from './new-connections.ts'
 import type { PasswordQueue } from './password-queue.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SessionTable } from './session-table.ts'
@@ -36,6 +37,7 @@ export interface SessionDeps {
   readonly metrics: SessionMetrics
   readonly mint: IdSource
   readonly table: SessionTable
+  readonly newConnections: Pick<NewConnections, 'paidBy' | 'requestedBy'>
   readonly heartbeat: Heartbeat
   readonly tokens: TokenMint
   readonly passwords: PasswordQueue

@@ -211,7 +211,7 @@ export class Session
   /** Returns false, and changes nothing, if the login was revoked while it was checked. */
   identified({ uid, level, login, serial, limit }: Person): boolean {
     assert(this.state === 'hello', 'SESSION-3', { state: this.state, sid: this.sid })
-    const { topics, heartbeat, table } = this.deps
+    const { topics, heartbeat, table, newConnections } = this.deps
     this.uid = uid
     this.serial = serial
     if (!this.#hasEnded && !topics.loggedIn(this)) {
@@ -225,6 +225,7 @@ export class Session
     if (this.#hasEnded) return true
     heartbeat.expect(this.#pulse, Infinity)
     table.identify(this)
+    newConnections.paidBy(uid, this.address)
     if (!this.isTranslated) void tellDevice(this)
     return true
   }

@@ -91,7 +91,13 @@ export function fakeNode(
         administration: idleAdministration,
         people: {} as People,
         backups: {} as Backups,
-        debts: { chargedMs: 0, charge() {}, whenPaid() {} },
+        debts: {
+          chargedMs: 0,
+          charge() {},
+          isInDebt: () => false,
+          relieve: () => 0,
+          whenPaid() {},
+        },
         dropUnused: async () => 0,
         drain: async () => {
           calls.push('drain')

@@ -41,6 +41,11 @@ test.for([
   onTestFinished(() => admin.close())
   const { port } = splitAddress(admin.address)
   await ask(port, text, times)
-  await ask(port, get('/healthz'), 1) // a new connection does not wait, whatever its address owes
+  await ask(port, get('/healthz'), 1) // a new connection does not wait for the debts of requests
   expect(reads.waiting).toHaveLength(pays ? 1 : 0)
+  reads.debtors.add('admin connections 127.0.0.1')
+  const held = ask(port, get('/healthz'), 1)
+  await eventually(() => reads.waiting.length === (pays ? 2 : 1))
+  reads.pay()
+  await held
 })

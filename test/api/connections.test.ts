@@ -1,13 +1,14 @@
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { ApiServer } from '../../src/api/api-server.ts'
 import type { ApiFamily } from '../../src/api/api-server.ts'
 import type { Api } from '../../src/api/operation.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { Timers } from '../../src/ports.ts'
 import { appKeyHash, appKeyText, newAppKey } from '../../src/session/app-key.ts'
+import { NewConnections } from '../../src/session/new-connections.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { RawClient } from '../session/raw-client.ts'
 import { SlowReads } from '../session/slow-reads.ts'
@@ -179,6 +180,30 @@ test.for([
   const { reads, ask } = await meteredApi()
   await ask(120, path, appKeyText(key)) // more than its rate
   expect(reads.bills).toEqual([])
+})
+
+test('P10: a key pays for its connection, and those of an address in debt are held', async () => {
+  const reads = new SlowReads()
+  const family: ApiFamily = (app, tools) =>
+    app.get('/call', (request) => tools.admit(request, 'read'))
+  const { server, port } = await apiWith(family, undefined, undefined, reads)
+  onTestFinished(() => server.close())
+  const ask = async (said: string): Promise<RawClient> => {
+    const client = await RawClient.open(port)
+    client.socket.write(
+      call.replace('Host', `Connection: close\r\nAuthorization: Bearer ${said}\r\nHost`),
+    )
+    return client
+  }
+  using paid = vi.spyOn(NewConnections.prototype, 'paidBy')
+  for (const said of [wrongKey, appKeyText(key)]) await (await ask(said)).ended
+  expect(paid.mock.calls).toEqual([['', '127.0.0.1']])
+  reads.owe()
+  reads.debtors.add('api connections 127.0.0.1')
+  const held = await ask('')
+  await eventually(() => reads.waiting.length === 1)
+  reads.pay()
+  expect(await held.status()).toBe(401)
 })
 
 test('the connection of a trusted proxy does not wait: the next call may have a key', async () => {

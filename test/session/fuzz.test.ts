@@ -63,6 +63,7 @@ class Bench {
       requestMemory: new RequestMemory(new MemoryShare(Infinity, metrics.requestBytes)),
       signUp: new SignUpPolicy(defaultSessionOptions, this.topics),
       contacts: new AddressGate(0),
+      newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
       codes: null,
       providers: null,

@@ -8,7 +8,7 @@ import { pair } from '../tcp/socket-pair.ts'
 import { eventually } from './edge-fixture.ts'
 
 /** A connection whose reads take as long as the test says. Whoever is charged is in debt until `pay`. */
-async function metered() {
+async function metered(sender: { payer: string; address?: string } = { payer: 'ann' }) {
   const { client, accepted } = await pair()
   const bills: number[] = []
   const waiting: (() => void)[] = []
@@ -20,8 +20,10 @@ async function metered() {
     whenPaid: (_payer: string, then: () => void) => void waiting.push(then),
   }
   const timers = { soon: (task: () => void) => task() }
-  const deps = { debts, timers, clock: { monotonic: () => now } }
-  const meter = new ReadMeter(accepted, { payer: 'ann' }, deps)
+  const first: number[] = []
+  const firstReads = (_: unknown, ms: number): void => void first.push(ms)
+  const deps = { debts, timers, firstReads, clock: { monotonic: () => now } }
+  const meter = new ReadMeter(accepted, sender, deps)
   const read = (bytes: number, tookMs: number, requestsMs = 0): void => {
     meter.begin()
     now += tookMs
@@ -37,7 +39,7 @@ async function metered() {
   }
   const hear = (bytes: Buffer): void => void (heard += bytes.toString())
   const pay = (): void => waiting.splice(0).forEach((then) => then())
-  return { accepted, bills, waiting, read, hear, heardAfter, pay, heard: () => heard }
+  return { accepted, first, bills, waiting, read, hear, heardAfter, pay, heard: () => heard }
 }
 
 test.for([
@@ -60,6 +62,18 @@ test('cheap reads add up, and requests buy no credit for them', async () => {
   for (let n = 0; n < 6; n++) read(1_000, 1)
   expect([bills, waiting.length]).toEqual([[5, 5], 1])
 })
+
+test.for([
+  ['a stranger', 'here', [2, 2, 2]],
+  ['no user', 'ann', []],
+] as const)(
+  'P10: reads up to the first bill count for the opening of %s',
+  async ([, payer, ms]) => {
+    const { read, first } = await metered({ payer, address: 'here' })
+    for (let n = 0; n < 9; n++) read(1_000, 2)
+    expect(first).toEqual(ms)
+  },
+)
 
 test.for(['a stream', 'the shared buffer'])(
   'who has not paid is not read by %s, whoever resumes, and a pause outlasts the debt',

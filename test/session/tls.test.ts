@@ -99,6 +99,19 @@ test('small records take little memory while their session is paused', async () 
   expect(String(await once(secure, 'data'))).toContain('"id":"slow"')
 })
 
+test('P10: an address that owes for its connections gets no handshake until it has paid', async () => {
+  await using edge = await TestEdge.open({}, [], new Replaceable())
+  await edge.topics.indebt('client connections 127.0.0.1')
+  const tcp = connectPlain(edge.port, '127.0.0.1')
+  const secure = connect({ socket: tcp, rejectUnauthorized: false })
+  onTestFinished(() => void secure.destroy())
+  await eventually(() => edge.topics.debts.waitingOf('client connections 127.0.0.1') === 1)
+  expect(secure.getPeerFinished()).toBeUndefined()
+  edge.topics.pressure.all = { isLate: false, isWaitedFor: false }
+  secure.write(upgradeRequest())
+  expect(String(await once(secure, 'data'))).toContain(' 101 ')
+})
+
 test('P10: tiny chunks by TLS are charged, and are read on when that is paid', async () => {
   await using edge = await TestEdge.open({}, [], new Replaceable())
   const { debts, pressure } = edge.topics

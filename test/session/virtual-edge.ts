@@ -95,6 +95,7 @@ export class VirtualEdge {
       }),
       signUp: new SignUpPolicy(defaultSessionOptions, node.hub),
       contacts: new AddressGate(0),
+      newConnections: { paidBy() {}, requestedBy() {} },
       actedFor: new ActedFor(),
       requestMemory: new RequestMemory(new MemoryShare(Infinity, metrics.requestBytes)),
       codes: null,
