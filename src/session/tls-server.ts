@@ -1,3 +1,4 @@
+import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions } from 'node:tls'
 import type { CertificateSource } from '../ports.ts'
@@ -14,7 +15,12 @@ export function tlsServer<S extends Server>(
   certificate: CertificateSource,
   handshakeMs: number,
 ): S {
-  const tls = { minVersion: 'TLSv1.2', handshakeTimeout: handshakeMs } as const
+  const tls = {
+    minVersion: 'TLSv1.2',
+    handshakeTimeout: handshakeMs,
+    // A connection pays for one handshake (new-connections.ts).
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+  } as const
   const server = create({ ...tls, ...certificate.current() })
   certificate.onChange((fresh) => server.setSecureContext({ ...tls, ...fresh }))
   // Node only reports it. First, because HTTPS passes it on as a broken request, whose answer could never be sent.

@@ -112,6 +112,16 @@ test('P10: an address that owes for its connections gets no handshake until it h
   expect(String(await once(secure, 'data'))).toContain(' 101 ')
 })
 
+test('P10: a connection gets one handshake, which is all that it pays for', async () => {
+  await using edge = await TestEdge.open({}, [], new Replaceable())
+  const own = { rejectUnauthorized: false, maxVersion: 'TLSv1.2' } as const
+  const secure = connect({ port: edge.port, host: '127.0.0.1', ...own })
+  onTestFinished(() => void secure.destroy())
+  await once(secure.resume(), 'secureConnect')
+  const outcome = await new Promise((end) => secure.on('error', end).renegotiate(own, end))
+  expect(String(outcome)).toContain('no renegotiation')
+})
+
 test('P10: tiny chunks by TLS are charged, and are read on when that is paid', async () => {
   await using edge = await TestEdge.open({}, [], new Replaceable())
   const { debts, pressure } = edge.topics
