@@ -1,4 +1,5 @@
 import type { Json } from './command.ts'
+import { jsonSize } from './json-memory.ts'
 import {
   acceptable,
   clearMark,
@@ -147,6 +148,11 @@ export function pickColumns<N extends ColumnName>(
   const picked: { [M in N]?: Json } = {}
   for (const name of which) if (from[name] !== undefined) picked[name] = from[name]
   return picked
+}
+
+/** Approximate bytes in memory of columns that are stored in this row. */
+export function columnsWeight(of: Columns, row: Uint8Array | null | undefined): number {
+  return names.reduce((sum, name) => sum + jsonSize(of[name]).extraBytes, row?.length ?? 0)
 }
 
 /** Adds the columns that have a value to an answer. */

@@ -81,6 +81,7 @@ function setDesc(t: Turn, member: Member, said: SetDesc, files: SetCommand['file
     },
   )
   if ('code' in change) return change
+  if (!s.members.hasRoomFor(member, change.columns)) return replies.tooLarge
   const isOwner = isGroup && description.owner === actor.uid && actor.attached
   if (isOwner && listFiles(d.outbox, description, files)) s.touchDescription()
   const { public: before } = description

@@ -154,7 +154,7 @@ function attach(t: Turn, command: SubCommand, member: Member, isNew: boolean): v
   const own = changeColumns(member.own, pickColumns(command.desc ?? {}, ownColumns), {
     member: true,
   })
-  if (!('code' in own)) setOwnColumns(t, member, own)
+  if (!('code' in own) && s.members.hasRoomFor(member, own)) setOwnColumns(t, member, own)
   const params = acs(member.want, member.given)
   d.parts.push(hasNewRights ? ok({ acs: params }) : replies.ok)
   if ((member.mode & J) === 0) return

@@ -1,4 +1,5 @@
 import type { Json } from './command.ts'
+import { jsonSize, maxNumbered } from './json-memory.ts'
 
 /** "Clear this value" on the wire (protocol.md 2.1). JSON null means "no change". */
 export const clearMark = '\u2421'
@@ -38,8 +39,9 @@ export function acceptable(value: Json | undefined): boolean {
 /** `before`: what was there. It may be from before values and bytes were counted, and may then become smaller. */
 export function isTooLong(value: Json | undefined, before: Json | undefined): boolean {
   if (typeof value !== 'object' && typeof value !== 'string') return false
-  const values = valuesIn(value)
-  if (values > maxJsonValues && values > valuesIn(before)) return true
+  const { values, numbered } = jsonSize(value)
+  if (values > maxJsonValues && values > jsonSize(before).values) return true
+  if (numbered > maxNumbered && numbered > jsonSize(before).numbered) return true
   const bytes = jsonBytes(value)
   return bytes > maxJsonBytes && bytes > jsonBytes(before)
 }
@@ -48,11 +50,6 @@ const encoder = new TextEncoder()
 
 export function jsonBytes(value: Json | undefined): number {
   return value === undefined ? 0 : encoder.encode(JSON.stringify(value)).length
-}
-
-function valuesIn(value: Json | undefined): number {
-  if (typeof value !== 'object' || value === null) return 0
-  return Object.values(value).reduce((sum: number, inner) => sum + 1 + valuesIn(inner as Json), 0)
 }
 
 export function isObject(value: Json | undefined): value is { readonly [key: string]: Json } {

@@ -39,7 +39,7 @@ export class Member {
   /** Of a reader who was a member before: what was on record when they had left. */
   former: Member | null = null
   own: OwnColumns = {}
-  /** The size of the row with the member's own columns, as last written. */
+  /** The memory that the member's own columns take, as last written. */
   ownBytes = 0
   dirty = false
   ownDirty = false

@@ -3,7 +3,8 @@ import { userIdFromBytes } from '../ids/user-id.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { O } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
-import { emptied } from './columns.ts'
+import { applyChange, columnsWeight, emptied, ownColumns } from './columns.ts'
+import type { ColumnChange } from './columns.ts'
 import type { Row } from './entity.ts'
 import { FirstToLeave } from './first-to-leave.ts'
 import { Member, decodeMember, decodeOwn, encodeMember, encodeOwn, ownKey } from './member.ts'
@@ -12,6 +13,10 @@ import { tables } from './tables.ts'
 
 /** Rows of former members that are kept, restricted ones not counted. Above: the one who left first is forgotten. */
 export const maxGone = 1_024
+
+/** Memory for the own columns of all members, bytes. A topic is read as a whole, so it must fit into any node. Above: only small ones grow. */
+const maxOwnBytes = 16 * 1024 * 1024
+const smallOwnBytes = 2 * 1024
 
 const keyBytes = 8
 
@@ -50,8 +55,8 @@ export class Members {
       const member = this.#byUser.get(userIdFromBytes(row.key.subarray(0, keyBytes)))
       if (member === undefined) continue
       member.own = decodeOwn(row.value)
-      member.ownBytes = row.value.length
-      this.#ownBytes += row.value.length
+      member.ownBytes = columnsWeight(member.own, row.value)
+      this.#ownBytes += member.ownBytes
     }
   }
 
@@ -96,6 +101,14 @@ export class Members {
   /** Approximate bytes in memory. */
   get weight(): number {
     return this.#byUser.size * 450 + this.#ownBytes
+  }
+
+  /** False if the change makes the member's own columns grow, and the topic has no room for that. */
+  hasRoomFor(member: Member, change: ColumnChange): boolean {
+    if (this.#ownBytes < maxOwnBytes) return true
+    const own = { ...member.own }
+    if (!applyChange(own, change, ownColumns)) return true
+    return columnsWeight(own, encodeOwn(own)) <= Math.max(member.ownBytes, smallOwnBytes)
   }
 
   /** True if at least two members have read or received everything up to `seq`. */
@@ -246,8 +259,9 @@ export class Members {
       if (!member.ownDirty) continue
       member.ownDirty = false
       const value = encodeOwn(member.own)
-      this.#ownBytes += (value?.length ?? 0) - member.ownBytes
-      member.ownBytes = value?.length ?? 0
+      this.#ownBytes -= member.ownBytes
+      member.ownBytes = columnsWeight(member.own, value)
+      this.#ownBytes += member.ownBytes
       to.push({ table, key: ownKey(member.key), value })
     }
     this.#dirty.length = 0

@@ -5,6 +5,7 @@ import { modeText, selfTopicMode } from './access-mode.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest } from './ask.ts'
 import { isOffered } from './verbs.ts'
+import { columnsWeight } from './columns.ts'
 import type { Actor, Command, Json } from './command.ts'
 import type { Entity, Env, Row, EntityResult } from './entity.ts'
 import type { Fact } from './fact.ts'
@@ -31,6 +32,7 @@ import { tables } from './tables.ts'
 export class SearchState implements Entity {
   readonly name: TopicName
   #private: Json | undefined
+  #privateBytes = 0
   #updated = 0
   #dirty = false
 
@@ -40,6 +42,7 @@ export class SearchState implements Entity {
     if (row === undefined) return
     const stored = fromJsonRow(row.value) as { v?: Json; updated: number }
     this.#private = stored.v
+    this.#privateBytes = columnsWeight({ private: stored.v }, row.value)
     this.#updated = stored.updated
   }
 
@@ -93,11 +96,12 @@ export class SearchState implements Entity {
     this.#dirty = false
     const isEmpty = this.#updated === 0
     const value = isEmpty ? null : jsonRow({ v: this.#private, updated: this.#updated })
+    this.#privateBytes = columnsWeight({ private: this.#private }, value)
     return [{ table: tables.self, key: new Uint8Array(0), value }]
   }
 
   weight(): number {
-    return 500
+    return 500 + this.#privateBytes
   }
 
   #get(d: Draft, what: readonly string[]): void {

@@ -3,6 +3,7 @@ import { kindOf } from '../ids/topic-name.ts'
 import type { TopicKind, TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { O } from './access-mode.ts'
+import { columnsWeight } from './columns.ts'
 import { DeletionLog, maxDeletions } from './deletion-log.ts'
 import { isEditing } from './edits.ts'
 import type { Env, Row } from './entity.ts'
@@ -81,7 +82,7 @@ export class TopicState {
     this.head = head === undefined ? emptyHead() : decodeHead(head.value)
     this.#description =
       description === undefined ? emptyDescription() : decodeDescription(description.value)
-    this.#descriptionBytes = description?.value.length ?? 0
+    this.#descriptionBytes = columnsWeight(this.#description, description?.value)
     this.#erasing = new Erasing(row(selfKeys.erasing))
     this.times = TimeMarks.open(row(selfKeys.times))
     this.members = Members.open(of(tables.member))
@@ -331,7 +332,7 @@ export class TopicState {
       this.#checkOwner()
       const value = encodeDescription(this.description)
       writes.push({ table, key: selfKeys.description, value })
-      this.#descriptionBytes = value.length
+      this.#descriptionBytes = columnsWeight(this.description, value)
       this.#descriptionDirty = false
     }
     if (this.times.dirty) {

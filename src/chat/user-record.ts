@@ -4,6 +4,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import { selfTopicMode } from './access-mode.ts'
 import type { AccessMode } from './access-mode.ts'
 import { descColumns, pickColumns } from './columns.ts'
+import { columnsWeight } from './columns.ts'
 import type { DescColumns } from './columns.ts'
 import type { AuthLevel } from './command.ts'
 import { Devices } from './devices.ts'
@@ -98,7 +99,7 @@ export class UserRecord {
     for (const row of rows) {
       if (row.table === tables.self && row.key.length === 0) {
         this.account = fromJsonRow(row.value) as Account
-        this.#accountBytes = row.value.length
+        this.#accountBytes = columnsWeight(this.account, row.value)
       } else if (row.table === tables.self && row.key[0] === key.seen[0]) {
         this.seen = fromJsonRow(row.value) as { when: number; ua: string }
       }
@@ -202,7 +203,7 @@ export class UserRecord {
     if (this.#accountDirty && this.account !== null) {
       const value = jsonRow(this.account)
       writes.push({ table: tables.self, key: key.account, value })
-      this.#accountBytes = value.length
+      this.#accountBytes = columnsWeight(this.account, value)
     }
     if (this.#seenDirty) {
       const value = this.seen === null ? null : jsonRow(this.seen)

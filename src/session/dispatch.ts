@@ -1,4 +1,6 @@
 import { isUtf8 } from 'node:buffer'
+import type { Json } from '../chat/command.ts'
+import { jsonSize, maxNumbered } from '../chat/json-memory.ts'
 import { verbs } from '../chat/verbs.ts'
 import type { Verb, VerbRow } from '../chat/verbs.ts'
 import { requestValues } from '../wire/exact-numbers.ts'
@@ -15,6 +17,7 @@ import { askerOf } from './addressing.ts'
 import { cures, misshapen } from './cures.ts'
 import { isRefusal, malformed, refusal } from './refusal.ts'
 import type { Refusal } from './refusal.ts'
+import type { RequestQueue } from './request-queue.ts'
 import { isExtra } from './schema.ts'
 import type { Check, ExtraBody } from './schema.ts'
 import type { Session } from './session.ts'
@@ -63,7 +66,12 @@ const names = Object.keys(verbs) as readonly Verb[]
  * verb, its shape, whether the session may send it now, the user's rate, for whom it acts. The first
  * that fails answers the client.
  */
-export function dispatch(session: Session, payload: Buffer, codec: ClientCodec): void {
+export function dispatch(
+  session: Session,
+  requests: RequestQueue,
+  payload: Buffer,
+  codec: ClientCodec,
+): void {
   const mayBePlain = codec === 'json' && payload.length <= session.deps.options.maxMessageBytes
   const plain = mayBePlain ? readPlainPublish(payload) : null
   if (plain !== null) return run(session, 'pub', plain.pub, plain.extra, '', payload.length)
@@ -82,6 +90,14 @@ export function dispatch(session: Session, payload: Buffer, codec: ClientCodec):
   }
   // A publish is passed on as text.
   const request = verb === 'pub' ? value : requestValues(json, value)
+  if (verb !== 'pub') {
+    const { numbered, extraBytes } = jsonSize(request as Json)
+    if (numbered > maxNumbered) {
+      refuse(session, verb, { id: idOf(request[verb]) }, malformed(numberedCure))
+      return session.fault()
+    }
+    requests.weighs(extraBytes)
+  }
   run(session, verb, request[verb], value['extra'], json, Buffer.byteLength(json))
 }
 
@@ -230,6 +246,8 @@ function unreadable(session: Session, cure: string): void {
   session.refuse(undefined, undefined, malformed(cure))
   session.fault()
 }
+
+const numberedCure = `at most ${maxNumbered} objects may have numbers below 10000 as keys; use lists, or put a letter in front`
 
 const faultCures: Readonly<
   Record<Exclude<ClientFault, 'too-large'>, (codec: ClientCodec) => string>

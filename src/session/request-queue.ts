@@ -66,6 +66,11 @@ export class RequestQueue {
     else this.#run(payload, codec)
   }
 
+  /** The message that is being carried out takes so much more memory than it had bytes. */
+  weighs(extraBytes: number): void {
+    this.#bytes += extraBytes
+  }
+
   /** Typing and receipts wait on purpose, and have no answer. So they are not timed. */
   beginCommand(sid: SessionId, { command, topic }: TopicRequest): () => void {
     // For an edit in a channel the owner looks something up, and the next publish must not overtake it.

@@ -289,7 +289,7 @@ export class Session
   /** A verb that throws has a bug. It costs the client this one request (P10). */
   run(payload: Buffer, codec: ClientCodec): void {
     try {
-      dispatch(this, payload, codec)
+      dispatch(this, this.#requests, payload, codec)
     } catch (error) {
       if (error instanceof BrokenInvariant) throw error
       this.deps.logger.error({ error: String(error), sid: this.sid }, 'a verb failed')

@@ -1,8 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { descColumns } from '../../src/chat/columns.ts'
-import type { Command, Json, SetCommand } from '../../src/chat/command.ts'
+import type { Command, Json, SetCommand, SetDesc } from '../../src/chat/command.ts'
+import { maxNumbered } from '../../src/chat/json-memory.ts'
+import { fndTopic } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
-import { anna, ben, chat, codes, people, saved, team } from './world.ts'
+import { anna, ben, chat, codes, own, people, saved, team } from './world.ts'
 import type { World } from './world.ts'
 
 const set = (more: Partial<SetCommand>): SetCommand => ({ kind: 'set', ...more })
@@ -83,4 +86,53 @@ test('other devices learn that the last chat is unpinned', () => {
   for (const tpin of [['slf'], '\u2421']) w.run(anna, anna, set({ desc: { private: { tpin } } }))
   const { parts } = w.run(anna, anna, { kind: 'get', query: { what: ['desc'] } })
   expect(parts).toMatchObject([{ value: { private: { tpin: [] } } }])
+})
+
+const objects = (count: number, inner: Json, prefix = 'k'): Json =>
+  Object.fromEntries(Array.from({ length: count }, (_, n) => [`${prefix}${n}`, inner]))
+
+test('many small changes cannot gather objects with small numbers as keys, which take much memory', () => {
+  const w = group()
+  const add = (prefix: string, inner: Json) =>
+    codes(w.run(anna, team, set({ desc: { public: objects(maxNumbered, inner, prefix) } })))
+  expect([add('a', { 7: 1 }), add('b', { 7: 1 }), add('c', { 1e9: 1 })]).toEqual([
+    [200],
+    [413],
+    [200],
+  ])
+})
+
+test.each<[string, string, 'public' | 'private']>([
+  ['a group', team, 'public'],
+  ['a member', team, 'private'],
+  ['a user', own(anna), 'public'],
+  ['a search', fndTopic(anna), 'private'],
+])(
+  'the description of %s weighs what its values take, also when it is read again',
+  (_, topic, name) => {
+    const w = group()
+    w.run(anna, topic, { kind: 'sub' })
+    expect(codes(w.run(anna, topic, set({ desc: { [name]: Array(8_000).fill({}) } })))).toEqual([
+      200,
+    ])
+    const least = 8_000 * 64 // its text has 3 bytes for each
+    expect(w.entity(topic).weight()).toBeGreaterThan(least)
+    expect(w.reopened(topic).weight()).toBeGreaterThan(least)
+  },
+)
+
+test('members cannot make a topic too large for a node with what each keeps there', () => {
+  const w = group()
+  w.limits = { ...w.limits, maxSubscriberCount: 100 }
+  const heavy = { private: objects(maxNumbered, { 7: 1 }) }
+  const keeps = (uid: UserId, desc: SetDesc) => codes(w.run(uid, team, set({ desc })))[0]
+  const answers = Array.from({ length: 20 }, (_, n) => {
+    const uid = userIdFromHalves(1, n)
+    w.account(uid)
+    w.run(uid, team, { kind: 'sub', desc: heavy })
+    return keeps(uid, heavy)
+  })
+  expect(answers).toEqual([...Array(16).fill(304), ...Array(4).fill(413)])
+  expect(keeps(ben, { private: { arch: true } })).toBe(200)
+  expect(keeps(userIdFromHalves(1, 0), { private: { k0: '\u2421' } })).toBe(200)
 })

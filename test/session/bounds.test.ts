@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { describe, expect, test, vi } from 'vitest'
+import { maxNumbered } from '../../src/chat/json-memory.ts'
 import { work } from '../../src/edge/work-debts.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { SendQueue, TurnFlusher } from '../../src/session/send-queue.ts'
@@ -40,6 +41,29 @@ test('requests under way take limited memory: who has half of it is refused, and
   edge.topics.release()
   for (const answer of first) expect((await answer).code).toBe(202)
   expect((await client.ask({ pub: { topic: group(1), content: 'z' } })).code).toBe(202)
+})
+
+test('a request counts with the memory of its values, not only with its text', async () => {
+  await using edge = await TestEdge.open({ allRequestsBytes: 200_000 })
+  const client = await edge.client(await edge.user('ann'))
+  await client.ask({ sub: { topic: group(1) } })
+  edge.topics.held = []
+  const desc = { public: Array(4_000).fill({}) } // 12 kB of text
+  void client.ask({ set: { topic: group(1), desc } }).catch(() => {}) // it is never answered
+  await eventually(() => edge.topics.held?.length === 1)
+  const other = await TestClient.open(edge.url)
+  expect((await other.hi()).code).toBe(503)
+})
+
+test('a request with many objects that have small numbers as keys is refused before it is passed on', async () => {
+  await using edge = await TestEdge.open()
+  const client = await edge.client(await edge.user('ann'))
+  const topic = group(1)
+  await client.ask({ sub: { topic } })
+  const many = Array(maxNumbered + 1).fill({ 7: true })
+  expect((await client.ask({ set: { topic, desc: { public: many } } })).code).toBe(400)
+  expect((await client.ask({ acc: { user: 'new', desc: { public: many } } })).code).toBe(400)
+  expect((await client.ask({ pub: { topic, content: many } })).code).toBe(202) // it stays text
 })
 
 test('a user in debt waits with everything; others do not', async () => {

@@ -1,0 +1,44 @@
+import type { Json } from './command.ts'
+
+/*
+ * Descriptions and requests are held as values, and those take far more memory than their text: `{}` has two bytes, and takes 64.
+ * So bounds of memory count values, too. The sizes here are the worst that were measured with Node 20 to 26.
+ */
+
+/** A value with a key that no other object has, bytes. */
+const valueBytes = 160
+/** An object with small numbers as keys, bytes. It gets a place for each number up to its keys when it is merged, or comes over a link. */
+const numberedBytes = 32 * 1024
+/** Such objects in one request, and in one description. Above: refused. */
+export const maxNumbered = 32
+
+const smallNumber = /^\d{1,4}$/
+/** With one of these, each character of a text takes two bytes. */
+const wideCharacter = /[\u0100-\uffff]/
+
+export interface JsonSize {
+  /** At all depths, without the outermost. */
+  values: number
+  /** Objects that have a number below 10,000 as a key. */
+  numbered: number
+  /** The memory that it takes beyond the bytes of its text. */
+  extraBytes: number
+}
+
+export function jsonSize(value: Json | undefined): Readonly<JsonSize> {
+  const size = { values: 0, numbered: 0, extraBytes: 0 }
+  addTo(size, value)
+  size.extraBytes += size.values * valueBytes + size.numbered * numberedBytes
+  return size
+}
+
+function addTo(size: JsonSize, value: Json | undefined): void {
+  if (typeof value === 'string' && wideCharacter.test(value)) size.extraBytes += value.length
+  if (typeof value !== 'object' || value === null) return
+  // Numbers come first among the keys, the smallest in front.
+  if (!Array.isArray(value) && smallNumber.test(Object.keys(value)[0] ?? '')) size.numbered++
+  for (const inner of Object.values(value)) {
+    size.values++
+    addTo(size, inner as Json)
+  }
+}
