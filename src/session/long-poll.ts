@@ -1,7 +1,7 @@
 import type { Timers } from '../ports.ts'
 import type { Encoding } from '../edge/server-message.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
-import type { TurnFlusher } from './send-queue.ts'
+import type { TurnFlusher } from './turn-flusher.ts'
 
 /** What the queue of a WebSocket obeys, too. */
 export type QueueLimits = Pick<TurnFlusher, 'bounds' | 'high' | 'low' | 'memory'>

@@ -1,9 +1,8 @@
 import { Socket } from 'node:net'
 import { sometimes } from '../assert.ts'
-import { MemoryShare } from '../limits.ts'
-import type { Timers } from '../ports.ts'
 import { writeBytes } from '../tcp/write-bytes.ts'
 import type { FrameRun } from '../edge/server-message.ts'
+import type { TurnFlusher } from './turn-flusher.ts'
 
 /**
  * Where a queue writes; a `net.Socket` fits. Others may write complete frames in between (pongs,
@@ -19,20 +18,6 @@ export interface Outlet {
   once(event: 'drain', listener: () => void): unknown
 }
 
-export interface QueueBounds {
-  readonly frames: number
-  readonly bytes: number
-}
-
-/**
- * What one client may have waiting while the queues of all clients together are above their bound.
- * Above: closed, as above its own bound.
- */
-const crowdedBytes = 64 * 1024
-/** Above this share of its bounds a queue is slow: it gets answers, but no streams. */
-const highShare = 1 / 2
-/** A slow queue stops being slow when it has fallen to this share. */
-const lowShare = 1 / 8
 /**
  * Bytes given at once to a socket that has not drained. Such slices show whether the client takes
  * anything.
@@ -40,22 +25,12 @@ const lowShare = 1 / 8
 const sliceBytes = 256 * 1024
 
 /**
- * Sockets that are written to before the event loop runs again; the rest follow then. About 1 ms of
- * work.
- */
-const socketsPerSlice = 200
-/**
  * Frames of one flush are joined in one buffer up to this many bytes. Above: they are written as a
  * vector.
  */
 const maxJoinedBytes = 64 * 1024
 /** After so many bytes the client gets a ping. At 5 kB/s it can answer within the idle limit. */
 const pingEveryBytes = 256 * 1024
-/**
- * Joined buffers that are remembered within a slice, for other sockets that get the same frames.
- * Above: joined again.
- */
-const maxRemembered = 64
 
 /**
  * Frames on their way to one socket. They are collected for one turn of the event loop, and then
@@ -287,107 +262,8 @@ export class SendQueue {
   }
 }
 
-/**
- * Flushes the queues that were written to in this turn, a slice at a time. All sockets of a node
- * share one.
- */
-export class TurnFlusher {
-  readonly low: QueueBounds
-  /** What waits for all clients together. A frame counts for each of them. */
-  readonly memory: MemoryShare
-  readonly #bounds: QueueBounds
-  readonly #high: QueueBounds
-  readonly #crowded: QueueBounds
-  readonly #crowdedHigh: QueueBounds
-  readonly #timers: Timers
-  readonly #onWritten: (frames: number, bytes: number) => void
-  /** A ping that the client answers when it has read up to there. Null if there is none. */
-  readonly progressPing: Buffer | null
-  #dirty: SendQueue[] = []
-  #running = false
-  readonly #run = (): void => this.#slice()
-  /** The joined buffers of this slice, by their first frame. */
-  #joined = new Map<Buffer, { readonly frames: Buffer[]; readonly whole: Buffer }>()
-
-  constructor(
-    timers: Timers,
-    bounds: QueueBounds,
-    onWritten: (frames: number, bytes: number) => void = () => {},
-    progressPing: Buffer | null = null,
-    memory: MemoryShare = new MemoryShare(Infinity, { set() {} }),
-  ) {
-    this.#timers = timers
-    this.memory = memory
-    this.#bounds = bounds
-    this.#high = shareOf(bounds, highShare)
-    this.low = shareOf(bounds, lowShare)
-    this.#crowded = { ...bounds, bytes: Math.min(bounds.bytes, crowdedBytes) }
-    this.#crowdedHigh = shareOf(this.#crowded, highShare)
-    this.#onWritten = onWritten
-    this.progressPing = progressPing
-  }
-
-  /** What may wait for one client. */
-  get bounds(): QueueBounds {
-    return this.memory.isFull ? this.#crowded : this.#bounds
-  }
-
-  /** From here on a client that does not read is slow. */
-  get high(): QueueBounds {
-    return this.memory.isFull ? this.#crowdedHigh : this.#high
-  }
-
-  /** Flushes `queue` at the end of this turn. A queue calls this once before each flush. */
-  plan(queue: SendQueue): void {
-    this.#dirty.push(queue)
-    if (this.#running) return
-    this.#running = true
-    this.#timers.soon(this.#run)
-  }
-
-  /** Returns the frames as one buffer. Sockets that get the same frames in one slice share it. */
-  joined(frames: Buffer[], bytes: number): Buffer {
-    const first = frames[0] as Buffer
-    const known = this.#joined.get(first)
-    if (known !== undefined && isSameList(known.frames, frames)) return known.whole
-    const whole = Buffer.concat(frames, bytes)
-    if (this.#joined.size < maxRemembered) this.#joined.set(first, { frames, whole })
-    return whole
-  }
-
-  /** Runs `task` at the end of this turn. */
-  soon(task: () => void): void {
-    this.#timers.soon(task)
-  }
-
-  written(frames: number, bytes: number): void {
-    this.#onWritten(frames, bytes)
-  }
-
-  #slice(): void {
-    const slice =
-      this.#dirty.length <= socketsPerSlice ? this.#dirty : this.#dirty.slice(0, socketsPerSlice)
-    this.#dirty = this.#dirty.length <= socketsPerSlice ? [] : this.#dirty.slice(socketsPerSlice)
-    for (const queue of slice) queue.flush()
-    // Not `clear`: V8 would keep all these frames until it collects all garbage.
-    if (this.#joined.size > 0) this.#joined = new Map()
-    this.#running = this.#dirty.length > 0
-    if (this.#running) this.#timers.soon(this.#run)
-  }
-}
-
-function shareOf({ frames, bytes }: QueueBounds, share: number): QueueBounds {
-  return { frames: frames * share, bytes: bytes * share }
-}
-
 function sizeOf(frames: readonly Buffer[]): number {
   let bytes = 0
   for (const frame of frames) bytes += frame.length
   return bytes
-}
-
-function isSameList(a: readonly Buffer[], b: readonly Buffer[]): boolean {
-  if (a.length !== b.length) return false
-  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false
-  return true
 }

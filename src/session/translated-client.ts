@@ -7,7 +7,8 @@ import type { WorkDebts } from '../edge/work-debts.ts'
 import type { CtrlObject, ParsedMessage, SessionMessage, Translator } from './client-protocol.ts'
 import type { ClientConnection, ConnectionListener } from './connection.ts'
 import { SendQueue } from './send-queue.ts'
-import type { Outlet, TurnFlusher } from './send-queue.ts'
+import type { Outlet } from './send-queue.ts'
+import type { TurnFlusher } from './turn-flusher.ts'
 import { maxAttachments } from './set-parts.ts'
 
 /**

@@ -15,7 +15,7 @@ import type { Socket } from 'node:net'
 import { WebSocket } from 'ws'
 import { joinWhilePaused } from './paused-input.ts'
 import { SendQueue } from './send-queue.ts'
-import type { TurnFlusher } from './send-queue.ts'
+import type { TurnFlusher } from './turn-flusher.ts'
 
 /** Fragments of one message, and network reads for one frame. Above: close 1008. */
 export const maxFragments = 1_024

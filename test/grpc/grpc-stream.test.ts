@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import { GrpcStream } from '../../src/grpc/grpc-stream.ts'
 import { closeReasons } from '../../src/session/close-reasons.ts'
-import { TurnFlusher } from '../../src/session/send-queue.ts'
+import { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import { clientObjectLimits } from '../../src/wire/client-codec.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 

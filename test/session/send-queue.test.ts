@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Timers } from '../../src/ports.ts'
-import { SendQueue, TurnFlusher } from '../../src/session/send-queue.ts'
+import { SendQueue } from '../../src/session/send-queue.ts'
+import { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import type { Outlet } from '../../src/session/send-queue.ts'
 
 /** A socket that takes `roomBytes` before it asks to wait, and drains when told. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { work } from '../../src/edge/work-debts.ts'
 import type { Translator } from '../../src/session/client-protocol.ts'
-import type { TurnFlusher } from '../../src/session/send-queue.ts'
+import type { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import { TranslatedClient } from '../../src/session/translated-client.ts'
 import type { Carrier, ClientAnswer } from '../../src/session/translated-client.ts'
 

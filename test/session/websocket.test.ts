@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import type { ConnectionListener } from '../../src/session/connection.ts'
 import type { ReadMeter } from '../../src/session/read-meter.ts'
-import { TurnFlusher } from '../../src/session/send-queue.ts'
+import { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import { ClientSocket } from '../../src/session/websocket.ts'
 import { readWholeMessages } from '../../src/session/whole-messages.ts'
 
