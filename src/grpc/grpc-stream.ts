@@ -5,6 +5,7 @@ import type { SessionConnection } from '../session/client-protocol.ts'
 import type { ConnectionListener } from '../session/connection.ts'
 import { cures } from '../session/cures.ts'
 import { malformed } from '../session/refusal.ts'
+import { closeReasons } from '../session/close-reasons.ts'
 import { SendQueue } from '../session/send-queue.ts'
 import type { Outlet } from '../session/send-queue.ts'
 import type { TurnFlusher } from '../session/turn-flusher.ts'
@@ -48,7 +49,9 @@ export class GrpcStream implements SessionConnection {
     this.#messages = messages
     this.#call = call
     this.#onEnd = onEnd
-    this.#queue = new SendQueue(new CallOutlet(call), flusher, () => this.listener?.eased())
+    const { code, reason } = closeReasons.slow
+    const outlet = new CallOutlet(call, () => this.end(code, reason, false))
+    this.#queue = new SendQueue(outlet, flusher, () => this.listener?.eased())
   }
 
   /**
@@ -188,10 +191,12 @@ const abnormal = 1006
 class CallOutlet implements Outlet {
   readonly takesFrames = true
   writableLength = 0
+  readonly destroy: () => void
   readonly #call: ServerDuplexStream<Buffer, Buffer>
   #onDrain: (() => void) | null = null
 
-  constructor(call: ServerDuplexStream<Buffer, Buffer>) {
+  constructor(call: ServerDuplexStream<Buffer, Buffer>, destroy: () => void) {
+    this.destroy = destroy
     this.#call = call
   }
 
@@ -209,8 +214,9 @@ class CallOutlet implements Outlet {
     drained()
   }
 
-  once(_event: 'drain', listener: () => void): void {
-    this.#onDrain = listener
+  once(event: 'drain' | 'close', listener: () => void): void {
+    if (event === 'close') this.#call.once(event, listener)
+    else this.#onDrain = listener
   }
 
   cork(): void {}

@@ -47,6 +47,7 @@ import type { SharedLimits } from './shared-limits.ts'
 import { SignUpPolicy } from './sign-up.ts'
 import { TokenMint } from './token.ts'
 import { UnfinishedMessages } from './unfinished-messages.ts'
+import { UntakenFrames } from './untaken-frames.ts'
 import { Vouching } from './vouching.ts'
 import type { ClientSocket } from './websocket.ts'
 
@@ -152,8 +153,7 @@ export class ClientServer {
       new MemoryShare(options.allRequestsBytes, metrics.unfinishedBytes),
       metrics.hoarders,
     )
-    const memory = new MemoryShare(options.allQueuesBytes, metrics.queuedBytes)
-    this.#flusher = new TurnFlusher(timers, this.#queueBounds, this.#written, progressPing, memory)
+    this.#flusher = this.#newFlusher()
     this.#polls = this.#longPolling(deps.polls)
     this.#http = new HttpServer({
       options,
@@ -174,7 +174,7 @@ export class ClientServer {
       sessionId: () => minted(() => deps.mint.session(), deps.logger),
       opened: (socket, network, sid, address) => this.#opened(socket, network, sid, address),
     })
-    this.#others = protocols.map((protocol) => this.#serverFor(protocol, certificate, memory))
+    this.#others = protocols.map((protocol) => this.#serverFor(protocol, certificate))
   }
 
   #longPolling(relay: PollRelay | undefined): LongPolling {
@@ -197,6 +197,14 @@ export class ClientServer {
 
   get #translated(): number {
     return this.#others.reduce((sum, server) => sum + server.size, 0)
+  }
+
+  #newFlusher(): TurnFlusher {
+    const { options, timers, metrics } = this.#deps
+    const memory = new MemoryShare(options.allQueuesBytes, metrics.queuedBytes)
+    const utmost = new MemoryShare(2 * options.allQueuesBytes, metrics.untakenBytes)
+    const untaken = new UntakenFrames(utmost, timers, metrics.hoarders)
+    return new TurnFlusher(timers, this.#queueBounds, this.#written, progressPing, memory, untaken)
   }
 
   get #queueBounds(): QueueBounds {
@@ -324,7 +332,6 @@ export class ClientServer {
   #serverFor(
     protocol: ClientProtocol | ConnectionProtocol,
     certificate: CertificateSource | undefined,
-    memory: MemoryShare,
   ): ConnectionServer {
     const { clock, timers, logger, metrics, options, topics } = this.#deps
     const hasTranslator = 'translator' in protocol
@@ -333,9 +340,10 @@ export class ClientServer {
     const heartbeat = new Heartbeat(clock, timers, times, metrics.roundTrip)
     this.#hearts.push(heartbeat)
     const deps = { ...this.#deps, heartbeat }
+    const { memory, untaken } = this.#flusher
     const common: ConnectionServerDeps = {
       certificate,
-      flusher: new TurnFlusher(timers, this.#queueBounds, this.#written, null, memory),
+      flusher: new TurnFlusher(timers, this.#queueBounds, this.#written, null, memory, untaken),
       timers,
       logger,
       metering: this.#entrance.newConnections.metering,

@@ -25,6 +25,7 @@ import { apiKeyOf, isValidApiKey } from './api-key.ts'
 import { httpPayer, meterHttp } from './read-meter.ts'
 import { hasBody, watchTransfer } from './request-body.ts'
 import { inTurn } from './requests-in-turn.ts'
+import { socketBuffer } from './send-queue.ts'
 import type { SessionOptions } from './session-options.ts'
 import type { SessionMetrics } from './session-metrics.ts'
 import type { SharedLimits } from './shared-limits.ts'
@@ -323,6 +324,7 @@ const httpTexts: Readonly<Record<number, string>> = {
 
 function serverFor(options: SessionOptions, certificate: CertificateSource | undefined): Server {
   const common = {
+    ...socketBuffer,
     IncomingMessage: OnlyWebSocketsUpgrade,
     maxHeaderSize: options.maxHeaderBytes,
     headersTimeout: options.handshakeMs,

@@ -4,7 +4,7 @@ import type { ClientConnection, ConnectionListener } from './connection.ts'
 import type { TurnFlusher } from './turn-flusher.ts'
 
 /** What the queue of a WebSocket obeys, too. */
-export type QueueLimits = Pick<TurnFlusher, 'bounds' | 'high' | 'low' | 'memory'>
+export type QueueLimits = Pick<TurnFlusher, 'bounds' | 'high' | 'low' | 'memory' | 'untaken'>
 
 /** One message as the client gets it: JSON text without a frame. */
 export const pollEncoding: Encoding = { encode: (json) => Buffer.from(json) }
@@ -65,6 +65,7 @@ export class LongPoll implements ClientConnection {
     if (!this.#isOpen || isOver) return false
     this.#messages.push(bytes)
     this.#count(bytes.length)
+    this.#bounds.untaken.wait(this, [bytes])
     if (frames >= high.frames || size >= high.bytes) this.#isSlow = true
     this.#hand()
     return true
@@ -85,6 +86,7 @@ export class LongPoll implements ClientConnection {
     if (this.#isGone) return
     this.#messages.unshift(message)
     this.#count(message.length)
+    this.#bounds.untaken.wait(this, [message])
     this.#hand()
   }
 
@@ -146,6 +148,7 @@ export class LongPoll implements ClientConnection {
   #clear(): void {
     this.#messages.length = 0
     this.#count(-this.#bytes)
+    this.#bounds.untaken.taken(this)
   }
 
   #count(bytes: number): void {
@@ -159,6 +162,7 @@ export class LongPoll implements ClientConnection {
     const message = this.#messages.shift()
     if (message !== undefined) {
       this.#count(-message.length)
+      this.#bounds.untaken.taken(this, 1)
       this.progress++
       this.#end(message)
       this.#easeOff()

@@ -22,6 +22,7 @@ import { readListener } from './listener-text.ts'
 import { meterHttp, ReadMeter } from './read-meter.ts'
 import { inTurn } from './requests-in-turn.ts'
 import { tlsServer } from './tls-server.ts'
+import { socketBuffer } from './send-queue.ts'
 import { TranslatedClient } from './translated-client.ts'
 import type { Carrier } from './translated-client.ts'
 import { takeUpgrades } from './upgrades.ts'
@@ -96,7 +97,7 @@ export class ProtocolServer implements ConnectionServer {
   }
 
   #tcp(): Server {
-    return createServer({ noDelay: true }, (socket) => {
+    return createServer({ ...socketBuffer, noDelay: true }, (socket) => {
       const address = this.#deps.addressBehind(socket)
       if (this.#deps.admits(address) !== null) return void socket.destroy()
       const client = this.#begin(socket, address, {
@@ -116,11 +117,11 @@ export class ProtocolServer implements ConnectionServer {
   }
 
   #http(certificate?: CertificateSource): HttpServer {
-    const times = { headersTimeout: handshakeMs, connectionsCheckingInterval: 1_000 }
+    const own = { ...socketBuffer, headersTimeout: handshakeMs, connectionsCheckingInterval: 1_000 }
     const server =
       certificate === undefined
-        ? createHttpServer(times)
-        : tlsServer((tls) => createHttpsServer({ ...times, ...tls }), certificate, handshakeMs)
+        ? createHttpServer(own)
+        : tlsServer((tls) => createHttpsServer({ ...own, ...tls }), certificate, handshakeMs)
     const notFound = inTurn(
       (_request, response) => void response.writeHead(404).end(),
       this.#deps.crowded,

@@ -15,9 +15,12 @@ export interface Outlet {
   write(bytes: Buffer): boolean
   cork(): void
   uncork(): void
-  once(event: 'drain', listener: () => void): unknown
+  once(event: 'drain' | 'close', listener: () => void): unknown
+  destroy(): void
 }
 
+/** From here on a socket asks to wait, bytes. No bound sees what it holds below that, and since Node 22 it would be 64 KiB. */
+export const socketBuffer = { highWaterMark: 16 * 1024 } as const
 /**
  * Bytes given at once to a socket that has not drained. Such slices show whether the client takes
  * anything.
@@ -56,6 +59,9 @@ export class SendQueue {
   #planned = false
   /** The socket wants no more data until it has drained. */
   #stalled = false
+  /** The socket holds something, so all that waits counts as untaken. */
+  #isBehind = false
+  #wasBehind = false
   #slow = false
   #closed = false
   /** Bytes written since the last ping that asks how far the client has read. */
@@ -99,6 +105,7 @@ export class SendQueue {
     this.#frames.push(frame)
     this.#bytes += frame.length
     this.#flusher.memory.add(frame.length)
+    if (this.#isBehind) this.#flusher.untaken.wait(this, [frame])
     if (frames >= high.frames || bytes >= high.bytes) this.#crowded()
     this.#plan()
     return true
@@ -112,6 +119,7 @@ export class SendQueue {
     for (const frame of frames) this.#frames.push(frame)
     this.#bytes += bytes
     this.#flusher.memory.add(bytes)
+    if (this.#isBehind) this.#flusher.untaken.wait(this, frames)
     this.#plan()
     return true
   }
@@ -141,6 +149,12 @@ export class SendQueue {
     this.#frames = []
     this.#bytes = 0
     this.#bytesInSocket = 0
+  }
+
+  /** A polite close would leave the client time, and us the bytes. */
+  cut(): void {
+    this.close(false)
+    this.#outlet.destroy()
   }
 
   /**
@@ -190,7 +204,7 @@ export class SendQueue {
       // The socket took the data and wants no more for now. It may have passed it on within the
       // same turn.
       if (this.#outlet.writableLength === 0) this.progress++
-      else this.#holdInSocket(frames.length, bytes)
+      else this.#holdInSocket(frames, bytes)
       if (this.#stalled) continue
       this.#stalled = true
       this.#outlet.once('drain', () => this.#drained())
@@ -201,10 +215,21 @@ export class SendQueue {
     this.#easeOff()
   }
 
-  #holdInSocket(frames: number, bytes: number): void {
-    this.#inSocket += frames
+  #holdInSocket(frames: Buffer[], bytes: number): void {
+    this.#inSocket += frames.length
     this.#bytesInSocket += bytes
-    this.#flusher.memory.add(bytes)
+    const { memory, untaken } = this.#flusher
+    memory.add(bytes)
+    if (this.#isBehind) return
+    // The socket keeps its frames when the queue is closed.
+    if (!this.#wasBehind) this.#outlet.once('close', () => this.#caughtUp())
+    this.#isBehind = this.#wasBehind = true
+    untaken.wait(this, frames.concat(this.#frames))
+  }
+
+  #caughtUp(): void {
+    if (this.#isBehind) this.#flusher.untaken.taken(this)
+    this.#isBehind = false
   }
 
   /** Removes the first frames, up to `most` bytes, but at least one. */
@@ -249,6 +274,7 @@ export class SendQueue {
   }
 
   #drained(): void {
+    this.#caughtUp()
     this.#stalled = false
     this.#inSocket = 0
     this.#flusher.memory.add(-this.#bytesInSocket)

@@ -5,6 +5,7 @@ interface MemoryMetrics {
   readonly requestBytes: Gauge
   readonly requestsRefusedFull: Counter
   readonly queuedBytes: Gauge
+  readonly untakenBytes: Gauge
   readonly unfinishedBytes: Gauge
   readonly hoarders: Counter
 }
@@ -134,7 +135,11 @@ function memoryMetrics(from: Metrics): MemoryMetrics {
     ),
     hoarders: from.counter(
       'session_hoarders_total',
-      'Connections cut because unfinished messages took too much memory.',
+      'Connections cut because what they had sent, or had not taken, took too much memory.',
+    ),
+    untakenBytes: from.gauge(
+      'session_untaken_bytes',
+      'Memory of frames that clients have not taken; one that waits for many counts once.',
     ),
     queuedBytes: from.gauge(
       'session_queued_bytes',

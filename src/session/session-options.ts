@@ -45,7 +45,7 @@ export interface SessionOptions {
   readonly queueFrames: number
   /** Bytes that may wait for one client, including those in its socket. Above: close 1013. */
   readonly queueBytes: number
-  /** Bytes that may wait for all clients together. Above: each may only have 64 KiB waiting. */
+  /** Bytes that may wait for all clients together. Above: each may only have 64 KiB waiting. Above twice that: some are cut. */
   readonly allQueuesBytes: number
   /**
    * Bytes of all requests that have begun or wait. Above: new ones are refused with ctrl 503, and

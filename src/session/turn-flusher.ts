@@ -1,5 +1,6 @@
 import { MemoryShare } from '../limits.ts'
 import type { Timers } from '../ports.ts'
+import { UntakenFrames } from './untaken-frames.ts'
 
 export interface QueueBounds {
   readonly frames: number
@@ -39,6 +40,7 @@ export class TurnFlusher {
   readonly low: QueueBounds
   /** What waits for all clients together. A frame counts for each of them. */
   readonly memory: MemoryShare
+  readonly untaken: UntakenFrames
   readonly #bounds: QueueBounds
   readonly #high: QueueBounds
   readonly #crowded: QueueBounds
@@ -59,9 +61,11 @@ export class TurnFlusher {
     onWritten: (frames: number, bytes: number) => void = () => {},
     progressPing: Buffer | null = null,
     memory: MemoryShare = new MemoryShare(Infinity, { set() {} }),
+    untaken = new UntakenFrames(new MemoryShare(Infinity, { set() {} }), timers, { add() {} }),
   ) {
     this.#timers = timers
     this.memory = memory
+    this.untaken = untaken
     this.#bounds = bounds
     this.#high = shareOf(bounds, highShare)
     this.low = shareOf(bounds, lowShare)

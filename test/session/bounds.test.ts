@@ -164,6 +164,7 @@ function stalledPipe() {
     cork() {},
     uncork() {},
     once() {},
+    destroy() {},
   }
 }
 

@@ -2,16 +2,19 @@ import { expect, test } from 'vitest'
 import { MemoryShare } from '../../src/limits.ts'
 import { LongPoll } from '../../src/session/long-poll.ts'
 import type { PollDone } from '../../src/session/long-poll.ts'
+import { UntakenFrames } from '../../src/session/untaken-frames.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 const bounds = { frames: 10, bytes: 1_000 }
 
-function opened(): { time: VirtualTime; memory: MemoryShare; poll: LongPoll; gone: () => number } {
+function opened() {
   const time = new VirtualTime()
   const memory = new MemoryShare(1_000_000, { set() {} })
   let gone = 0
-  const poll = new LongPoll('', { bounds, high: bounds, low: bounds, memory }, time, () => gone++)
-  return { time, memory, poll, gone: () => gone }
+  const untaken = new UntakenFrames(new MemoryShare(1_000_000, { set() {} }), time, { add() {} })
+  const limits = { bounds, high: bounds, low: bounds, memory, untaken }
+  const poll = new LongPoll('', limits, time, () => gone++)
+  return { time, memory, limits, poll, gone: () => gone }
 }
 
 test('a session whose client has vanished is forgotten, with or without messages', () => {
@@ -55,4 +58,20 @@ test.each([
   expect(got).toEqual(['one'])
   await known
   expect(got).toEqual(['one', next])
+})
+
+test('above the bound of all, the client that has not polled for longest is cut', () => {
+  const { time, limits, poll, gone } = opened()
+  const idle = new LongPoll('', limits, time, () => {})
+  for (const each of [poll, idle]) each.push(Buffer.alloc(400_000))
+  poll.poll(() => {})
+  poll.push(Buffer.alloc(700_000))
+  time.advance(0)
+  expect([poll.isOpen, poll.waiting, idle.isOpen, idle.waiting, gone()]).toEqual([
+    true,
+    1,
+    false,
+    0,
+    0,
+  ])
 })

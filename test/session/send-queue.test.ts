@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest'
+import { MemoryShare } from '../../src/limits.ts'
 import type { Timers } from '../../src/ports.ts'
 import { SendQueue } from '../../src/session/send-queue.ts'
 import { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import type { Outlet } from '../../src/session/send-queue.ts'
+import { UntakenFrames } from '../../src/session/untaken-frames.ts'
 
 /** A socket that takes `roomBytes` before it asks to wait, and drains when told. */
 class Pipe implements Outlet {
@@ -10,7 +12,9 @@ class Pipe implements Outlet {
   writableLength = 0
   readonly #roomBytes: number
   #onDrain: (() => void) | null = null
+  #onClose = (): void => {}
   corked = 0
+  isDestroyed = false
 
   constructor(roomBytes = Infinity) {
     this.#roomBytes = roomBytes
@@ -26,9 +30,14 @@ class Pipe implements Outlet {
     this.corked++
   }
   uncork(): void {}
-  once(_event: 'drain', listener: () => void): void {
+  once(event: 'drain' | 'close', listener: () => void): void {
+    if (event === 'close') return void (this.#onClose = listener)
     expect(this.#onDrain).toBeNull()
     this.#onDrain = listener
+  }
+  destroy(): void {
+    this.isDestroyed = true
+    this.#onClose()
   }
   drain(): void {
     this.writableLength = 0
@@ -286,4 +295,45 @@ test('closing writes what has gathered, or drops it; nothing follows', () => {
     turns.turn()
     expect(pipe.text).toBe(flushing ? 'a' : '')
   }
+})
+
+describe('clients that take nothing', () => {
+  function crowd(count: number) {
+    const turns = new Turns()
+    const memory = new MemoryShare(350_000, { set() {} })
+    const untaken = new UntakenFrames(memory, turns.timers, { add() {} })
+    const flusher = new TurnFlusher(turns.timers, wide, undefined, null, undefined, untaken)
+    const pipes = Array.from({ length: count }, () => new Pipe(1))
+    const queues = pipes.map((pipe) => new SendQueue(pipe, flusher))
+    const send = (to: number, bytes = Buffer.alloc(100_000)): void => {
+      queues[to]!.push(bytes)
+      while (turns.turn());
+    }
+    const cut = () => pipes.flatMap((pipe, at) => (pipe.isDestroyed ? [at] : []))
+    return { memory, pipes, queues, send, cut }
+  }
+
+  test('above the bound of all, who has taken nothing for longest is cut', () => {
+    const { pipes, send, cut } = crowd(4)
+    for (const to of [0, 1, 2]) send(to)
+    pipes[0]!.drain()
+    send(0)
+    expect(cut()).toEqual([])
+    send(3)
+    expect(cut()).toEqual([1])
+    send(3) // it waits behind the first
+    expect(cut()).toEqual([1, 2])
+  })
+
+  test('a frame that waits for many counts once, until the last socket has closed', () => {
+    const { memory, pipes, queues, send, cut } = crowd(20)
+    const shared = Buffer.alloc(100_000)
+    for (const to of pipes.keys()) send(to, shared)
+    expect(cut()).toEqual([])
+    for (const queue of queues) queue.close(false)
+    for (const pipe of pipes.slice(1)) pipe.destroy()
+    expect(memory.bytes).toBeGreaterThan(100_000)
+    pipes[0]!.destroy()
+    expect(memory.bytes).toBe(0)
+  })
 })

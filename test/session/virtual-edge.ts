@@ -44,8 +44,11 @@ class VirtualPipe implements Outlet {
   }
   cork(): void {}
   uncork(): void {}
-  once(_event: 'drain', listener: () => void): void {
-    this.#onDrain = listener
+  once(event: 'drain' | 'close', listener: () => void): void {
+    if (event === 'drain') this.#onDrain = listener
+  }
+  destroy(): void {
+    throw new Error('this world has no bound for untaken frames')
   }
 
   /** Reads again: what the socket held is taken, and it says so. */
