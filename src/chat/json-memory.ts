@@ -32,6 +32,15 @@ export function jsonSize(value: Json | undefined): Readonly<JsonSize> {
   return size
 }
 
+/** Roughly what the values of this JSON text take beyond its bytes. It does not parse, so commas in texts count, too. */
+export function extraBytesOf(json: string): number {
+  let values = 0
+  for (const mark of ',{[') {
+    for (let at = json.indexOf(mark); at >= 0; at = json.indexOf(mark, at + 1)) values++
+  }
+  return values * valueBytes
+}
+
 function addTo(size: JsonSize, value: Json | undefined): void {
   if (typeof value === 'string' && wideCharacter.test(value)) size.extraBytes += value.length
   if (typeof value !== 'object' || value === null) return

@@ -62,6 +62,8 @@ export interface AnsweringDeps {
   readonly timers: Timers
   readonly metrics: Metrics
   readonly debts: WorkDebts
+  /** Memory for the long answers of slow clients, bytes. Missing: any. */
+  readonly longAnswerBytes?: number
 }
 
 type MetaPart = Extract<ReplyPart, { kind: 'meta' }>
@@ -89,7 +91,7 @@ export class Answering {
 
   constructor(deps: AnsweringDeps) {
     this.#deps = deps
-    this.#long = new LongAnswers(deps.metrics, deps.debts)
+    this.#long = new LongAnswers(deps.metrics, deps.debts, deps.longAnswerBytes)
     this.#lists = new ListTurns(deps)
   }
 
@@ -250,7 +252,7 @@ export class Answering {
     for await (const rows of this.#lists.inTurn(reader.subscriber, time, list)) {
       if (rows !== undefined) {
         failed = 0
-        yield frames.add(readable(reader.subscriber, rows))
+        yield () => frames.add(readable(reader.subscriber, rows))
       } else if (frames.count === 0 || ++failed === maxTries) {
         return yield [...frames.rest(true), unreachable(to, ts)]
       } else await this.#pause()
@@ -277,7 +279,7 @@ export class Answering {
           ? await this.#withCards(some, part.ims, payer, until)
           : await this.#again(() => this.#withCards(some, part.ims, payer))
         if (shown === undefined) return yield [...frames.rest(true), unreachable(to, ts)]
-        yield frames.add(readable(reader.subscriber, shown))
+        yield () => frames.add(readable(reader.subscriber, shown))
       }
       const next: GetQuery['sub'] = rest.next
       if (next === undefined) break

@@ -57,6 +57,8 @@ export class Hub implements Topics {
     partitions: number
     /** See Logins. */
     loginLeaseMs: number
+    /** See Answering. */
+    longAnswerBytes?: number
     post: Post
     /** The other members. */
     nodes(): Iterable<NodeIndex>

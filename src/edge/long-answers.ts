@@ -1,5 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { SessionId } from '../chat/command.ts'
+import { extraBytesOf } from '../chat/json-memory.ts'
+import { limits, MemoryShare } from '../limits.ts'
 import type { Gauge, Metrics } from '../ports.ts'
 import { payerOf } from './addressee.ts'
 import type { ServerMessage } from './server-message.ts'
@@ -10,8 +12,13 @@ import type { WorkDebts } from './work-debts.ts'
 /**
  * The messages of a long answer, made when the client can take them. Each step makes a few, about a
  * page of history. It waits for other nodes or partitions, so other work runs between the steps.
+ * A step whose messages may be large gives a function that makes them. Otherwise all steps that get their rows at the
+ * same moment would have made them before the first is counted.
  */
-export type Steps = AsyncGenerator<readonly ServerMessage[], void>
+export type Steps = AsyncGenerator<
+  readonly ServerMessage[] | (() => readonly ServerMessage[]),
+  void
+>
 
 /** True for a message that must not be sent any more. Asked at the last moment: it may have waited for a slow client. */
 type IsStale = (frame: ServerMessage) => boolean
@@ -31,21 +38,39 @@ interface Line {
   readonly slow: (() => void)[]
   /** What the latest step cost, ms of work. The next one costs as much until it is known better. */
   stepMs: number
+  /** The memory that its answers hold, bytes. */
+  bytes: number
   isGone: boolean
+}
+
+/** An answer holds its latest step, and before that the page with which it began. */
+interface Held {
+  bytes: number
 }
 
 /**
  * Sends long answers (lists, and pages of history) at the pace of the client. While a client is slow no
  * further step begins. So a client costs the memory of a few steps, however much it has asked for
- * (P10).
+ * (P10). When those of all slow clients take too much, the client that holds most is closed.
  */
 export class LongAnswers {
   readonly #lines = new Map<SessionId, Line>()
   readonly #sessions: Gauge
   readonly #debts: WorkDebts
+  /** The lines that wait for their clients, each with the bytes that it has of `#memory`. */
+  readonly #slow = new Map<Line, number>()
+  readonly #memory: MemoryShare
+  /** Large steps wait for this one after the other. In between, those of a client that was closed end, and let go of their messages. */
+  #turn: Promise<void> = Promise.resolve()
 
-  constructor(metrics: Metrics, debts: WorkDebts) {
+  /** `maxBytes`: for the answers of all slow clients. */
+  constructor(metrics: Metrics, debts: WorkDebts, maxBytes = Infinity) {
     this.#debts = debts
+    const held = metrics.gauge(
+      'long_answer_bytes',
+      'Memory of long answers that wait for slow clients',
+    )
+    this.#memory = new MemoryShare(maxBytes, held)
     this.#sessions = metrics.gauge(
       'long_answers',
       'Sessions with a long answer that is not complete',
@@ -62,9 +87,12 @@ export class LongAnswers {
     if (to.hasEnded) return
     const line = this.#lineOf(to)
     line.count++
+    const held = { bytes: 0 }
     try {
-      while (!line.isGone && (await this.#step(line, steps, isStale)));
+      this.#holds(line, held, limits.historyPageBytes)
+      while (!line.isGone && (await this.#step(line, held, steps, isStale)));
     } finally {
+      this.#holds(line, held, 0)
       line.count--
       if (line.count === 0 && !line.isGone) this.#remove(line)
     }
@@ -72,7 +100,8 @@ export class LongAnswers {
 
   /** The session can take more. */
   eased(sid: SessionId): void {
-    for (const wake of this.#lines.get(sid)?.slow.splice(0) ?? []) wake()
+    const line = this.#lines.get(sid)
+    if (line !== undefined) this.#wake(line)
   }
 
   /** The session is gone. */
@@ -81,11 +110,37 @@ export class LongAnswers {
     if (line === undefined) return
     line.isGone = true
     this.#remove(line)
-    for (const wake of [...line.slow.splice(0), ...line.waiting.splice(0)]) wake()
+    this.#wake(line)
+    for (const wake of line.waiting.splice(0)) wake()
+  }
+
+  #wake(line: Line): void {
+    for (const wake of line.slow.splice(0)) wake()
+    this.#count(line)
+  }
+
+  #holds(line: Line, held: Held, bytes: number): void {
+    line.bytes += bytes - held.bytes
+    held.bytes = bytes
+    this.#count(line)
+  }
+
+  /** Call it when a line has begun or ceased to wait for its client, or holds more or less. */
+  #count(line: Line): void {
+    const [before, isSlow] = [this.#slow.get(line), line.slow.length > 0]
+    if (before === undefined && !isSlow) return
+    if (isSlow) this.#slow.set(line, line.bytes)
+    else this.#slow.delete(line)
+    this.#memory.add((isSlow ? line.bytes : 0) - (before ?? 0))
+    if (!this.#memory.isFull) return
+    sometimes(true, 'edge: the long answers of slow clients took too much memory')
+    const [{ to }] = [...this.#slow].reduce((a, b) => (b[1] > a[1] ? b : a))
+    to.tooSlow?.()
+    this.forget(to.sid)
   }
 
   /** Returns false after the last step. */
-  async #step(line: Line, steps: Steps, isStale?: IsStale): Promise<boolean> {
+  async #step(line: Line, held: Held, steps: Steps, isStale?: IsStale): Promise<boolean> {
     if (line.steps >= maxSteps) await new Promise<void>((resolve) => line.waiting.push(resolve))
     line.steps++
     try {
@@ -95,9 +150,13 @@ export class LongAnswers {
       const expectedMs = line.stepMs
       this.#debts.charge(payerOf(line.to), expectedMs) // now, so that the user's other steps wait for it
       const { value, done } = await steps.next()
-      line.stepMs = costOf(value ?? [])
+      if (typeof value === 'function') await (this.#turn = this.#turn.then())
+      if (line.isGone) return false
+      const frames = typeof value === 'function' ? value() : (value ?? [])
+      line.stepMs = costOf(frames)
       this.#debts.charge(payerOf(line.to), line.stepMs - expectedMs)
-      for (const frame of value ?? []) {
+      this.#holds(line, held, memoryOf(frames))
+      for (const frame of frames) {
         if (line.to.isSlow) await this.#eased(line)
         if (line.isGone) return false
         if (isStale?.(frame) !== true) line.to.deliver(frame)
@@ -113,14 +172,16 @@ export class LongAnswers {
   async #eased(line: Line): Promise<void> {
     while (line.to.isSlow && !line.isGone) {
       sometimes(true, 'edge: a long answer waited for its reader')
-      await new Promise<void>((resolve) => line.slow.push(resolve))
+      const eased = new Promise<void>((resolve) => line.slow.push(resolve))
+      this.#count(line)
+      await eased
     }
   }
 
   #lineOf(to: Subscriber): Line {
     let line = this.#lines.get(to.sid)
     if (line === undefined) {
-      line = { to, count: 0, steps: 0, waiting: [], slow: [], stepMs: 0, isGone: false }
+      line = { to, count: 0, steps: 0, waiting: [], slow: [], stepMs: 0, bytes: 0, isGone: false }
       this.#lines.set(to.sid, line)
       this.#sessions.set(this.#lines.size)
     }
@@ -137,4 +198,9 @@ function costOf(frames: readonly ServerMessage[]): number {
   let chars = 0
   for (const { json } of frames) chars += json.length
   return chars * work.byteOut
+}
+
+/** Until its next step an answer keeps these messages, and the rows of which it has made them. */
+function memoryOf(frames: readonly ServerMessage[]): number {
+  return frames.reduce((sum, { json }) => sum + 2 * json.length + extraBytesOf(json), 0)
 }

@@ -53,6 +53,7 @@ export class Requests {
     logger: Logger
     metrics: Metrics
     debts: WorkDebts
+    longAnswerBytes?: number
   }) {
     this.#count = deps.partitions
     this.#calls = deps.calls

@@ -259,6 +259,7 @@ export class FlotillaNode implements RunningNode {
       logger: this.#deps.logger.child({ room: 'topic' }),
       presenceGraceMs: this.#config.options['presence-grace-ms'],
       loginLeaseMs: this.#config.options['login-lease-s'] * 1_000,
+      longAnswerBytes: this.#deps.shares.sendQueueBytes,
     })
   }
 

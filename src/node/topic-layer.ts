@@ -35,6 +35,8 @@ export interface TopicLayerDeps {
   readonly presenceGraceMs: number
   /** How long sessions go on when the owner of their account does not answer, ms. */
   readonly loginLeaseMs: number
+  /** Memory for the long answers of slow clients, bytes. Missing: any. */
+  readonly longAnswerBytes?: number
 }
 
 /**

@@ -150,4 +150,8 @@ class OnBehalf implements Subscriber {
   keep(key: string, frame: () => ServerMessage): void {
     this.#session.keep(key, frame)
   }
+
+  tooSlow(): void {
+    this.#session.tooSlow()
+  }
 }

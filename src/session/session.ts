@@ -140,7 +140,7 @@ export class Session
     if (key === passing) return metrics.passedBy.add()
     this.#news ??= new KeptNews()
     if (this.#news.keep(key, frame())) return metrics.keptNews.add()
-    this.#tooSlow()
+    this.tooSlow()
   }
 
   /** The client reads again. Sends the news that was kept, and then lets its topics go on. */
@@ -156,11 +156,11 @@ export class Session
   #push(bytes: Buffer): boolean {
     if (this.#hasEnded || !this.#connection.isOpen) return false
     if (this.#connection.push(bytes)) return true
-    this.#tooSlow()
+    this.tooSlow()
     return false
   }
 
-  #tooSlow(): void {
+  tooSlow(): void {
     this.deps.metrics.overflows.add()
     sometimes(true, 'session: a slow reader was closed')
     this.#end(closeReasons.slow, false)
@@ -317,7 +317,7 @@ export class Session
   }
 
   ping(): void {
-    if (this.#takesNothing()) this.#tooSlow()
+    if (this.#takesNothing()) this.tooSlow()
     else this.#connection.beat()
   }
 
