@@ -46,6 +46,9 @@ const goodOpenFiles = 4_096
 /** With less free space the log and its snapshots may not fit. */
 const minFreeBytes = 1024 * 1024 * 1024
 
+/** With less memory a busy node may be killed: it takes about 300 MB beside its heap, bytes. */
+const goodMemoryBytes = 768 * 1024 * 1024
+
 /** Descriptors for the process itself, its log, its links and its admin address. */
 const ownFiles = 132
 /** LevelDB takes no lower value. */
@@ -62,7 +65,24 @@ const maxEdges = 64
 const minEdgeHeapBytes = 128 * mebibyte
 
 export function readMachine(): Machine {
-  return { openFiles: openFilesLimit(), heapBytes: getHeapStatistics().heap_size_limit }
+  return { openFiles: openFilesLimit(), heapBytes: heapLimit() }
+}
+
+/**
+ * What V8 lets objects take that last. Its own figure includes the room for new objects, which on a large machine has 192 MiB
+ * with Node 24, however small `--max-old-space-size` is. Of several such flags the last counts.
+ */
+export function heapLimit(
+  flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
+  ofV8 = getHeapStatistics().heap_size_limit,
+): number {
+  const said = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]
+  return Math.min(ofV8, Number(said) * mebibyte || Infinity)
+}
+
+/** That of the machine, or the limit of the container. */
+function memoryLimit(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity)
 }
 
 /** How many processes take clients beside a node. `auto` leaves a core to the node itself. */
@@ -76,8 +96,8 @@ export function edgeCount(wanted: number | 'auto', cores = availableParallelism(
  */
 export function edgeHeapBytes(
   edges: number,
-  memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity),
-  heapBytes = getHeapStatistics().heap_size_limit,
+  memoryBytes = memoryLimit(),
+  heapBytes = heapLimit(),
 ): number {
   const share = (memoryBytes * 3) / 4 / (edges + 1)
   return Math.floor(Math.min(Math.max(share, minEdgeHeapBytes), heapBytes))
@@ -124,11 +144,23 @@ export function divideMachine(
  * What on this machine will cause trouble, each with its cure. The node logs it at the start.
  * Empty: nothing.
  */
-export function machineWarnings(dataFolder: string, { openFiles }: Machine): string[] {
+export function machineWarnings(
+  dataFolder: string,
+  { openFiles, heapBytes }: Machine,
+  memoryBytes = memoryLimit(),
+): string[] {
   const warnings: string[] = []
   if (openFiles < goodOpenFiles) {
     warnings.push(
       `this process may open ${openFiles} files; each client needs one. Raise it: ulimit -n 65536, or LimitNOFILE of the service`,
+    )
+  }
+  const memory = `this process has ${Math.round(memoryBytes / mebibyte)} MiB of memory`
+  if (memoryBytes < goodMemoryBytes) {
+    warnings.push(`${memory}, and may be killed when it is busy; give it 1 GiB or more`)
+  } else if (heapBytes > (memoryBytes * 3) / 4) {
+    warnings.push(
+      `${memory}, and takes its bounds from a heap of ${Math.round(heapBytes / mebibyte)} MiB; set --max-old-space-size to half of the memory`,
     )
   }
   const disk = statfsSync(dataFolder)

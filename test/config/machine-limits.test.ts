@@ -3,6 +3,8 @@ import {
   divideMachine,
   edgeCount,
   edgeHeapBytes,
+  heapLimit,
+  machineWarnings,
   minOpenFiles,
 } from '../../src/config/machine-limits.ts'
 
@@ -47,3 +49,25 @@ test('edges: one for each core but one, which share the memory with their node',
   expect(edgeHeapBytes(15, 32 * gibibyte, 4 * gibibyte)).toBe(1.5 * gibibyte)
   expect(edgeHeapBytes(1, 32 * gibibyte, 4 * gibibyte)).toBe(4 * gibibyte)
 })
+
+test.each([
+  ['', 448],
+  ['--max-old-space-size=256', 256],
+  ['--max-old-space-size=64 --no-warnings --max_old_space_size=256', 256],
+  ['--max-old-space-size=0', 448],
+])('the room for new objects is not divided: with "%s" there are %d MiB', (flags, mebibytes) =>
+  expect(heapLimit(flags, 448 * 2 ** 20)).toBe(mebibytes * 2 ** 20),
+)
+
+test.each([
+  [0.5, 0.25, [expect.stringContaining('give it 1 GiB')]],
+  [2, 2, [expect.stringContaining('half of the memory')]],
+  [0.93, 0.55, []],
+])(
+  'a node with %d GiB of memory and a heap of %d says if they may not do',
+  (memory, heap, said) => {
+    const machine = { openFiles: 65_536, heapBytes: heap * gibibyte }
+    const warnings = machineWarnings('.', machine, memory * gibibyte)
+    expect(warnings.filter((warning) => warning.includes('of memory'))).toEqual(said)
+  },
+)
