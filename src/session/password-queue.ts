@@ -91,6 +91,8 @@ export class PasswordQueue {
   #busyUntil = -Infinity
   #fastestMs = Infinity
   #isLooking = false
+  /** The address that had the last turn has more jobs waiting. */
+  #hasMore = false
 
   constructor({ cost, clock, timers, debts, refused, guesses = ownLimit }: PasswordQueueDeps) {
     this.#backoff = new LoginBackoff(guesses)
@@ -169,7 +171,9 @@ export class PasswordQueue {
   #start(priority: HashPriority, now: number, isWanted: (job: Job) => boolean): boolean {
     if (this.#freeThreads[priority] === 0) return false
     const mayRun = (it: Job): boolean => isWanted(it) && !this.#mustRest(it, now)
-    const job = this.#pick((it) => mayRun(it) && !this.#isLate(it, now)) ?? this.#pick(mayRun)
+    const isYoung = (it: Job): boolean => mayRun(it) && !this.#isLate(it, now)
+    // Addresses that flood always have a young job. They must not take the turn of an address whose job has grown late behind them.
+    const job = (this.#hasMore ? undefined : this.#pick(isYoung)) ?? this.#pick(mayRun, isYoung)
     if (job === undefined) return false
     this.#freeThreads[priority]--
     void job.run(priority).finally(() => {
@@ -201,16 +205,17 @@ export class PasswordQueue {
   }
 
   /**
-   * Takes the oldest job that may run, of the address whose turn it is. The address then goes to
-   * the end.
+   * Takes the oldest job that may run, of the address whose turn it is; or its oldest that `isBetter`.
+   * The address then goes to the end.
    */
-  #pick(mayRun: (job: Job) => boolean): Job | undefined {
+  #pick(mayRun: (job: Job) => boolean, isBetter = mayRun): Job | undefined {
     for (const [address, line] of this.#lines) {
       const at = line.findIndex(mayRun)
       if (at < 0) continue
-      const [job] = line.splice(at, 1)
+      const [job] = line.splice(Math.max(at, line.findIndex(isBetter)), 1)
       this.#lines.delete(address)
-      if (line.length > 0) this.#lines.set(address, line)
+      this.#hasMore = line.length > 0
+      if (this.#hasMore) this.#lines.set(address, line)
       this.#waiting--
       return job
     }

@@ -164,25 +164,29 @@ test('a login name whose password is lost takes as long as any other', async () 
   expect(answered).toHaveBeenCalled()
 })
 
-test('while more passwords come than can be hashed, those that are hashed have time left', async () => {
-  const node = busyNode(100)
-  const tookMs: number[] = []
-  for (let step = 0; step < 150; step++) {
-    if (step === 100) tookMs.length = 0
-    for (let n = 0; n < 6; n++) {
-      const guess = { address: `home ${step} ${n}`, login: 'ben', password: '' }
-      const began = node.time.now()
-      const done = n % 2 ? node.queue.hash('secret', guess.address) : node.queue.check(guess, '')
-      void done.then((it) => {
-        if (it !== undefined && it !== 'queue-full') tookMs.push(node.time.now() - began)
-      })
+test.for(['many addresses', 'one address'])(
+  'while more passwords come from %s than can be hashed, those that are hashed have time left',
+  async (from) => {
+    const node = busyNode(100)
+    const tookMs: number[] = []
+    for (let step = 0; step < 150; step++) {
+      if (step === 100) tookMs.length = 0
+      for (let n = 0; n < 6; n++) {
+        const address = from === 'one address' ? 'office' : `home ${step} ${n}`
+        const guess = { address, login: `ben ${step} ${n}`, password: '' }
+        const began = node.time.now()
+        const done = n % 2 ? node.queue.hash('secret', guess.address) : node.queue.check(guess, '')
+        void done.then((it) => {
+          if (it !== undefined && it !== 'queue-full') tookMs.push(node.time.now() - began)
+        })
+      }
+      await node.pass(100)
+      for (const end of starved.splice(0)) end()
     }
-    await node.pass(100)
-    for (const end of starved.splice(0)) end()
-  }
-  expect(tookMs.length).toBeGreaterThanOrEqual(100)
-  expect(Math.max(...tookMs)).toBeLessThan(2_500)
-})
+    expect(tookMs.length).toBeGreaterThanOrEqual(100)
+    expect(Math.max(...tookMs)).toBeLessThan(2_500)
+  },
+)
 
 test('a burst is still hashed to its end', async () => {
   const node = busyNode(100)
@@ -192,4 +196,16 @@ test('a burst is still hashed to its end', async () => {
     for (const end of starved.splice(0)) end()
   }
   expect(node.hashed).toHaveLength(80)
+})
+
+test('addresses that flood do not take the turn of one that has waited long for it', async () => {
+  const node = busyNode(100)
+  let isHashed = false
+  for (let step = 0; step < 70; step++) {
+    for (let n = 0; n < 50; n++) if (n % 5 === step % 5) node.signUp(`flood ${n}`)
+    if (step === 35) void node.queue.hash('secret', 'home').then((it) => (isHashed = !!it))
+    await node.pass(100)
+    for (const end of starved.splice(0)) end()
+  }
+  expect(isHashed).toBe(true)
 })
