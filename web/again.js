@@ -9,8 +9,8 @@
 
   /** It may succeed in a moment (docs/errors.md). The SDK also says 503 when the connection has broken. */
   const passing = [429, 503, 504]
-  /** Pause before the next attempt, ms. */
-  const pauseMs = 3_000
+  /** Pause before the next attempt, ms. Pages that were refused together must not all come again together. */
+  const pauseMs = () => 2_000 + 2_000 * Math.random()
 
   /** Of each kind one attempt waits at most. */
   const timers = { login: 0, list: 0, chat: 0 }
@@ -22,7 +22,7 @@
     const greeting = tinode.getServerInfo()
     if (greeting === null) return
     clearTimeout(timers[kind])
-    timers[kind] = setTimeout(() => tinode.getServerInfo() === greeting && attempt(), pauseMs)
+    timers[kind] = setTimeout(() => tinode.getServerInfo() === greeting && attempt(), pauseMs())
   }
 
   /** After a login by token has failed. Only 503 says that it has not happened. @param {any} app @param {{ code?: number }} error */

@@ -6,9 +6,11 @@ const query = { what: 'desc sub' }
 /** A page whose list of chats and whose open chat `grpA` are attached. `pause` lets the time before new attempts pass. */
 async function attachedPage() {
   const timers = new Map<number, () => void>()
+  const pauses: number[] = []
   let last = 0
   const page = loggedInPage(['again.js'], {
-    setTimeout: (task: () => void) => timers.set(++last, task) && last,
+    setTimeout: (task: () => void, ms: number) =>
+      pauses.push(ms) && timers.set(++last, task) && last,
     clearTimeout: (timer: number) => timers.delete(timer),
   })
   const { tinode, flotilla, sent } = page
@@ -28,7 +30,7 @@ async function attachedPage() {
     await Promise.all(due.map(async (task) => task()))
     return sent.map(({ get: { topic, what } }) => ({ topic, what }))
   }
-  return { ...page, refusePart, pause }
+  return { ...page, refusePart, pause, pauses }
 }
 
 test.for(['me', 'grpA'])(
@@ -60,4 +62,10 @@ test('but not what would be refused again, a chat that is not open, or one in wh
   answer.code = 503
   await expect(tinode.setMeta('grpA', { desc: { private: 'x' } })).rejects.toThrow('503')
   expect(await pause()).toEqual([])
+})
+
+test('the pauses differ, so that a crowd of pages does not ask again at once', async () => {
+  const { refusePart, pauses } = await attachedPage()
+  for (let n = 0; n < 3; n++) refusePart('me', 503)
+  expect(new Set(pauses).size).toBe(3)
 })
