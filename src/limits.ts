@@ -146,10 +146,6 @@ export class FairQueue<Key> {
     this.#gauge = gauge
   }
 
-  get waiting(): number {
-    return this.#waiting
-  }
-
   /** True if one more task would wait. */
   get isFull(): boolean {
     return this.#running >= this.#maxRunning

@@ -11,8 +11,7 @@ import { limits } from '../limits.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import { payerOf } from './addressee.ts'
 import type { Calls } from './calls.ts'
-import type { Cards } from './cards.ts'
-import type { AskEntity } from './cards.ts'
+import type { AskEntity, Cards } from './cards.ts'
 import { PageFrames } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import { ListFrames } from './list-frames.ts'
@@ -238,7 +237,8 @@ export class Answering {
     yield [unreachable(to, ts)]
   }
 
-  async *#list({ reader, to, ts, ...time }: Answer, part: ListPart): Steps {
+  async *#list(answer: Answer, part: ListPart): Steps {
+    const { reader, to, ts } = answer
     const { cards, ask, debts } = this.#deps
     const { uid } = reader.subscriber
     const payer = payerOf(reader.subscriber)
@@ -249,7 +249,7 @@ export class Answering {
     const offline = (topic: TopicName) => this.#deps.proxies.get(topic)?.shownOffline(uid)
     const list = (until: number) =>
       meList(neededList(reader.subscriber, part), { uid, payer, cards, ask, offline }, until)
-    for await (const rows of this.#lists.inTurn(reader.subscriber, time, list)) {
+    for await (const rows of this.#lists.inTurn(answer, part.topics.length, list)) {
       if (rows !== undefined) {
         failed = 0
         yield () => frames.add(readable(reader.subscriber, rows))

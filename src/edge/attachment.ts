@@ -125,6 +125,11 @@ export class Attachment implements Reader, KnownReader {
     return this.#news.begin(timers)
   }
 
+  /** As {@link HeldNews.prolong}. */
+  prolongHold(): (() => void) | undefined {
+    return this.#news?.prolong()
+  }
+
   /** True while an answer is under way that may be older than what the session learns now. */
   get awaitsAnswer(): boolean {
     return this.#news?.isHolding === true

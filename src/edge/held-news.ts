@@ -1,4 +1,4 @@
-import type { Timers } from '../ports.ts'
+import type { Cancel, Timers } from '../ports.ts'
 
 /** News that one session has waiting in one topic. Above: the oldest waits no longer. */
 export const maxHeldNews = 4_096
@@ -9,6 +9,9 @@ export const maxHoldMs = 2_000
 interface Stretch {
   isOver: boolean
   readonly news: (() => void)[]
+  /** Gives the answer `maxHoldMs` from now. */
+  readonly startClock: () => void
+  stopClock: Cancel
 }
 
 /**
@@ -25,15 +28,26 @@ export class HeldNews {
 
   /** An answer is begun. Call the result when it is written. */
   begin(timers: Timers): () => void {
-    const stretch: Stretch = { isOver: false, news: [] }
+    const startClock = (): void => {
+      stretch.stopClock()
+      if (!stretch.isOver) stretch.stopClock = timers.after(maxHoldMs, end)
+    }
+    const stretch: Stretch = { isOver: false, news: [], startClock, stopClock() {} }
     this.#stretches.push(stretch)
     const end = (): void => {
-      cancel()
+      stretch.stopClock()
       stretch.isOver = true
       while (this.#stretches[0]?.isOver === true) this.#tellOldest()
     }
-    const cancel = timers.after(maxHoldMs, end)
+    startClock()
     return end
+  }
+
+  /** An answer waits for its turn. The time of those that are open begins anew when the result is called. */
+  prolong(): () => void {
+    const open = [...this.#stretches]
+    for (const { stopClock } of open) stopClock()
+    return () => open.forEach(({ startClock }) => startClock())
   }
 
   /** Calls `tell` now, or in its turn. */

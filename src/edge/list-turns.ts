@@ -1,15 +1,18 @@
-import { FairQueue, limits } from '../limits.ts'
-import type { EndTask } from '../limits.ts'
-import type { Clock, Metrics, Timers } from '../ports.ts'
+import type { UserId } from '../ids/user-id.ts'
+import { limits } from '../limits.ts'
+import type { Clock, Gauge, Metrics, Timers } from '../ports.ts'
 import type { Calls } from './calls.ts'
-import type { Subscriber } from './topics.ts'
+import type { Proxies } from './proxies.ts'
+import type { TopicReader } from './reads.ts'
 
 /** Lists of chats that fetch their order and their first rows at the same time. Above: they wait, and users take turns. */
 export const maxLists = 32
-/** While a partition has no owner, a list keeps its place for about so long, ms. It may wait for that, and others need not. */
-const ownerlessMs = 250
+/** Topics of a list that keeps its place while others wait. Above: it goes on without, or a few such lists could stop all others. */
+const maxTopicsInPlace = 512
+/** How often to look at the lists while some wait, ms. */
+const lookMs = 250
 /**
- * How often the list of a `{sub}` is begun while others wait. After a restart the owners read each topic from the disk first, and
+ * How often the list of a `{sub}` is begun in a crowd. After a restart the owners read each topic from the disk first, and
  * what they have read is there the next time. Above: the client gets an error.
  */
 const maxBeginnings = 4
@@ -19,79 +22,136 @@ const neededMs = limits.requestDeadlineMs / 2
 /** Gives rows, or undefined if they have not come. `until`: the deadline for the first ones, monotonic ms. */
 type List<Rows> = (until: number) => AsyncGenerator<Rows | undefined, void>
 
+/** Who asks for a list. */
+interface Asker {
+  readonly reader: TopicReader
+  /** The deadline of the request, monotonic ms. */
+  readonly until: number
+  /** It is a `{sub}` that has its answer. Stock apps would not ask for the list again, so it waits as long as it must. */
+  readonly isAnswered: boolean
+}
+
+interface Turn {
+  readonly topics: number
+  isWanted(): boolean
+  /** False: it has got no place. */
+  endWait(hasPlace: boolean): void
+}
+
+interface ListTurnsDeps {
+  readonly calls: Calls
+  readonly proxies: Pick<Proxies, 'get'>
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly metrics: Metrics
+}
+
 /**
  * Begins the lists of chats a few at a time. A list asks every topic in it, and is worth nothing until all have answered. If a
  * crowd that comes back began its lists at once, each would slow the others, all would miss their deadlines, and so would
  * their repetitions.
  */
 export class ListTurns {
-  readonly #calls: Calls
-  readonly #clock: Clock
-  readonly #timers: Timers
-  readonly #queue: FairQueue<string>
+  readonly #deps: ListTurnsDeps
+  readonly #gauge: Gauge
+  /** The lists that have a place. */
+  readonly #placed = new Set<Pick<Turn, 'topics'>>()
+  /** In the order of the users' turns. A session has no more here than it has steps (LongAnswers). */
+  readonly #lines = new Map<UserId, Set<Turn>>()
+  #waiting = 0
+  /** How many waits have ended so far. */
+  #waited = 0
+  #isLooking = false
 
-  constructor(deps: { calls: Calls; clock: Clock; timers: Timers; metrics: Metrics }) {
-    this.#calls = deps.calls
-    this.#clock = deps.clock
-    this.#timers = deps.timers
+  constructor(deps: ListTurnsDeps) {
+    this.#deps = deps
     const help = 'Lists of chats that wait until they may be begun'
-    this.#queue = new FairQueue(maxLists, deps.metrics.gauge('lists_waiting', help))
+    this.#gauge = deps.metrics.gauge('lists_waiting', help)
   }
 
-  /**
-   * What `list` gives when it is its turn; only undefined if that comes too late. `isAnswered`: it belongs to a `{sub}`. That has
-   * its answer, and stock apps would not ask for the list again. So it waits as long as it must, and its time begins with its turn.
-   */
-  async *inTurn<Rows>(
-    to: Subscriber,
-    { until, isAnswered }: { readonly until: number; readonly isAnswered: boolean },
-    list: List<Rows>,
-  ): ReturnType<List<Rows>> {
-    const waitMs = isAnswered ? Infinity : until - neededMs - this.#clock.monotonic()
-    const leave = await this.#place(to, waitMs)
-    if (leave === null) return yield undefined
-    const begun = this.#begin(to, list, isAnswered ? null : until)
-    const { first, rest } = await begun.finally(leave)
-    if (first.done === true) return
-    yield first.value
-    yield* rest
-  }
-
-  /** Fetches the first rows. `until` null: nobody has set a deadline. */
-  async #begin<Rows>(to: Subscriber, list: List<Rows>, until: number | null) {
+  /** What `list` gives when it is its turn; only undefined if that does not come. `topics`: how many it has. */
+  async *inTurn<Rows>(asker: Asker, topics: number, list: List<Rows>): ReturnType<List<Rows>> {
+    if (topics < 2) return yield* list(asker.until) // apps ask for one row after each change, and only once
     for (let tries = 1; ; tries++) {
-      const rest = list(until ?? this.#clock.monotonic() + limits.requestDeadlineMs)
-      const first = await rest.next()
-      const hasFailed = first.done !== true && first.value === undefined
-      const isOnlySlow = this.#queue.waiting > 0 && !this.#calls.lacksOwner
-      const mayRepeat = until === null && tries < maxBeginnings && !to.hasEnded
-      if (!(hasFailed && isOnlySlow && mayRepeat)) return { first, rest }
+      const waited = this.#waited
+      const place = this.#placed.size < maxLists ? { topics } : await this.#wait(asker, topics)
+      if (place === null) return yield undefined
+      this.#placed.add(place)
+      const now = this.#deps.clock.monotonic()
+      const rows = list(asker.isAnswered ? now + limits.requestDeadlineMs : asker.until)
+      let isInCrowd = false
+      const first = await rows.next().finally(() => {
+        isInCrowd = this.#placed.delete(place) && (this.#waiting > 0 || this.#waited > waited)
+        this.#next()
+      })
+      if (first.done === true) return
+      const mayRepeat = asker.isAnswered && isInCrowd && tries < maxBeginnings
+      if (first.value === undefined && mayRepeat && !asker.reader.subscriber.hasEnded) continue
+      yield first.value
+      return yield* rows
     }
   }
 
-  /** Null: no place was free within `waitMs`, or the session has gone. */
-  #place(to: Subscriber, waitMs: number): Promise<EndTask | null> {
+  /** Null: too little time is left, or the session has left `me`. */
+  #wait({ reader, until, isAnswered }: Asker, topics: number): Promise<Turn | null> {
+    const { clock, proxies } = this.#deps
+    const { subscriber } = reader
+    const me = proxies.get(reader.topic)?.sessions.get(subscriber.sid)
+    const visit = me?.visit
+    // The list names the chats as they were when it was asked for, so it would undo news that overtook it.
+    const goOn = me?.prolongHold()
     return new Promise((resolve) => {
-      let isLate = false
-      const giveUp = (): void => {
-        isLate = true
-        resolve(null)
+      const turn: Turn = {
+        topics,
+        isWanted: () =>
+          !subscriber.hasEnded &&
+          me?.visit === visit &&
+          (isAnswered || clock.monotonic() <= until - neededMs),
+        endWait(hasPlace) {
+          goOn?.()
+          resolve(hasPlace ? turn : null)
+        },
       }
-      const stay = waitMs === Infinity ? null : this.#timers.after(Math.max(0, waitMs), giveUp)
-      this.#queue.add(to.uid, (done) => {
-        stay?.()
-        if (isLate || to.hasEnded) {
-          giveUp()
-          return done()
-        }
-        const stopLooking = this.#timers.every(ownerlessMs, () => {
-          if (this.#calls.lacksOwner) done()
-        })
-        resolve(() => {
-          stopLooking()
-          done()
-        })
-      })
+      this.#lines.set(subscriber.uid, (this.#lines.get(subscriber.uid) ?? new Set()).add(turn))
+      this.#gauge.set(++this.#waiting)
+      this.#lookLater()
     })
+  }
+
+  #next(): void {
+    for (const [uid, line] of this.#lines) {
+      if (this.#placed.size >= maxLists) return
+      const turn = line.values().next().value as Turn
+      this.#lines.delete(uid)
+      this.#lines.set(uid, line) // behind the others
+      this.#endWait(uid, line, turn, turn.isWanted())
+    }
+  }
+
+  #endWait(uid: UserId, line: Set<Turn>, turn: Turn, hasPlace: boolean): void {
+    line.delete(turn)
+    if (line.size === 0) this.#lines.delete(uid)
+    this.#gauge.set(--this.#waiting)
+    this.#waited++
+    if (hasPlace) this.#placed.add(turn)
+    turn.endWait(hasPlace)
+  }
+
+  #lookLater(): void {
+    if (this.#isLooking || this.#waiting === 0) return
+    this.#isLooking = true
+    this.#deps.timers.after(lookMs, () => this.#look())
+  }
+
+  /** While a partition has no owner, any list may wait for that, and others need not. */
+  #look(): void {
+    this.#isLooking = false
+    for (const [uid, line] of this.#lines)
+      for (const turn of line) if (!turn.isWanted()) this.#endWait(uid, line, turn, false)
+    const { lacksOwner } = this.#deps.calls
+    for (const place of this.#placed)
+      if (lacksOwner || place.topics > maxTopicsInPlace) this.#placed.delete(place)
+    this.#next()
+    this.#lookLater()
   }
 }

@@ -157,3 +157,111 @@ test('who has come while a watch waited for its turn is shown as online', async 
   await world.settle()
   expect(a.pres('on')).toMatchObject([{ src: bot }])
 })
+
+/** Questions reach their owners `delayOf` later, ms. */
+function delay(world: World, delayOf: (kind: string, uid: unknown) => number) {
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => {
+    const isQuestion = m[0] === topicKinds.entityRequest
+    const ms = isQuestion ? delayOf(m[3].kind, 'uid' in m[3] && m[3].uid) : 0
+    if (ms === 0) return post(from, to, m)
+    world.time.after(ms, () => post(from, to, m))
+    return true
+  }
+}
+
+/** `bot` has two groups, and a session that has asked for nothing yet. */
+async function bystander(world: World): Promise<Client> {
+  await account(world, 1, bot, bot)
+  const first = new Client(world, 1, bot, 'first of bot')
+  for (const n of upTo(2)) await first.sub(grpTopic(7, n), { create: 'grp' })
+  return new Client(world, 2, bot, 'bot')
+}
+
+/** Lists of `anna` take all places for 3 s. The questions of `bot` take `botMs`. */
+async function fullPlaces(botMs = 0) {
+  const { world, crowd } = await crowdOf(maxLists, 2)
+  const other = await bystander(world)
+  delay(world, (kind, uid) => (kind !== 'row-times' ? 0 : uid === anna ? 3_000 : botMs))
+  for (const client of crowd) client.send(me, subMe)
+  await world.settle()
+  return { world, other }
+}
+
+test('the long lists of one user do not keep others from theirs', async () => {
+  const { world, crowd } = await crowdOf(maxLists, 2)
+  const other = await bystander(world)
+  await other.me()
+  await attach(world, crowd)
+  const topics = upTo(1_000).map((n) => ({ topic: grpTopic(8, n), updated: 1 }))
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => {
+    const [part] = m[0] === topicKinds.answer ? m[3] : []
+    if (part?.kind === 'list' && part.topics.some(({ topic }) => topic === grpTopic(9, 1)))
+      Object.assign(part, { topics })
+    return post(from, to, m)
+  }
+  delay(world, (kind, uid) => (kind === 'row-times' && uid === anna ? 1_000 : 0))
+  for (const client of crowd) client.send(me, getList)
+  await world.settle(50)
+  other.send(meTopic(bot), getList)
+  await world.settle(500)
+  expect(rowsOf(other)).toBe(2)
+})
+
+test('a list that is begun again lets those go first who wait', async () => {
+  const { world, crowd } = await crowdOf(maxLists, 2)
+  const other = await bystander(world)
+  delay(world, (kind, uid) => (kind === 'row-times' && uid === anna ? 60_000 : 0))
+  for (const client of crowd) client.send(me, subMe)
+  await world.settle()
+  other.send(meTopic(bot), subMe)
+  await world.settle(limits.requestDeadlineMs)
+  expect(rowsOf(other)).toBe(2)
+})
+
+test('the question for one row does not wait for the lists of a crowd', async () => {
+  const { world, other } = await fullPlaces()
+  await other.me()
+  const sub = { topic: grpTopic(7, 1) }
+  other.send(meTopic(bot), { kind: 'get', query: { what: ['sub'], sub } })
+  await world.settle()
+  expect(rowsOf(other)).toBe(1)
+})
+
+test('news does not overtake a list that waits for its turn, which would undo it', async () => {
+  const { world, other } = await fullPlaces()
+  const [first, chat] = [new Client(world, 1, bot, 'device'), p2pName(anna, bot)]
+  await first.sub(chat)
+  await first.ask(chat, { kind: 'leave', unsub: true })
+  other.send(meTopic(bot), { kind: 'sub', get: { what: ['sub'], sub: { ims: 1 } } })
+  await world.settle()
+  await first.sub(chat)
+  await world.settle(3_000)
+  const told = other.got.flatMap(({ meta, pres }) => [
+    ...(meta?.sub ?? []).flatMap((row: any) => (row.topic === anna && row.deleted ? 'gone' : [])),
+    ...(pres?.src === anna && pres.what === 'acs' ? ['back'] : []),
+  ])
+  expect(told).toEqual(['gone', 'back'])
+})
+
+test('but a list that is slow in its turn holds news back no longer than any other', async () => {
+  const { world, other } = await fullPlaces(3_500)
+  other.send(meTopic(bot), subMe)
+  await world.settle()
+  await new Client(world, 1, bot, 'device').sub(p2pName(anna, bot))
+  await world.settle(5_000)
+  expect([other.pres('acs').length, rowsOf(other)]).toEqual([1, 0])
+})
+
+test('who leaves `me` while the list waits gives up the place in the line', async () => {
+  const { world, other } = await fullPlaces()
+  const id = other.send(meTopic(bot), subMe)
+  await world.settle()
+  other.send(meTopic(bot), { kind: 'leave', unsub: false })
+  await world.settle(300)
+  const codes = other.got.filter(({ ctrl }) => ctrl?.id === id).map(({ ctrl }) => ctrl.code)
+  expect(codes).toEqual([200, 503])
+  await world.settle(3_000)
+  expect(rowsOf(other)).toBe(0)
+})
