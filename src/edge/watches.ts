@@ -1,5 +1,6 @@
 import { sometimes } from '../assert.ts'
 import type { SessionId } from '../chat/command.ts'
+import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Watcher } from '../wire/topic-messages.ts'
@@ -233,7 +234,7 @@ export class Watches {
     })
   }
 
-  /** `isNew`: the user's sessions have had their list without this topic, so the owner must say who is online. */
+  /** `isNew`: the user's sessions have had their list without this topic, so the owner of a p2p must say who is online. */
   #add(
     uid: UserId,
     watching: Watching,
@@ -245,7 +246,8 @@ export class Watches {
     watching.topics.add(topic)
     watching.unknown.add(topic)
     const face = faceOf(uid, watching)
-    this.#deps.watch(topic, isNew ? [uid, face[1], face[2] ?? 'shown', true] : face, since)
+    const asks = isNew && kindOf(topic) === 'p2p'
+    this.#deps.watch(topic, asks ? [uid, face[1], face[2] ?? 'shown', true] : face, since)
   }
 
   /** Tells all owners what others may see of the user now. */

@@ -84,9 +84,10 @@ export class OnlineNotices implements Audience {
     this.#check(uid, isBackground ? backgroundMs : 0)
   }
 
-  /** The topic has just come to a member who is on `me`. In a new p2p the other one may have been faster. */
+  /** The topic has just come to a member who is on `me`. Others may have been faster. Who has a group open knows that it is online. */
   met(uid: UserId): void {
-    if (this.#kind === 'p2p' && this.#muted?.has(uid) !== true) this.tellOther(uid, true)
+    if (this.#kind === 'grp' && this.#presence.attached(uid)) return
+    if (this.#muted?.has(uid) !== true) this.tellOther(uid, true)
   }
 
   /** A member has become hidden on `me`, or visible again. Who has no P here saw nobody before, and sees nobody now. */

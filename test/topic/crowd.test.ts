@@ -130,33 +130,39 @@ test('a login is answered in time while the owner is told what a crowd watches',
   expect(await card).toMatchObject({ serial: 1 })
 })
 
-test('who has come while a watch waited for its turn is shown as online', async () => {
-  const { world } = await crowdOf(0, 0)
-  await account(world, 1, bot, bot)
-  const chat = p2pName(anna, bot)
-  const other = new Client(world, 1, bot, 'bot')
-  await other.sub(chat)
-  other.gone()
-  await world.settle(2_000)
-  const post = world.post.bind(world)
-  const topics = [...upTo(maxWatchCalls).map((n) => grpTopic(8, n)), chat]
-  const held: (() => unknown)[] = []
-  world.post = (from, to, m) => {
-    if (m[0] === topicKinds.entityRequest && m[2] === anna && m[3].kind === 'list')
-      return post(to, from, [topicKinds.entityResponse, m[1], topics])
-    const isHeld = m[0] === topicKinds.watch && from === 2
-    return isHeld ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
-  }
-  const a = new Client(world, 2, anna, 'sa')
-  a.send(me, subMe)
-  await world.settle(2_500)
-  expect(rowsOf(a)).toBe(1)
-  await other.beside('back').me()
-  world.post = post
-  for (const arrive of held) arrive()
-  await world.settle()
-  expect(a.pres('on')).toMatchObject([{ src: bot }])
-})
+test.for(['p2p', 'grp'])(
+  'a %s is shown as online if somebody has come while its watch waited',
+  async (kind) => {
+    const { world } = await crowdOf(0, 0)
+    await account(world, 1, bot, bot)
+    const chat = kind === 'p2p' ? p2pName(anna, bot) : grpTopic(7, 1)
+    const other = new Client(world, 1, bot, 'bot')
+    await other.sub(chat, kind === 'p2p' ? {} : { create: 'grp' })
+    const before = new Client(world, 1, anna, 'before')
+    await before.sub(chat)
+    before.gone()
+    other.gone()
+    await world.settle(2_000)
+    const post = world.post.bind(world)
+    const topics = [...upTo(maxWatchCalls).map((n) => grpTopic(8, n)), chat]
+    const held: (() => unknown)[] = []
+    world.post = (from, to, m) => {
+      if (m[0] === topicKinds.entityRequest && m[2] === anna && m[3].kind === 'list')
+        return post(to, from, [topicKinds.entityResponse, m[1], topics])
+      const isHeld = m[0] === topicKinds.watch && from === 2
+      return isHeld ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+    }
+    const a = new Client(world, 2, anna, 'sa')
+    a.send(me, subMe)
+    await world.settle(2_500)
+    expect(rowsOf(a)).toBe(1)
+    await other.beside('back').sub(kind === 'p2p' ? meTopic(bot) : chat)
+    world.post = post
+    for (const arrive of held) arrive()
+    await world.settle()
+    expect(a.pres('on')).toMatchObject([{ src: kind === 'p2p' ? bot : chat }])
+  },
+)
 
 /** Questions reach their owners `delayOf` later, ms. */
 function delay(world: World, delayOf: (kind: string, uid: unknown) => number) {
