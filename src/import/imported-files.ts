@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { imageSize } from 'image-size'
 import type { Json } from '../chat/command.ts'
-import { ApiRefused } from './api-calls.ts'
+import { ApiRefused, ApiUnanswered } from './api-calls.ts'
 import type { ApiBody, ApiCalls } from './api-calls.ts'
 import { ArchiveUnusable, FileMissing } from './archive.ts'
 import type { OldFile } from './archive.ts'
@@ -40,9 +40,10 @@ export class ImportedFiles {
   async bring(
     file: OldFile,
     place: string,
-    { uid }: KnownPerson,
+    by: KnownPerson,
     to: RichTextWriter,
     attachments: string[],
+    isRepeated = false,
   ): Promise<void> {
     const { name, type } = file
     const missing = (why: string): void => {
@@ -53,13 +54,18 @@ export class ImportedFiles {
     if (!this.#deps.options.withFiles) return missing('not asked for')
     try {
       const { size, ...source } = await measured(file)
-      const { url } = await this.#upload(place, `/v1/users/${uid}/files`, { type, ...source })
+      const { url } = await this.#upload(place, `/v1/users/${by.uid}/files`, { type, ...source })
       attachments.push(url)
       const data: { [key: string]: Json } = { mime: type, name, ref: url }
       if (size === undefined) to.file('EX', data)
       else to.file('IM', { ...data, ...size })
       this.#deps.brought()
     } catch (error) {
+      // A source that breaks off looks like a silent node. The file is at fault only if it fails again after a node has answered.
+      if (error instanceof ApiUnanswered && !isRepeated) {
+        await this.#untilAnswer(by)
+        return this.bring(file, place, by, to, attachments, true)
+      }
       const { message: why } = error as Error
       const isFull = error instanceof ApiRefused && error.error === 'quota'
       const isFinal = error instanceof FileMissing || (error instanceof ApiRefused && !isFull)
@@ -71,6 +77,13 @@ export class ImportedFiles {
         cause: error,
       })
     }
+  }
+
+  /** Throws ApiUnanswered. A refusal is an answer. */
+  async #untilAnswer({ uid }: KnownPerson): Promise<void> {
+    await this.#deps.calls.call('GET', `/v1/users/${uid}`).catch((error: unknown) => {
+      if (!(error instanceof ApiRefused)) throw error
+    })
   }
 
   /** The cluster knows a message again only if it names the same file. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ApiRefused } from '../../src/import/api-calls.ts'
+import { ApiRefused, ApiUnanswered } from '../../src/import/api-calls.ts'
 import type { ApiCalls } from '../../src/import/api-calls.ts'
 import { ArchiveUnusable } from '../../src/import/archive.ts'
 import { api, bring, maxMembers, people, report, say, withOwnNode } from './import-node.ts'
@@ -94,6 +94,40 @@ test('a quota that is used up ends the import, so that the file can come later',
   expect(report).toMatchObject({ messages: 1, files: 1 })
   const others = exported('skip', 'channels.json', say(0, 'skip1', withFile))
   await bring('skip', others, { skipFailingFiles: true }, full)
+  expect(report).toMatchObject({ messages: 1, files: 0 })
+})
+
+/** From the first upload on, so many calls get no answer. */
+const silentFor =
+  (count: number): Meddle =>
+  (calls) => {
+    let left: number | undefined
+    return {
+      async call(method, path, body) {
+        if (path.endsWith('/files')) left ??= count
+        if (left !== undefined && left-- > 0) throw new ApiUnanswered('no node')
+        return calls.call(method, path, body)
+      },
+    }
+  }
+
+test('a file is not skipped because no node answers', async () => {
+  const files = exported('silent', 'channels.json', say(0, 'silent1', withFile))
+  const skipping = { skipFailingFiles: true }
+  await expect(bring('silent', files, skipping, silentFor(2))).rejects.toThrow(ApiUnanswered)
+  await bring('silent', files, skipping, silentFor(1))
+  expect(report).toMatchObject({ messages: 1, files: 1 })
+})
+
+test('a file is skipped if only its uploads get no answer', async () => {
+  const breaking: Meddle = (calls) => ({
+    async call(method, path, body) {
+      if (path.endsWith('/files')) throw new ApiUnanswered('Slack broke off')
+      return calls.call(method, path, body)
+    },
+  })
+  const files = exported('broken', 'channels.json', say(0, 'broken1', withFile))
+  await bring('broken', files, { skipFailingFiles: true }, breaking)
   expect(report).toMatchObject({ messages: 1, files: 0 })
 })
 
