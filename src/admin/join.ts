@@ -126,15 +126,18 @@ export async function joinCluster(options: JoinOptions, deps: JoinDeps): Promise
     | { readonly offered: Admission['cluster']; readonly draft: DraftMembership }
     | undefined
   if (options.check !== undefined) {
-    // A member up to 0.3.24 knows no preview, and admits the node at once. It gets the same index below.
     const { cluster: offered, index } = await ask<Preview>(options, request, deps, '&preview=yes')
     if (!hasOptions(offered)) throw forged()
     checked = { offered, draft: await draftOf(offered) }
-    await options.check(checked.draft).catch((error: unknown) => {
-      if (mayBeMember || index !== undefined) deps.say(giveUpCure(self.name))
+    try {
+      // A member up to 0.3.24 knows no preview, and has admitted the node. Then the join is finished, with the same
+      // index: only a node that has joined can take another peer address.
+      if (index === undefined) await options.check(checked.draft)
+    } catch (error) {
+      if (mayBeMember) deps.say(giveUpCure(self.name))
       else rmSync(join(data, attemptFile))
       throw error
-    })
+    }
   }
   const admission = await ask<Admission>(options, request, deps)
   const bundle = opened(admission, request, options.token)

@@ -13,15 +13,17 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { leaveFolder, machineName } from '../../src/cli/cluster/chosen-folder.ts'
+import { checkNewNode } from '../../src/cli/cluster/config-check.ts'
 import { joinHere } from '../../src/cli/cluster/join-here.ts'
 import type { JoinHere } from '../../src/cli/cluster/join-here.ts'
+import { makeOwnCertificates, ownTlsOptions } from '../../src/cli/cluster/own-certificates.ts'
 import { program } from '../../src/cli/program.ts'
 import { openAdminHttp } from '../../src/admin/admin-http.ts'
 import type { AdminHttp } from '../../src/admin/admin-http.ts'
 import { noOverrides } from '../../src/config/config.ts'
 import type { Options } from '../../src/config/options.ts'
 import { freePorts } from '../../src/node/free-ports.ts'
-import { readMembership } from '../../src/config/membership.ts'
+import { draftConfig, readMembership } from '../../src/config/membership.ts'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import type { NodeFacts } from '../../src/admin/facts.ts'
 import { noMetrics } from '../../src/ports.ts'
@@ -339,18 +341,43 @@ test.for([
   },
 )
 
-test('if a member of 0.3.24 admits the node before the check, it keeps its index for the next try', async () => {
+test('if a member of 0.3.24 admits the node at once, the join is finished, so that a start may name other addresses', async () => {
   const member = administration
   const preview = (tokenHash: string) => {
     const asked = JSON.parse(readFileSync(join(dir, 'n2/joining.json'), 'utf8'))
     return member.admit({ ...asked, tokenHash })
   }
   vi.spyOn(member, 'preview').mockImplementation(preview as never)
-  await expect(joinHere(wish({ check: () => Promise.reject(new Error('no')) }))).rejects.toThrow(
-    'no',
-  )
+  const data = await joinHere(wish({ check: () => Promise.reject(new Error('port in use')) }))
+  expect(readMembership(data)?.index).toBe(2)
+  expect(meta.state().members).toHaveLength(2)
+})
+
+test('a join that was interrupted is remembered if the check fails', async () => {
+  mkdirSync(join(dir, 'n2'))
+  const attempt = { name: 'other', bootId: 1, incarnation: 'a'.repeat(32) }
+  writeFileSync(join(dir, 'n2/joining.json'), JSON.stringify(attempt))
+  await expect(joinHere(wish({ check: () => Promise.reject(new Error('no')) }))).rejects.toThrow()
   expect(said).toContain('flotilla nodes remove n2')
-  expect(readMembership(await joinHere(wish({ check: async () => {} })))?.index).toBe(2)
+  expect(readdirSync(join(dir, 'n2'))).toEqual(['joining.json'])
+})
+
+test('what the members run with keeps no new node out, unless it could not link', async () => {
+  await makeOwnCertificates(dir, Date.parse('2001-01-01'))
+  writeFileSync(join(dir, 'key'), 'short')
+  const ended = { ...ownTlsOptions(dir), 'backup-key-file': join(dir, 'key') }
+  const check: JoinHere['check'] = (draft, data) =>
+    checkNewNode(draftConfig(draft, data, {}, noOverrides, {}), {})
+  administration = administrationOf(meta, secret, { options: ended })
+  await expect(joinHere(wish({ check }))).rejects.toThrow('peer-tls-cert: the certificate ended')
+  administration = administrationOf(meta, secret, {
+    options: {
+      'backup-key-file': join(dir, 'key'),
+      'client-tls-cert': ended['client-tls-cert']!,
+      'client-tls-key': ended['client-tls-key']!,
+    },
+  })
+  expect(readMembership(await joinHere(wish({ check })))?.index).toBe(2)
 })
 
 test('a node keeps the options that are proven, whatever the preview has said', async () => {

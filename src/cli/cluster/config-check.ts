@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import type { Server } from 'node:net'
 import { minKeyBytes } from '../../backup/seal.ts'
 import { splitAddress } from '../../config/address.ts'
-import { checkCertificates } from '../../config/certificates.ts'
+import { checkCertificates, clientCertificate, readCertificate } from '../../config/certificates.ts'
 import type { CertificateRemark } from '../../config/certificates.ts'
 import { ConfigRefused } from '../../config/cluster-file.ts'
 import type { Addresses } from '../../config/cluster-file.ts'
@@ -21,15 +21,10 @@ import { readListener } from '../../session/listener-text.ts'
 export async function checkForStart(
   config: Omit<NodeConfig, 'self'>,
 ): Promise<CertificateRemark[]> {
-  const { cluster, nodes, joined } = config
+  const { cluster, nodes, options, joined } = config
   // Others make their secret at the first start.
   if (cluster.profile === 'production' || joined !== null) readSecret(cluster.secret)
   for (const { data } of nodes) refuseOpenSecrets(data)
-  return checkWithoutSecret(config)
-}
-
-async function checkWithoutSecret(config: Omit<NodeConfig, 'self'>): Promise<CertificateRemark[]> {
-  const { cluster, nodes, options } = config
   checkSettingsFiles(options)
   checkBackupKey(options['backup-key-file'])
   const addresses = nodes.map(({ client }) => client)
@@ -46,8 +41,11 @@ async function checkWithoutSecret(config: Omit<NodeConfig, 'self'>): Promise<Cer
  * addresses of the node that a person has named. The others were chosen because they are free.
  */
 export async function checkNewNode(config: NodeConfig, own: Partial<Addresses>): Promise<void> {
-  await checkWithoutSecret(config)
   const { self, options } = config
+  checkSettingsFiles(options)
+  // A node starts with a certificate for clients that has ended, and the cluster may need it now. Without links it is of no use.
+  if (options['client-tls-cert'] !== '') readCertificate(options, clientCertificate)
+  await checkCertificates({ ...options, 'client-tls-cert': '' }, [], Date.now())
   const named = { ...own, ...self.listen, ...(self.api === undefined ? {} : { api: self.api }) }
   const places = [
     ...Object.entries(named).map(([kind, text]) => ({
