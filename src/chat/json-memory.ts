@@ -15,6 +15,8 @@ export const maxNumbered = 32
 const smallNumber = /^\d{1,4}$/
 /** With one of these, each character of a text takes two bytes. */
 const wideCharacter = /[\u0100-\uffff]/
+/** All of a JSON text but the commas and brackets behind which a value may begin. */
+const noMarks = /"[^"\\]*(?:\\.[^"\\]*)*"|[^",{[]+/g
 
 export interface JsonSize {
   /** At all depths, without the outermost. */
@@ -32,13 +34,9 @@ export function jsonSize(value: Json | undefined): Readonly<JsonSize> {
   return size
 }
 
-/** Roughly what the values of this JSON text take beyond its bytes. It does not parse, so commas in texts count, too. */
+/** Roughly what the values of this JSON text take beyond its bytes. It does not parse. */
 export function extraBytesOf(json: string): number {
-  let values = 0
-  for (const mark of ',{[') {
-    for (let at = json.indexOf(mark); at >= 0; at = json.indexOf(mark, at + 1)) values++
-  }
-  return values * valueBytes
+  return json.replace(noMarks, '').length * valueBytes
 }
 
 function addTo(size: JsonSize, value: Json | undefined): void {

@@ -155,7 +155,7 @@ export class LongAnswers {
       const frames = typeof value === 'function' ? value() : (value ?? [])
       line.stepMs = costOf(frames)
       this.#debts.charge(payerOf(line.to), line.stepMs - expectedMs)
-      this.#holds(line, held, memoryOf(frames))
+      this.#holds(line, held, memoryOf(frames, typeof value === 'function' || line.to.isTranslated))
       for (const frame of frames) {
         if (line.to.isSlow) await this.#eased(line)
         if (line.isGone) return false
@@ -200,7 +200,12 @@ function costOf(frames: readonly ServerMessage[]): number {
   return chars * work.byteOut
 }
 
-/** Until its next step an answer keeps these messages, and the rows of which it has made them. */
-function memoryOf(frames: readonly ServerMessage[]): number {
-  return frames.reduce((sum, { json }) => sum + 2 * json.length + extraBytesOf(json), 0)
+/**
+ * Until its next step an answer keeps these messages, and the rows of which it has made them. `areValues`: the rows of lists are, and
+ * translators parse what they get. Otherwise history stays text.
+ */
+function memoryOf(frames: readonly ServerMessage[], areValues = false): number {
+  let bytes = 0
+  for (const { json } of frames) bytes += 2 * json.length + (areValues ? extraBytesOf(json) : 0)
+  return bytes
 }

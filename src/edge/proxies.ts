@@ -390,10 +390,7 @@ export class Proxies {
     this.#timers.after(why === 'internal' ? brokenRetryMs : retryMs, task)
   }
 
-  /**
-   * Sends a message that needs no answer. If it is lost, the owner learns the facts from the next
-   * report.
-   */
+  /** Sends a message that needs no answer. If it is lost, the owner learns the facts from the next report. */
   #tellOwner(topic: TopicName, message: TopicMessage): void {
     const owner = this.#calls.ownerOf(partitionOf(topic, this.#count))
     if (owner !== 0) this.#post(owner, message)

@@ -17,7 +17,12 @@ function slowClients() {
   const made: string[] = []
   /** For each answer that has ended, how many steps had been made by then. */
   const ended: number[] = []
-  const ask = (sid: string, json: string, times = 1): (() => Promise<unknown>) => {
+  const ask = (
+    sid: string,
+    json: string,
+    times = 1,
+    isHistory = false,
+  ): (() => Promise<unknown>) => {
     let isReading = false
     const to = {
       sid,
@@ -27,6 +32,7 @@ function slowClients() {
       tooSlow: () => void closed.push(sid),
     }
     async function* steps(): Steps {
+      if (isHistory) return yield [new ServerMessage(json)]
       yield () => {
         made.push(sid)
         return [new ServerMessage(json)]
@@ -80,4 +86,18 @@ test('the answers of a closed client end before those of many others are made', 
   await turn()
   expect(made).toHaveLength(30)
   expect(ended[0]).toBeLessThan(10)
+})
+
+test('signs in a text are no values', async () => {
+  const { ask, closed } = slowClients()
+  ask('table', JSON.stringify({ note: '1,[,{,",'.repeat(50_000) }))
+  await turn()
+  expect(closed).toEqual([])
+})
+
+test('messages of history stay text, so their values do not count', async () => {
+  const { ask, closed } = slowClients()
+  ask('measurements', JSON.stringify(Array(100_000).fill(0)), 1, true)
+  await turn()
+  expect(closed).toEqual([])
 })
