@@ -39,6 +39,11 @@ export class UntakenFrames {
       waiting.push(frame)
       this.#use(frame, 1)
     }
+    if (this.#memory.isFull) this.#makeRoom()
+  }
+
+  /** Call it only when needed: to find its first key, a Map steps over all that were deleted of late. */
+  #makeRoom(): void {
     for (const oldest of this.#byReader.keys()) {
       if (!this.#memory.isFull) return
       sometimes(true, 'session: a client that took nothing was cut to make room')
