@@ -261,11 +261,12 @@ export class GrpcServer implements ConnectionServer {
       return finishCall(call, grpcStatus.unavailable, refused === 429 ? tooMany : noPlace)
     }
     let cancel: Cancel = () => {}
-    const stream = new GrpcStream(call, messages, deps.flusher, () => {
+    const cut = (): void => void socket.destroy() // the library cannot cut a single call
+    const ended = (): void => {
       this.#sendNextElsewhere()
-      // The library cannot cut a single call, and the client may never read the end of this one.
-      cancel = deps.timers.after(farewellMs, () => void socket.destroy())
-    })
+      cancel = deps.timers.after(farewellMs, cut) // the client may never read the end
+    }
+    const stream = new GrpcStream(call, messages, deps.flusher, ended, cut)
     if (deps.begin(stream, address) === null) {
       return finishCall(call, grpcStatus.unavailable, noPlace)
     }

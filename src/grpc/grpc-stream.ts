@@ -5,7 +5,6 @@ import type { SessionConnection } from '../session/client-protocol.ts'
 import type { ConnectionListener } from '../session/connection.ts'
 import { cures } from '../session/cures.ts'
 import { malformed } from '../session/refusal.ts'
-import { closeReasons } from '../session/close-reasons.ts'
 import { SendQueue } from '../session/send-queue.ts'
 import type { Outlet } from '../session/send-queue.ts'
 import type { TurnFlusher } from '../session/turn-flusher.ts'
@@ -38,20 +37,19 @@ export class GrpcStream implements SessionConnection {
   readonly #onEnd: () => void
   #isOpen = true
 
-  /** `onEnd`: called when the session ends the call, before the client knows. */
+  /** `onEnd`: called when the session ends the call, before the client knows. `cut`: ends the call at once, and drops what waits. */
   constructor(
     call: ServerDuplexStream<Buffer, Buffer>,
     messages: NodeMessages,
     flusher: TurnFlusher,
     onEnd: () => void,
+    cut: () => void,
   ) {
     this.encoding = messages.encoding
     this.#messages = messages
     this.#call = call
     this.#onEnd = onEnd
-    const { code, reason } = closeReasons.slow
-    const outlet = new CallOutlet(call, () => this.end(code, reason, false))
-    this.#queue = new SendQueue(outlet, flusher, () => this.listener?.eased())
+    this.#queue = new SendQueue(new CallOutlet(call, cut), flusher, () => this.listener?.eased())
   }
 
   /**

@@ -6,6 +6,8 @@ import { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import { clientObjectLimits } from '../../src/wire/client-codec.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
+const nothing = (): void => {}
+
 test.each([
   ['done', 0],
   ['revoked', 0],
@@ -20,7 +22,7 @@ test.each([
     emit: (_event: string, { code }: { code: number }) => (status = code),
   }
   const flusher = new TurnFlusher(new VirtualTime(), { frames: 10, bytes: 1_000 })
-  const stream = new GrpcStream(call as never, {} as never, flusher, () => {})
+  const stream = new GrpcStream(call as never, {} as never, flusher, nothing, nothing)
   stream.end(closeReasons[why].code, closeReasons[why].reason, true)
   expect(status).toBe(expected)
 })
@@ -33,7 +35,7 @@ test.for([
   const messages = { maxBytes: 1_000, read: () => ({ pub: { id: '7', content } }) }
   const call = new EventEmitter()
   const flusher = new TurnFlusher(new VirtualTime(), { frames: 10, bytes: 1_000 })
-  const stream = new GrpcStream(call as never, messages as never, flusher, () => {})
+  const stream = new GrpcStream(call as never, messages as never, flusher, nothing, nothing)
   const heard: unknown[] = []
   stream.listener = {
     heardBytes() {},
@@ -58,7 +60,7 @@ test.for([
   const call = new EventEmitter()
   const messages = { maxBytes: 10_000, read: () => message }
   const flusher = new TurnFlusher(new VirtualTime(), { frames: 10, bytes: 1_000 })
-  const stream = new GrpcStream(call as never, messages as never, flusher, () => {})
+  const stream = new GrpcStream(call as never, messages as never, flusher, nothing, nothing)
   stream.listener = { heardBytes() {}, heardMessage() {}, heardMalformed() {} } as never
   let wasted = 0
   stream.open((ms) => (wasted += ms))

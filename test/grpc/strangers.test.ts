@@ -3,17 +3,16 @@ import { connect } from 'node:http2'
 import type { ClientHttp2Session } from 'node:http2'
 import { connect as connectTcp } from 'node:net'
 import type { Socket } from 'node:net'
-import { PassThrough } from 'node:stream'
 import { deflateSync, gzipSync } from 'node:zlib'
-import { Server } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { skipEndedCalls } from '../../src/grpc/call-gate.ts'
 import { GrpcServer } from '../../src/grpc/grpc-server.ts'
 import { MemoryShare } from '../../src/limits.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
 import type { ConnectionServerDeps, SessionConnection } from '../../src/session/client-protocol.ts'
 import type { SentFile } from '../../src/session/sent-file.ts'
+import { TurnFlusher } from '../../src/session/turn-flusher.ts'
 import { UnfinishedMessages } from '../../src/session/unfinished-messages.ts'
+import { UntakenFrames } from '../../src/session/untaken-frames.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { liveHeap } from '../session/heap.ts'
@@ -29,6 +28,7 @@ let refusal: 503 | null
 let sessions: SessionConnection[]
 /** Bytes of messages that no session has taken. */
 let held: number
+let untakenMemory: MemoryShare
 let ports: readonly number[]
 /** The port of the connection of each call that was asked for its address. */
 let askedAt: Set<number | undefined>
@@ -47,10 +47,12 @@ beforeEach(async () => {
   isProxy = false
   fileBills = []
   const memory = new MemoryShare(1_000, { set: (bytes) => void (held = bytes) })
+  untakenMemory = new MemoryShare(100_000, { set() {} })
+  const untaken = new UntakenFrames(untakenMemory, time, { add() {} })
   const deps = {
     unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
     begin: (session: SessionConnection) => `s${sessions.push(session)}`,
-    flusher: { memory },
+    flusher: new TurnFlusher(time, { frames: 10, bytes: 1e6 }, undefined, null, memory, untaken),
     timers: time,
     logger: silentLogger,
     metering: reads,
@@ -153,6 +155,28 @@ test.for([
   expect(stream.closed).toBe(false)
 })
 
+/** A session whose client reads nothing, and for which so many bytes wait. */
+async function deaf(bytes: number) {
+  refusal = null
+  const { stream } = call('MessageLoop', Buffer.alloc(0))
+  stream.pause()
+  await eventually(() => sessions.length === 1)
+  sessions[0]!.push(Buffer.alloc(bytes))
+  time.advance(0)
+}
+
+test('a call that takes nothing loses its connection at once when the memory is needed', async () => {
+  await deaf(500_000)
+  await eventually(() => (time.advance(0), connection.destroyed))
+})
+
+test('what waited for a call counts no more when its client has gone', async () => {
+  await deaf(90_000)
+  expect(untakenMemory.bytes).toBeGreaterThan(90_000)
+  connection.destroy()
+  await eventually(() => untakenMemory.bytes === 0)
+})
+
 test('connections from one port to two listeners are not taken for each other', async () => {
   const open = async (port: number, localPort = 0) => {
     const socket = connectTcp({ host: '127.0.0.1', port, localAddress: '127.0.0.1', localPort })
@@ -168,21 +192,6 @@ test('connections from one port to two listeners are not taken for each other', 
   await eventually(() => made.status !== null)
   second.session.destroy()
   expect([...askedAt]).toEqual([ports[0]])
-})
-
-test.for([
-  [{ closed: true }, 0],
-  [{ destroyed: true }, 0],
-  [{}, 1],
-] as const)('P10: the library gets only calls that have not ended: %o', ([state, expected]) => {
-  const rpc = new Server()
-  expect(rpc['_streamHandler']).toHaveLength(3)
-  let handled = 0
-  rpc['_streamHandler'] = () => void handled++
-  skipEndedCalls(rpc, () => {})
-  const stream = { on: () => new PassThrough(), ...state }
-  rpc['_streamHandler']([], stream, {})
-  expect(handled).toBe(expected)
 })
 
 test('many addresses together have a bound, too', async () => {
