@@ -6,6 +6,7 @@ import fastify from 'fastify'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { AppKey, AppScope } from '../chat/app-keys.ts'
 import type { Json } from '../chat/command.ts'
+import { jsonSize, maxNumbered, numberedCure } from '../chat/json-memory.ts'
 import { errors } from '../errors.ts'
 import type { Clock, Counter, Logger } from '../ports.ts'
 import { timeOf } from '../session/get-query.ts'
@@ -298,6 +299,9 @@ export class ApiServer {
           const detail = `the values of a body are nested ${bodyLimits.maxDepth - 1} deep at most`
           return done(new Problem('malformed', detail))
         }
+        // Before it is merged or passed on, as for clients.
+        if (jsonSize((value as { public?: Json } | null)?.public).numbered > maxNumbered)
+          return done(new Problem('too-large', numberedCure))
         done(null, requestValues(text, value))
       },
     )

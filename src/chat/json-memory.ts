@@ -11,6 +11,7 @@ const valueBytes = 160
 const numberedBytes = 32 * 1024
 /** Such objects in one request, and in one description. Above: refused. */
 export const maxNumbered = 32
+export const numberedCure = `at most ${maxNumbered} objects may have numbers below 10000 as keys; use lists, or put a letter in front`
 
 const smallNumber = /^\d{1,4}$/
 /** With one of these, each character of a text takes two bytes. */

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { Json } from '../chat/command.ts'
-import { jsonSize, maxNumbered } from '../chat/json-memory.ts'
+import { jsonSize, maxNumbered, numberedCure } from '../chat/json-memory.ts'
 import { verbs } from '../chat/verbs.ts'
 import type { Verb, VerbRow } from '../chat/verbs.ts'
 import { requestValues } from '../wire/exact-numbers.ts'
@@ -246,8 +246,6 @@ function unreadable(session: Session, cure: string): void {
   session.refuse(undefined, undefined, malformed(cure))
   session.fault()
 }
-
-const numberedCure = `at most ${maxNumbered} objects may have numbers below 10000 as keys; use lists, or put a letter in front`
 
 const faultCures: Readonly<
   Record<Exclude<ClientFault, 'too-large'>, (codec: ClientCodec) => string>

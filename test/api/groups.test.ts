@@ -239,6 +239,14 @@ test('a change of a group that is refused changes nothing', async () => {
   }
 })
 
+test('a description with many objects that have numbers as keys is refused as it comes, with its cure', async () => {
+  const { path } = await closedGroup()
+  const change = (count: number) => api.call('PATCH', path, { public: Array(count).fill({ 7: 0 }) })
+  expect((await change(32)).status).toBe(200)
+  const { status, body } = await change(33)
+  expect([status, body.detail]).toEqual([413, expect.stringContaining('use lists')])
+})
+
 test('a new user shows nothing that could not be set later', async () => {
   const { status, body } = await api.post('/v1/users', { externalId: 'shop:x', public: tooDeep })
   expect([status, body.detail]).toEqual([400, expect.stringContaining('at most 32 deep')])
