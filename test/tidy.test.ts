@@ -13,7 +13,7 @@ const ground = ['assert', 'errors', 'limits', 'majority', 'ports']
 /** Packages that decide from values alone, and the pure rooms that may use them. */
 const purePackages: Readonly<Record<string, readonly string[]>> = {
   ring: ['@noble/hashes'],
-  wire: ['lossless-json', 'msgpackr'],
+  wire: ['msgpackr'],
 }
 const pureRooms = ['ids', 'raft', 'ring', 'chat', 'wire']
 /** What a pure room must not touch: time, chance, the machine, waiting. */

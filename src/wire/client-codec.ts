@@ -1,4 +1,3 @@
-import { parse } from 'lossless-json'
 import { Packr } from 'msgpackr'
 import { measure, withWholeCharacters } from './json-text.ts'
 import { MsgpackReader } from './msgpack-reader.ts'
@@ -143,19 +142,28 @@ function decodeMsgpack(frame: Buffer, limits: ClientObjectLimits): DecodedObject
 
 /**
  * Whole numbers of more than 32 bits become bigints, which msgpackr writes as integers with all their digits. Others it writes
- * as floats, and typed readers refuse those for an integer.
+ * as floats, and typed readers refuse those for an integer. The engine parses, because objects that are filled key by key can take
+ * a thousand times their text (chat/json-memory.ts).
  */
 function parseExactly(json: string): unknown {
   if (!longNumber.test(json)) return JSON.parse(json)
-  return parse(json, null, { parseNumber: exactNumber, onDuplicateKey: ({ newValue }) => newValue })
+  const marked = json.replace(token, (it) => (longInteger.test(it) ? `"${mark}${it}"` : it))
+  return JSON.parse(marked, (_key, value: unknown) =>
+    typeof value === 'string' && value.startsWith(mark) ? exactNumber(value.slice(1)) : value,
+  )
 }
 
+/** Stands before digits that are parsed as a text. It is the second half of a character, so no text with whole ones begins with it. */
+const mark = '\udc00'
+/** Strings and numbers. */
+const token = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
+const longInteger = /^-?\d{10,}$/
 /** A number, and not the digits of a text: parsing exactly takes longer. */
 const longNumber = /[:,[\s]-?\d{10}/
 
 function exactNumber(text: string): number | bigint {
   const value = Number(text)
-  if ((value >= -(2 ** 31) && value < 2 ** 32) || !/^-?\d+$/.test(text)) return value
+  if (value >= -(2 ** 31) && value < 2 ** 32) return value
   const exact = BigInt(text)
   return exact >= -(2n ** 63n) && exact < 2n ** 64n ? exact : value
 }

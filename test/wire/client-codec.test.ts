@@ -164,6 +164,20 @@ test('whole numbers travel as such, because typed readers take no others for the
   expect(types('1767225600000.5')).toBe('cb4279b76daa800800')
 })
 
+test.for([
+  '{"a":4294967296,"__proto__":{"b":1}}',
+  '{"4294967296":"\\":4294967296,","a":[4294967296,"\\\\",-4294967296,"😀"]}',
+])('beside a long number all else stays as it is: %s', (json) => {
+  expect(decodeClient('msgpack', codecs.msgpack.fromJson(json))).toMatchObject({ json })
+})
+
+test('P10: a long number does not make objects with numbers as keys costly to write as msgpack', () => {
+  const json = `[4294967296${',{"1000":0}'.repeat(4_000)}]`
+  const before = process.memoryUsage().heapUsed
+  codecs.msgpack.fromJson(json)
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000)
+})
+
 test('what msgpack has no number for becomes the nearest one; of repeated keys the last counts', () => {
   const packed = codecs.msgpack.fromJson('{"a":1161888007138312193,"a":123456789012345678901234}')
   expect(decodeClient('msgpack', packed)).toMatchObject({ json: '{"a":1.2345678901234569e+23}' })
