@@ -1,4 +1,5 @@
 import { plainText } from '../chat/plain-text.ts'
+import { ownText } from '../limits.ts'
 import type { DataObject } from '../session/client-protocol.ts'
 
 /** What KIM calls the content of a message. */
@@ -69,4 +70,16 @@ export function cutTo(length: number, { type, body, extra }: KimContent): KimCon
 
 function cut(text: string, length: number): string {
   return text.length <= length ? text : `${text.slice(0, length - 1)}…`
+}
+
+/** A message without head and content, which may take much memory. */
+export function withoutContent({ topic, from, ts, seq }: DataObject): DataObject {
+  return { topic, ...(from === undefined ? {} : { from }), ts, seq, content: null }
+}
+
+/** A message that says the same to KIM's clients, if it is cut to `length`, and holds nothing else. */
+export function convertedTo(length: number, data: DataObject): DataObject {
+  const { type, body, extra } = cutTo(length, kimContentOf(data))
+  const head = { kim: { type, extra: ownText(extra) } }
+  return { ...withoutContent(data), head, content: ownText(body) }
 }

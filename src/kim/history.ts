@@ -7,7 +7,7 @@ import type { UserId } from '../ids/user-id.ts'
 import type { CtrlObject, DataObject, ProtocolServices } from '../session/client-protocol.ts'
 import { askAgain, isPassing, liveCursor } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
-import { cutTo, kimContentOf } from './contents.ts'
+import { cutTo, kimContentOf, convertedTo, withoutContent } from './contents.ts'
 import type { KimContent } from './contents.ts'
 import { FoundMessages, maxFound, maxOfChat } from './found-messages.ts'
 import type { FoundMessage } from './found-messages.ts'
@@ -22,6 +22,8 @@ const rowsAtOnce = 16
 const maxKnown = maxFound
 /** Characters of contents that are asked for together. Above: long ones are cut to an equal share, which is never below 5,000. */
 const maxContentsLength = 1_000_000
+/** A message that takes more memory is converted as soon as it comes, and only the result is kept, bytes. */
+const maxKeptBytes = 16 * 1024
 /** A client that never had anything gets what came since then, ms. */
 const firstMs = 15 * 86_400_000
 
@@ -60,6 +62,8 @@ export class KimHistory {
     readonly topic: string
     readonly found: Map<number, DataObject>
     wants(seq: number): boolean
+    /** Characters of each content that are needed. */
+    readonly length: number
   } | null = null
 
   /** `loggedInAt`: by the clock of an owner, ms. */
@@ -70,11 +74,13 @@ export class KimHistory {
     this.#services = services
   }
 
-  /** A message came. True if it is no push: it belongs to a page that is being read, or is old. */
-  takes(data: DataObject): boolean {
+  /** A message came. True if it is no push: it belongs to a page that is being read, or is old. `weight`: its memory, bytes. */
+  takes(data: DataObject, weight = 0): boolean {
     const { topic, seq, ts } = data
     if (this.#reading?.topic === topic && this.#reading.wants(seq)) {
-      this.#reading.found.set(seq, data)
+      const { found, length } = this.#reading
+      if (length === 0) found.set(seq, withoutContent(data))
+      else found.set(seq, weight > maxKeptBytes ? convertedTo(length, data) : data)
       return true
     }
     const stream = this.#streams.get(topic)
@@ -270,9 +276,9 @@ export class KimHistory {
   async contents(
     ids: readonly bigint[],
   ): Promise<(KimContent & { messageId: bigint })[] | undefined> {
-    const found = await this.#named(ids)
-    if (found === undefined) return undefined
     const most = maxContentsLength / ids.length
+    const found = await this.#named(ids, most)
+    if (found === undefined) return undefined
     const pace = new ConversionPace(this.#services.timers)
     const contents = new Map<bigint, KimContent>()
     for (const [id, data] of found) {
@@ -283,7 +289,10 @@ export class KimHistory {
   }
 
   /** The messages with these numbers, but for those that are gone, or not for this user. */
-  async #named(ids: readonly bigint[]): Promise<Map<bigint, DataObject> | undefined> {
+  async #named(
+    ids: readonly bigint[],
+    length: number,
+  ): Promise<Map<bigint, DataObject> | undefined> {
     const unknown = ids.filter((id) => id > 0n && !this.#known.has(id))
     // An earlier connection had them. Whatever came since the first of them is looked at once.
     const first = unknown.reduce((a, b) => (b < a ? b : a), unknown[0] ?? 0n)
@@ -302,7 +311,8 @@ export class KimHistory {
       for (let at = 0; at < seqs.length; at += pageSize) {
         const some = new Set(seqs.slice(at, at + pageSize))
         const ranges = [...some].toSorted((a, b) => a - b).map((low) => ({ low }))
-        const page = await this.#read(topic, { ranges, limit: pageSize }, (seq) => some.has(seq))
+        const query = { ranges, limit: pageSize }
+        const page = await this.#read(topic, query, (seq) => some.has(seq), length)
         if (page === undefined) return undefined
         for (const data of page) found.set(this.note(data), data)
       }
@@ -350,11 +360,12 @@ export class KimHistory {
     topic: string,
     query: object,
     wants: (seq: number) => boolean,
+    length = 0,
   ): Promise<DataObject[] | undefined> {
     const found = new Map<number, DataObject>()
     const ask = (): Promise<number> =>
       new Promise((resolve) => {
-        this.#reading = { topic, found, wants }
+        this.#reading = { topic, found, wants, length }
         this.#client.request('get', { topic, what: 'data', data: query }, ({ code }) => {
           this.#reading = null
           resolve(code)

@@ -348,7 +348,7 @@ export class KimClient implements Translator {
   }
 
   #take(message: ParsedMessage, data: DataObject): void {
-    if (this.#history?.takes(data) === true) return
+    if (this.#history?.takes(data, message.weight) === true) return
     if (data.from === this.#uid) return this.#echoes.came(data)
     if (this.#held === null) return this.#push(message)
     this.#held.push(this.#backlog.add(message))

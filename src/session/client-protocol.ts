@@ -108,6 +108,8 @@ export interface ParsedMessage {
   /** JSON text, with all digits of its numbers. */
   readonly json: string
   readonly value: SessionMessage
+  /** About the memory that both take, bytes. */
+  readonly weight: number
   /** What a protocol makes of it, for all its clients. */
   frames: Map<string, Buffer> | undefined
 }

@@ -1,3 +1,4 @@
+import { extraBytesOf } from '../chat/json-memory.ts'
 import { filesInText, fileUrl } from '../ids/file-id.ts'
 import type { Timers } from '../ports.ts'
 import { frameWhole } from '../wire/client-frames.ts'
@@ -340,7 +341,13 @@ const parsed = new WeakMap<Buffer, ParsedMessage>()
 const parsing: Encoding = {
   encode(json) {
     const bytes = Buffer.from(json)
-    parsed.set(bytes, { json, value: JSON.parse(json) as SessionMessage, frames: undefined })
+    parsed.set(bytes, parsedMessage(json))
     return bytes
   },
+}
+
+/** What translators get of a server message. */
+export function parsedMessage(json: string): ParsedMessage {
+  const value = JSON.parse(json) as SessionMessage
+  return { json, value, weight: json.length + extraBytesOf(json), frames: undefined }
 }

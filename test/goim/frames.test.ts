@@ -12,7 +12,7 @@ const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex
 function parsed(data: Partial<DataObject>): [ParsedMessage, DataObject] {
   const whole = { topic: 'grpAbcDefGhiJk', ts: '', seq: 1, content: '', ...data }
   return [
-    { json: JSON.stringify({ data: whole }), value: { data: whole }, frames: undefined },
+    { json: JSON.stringify({ data: whole }), value: { data: whole }, weight: 0, frames: undefined },
     whole,
   ]
 }
@@ -57,7 +57,7 @@ test('what is no text, or no string, arrives as it was sent', () => {
   const long = '{"n":12345678901234567890}'
   const json = `{"data":{"topic":"t","ts":"","seq":1,"content":${long}}}`
   const value = JSON.parse(json) as { data: DataObject }
-  const push = pushOf({ json, value, frames: undefined }, value.data, false)
+  const push = pushOf({ json, value, weight: 0, frames: undefined }, value.data, false)
   expect(push.subarray(16).toString()).toBe(long)
 })
 

@@ -4,8 +4,10 @@ import { messageIdOf } from '../../src/kim/message-id.ts'
 import { Unanswered } from '../../src/edge/topics.ts'
 import type { UserId } from '../../src/ids/user-id.ts'
 import type { ProtocolServices } from '../../src/session/client-protocol.ts'
+import { parsedMessage } from '../../src/session/translated-client.ts'
 import type { TranslatedClient } from '../../src/session/translated-client.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
+import { liveHeap } from '../session/heap.ts'
 
 /** The owners know no row, so streams begin where they are asked to. */
 /** A user's list of topics, and the answers of these for the user's row. */
@@ -214,6 +216,40 @@ test('contents are converted once each, and some at a time', async () => {
   expect(looks).toBe(50)
   expect(atFirstPause).toBeLessThanOrEqual(16)
 })
+
+test.for(['an index', 'contents'])(
+  'P10: large messages take little memory while they are read for %s',
+  async (what) => {
+    const [topic, ts] = ['grpAbcDefGhiJk', '2026-01-01T00:00:00Z']
+    const content = { txt: 'x'.repeat(100_000), more: Array(2_000).fill({}) }
+    const seqs = Array.from({ length: 100 }, (_, n) => n + 1)
+    let held = Infinity
+    const client = {
+      paysForQuestions: async () => {},
+      request(verb: string, _body: object, answered: (ctrl: object) => void) {
+        if (verb !== 'get') return answered({ code: 200 })
+        const before = liveHeap()
+        for (const seq of seqs) {
+          const json = JSON.stringify({ data: { topic, ts, seq, content } })
+          const { value, weight } = parsedMessage(json)
+          history.takes(value.data!, weight)
+        }
+        held = liveHeap() - before
+        answered({ code: 200 })
+      },
+    } as unknown as TranslatedClient
+    const topics = topicsWith([topic], () => ({ seq: 100, recv: 0, touched: 0 }))
+    const timers = { soon: setImmediate }
+    const services = { topics, timers, clock: { now: () => 0 } } as unknown as ProtocolServices
+    const history = new KimHistory(client, services, 'usrAAAAAAAAAAB' as UserId)
+    if (what === 'an index') expect(await history.later(0n)).toHaveLength(100)
+    else {
+      const contents = await history.contents(seqs.map((seq) => history.note({ topic, ts, seq })))
+      expect(contents?.[99]).toMatchObject({ type: 1, body: `${'x'.repeat(9_999)}…` })
+    }
+    expect(held).toBeLessThan(5_000_000)
+  },
+)
 
 /** A group of 300 unread messages, one in each ms. The last came after the login. `reading` runs while a page is read. */
 function busyGroup(subs: number[], reading: () => void = () => {}) {

@@ -5,7 +5,7 @@ import { KimClient } from '../../src/kim/kim-client.ts'
 import { readPacket, statuses, writePacket } from '../../src/kim/packets.ts'
 import type { KimClientDeps } from '../../src/kim/results.ts'
 import type { ParsedMessage } from '../../src/session/client-protocol.ts'
-import { TranslatedClient } from '../../src/session/translated-client.ts'
+import { parsedMessage, TranslatedClient } from '../../src/session/translated-client.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
 import { kimSecret, kimToken } from './stock-client.ts'
@@ -55,11 +55,10 @@ async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
 
 function messageOf(seq: number, content: unknown): ParsedMessage {
   const [topic, from, ts] = ['grpAbcDefGhiJk', 'usrAAAAAAAAAAI', '2026-01-01T00:00:00Z']
-  const value = { data: { topic, from, ts, seq, content } }
-  return { json: JSON.stringify(value), value, frames: undefined }
+  return parsedMessage(JSON.stringify({ data: { topic, from, ts, seq, content } }))
 }
 
-const long = 'x'.repeat(128_000)
+const long = 'x'.repeat(127_000)
 
 test.for(['its index', 'a name'])(
   'long messages do not pile up while a client waits for %s',
@@ -75,6 +74,12 @@ test.for(['its index', 'a name'])(
     expect(closed).toEqual([1013])
   },
 )
+
+test('nor do short ones with many values', async () => {
+  const { kim, closed } = await loggedIn(undefined, never)
+  for (let seq = 1; seq <= 7; seq++) kim.said(messageOf(seq, Array(8_000).fill(0)))
+  expect(closed).toEqual([1013])
+})
 
 test('messages that have left do not count', async () => {
   const { kim, sent, closed } = await loggedIn()
