@@ -41,8 +41,11 @@ interface Advance {
   at: number
 }
 
-/** The held connections of an address, oldest first, each with what serves it. */
-type Line = Map<Socket, () => void>
+/**
+ * What serves each held connection of an address, oldest first. The newest begins first. Nobody sees that the client of a held
+ * connection has given up: if the oldest began first, the address could spend all its share on those, and no login would come.
+ */
+type Line = (() => void)[]
 
 /**
  * Charges addresses for their new connections, and holds further ones unread while an address is in debt (P10). A crowd behind one
@@ -98,8 +101,8 @@ export class NewConnections {
         this.#charge(address, price)
         serve()
       }
-      if (address !== null && this.#mustWait(address)) this.#hold(socket, address, held, begin)
-      else begin()
+      if (address === null || !this.#deps.debts.isInDebt(this.#payerAt(address))) begin()
+      else this.#hold(socket, address, held, begin)
     })
   }
 
@@ -143,10 +146,6 @@ export class NewConnections {
     return `${this.#listeners.name} connections ${address}`
   }
 
-  #mustWait(address: string): boolean {
-    return this.#lines.has(address) || this.#deps.debts.isInDebt(this.#payerAt(address))
-  }
-
   #hold(socket: Socket, address: string, held: Set<Socket>, begin: () => void): void {
     const cut = (): void => {
       this.#cuts.add()
@@ -159,32 +158,32 @@ export class NewConnections {
     const leave = (): void => {
       cancel()
       socket.off('close', leave)
-      line.delete(socket)
+      line.splice(line.indexOf(serve), 1)
       held.delete(socket)
       this.#held--
       this.#shares.leave(address)
+    }
+    const serve = (): void => {
+      leave()
+      release?.()
+      if (!socket.destroyed) begin()
     }
     socket.on('close', leave).on('error', () => {}) // `close` follows
     held.add(socket)
     this.#held++
     this.#shares.take(address)
     this.#holds.add()
-    line.set(socket, () => {
-      leave()
-      release?.()
-      if (!socket.destroyed) begin()
-    })
+    line.push(serve)
   }
 
   /** A line waits for the debt once, however many come and go. One begins in each turn, or thousands of handshakes would be in one. */
   #newLine(address: string): Line {
-    const line: Line = new Map()
+    const line: Line = []
     const later = (): void =>
       this.#deps.timers.soon(() => this.#deps.debts.whenPaid(this.#payerAt(address), next))
     const next = (): void => {
-      const [serve] = line.values()
-      serve?.()
-      if (line.size > 0) later()
+      line.at(-1)?.()
+      if (line.length > 0) later()
       else this.#lines.delete(address)
     }
     this.#lines.set(address, line)

@@ -122,6 +122,26 @@ test.for([
   },
 )
 
+test('a crowd whose logins have failed for a while gets in, although its clients give up after 5 s', () => {
+  const { time, connections, open } = lateNode()
+  const worksAt = time.now() + 6_000
+  let loggedIn = 0
+  const attempt = (user: string): void => {
+    let hasLeft = false // the node does not see that: it does not read
+    const stay = time.after(5_000, () => ((hasLeft = true), attempt(user)))
+    const logIn = (): void => {
+      if (hasLeft || time.now() < worksAt) return
+      stay()
+      loggedIn++
+      connections.paidBy(user, 'nat')
+    }
+    open('nat', () => time.after(200, logIn))
+  }
+  for (let n = 0; n < 800; n++) attempt(`usr${n}`)
+  time.advance(12_000)
+  expect(loggedIn).toBe(800)
+})
+
 test('a user pays for one request of a connection, and only what the address owes', () => {
   const { debts, connections, open, exhaust } = lateNode()
   using charge = vi.spyOn(debts, 'charge')
@@ -156,7 +176,7 @@ test('held connections are few, leave room for other addresses, and are cut afte
   expect(debts.waitingOf('client connections flood')).toBe(1)
 })
 
-test('when nobody waits any more, held connections begin in order, one in each turn', () => {
+test('when nobody waits any more, held connections begin, one in each turn and the newest first', () => {
   const { time, pressure, debts, open, exhaust, pass } = lateNode()
   const held = [exhaust('flood'), open('flood'), open('flood')]
   debts.charge('client connections flood', 1e6)
@@ -166,9 +186,9 @@ test('when nobody waits any more, held connections begin in order, one in each t
   time.soon = (task) => void turns.push(task)
   pass(300)
   held.push(open('flood'))
-  expect(held.map((it) => it.isServed)).toEqual([true, false, false, false])
+  expect(held.map((it) => it.isServed)).toEqual([false, false, true, true])
   turns.shift()!()
-  expect(held.map((it) => it.isServed)).toEqual([true, true, false, false])
+  expect(held.map((it) => it.isServed)).toEqual([false, true, true, true])
 })
 
 test('held connections end with their server; one that was reset is not served', () => {
