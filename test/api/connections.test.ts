@@ -209,6 +209,7 @@ test('P10: a key pays for its connection, and those of an address in debt are he
 test('the connection of a trusted proxy does not wait: the next call may have a key', async () => {
   const reads = new SlowReads()
   reads.trustedProxies.push('127.0.0.1')
+  reads.debtors.add('api connections 127.0.0.1')
   await (await meteredApi(reads)).ask(25, '/call', '')
   expect([reads.bills.length, reads.waiting]).toEqual([2, []])
 })

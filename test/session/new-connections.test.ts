@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events'
-import { connect } from 'node:net'
+import { connect, Server } from 'node:net'
 import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import { describe, expect, test, vi } from 'vitest'
@@ -28,8 +28,8 @@ class Arrival extends EventEmitter {
   }
 }
 
-/** A server with TLS on a node that is late all the time, while others wait. */
-function lateNode(maxHeld = 8_192) {
+/** A server, by default with TLS, on a node that is late all the time, while others wait. */
+function lateNode(maxHeld = 8_192, server: Server = new TlsServer()) {
   const time = new VirtualTime()
   const pressure = new SetPressure()
   pressure.all = { isLate: true, isWaitedFor: true }
@@ -40,8 +40,7 @@ function lateNode(maxHeld = 8_192) {
     remoteAddress === 'proxy' ? null : remoteAddress
   const listeners = { name: 'client', maxHeld, metrics: noMetrics, addressOf } as const
   const connections = new NewConnections(listeners, { ...deps, debts })
-  const server = new TlsServer().removeAllListeners('connection')
-  server.on('connection', (arrival: Arrival) => {
+  server.removeAllListeners('connection').on('connection', (arrival: Arrival) => {
     arrival.isServed = true
     arrival.emit('served')
   })
@@ -142,6 +141,26 @@ test('a crowd whose logins have failed for a while gets in, although its clients
   expect(loggedIn).toBe(800)
 })
 
+test('connections without TLS cost less, and an advance is forgotten in time', () => {
+  const plain = lateNode(8, new Server())
+  expect(() => plain.exhaust('nat')).toThrow('all were served')
+  const { time, open, exhaust } = lateNode()
+  exhaust('nat')
+  time.advance(1_000)
+  time.advance(100_000, true)
+  expect(Array.from({ length: 300 }, () => open('nat').isServed)).not.toContain(false)
+})
+
+test('logins take over a debt, too, and nobody has to give way to what they take', () => {
+  const { time, pressure, debts, connections, exhaust } = lateNode()
+  using light = vi.spyOn(pressure, 'light')
+  const held = exhaust('nat')
+  debts.charge('client connections nat', 100)
+  for (let n = 0; n < 11; n++) connections.paidBy(`usr${n}`, 'nat')
+  time.advance(10)
+  expect([held.isServed, light.mock.calls]).toEqual([true, []])
+})
+
 test('a user pays for one request of a connection, and only what the address owes', () => {
   const { debts, connections, open, exhaust } = lateNode()
   using charge = vi.spyOn(debts, 'charge')
@@ -189,6 +208,16 @@ test('when nobody waits any more, held connections begin, one in each turn and t
   expect(held.map((it) => it.isServed)).toEqual([false, false, true, true])
   turns.shift()!()
   expect(held.map((it) => it.isServed)).toEqual([false, true, true, true])
+})
+
+test('a held connection may fail, and one that was served leaves the line only once', () => {
+  const { time, open, exhaust } = lateNode()
+  const [failed, waiting, served] = [exhaust('flood'), open('flood'), open('flood')]
+  served.on('served', () => served.destroy())
+  failed.emit('error', new Error('reset'))
+  failed.destroyed = true // `close` comes later
+  time.advance(1_000)
+  expect([waiting, failed, served].map((it) => it.isServed)).toEqual([true, false, true])
 })
 
 test('held connections end with their server; one that was reset is not served', () => {

@@ -113,7 +113,9 @@ test('P10: an address that owes for its connections gets no handshake until it h
 })
 
 test('P10: a connection gets one handshake, which is all that it pays for', async () => {
-  await using edge = await TestEdge.open({}, [], new Replaceable())
+  const certificate = new Replaceable()
+  await using edge = await TestEdge.open({}, [], certificate)
+  certificate.replace(made[1]!)
   const own = { rejectUnauthorized: false, maxVersion: 'TLSv1.2' } as const
   const secure = connect({ port: edge.port, host: '127.0.0.1', ...own })
   onTestFinished(() => void secure.destroy())
