@@ -10,10 +10,10 @@ import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock, Metrics, Timers } from '../ports.ts'
 import { payerOf } from './addressee.ts'
+import type { Answer } from './answer.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity, Cards } from './cards.ts'
 import { PageFrames } from './heard-deletions.ts'
-import type { IsDeleted } from './heard-deletions.ts'
 import { ListFrames } from './list-frames.ts'
 import { ListTurns } from './list-turns.ts'
 import { LongAnswers } from './long-answers.ts'
@@ -35,21 +35,6 @@ import type { WorkDebts } from './work-debts.ts'
 
 /** Resolves with the page of history that belongs to the answer; undefined if it does not come. */
 export type NextPage = () => Promise<HistoryPage | undefined>
-
-/** Where an answer goes. */
-export interface Answer {
-  readonly reader: TopicReader
-  readonly to: Addressee
-  readonly ts: number
-  /** The deadline for the first part of it, monotonic ms. */
-  readonly until: number
-  /** The client has its answer, and this is what it asked for besides. */
-  readonly isAnswered: boolean
-  /** What was asked for, if that is a search for words or for a time. */
-  readonly search?: GetQuery['data'] | undefined
-  /** Says which messages were deleted since the request. */
-  readonly isDeleted?: IsDeleted | undefined
-}
 
 export interface AnsweringDeps {
   readonly partitions: number

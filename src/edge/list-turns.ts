@@ -1,9 +1,9 @@
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
 import type { Clock, Gauge, Metrics, Timers } from '../ports.ts'
+import type { Answer } from './answer.ts'
 import type { Calls } from './calls.ts'
 import type { Proxies } from './proxies.ts'
-import type { TopicReader } from './reads.ts'
 
 /** Lists of chats that fetch their order and their first rows at the same time. Above: they wait, and users take turns. */
 export const maxLists = 32
@@ -21,15 +21,6 @@ const neededMs = limits.requestDeadlineMs / 2
 
 /** Gives rows, or undefined if they have not come. `until`: the deadline for the first ones, monotonic ms. */
 type List<Rows> = (until: number) => AsyncGenerator<Rows | undefined, void>
-
-/** Who asks for a list. */
-interface Asker {
-  readonly reader: TopicReader
-  /** The deadline of the request, monotonic ms. */
-  readonly until: number
-  /** It is a `{sub}` that has its answer. Stock apps would not ask for the list again, so it waits as long as it must. */
-  readonly isAnswered: boolean
-}
 
 interface Turn {
   readonly topics: number
@@ -70,30 +61,30 @@ export class ListTurns {
   }
 
   /** What `list` gives when it is its turn; only undefined if that does not come. `topics`: how many it has. */
-  async *inTurn<Rows>(asker: Asker, topics: number, list: List<Rows>): ReturnType<List<Rows>> {
-    if (topics < 2) return yield* list(asker.until) // apps ask for one row after each change, and only once
+  async *inTurn<Rows>(answer: Answer, topics: number, list: List<Rows>): ReturnType<List<Rows>> {
+    if (topics < 2) return yield* list(answer.until) // apps ask for one row after each change, and only once
     for (let tries = 1; ; tries++) {
       const waited = this.#waited
-      const place = this.#placed.size < maxLists ? { topics } : await this.#wait(asker, topics)
+      const place = this.#placed.size < maxLists ? { topics } : await this.#wait(answer, topics)
       if (place === null) return yield undefined
       this.#placed.add(place)
       const now = this.#deps.clock.monotonic()
-      const rows = list(asker.isAnswered ? now + limits.requestDeadlineMs : asker.until)
+      const rows = list(answer.isAnswered ? now + limits.requestDeadlineMs : answer.until)
       let isInCrowd = false
       const first = await rows.next().finally(() => {
         isInCrowd = this.#placed.delete(place) && (this.#waiting > 0 || this.#waited > waited)
         this.#next()
       })
       if (first.done === true) return
-      const mayRepeat = asker.isAnswered && isInCrowd && tries < maxBeginnings
-      if (first.value === undefined && mayRepeat && !asker.reader.subscriber.hasEnded) continue
+      const mayRepeat = answer.isAnswered && isInCrowd && tries < maxBeginnings
+      if (first.value === undefined && mayRepeat && !answer.reader.subscriber.hasEnded) continue
       yield first.value
       return yield* rows
     }
   }
 
-  /** Null: too little time is left, or the session has left `me`. */
-  #wait({ reader, until, isAnswered }: Asker, topics: number): Promise<Turn | null> {
+  /** Null: too little time is left, or the session has left `me`. The list of a `{sub}` waits as long as it must. */
+  #wait({ reader, until, isAnswered }: Answer, topics: number): Promise<Turn | null> {
     const { clock, proxies } = this.#deps
     const { subscriber } = reader
     const me = proxies.get(reader.topic)?.sessions.get(subscriber.sid)
