@@ -25,7 +25,7 @@ export type TopicEvent =
   | PresentEvent
   | AccountEvent
   | { readonly kind: 'visits-end' } // for the owner itself, which knows who visits an open group, and evicts them
-  | { readonly kind: 'closed' } // the topic was deleted: attachments and watches end without a message
+  | { readonly kind: 'closed' } // the topic was deleted: attachments end without a message
 
 /** A stored message. Goes to every attached session with R and J, except `skipSid`. */
 export interface DataEvent {

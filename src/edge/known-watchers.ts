@@ -60,9 +60,4 @@ export class KnownWatchers {
     this.#confirmed?.delete(uid)
     this.#latest?.delete(uid)
   }
-
-  clear(): void {
-    this.#confirmed = null
-    this.#latest = null
-  }
 }

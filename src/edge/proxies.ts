@@ -98,13 +98,11 @@ export class Proxies {
       },
       later: (task, why) => this.#later(task, why),
     })
-    const isWatching = (uid: UserId, topic: TopicName): boolean =>
-      this.#proxies.get(topic)?.watchers.has(uid) === true
     this.#watchCalls = new WatchCalls({
       calls,
       metrics: deps.metrics,
       isCurrent: (proxy) => this.#isCurrent(proxy),
-      isWatching,
+      isWatching: (uid, topic) => this.#proxies.get(topic)?.watchers.has(uid) === true,
       tellOwner: (topic, message) => this.#tellOwner(topic, message),
       known: (uid, topic, isReader) => this.#watches.known(uid, topic, isReader),
       later: (task, why) => this.#later(task, why),
@@ -113,7 +111,6 @@ export class Proxies {
       list: async (uid) => (await this.#ask(uid, { kind: 'list' })) as TopicName[] | undefined,
       watch: (topic, watcher, since) => this.#watchCalls.watch(this.#proxy(topic), watcher, since),
       unwatch: (topic, uid) => this.#unwatch(topic, uid),
-      isWatching,
       agent: (uid, ua) => void this.#ask(uid, { kind: 'agent', ua }),
       after: (ms, task) => void timers.after(ms, task),
       lostChanges: new LostChanges({ ...deps, proxy: (topic) => this.get(topic) }),

@@ -362,14 +362,15 @@ export class ProxyTopic {
     subscriber.deliver(ctrlMessage(to, 205, this.#deps.now(), { unsub }, 'evicted'))
   }
 
-  /** Tinode's clients hear of it on `me`. A translator must know at once where its session is attached. */
+  /**
+   * Tinode's clients hear of it on `me`. A translator must know at once where its session is attached.
+   * Only the user's list ends a watch: it comes over another link, and may say by now that the chat has begun anew.
+   */
   #close(event: TopicEvent): void {
     for (const attachment of this.sessions.values()) {
       const isOut = this.#takeOut(attachment, event)
       if (isOut && attachment.subscriber.isTranslated === true) this.#tellEvicted(attachment, true)
     }
-    this.watchers.clear()
-    this.known.clear()
     if (this.isIdle) this.#deps.idle(this)
   }
 

@@ -55,8 +55,6 @@ export interface WatchesDeps {
    */
   watch(topic: TopicName, watcher: Watcher, since?: number): void
   unwatch(topic: TopicName, uid: UserId): void
-  /** False also if the watch has ended with the topic. A deleted chat may begin again. */
-  isWatching(uid: UserId, topic: TopicName): boolean
   /** Tells all nodes of the user that the user works with that program. */
   agent(uid: UserId, userAgent: string): void
   after(ms: number, task: () => void): void
@@ -242,7 +240,7 @@ export class Watches {
     since: number | undefined,
     isNew: boolean,
   ): void {
-    if (watching.topics.has(topic) && this.#deps.isWatching(uid, topic)) return
+    if (watching.topics.has(topic)) return
     watching.topics.add(topic)
     watching.unknown.add(topic)
     const face = faceOf(uid, watching)

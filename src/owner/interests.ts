@@ -61,9 +61,8 @@ export class Interests {
     // Counts from now on: that they went away again may come before the answer.
     const before = this.#topics.open(partition.id, name).presence.watch(from, watcher)
     this.#modesOf(partition, name, new Map([[uid, 'auth']]), from, call, (_mode, member) => {
-      const topic = this.#topics.find(name)
-      if (member) topic?.watched(from, watcher, before)
-      else topic?.unwatch(from, uid)
+      // Also who is no member stays until their node says otherwise: it may never learn that they have left and come back.
+      if (member) this.#topics.find(name)?.watched(from, watcher, before)
       this.#topics.flush()
     })
   }

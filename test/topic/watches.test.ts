@@ -23,7 +23,6 @@ async function arrived() {
       watches.known(anna, topic)
     },
     unwatch: (topic) => void told.delete(topic),
-    isWatching: (_uid, topic) => told.has(topic),
     agent() {},
     lostChanges: { add: (change) => void lost.push(change), forget() {} },
     after: (ms, task) => void (ms === 1 && later.push(task)),

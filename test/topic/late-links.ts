@@ -1,0 +1,44 @@
+import type { NodeIndex } from '../../src/ids/node-index.ts'
+import type { World } from './world.ts'
+
+/** Links of a world that can be held. Each keeps its order, so only what goes over different links can overtake. */
+export class LateLinks {
+  readonly #world: World
+  /** By `from to`. */
+  readonly #held = new Map<string, (() => void)[]>()
+
+  constructor(world: World) {
+    this.#world = world
+    const post = world.post.bind(world)
+    world.post = (from, to, message) => {
+      const held = this.#held.get(`${from} ${to}`)
+      if (held === undefined) return post(from, to, message)
+      const copy = structuredClone(message)
+      return held.push(() => post(from, to, copy)) > 0
+    }
+  }
+
+  hold(from: NodeIndex, to: NodeIndex): void {
+    if (!this.#held.has(`${from} ${to}`)) this.#held.set(`${from} ${to}`, [])
+  }
+
+  /** The first messages that wait arrive, and the link stays held. */
+  pass(from: NodeIndex, to: NodeIndex, count: number): void {
+    for (const send of this.#held.get(`${from} ${to}`)?.splice(0, count) ?? []) send()
+  }
+
+  release(from: NodeIndex, to: NodeIndex): void {
+    this.pass(from, to, Infinity)
+    this.#held.delete(`${from} ${to}`)
+  }
+
+  /** What waits on the link is lost. Both nodes notice, and it is held again if it was. */
+  reset(from: NodeIndex, to: NodeIndex): void {
+    this.#held.get(`${from} ${to}`)?.splice(0)
+    const [sender, taker] = [this.#world.node(from).topics, this.#world.node(to).topics]
+    sender.nodeDown(to)
+    taker.nodeDown(from)
+    sender.nodeUp(to)
+    taker.nodeUp(from)
+  }
+}
