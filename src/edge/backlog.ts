@@ -1,5 +1,5 @@
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
-import type { UserId } from '../ids/user-id.ts'
+import type { MemberModes } from '../wire/topic-messages.ts'
 import { each, infoKey, passing } from './news-key.ts'
 
 /** There are messages up to `seq`, which nobody on this node may read, for which there was no room, or behind which a session has entered. */
@@ -48,9 +48,9 @@ function withoutOldNews(backlog: readonly Streamed[]): Streamed[] {
 /** The owner has said what these users may do now. A change that waits is older, and the one that undid it may be lost. */
 export function withoutRightsOf(
   backlog: readonly Streamed[],
-  users: readonly UserId[],
+  modes: readonly MemberModes[],
 ): Streamed[] {
-  const known = new Set(users)
+  const known = new Set(modes.map(([uid]) => uid))
   return backlog.filter((event) => event.kind !== 'modes' || !known.has(event.uid))
 }
 

@@ -6,7 +6,7 @@ import type { ProxyTopic } from './proxy-topic.ts'
 
 /**
  * Tells users what a change of their rights or of their row would have told them, if its news were lost with a link or an owner.
- * To be called before the proxy takes the rights in the answer to its report.
+ * To be called before the proxy takes the rights in the first answer that names these users.
  */
 export function tellLostNews(proxy: ProxyTopic, all: readonly MemberModes[]): void {
   const kind = kindOf(proxy.name)

@@ -18,7 +18,6 @@ import { topicKinds, expandData } from '../wire/topic-messages.ts'
 import { newsOf } from './fan-out.ts'
 import { LostChanges } from './lost-changes.ts'
 import { LostDeletions } from './lost-deletions.ts'
-import { tellLostNews } from './lost-news.ts'
 import { ProxyTopic } from './proxy-topic.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
 import { pullPage } from './reads.ts'
@@ -89,10 +88,7 @@ export class Proxies {
     this.#reports = new Reports({
       ...deps,
       answered: (proxy, [, , term, seq, modes]) => {
-        if (proxy.isUnconfirmed) {
-          lostDeletions.compare(proxy, modes) // nothing else loses news
-          tellLostNews(proxy, modes)
-        }
+        if (proxy.isUnconfirmed) lostDeletions.compare(proxy, modes) // nothing else loses news
         proxy.attached(term, seq, modes)
         if (kindOf(proxy.name) === 'me') this.#watches.again(proxy.name as string as UserId)
       },

@@ -1,23 +1,23 @@
 import { sometimes } from '../assert.ts'
 import { J } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
-import type { DataEvent, EvictEvent, TopicEvent } from '../chat/event.ts'
+import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
-import { clientTopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
 import { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
 import { maxBacklog, thinnedOut, takesOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
+import { evictAll, evictUser } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { KnownWatchers } from './known-watchers.ts'
+import { tellLostNews } from './lost-news.ts'
 import { MemberRights } from './member-rights.ts'
 import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
 import { PresentMembers } from './present-members.ts'
 import type { ProxyDeps } from './proxy-deps.ts'
-import { ctrlMessage } from './render.ts'
 
 /**
  * A topic on a node where somebody reads it. It holds the attached sessions and the watchers of
@@ -79,14 +79,23 @@ export class ProxyTopic {
 
   // --- who listens ---
 
-  /** The owner lets the user in with these rights. What still waits here about them is older. */
+  /** The owner lets the user in with these rights. */
   grant(term: Term, uid: UserId, want: number, given: number, reader: boolean): void {
     this.#follow(term)
+    this.#supersede([[uid, want, given, true, reader]])
     const turns = this.rights.set(uid, want, given, true, reader)
     const others = turns ? this.sessions.ofUser(uid) : []
     for (const other of others) other.asChan ||= reader // they may be of the user's time as a member
     this.#fanOut.pauseOrGoOn(others)
-    this.#backlog &&= withoutRightsOf(this.#backlog, [uid])
+  }
+
+  /**
+   * An answer says what these users may do, so changes that still wait here are older. If it is the first word about them
+   * since news may have been lost, their sessions are told what differs.
+   */
+  #supersede(modes: readonly MemberModes[]): void {
+    if (this.isUnconfirmed) tellLostNews(this, modes)
+    this.#backlog &&= withoutRightsOf(this.#backlog, modes)
   }
 
   /**
@@ -168,16 +177,16 @@ export class ProxyTopic {
     this.#backlog ??= []
   }
 
-  /** The answer of the owner: rights as of `seq`, the last message before its stream. Those that still wait here are older. */
+  /** The answer of the owner: rights as of `seq`, the last message before its stream. */
   attached(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (!this.#follow(term)) return
+    this.#supersede(modes)
     this.isUnconfirmed = false
-    const users = modes.map(([uid]) => uid)
-    this.#backlog &&= withoutRightsOf(this.#backlog, users)
     for (const [uid, want, given, member, reader, , read, described] of modes) {
       this.#modes(uid, want, given, member, reader)
       if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
-      if (!this.rights.has(uid, J)) this.#evict({ kind: 'evict', uid, unsub: false })
+      if (!this.rights.has(uid, J))
+        evictUser(this, { kind: 'evict', uid, unsub: false }, this.#deps)
     }
     const from = (this.#cursor ??= seq)
     if (seq > from) {
@@ -191,8 +200,10 @@ export class ProxyTopic {
   /** The owner has accepted a watcher. The stream goes on as before. */
   watched(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (!this.#follow(term)) return
-    for (const [uid, want, given, member, reader, , read, described] of modes) {
-      if (this.known.has(uid)) continue // the stream tells their rights, or the next report finds what it has lost
+    // Of known watchers the stream tells the rights, or the next report finds what it has lost.
+    const fresh = modes.filter(([uid]) => !this.known.has(uid))
+    this.#supersede(fresh)
+    for (const [uid, want, given, member, reader, , read, described] of fresh) {
       this.#modes(uid, want, given, member, reader)
       if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
     }
@@ -327,9 +338,9 @@ export class ProxyTopic {
         return this.#modes(uid, want, given, member, reader === true)
       }
       case 'evict':
-        return this.#evict(event)
+        return evictUser(this, event, this.#deps)
       case 'closed':
-        return this.#close(event)
+        return evictAll(this, event, this.#deps)
       case 'list':
         return this.#deps.listChanged(this.name as string as UserId, event)
       case 'present':
@@ -347,42 +358,6 @@ export class ProxyTopic {
     if (seq <= this.#announced) return true
     this.#announced = seq
     return false
-  }
-
-  #evict(event: EvictEvent): void {
-    for (const attachment of this.sessions.ofUser(event.uid)) {
-      if (!this.#takeOut(attachment, event)) continue
-      if (attachment.subscriber.sid !== event.exceptSid) this.#tellEvicted(attachment, event.unsub)
-    }
-    if (this.isIdle) this.#deps.idle(this)
-  }
-
-  #tellEvicted({ subscriber, uid, asChan }: Attachment, unsub: boolean): void {
-    const to = { id: undefined, topic: clientTopicName(this.name, uid, asChan) }
-    subscriber.deliver(ctrlMessage(to, 205, this.#deps.now(), { unsub }, 'evicted'))
-  }
-
-  /**
-   * Tinode's clients hear of it on `me`. A translator must know at once where its session is attached.
-   * Only the user's list ends a watch: it comes over another link, and may say by now that the chat has begun anew.
-   */
-  #close(event: TopicEvent): void {
-    for (const attachment of this.sessions.values()) {
-      const isOut = this.#takeOut(attachment, event)
-      if (isOut && attachment.subscriber.isTranslated === true) this.#tellEvicted(attachment, true)
-    }
-    if (this.isIdle) this.#deps.idle(this)
-  }
-
-  /** False if the event is older than the session's stay. A `{sub}` that is under way keeps its attachment: its answer decides. */
-  #takeOut(attachment: Attachment, event: TopicEvent): boolean {
-    if (!attachment.live || attachment.past.includes(event)) return false
-    attachment.leave()
-    if (attachment.asked === 0) {
-      this.sessions.delete(attachment.subscriber.sid)
-      this.#deps.evicted(attachment.subscriber, this.name)
-    }
-    return true
   }
 
   #modes(uid: UserId, want: number, given: number, member: boolean, reader: boolean): void {

@@ -53,3 +53,47 @@ test('a watch holds that came while its user was no member, if their list seems 
   await hello()
   expect(guest.pres('msg')).toMatchObject([{ src: host.uid }])
 })
+
+test.for([
+  ['taken', 'JWPA', 'JRWPA', 1],
+  ['given', 'JRWPA', 'JWPA', 0],
+] as const)(
+  'a right that was %s, and waits behind a catch-up, does not undo the answer to a watch',
+  async ([, earlier, now, count]) => {
+    const { world, links, chat, host, guest, give, hello } = await chatOfTwo()
+    await new Client(world, 3, host.uid, 'keeps the proxy').sub(chat)
+    await give(now)
+    links.hold(1, 3)
+    await give(earlier)
+    links.hold(3, 2)
+    world.groupOf(chat).elect(2)
+    world.groupOf(guest.uid).elect(1)
+    await give(now)
+    await hello() // the node must catch up
+    links.release(1, 3)
+    guest.send(meTopic(guest.uid), { kind: 'sub' })
+    await world.settle()
+    links.release(3, 2)
+    await world.settle()
+    guest.got.length = 0
+    await hello()
+    expect(guest.pres('msg')).toHaveLength(count)
+  },
+)
+
+test.for(['enters', 'watches'] as const)(
+  'a session hears of a lost change of rights, also if another %s before the report is answered',
+  async (how) => {
+    const { world, links, chat, guest, give } = await chatOfTwo()
+    await guest.sub(chat)
+    links.hold(1, 3)
+    await give('JRPA')
+    guest.beside('other').send(how === 'enters' ? chat : meTopic(guest.uid), { kind: 'sub' })
+    await world.settle()
+    world.groupOf(chat).elect(2)
+    await world.settle()
+    links.release(1, 3)
+    await world.settle()
+    expect(guest.pres('acs')).toMatchObject([{ dacs: { given: 'JRPA' } }])
+  },
+)
