@@ -98,12 +98,16 @@ export class WatchCalls {
   }
 
   #call(proxy: ProxyTopic, watcher: Watcher, since: number | undefined, done: EndTask): void {
-    const [uid, ua, visibility = 'shown', isNew = false] = watcher
+    const [uid, , , isNew = false] = watcher
     const deps = this.#deps
-    const term = (): number => deps.calls.termOf(proxy.partition)
     deps.calls.call(
       proxy.partition,
-      (call) => [topicKinds.watch, call, proxy.name, uid, ua, visibility, isNew, term()],
+      (call) => {
+        // An attempt that is repeated may come behind a later watch, and must not undo it.
+        const [, ua, visibility = 'shown'] = proxy.watchers.get(uid) ?? watcher
+        const term = deps.calls.termOf(proxy.partition)
+        return [topicKinds.watch, call, proxy.name, uid, ua, visibility, isNew, term]
+      },
       limits.requestDeadlineMs,
       (m) => {
         if (m[0] !== topicKinds.interested) return 'more'

@@ -97,3 +97,19 @@ test.for(['enters', 'watches'] as const)(
     expect(guest.pres('acs')).toMatchObject([{ dacs: { given: 'JRPA' } }])
   },
 )
+
+test('a watch that is sent again does not show a user who has hidden meanwhile', async () => {
+  const { world, chat, guest } = await chatOfTwo()
+  const raft = world.groupOf(chat)
+  const readIndex = raft.readIndex.bind(raft)
+  raft.readIndex = (_by, done) => {
+    raft.readIndex = readIndex
+    world.time.soon(() => done(null)) // so the first watch is refused once
+  }
+  const me = meTopic(guest.uid)
+  guest.send(me, { kind: 'sub' })
+  await world.settle(0)
+  guest.send(me, { kind: 'set', sub: { mode: 'JA' } })
+  await world.settle(3_000)
+  expect(world.node(1).owner.online(chat, guest.uid)).toBe(false)
+})
