@@ -93,8 +93,8 @@ export class ProxyTopic {
    * An answer says what these users may do, so changes that still wait here are older. If it is the first word about them
    * since news may have been lost, their sessions are told what differs.
    */
-  #supersede(modes: readonly MemberModes[]): void {
-    if (this.isUnconfirmed) tellLostNews(this, modes)
+  #supersede(modes: readonly MemberModes[], mayBeLost = this.isUnconfirmed): void {
+    if (mayBeLost) tellLostNews(this, modes)
     this.#backlog &&= withoutRightsOf(this.#backlog, modes)
   }
 
@@ -200,10 +200,12 @@ export class ProxyTopic {
   /** The owner has accepted a watcher. The stream goes on as before. */
   watched(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (!this.#follow(term)) return
-    // Of known watchers the stream tells the rights, or the next report finds what it has lost.
-    const fresh = modes.filter(([uid]) => !this.known.has(uid))
-    this.#supersede(fresh)
-    for (const [uid, want, given, member, reader, , read, described] of fresh) {
+    for (const one of modes) {
+      const [uid, want, given, member, reader, , read, described] = one
+      // The rights of a known watcher differ only if the stream has not told them, or not yet.
+      const { want: wanted = 0, given: had = 0 } = this.rights.of(uid) ?? {}
+      const differs = wanted !== want || had !== given
+      this.#supersede([one], this.known.has(uid) ? differs : this.isUnconfirmed)
       this.#modes(uid, want, given, member, reader)
       if (this.watchers.has(uid)) this.known.confirm(uid, read, described)
     }

@@ -54,6 +54,20 @@ test('a watch holds that came while its user was no member, if their list seems 
   expect(guest.pres('msg')).toMatchObject([{ src: host.uid }])
 })
 
+test('the late answer to an earlier watch does not make the answer to a later one void', async () => {
+  const { world, links, chat, elsewhere, guest, hello } = await chatOfTwo()
+  await guest.beside('keeps the proxy').sub(chat)
+  links.hold(1, 3)
+  guest.send(meTopic(guest.uid), { kind: 'sub' })
+  await world.settle()
+  await elsewhere.ask(chat, { kind: 'del', what: 'topic', hard: true }) // the stream to node 3 ends
+  await elsewhere.sub(chat)
+  links.release(1, 3)
+  await world.settle()
+  await hello()
+  expect(guest.pres('msg')).toHaveLength(1)
+})
+
 test.for([
   ['taken', 'JWPA', 'JRWPA', 1],
   ['given', 'JRWPA', 'JWPA', 0],
