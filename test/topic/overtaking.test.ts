@@ -2,9 +2,18 @@ import { expect, test } from 'vitest'
 import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { Scene } from '../conformance/topic.ts'
 import { LateLinks } from './late-links.ts'
+import { OvertakingRun } from './overtaking-run.ts'
 import { Client } from './world.ts'
 
 // What an edge hears over one link may overtake what waits on another.
+
+/** `CHAOS_SEEDS=a-b` plays other seeds. */
+const [first = 1, last = 6] = process.env['CHAOS_SEEDS']?.split('-').map(Number) ?? []
+
+test("in any order of links nobody reads without the right, and an edge ends with the owner's rights", async () => {
+  for (let seed = first; seed <= last; seed++)
+    expect(await OvertakingRun.play(seed), `seed ${seed}`).toEqual([])
+}, 600_000)
 
 /** Node 1 owns the chat, and node 2 the guest's list. The guest will come to node 3. */
 async function chatOfTwo() {
