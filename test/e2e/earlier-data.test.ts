@@ -40,6 +40,7 @@ const versions = [
   '0.3.22',
   '0.3.23',
   '0.3.24',
+  '0.3.25',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
