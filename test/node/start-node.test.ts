@@ -286,10 +286,9 @@ test('a node that does not get ready is closed', async () => {
   const now = performance.now.bind(performance)
   vi.spyOn(FlotillaNode, 'start').mockImplementation(async (config, deps) => {
     const node = await start(config, deps)
-    const facts = node.facts.ready()
-    vi.spyOn(node.facts, 'ready').mockImplementation(() => {
+    vi.spyOn(node.facts, 'isReady', 'get').mockImplementation(() => {
       vi.spyOn(performance, 'now').mockReturnValueOnce(now() + 3_600_000)
-      return { ...facts, ready: false }
+      return false
     })
     return node
   })
