@@ -159,6 +159,16 @@ export class FairQueue<Key> {
     this.#next()
   }
 
+  /** Forgets a task that waits. It does nothing if the task has begun. */
+  withdraw(key: Key, task: Task): void {
+    const line = this.#lines.get(key)
+    const at = line?.tasks.indexOf(task, line.begun) ?? -1
+    if (line === undefined || at < 0) return
+    line.tasks.splice(at, 1)
+    if (line.begun === line.tasks.length) this.#lines.delete(key)
+    this.#gauge.set(--this.#waiting)
+  }
+
   /** Like `add`, for a task that has ended when its promise has. */
   async run<T>(key: Key, task: () => Promise<T>): Promise<T> {
     const done = await new Promise<() => void>((begin) => this.add(key, begin))

@@ -1,6 +1,6 @@
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
-import type { Clock, Gauge, Metrics, Timers } from '../ports.ts'
+import { type EndTask, FairQueue, limits } from '../limits.ts'
+import type { Clock, Metrics, Timers } from '../ports.ts'
 import type { Answer } from './answer.ts'
 import type { Calls } from './calls.ts'
 import type { Proxies } from './proxies.ts'
@@ -22,11 +22,9 @@ const neededMs = limits.requestDeadlineMs / 2
 /** Gives rows, or undefined if they have not come. `until`: the deadline for the first ones, monotonic ms. */
 type List<Rows> = (until: number) => AsyncGenerator<Rows | undefined, void>
 
-interface Turn {
-  readonly topics: number
+interface Wait {
   isWanted(): boolean
-  /** False: it has got no place. */
-  endWait(hasPlace: boolean): void
+  giveUp(): void
 }
 
 interface ListTurnsDeps {
@@ -44,12 +42,11 @@ interface ListTurnsDeps {
  */
 export class ListTurns {
   readonly #deps: ListTurnsDeps
-  readonly #gauge: Gauge
-  /** The lists that have a place. */
-  readonly #placed = new Set<Pick<Turn, 'topics'>>()
-  /** In the order of the users' turns. A session has no more here than it has steps (LongAnswers). */
-  readonly #lines = new Map<UserId, Set<Turn>>()
-  #waiting = 0
+  /** A session has no more lists here than it has steps (LongAnswers). */
+  readonly #queue: FairQueue<UserId>
+  /** The lists that have a place: what frees it, and how many topics they have. */
+  readonly #places = new Map<EndTask, number>()
+  readonly #waits = new Set<Wait>()
   /** How many waits have ended so far. */
   #waited = 0
   #isLooking = false
@@ -57,7 +54,7 @@ export class ListTurns {
   constructor(deps: ListTurnsDeps) {
     this.#deps = deps
     const help = 'Lists of chats that wait until they may be begun'
-    this.#gauge = deps.metrics.gauge('lists_waiting', help)
+    this.#queue = new FairQueue(maxLists, deps.metrics.gauge('lists_waiting', help))
   }
 
   /** What `list` gives when it is its turn; only undefined if that does not come. `topics`: how many it has. */
@@ -65,15 +62,15 @@ export class ListTurns {
     if (topics < 2) return yield* list(answer.until) // apps ask for one row after each change, and only once
     for (let tries = 1; ; tries++) {
       const waited = this.#waited
-      const place = this.#placed.size < maxLists ? { topics } : await this.#wait(answer, topics)
+      const place = await (this.#queue.isFull ? this.#wait(answer) : this.#take(answer))
       if (place === null) return yield undefined
-      this.#placed.add(place)
+      this.#places.set(place, topics)
       const now = this.#deps.clock.monotonic()
       const rows = list(answer.isAnswered ? now + limits.requestDeadlineMs : answer.until)
       let isInCrowd = false
       const first = await rows.next().finally(() => {
-        isInCrowd = this.#placed.delete(place) && (this.#waiting > 0 || this.#waited > waited)
-        this.#next()
+        isInCrowd = this.#places.has(place) && (this.#waits.size > 0 || this.#waited > waited)
+        this.#free(place)
       })
       if (first.done === true) return
       const mayRepeat = answer.isAnswered && isInCrowd && tries < maxBeginnings
@@ -83,53 +80,52 @@ export class ListTurns {
     }
   }
 
+  #take({ reader }: Answer): Promise<EndTask> {
+    return new Promise((begin) => this.#queue.add(reader.subscriber.uid, begin))
+  }
+
   /** Null: too little time is left, or the session has left `me`. The list of a `{sub}` waits as long as it must. */
-  #wait({ reader, until, isAnswered }: Answer, topics: number): Promise<Turn | null> {
+  #wait({ reader, until, isAnswered }: Answer): Promise<EndTask | null> {
     const { clock, proxies } = this.#deps
     const { subscriber } = reader
     const me = proxies.get(reader.topic)?.sessions.get(subscriber.sid)
     const visit = me?.visit
     // The list names the chats as they were when it was asked for, so it would undo news that overtook it.
     const goOn = me?.prolongHold()
+    const isWanted = (): boolean =>
+      !subscriber.hasEnded &&
+      me?.visit === visit &&
+      (isAnswered || clock.monotonic() <= until - neededMs)
     return new Promise((resolve) => {
-      const turn: Turn = {
-        topics,
-        isWanted: () =>
-          !subscriber.hasEnded &&
-          me?.visit === visit &&
-          (isAnswered || clock.monotonic() <= until - neededMs),
-        endWait(hasPlace) {
-          goOn?.()
-          resolve(hasPlace ? turn : null)
-        },
+      const end = (place: EndTask | null): void => {
+        this.#waits.delete(wait)
+        this.#waited++
+        goOn?.()
+        resolve(place)
       }
-      this.#lines.set(subscriber.uid, (this.#lines.get(subscriber.uid) ?? new Set()).add(turn))
-      this.#gauge.set(++this.#waiting)
+      const begin = (place: EndTask): void => {
+        if (isWanted()) return end(place)
+        end(null)
+        place()
+      }
+      const giveUp = (): void => {
+        this.#queue.withdraw(subscriber.uid, begin)
+        end(null)
+      }
+      const wait = { isWanted, giveUp }
+      this.#waits.add(wait)
+      this.#queue.add(subscriber.uid, begin)
       this.#lookLater()
     })
   }
 
-  #next(): void {
-    for (const [uid, line] of this.#lines) {
-      if (this.#placed.size >= maxLists) return
-      const turn = line.values().next().value as Turn
-      this.#lines.delete(uid)
-      this.#lines.set(uid, line) // behind the others
-      this.#endWait(uid, line, turn, turn.isWanted())
-    }
-  }
-
-  #endWait(uid: UserId, line: Set<Turn>, turn: Turn, hasPlace: boolean): void {
-    line.delete(turn)
-    if (line.size === 0) this.#lines.delete(uid)
-    this.#gauge.set(--this.#waiting)
-    this.#waited++
-    if (hasPlace) this.#placed.add(turn)
-    turn.endWait(hasPlace)
+  #free(place: EndTask): void {
+    this.#places.delete(place)
+    place()
   }
 
   #lookLater(): void {
-    if (this.#isLooking || this.#waiting === 0) return
+    if (this.#isLooking || this.#waits.size === 0) return
     this.#isLooking = true
     this.#deps.timers.after(lookMs, () => this.#look())
   }
@@ -137,12 +133,10 @@ export class ListTurns {
   /** While a partition has no owner, any list may wait for that, and others need not. */
   #look(): void {
     this.#isLooking = false
-    for (const [uid, line] of this.#lines)
-      for (const turn of line) if (!turn.isWanted()) this.#endWait(uid, line, turn, false)
+    for (const wait of this.#waits) if (!wait.isWanted()) wait.giveUp()
     const { lacksOwner } = this.#deps.calls
-    for (const place of this.#placed)
-      if (lacksOwner || place.topics > maxTopicsInPlace) this.#placed.delete(place)
-    this.#next()
+    for (const [place, topics] of this.#places)
+      if (lacksOwner || topics > maxTopicsInPlace) this.#free(place)
     this.#lookLater()
   }
 }

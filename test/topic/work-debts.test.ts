@@ -307,6 +307,25 @@ test('users take turns in a queue, each with their tasks in order', () => {
   expect([begun, waiting]).toEqual([['a1', 'a2', 'a3', 'b1', 'c1', 'a4', 'b2'], 0])
 })
 
+test('a task that is withdrawn never begins, and costs its user no turn', () => {
+  const begun: string[] = []
+  const ends: EndTask[] = []
+  let waiting = 0
+  const queue = new FairQueue<string>(1, { set: (value) => (waiting = value) })
+  const withdrawals = ['a1', 'a2', 'b1', 'a3', 'c1', 'd1'].map((name) => {
+    const task = (done: EndTask): void => {
+      begun.push(name)
+      ends.push(done)
+    }
+    queue.add(name[0]!, task)
+    return () => queue.withdraw(name[0]!, task)
+  })
+  for (const at of [0, 1, 1, 4]) withdrawals[at]!()
+  expect(waiting).toBe(3)
+  for (const end of ends) end()
+  expect([begun, waiting]).toEqual([['a1', 'a3', 'b1', 'd1'], 0])
+})
+
 test('100,000 tasks that end at once are no recursion', () => {
   const queue = new FairQueue<number>(1, { set() {} })
   let count = 0
