@@ -204,7 +204,8 @@ export class ClientServer {
     const memory = new MemoryShare(options.allQueuesBytes, metrics.queuedBytes)
     const utmost = new MemoryShare(2 * options.allQueuesBytes, metrics.untakenBytes)
     const untaken = new UntakenFrames(utmost, timers, metrics.hoarders)
-    return new TurnFlusher(timers, this.#queueBounds, this.#written, progressPing, memory, untaken)
+    const onWritten = this.#written
+    return new TurnFlusher(timers, this.#queueBounds, { onWritten, progressPing, memory, untaken })
   }
 
   get #queueBounds(): QueueBounds {
@@ -343,7 +344,11 @@ export class ClientServer {
     const { memory, untaken } = this.#flusher
     const common: ConnectionServerDeps = {
       certificate,
-      flusher: new TurnFlusher(timers, this.#queueBounds, this.#written, null, memory, untaken),
+      flusher: new TurnFlusher(timers, this.#queueBounds, {
+        onWritten: this.#written,
+        memory,
+        untaken,
+      }),
       timers,
       logger,
       metering: this.#entrance.newConnections.metering,

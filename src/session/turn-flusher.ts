@@ -32,6 +32,14 @@ interface Flushable {
   flush(): void
 }
 
+/** Without `memory` and `untaken`, only each queue has a bound. */
+interface FlusherOptions {
+  readonly onWritten?: (frames: number, bytes: number) => void
+  readonly progressPing?: Buffer
+  readonly memory?: MemoryShare
+  readonly untaken?: UntakenFrames
+}
+
 /**
  * Flushes the queues that were written to in this turn, a slice at a time. All sockets of a node
  * share one.
@@ -55,24 +63,17 @@ export class TurnFlusher {
   /** The joined buffers of this slice, by their first frame. */
   #joined = new Map<Buffer, { readonly frames: Buffer[]; readonly whole: Buffer }>()
 
-  constructor(
-    timers: Timers,
-    bounds: QueueBounds,
-    onWritten: (frames: number, bytes: number) => void = () => {},
-    progressPing: Buffer | null = null,
-    memory: MemoryShare = new MemoryShare(Infinity, { set() {} }),
-    untaken = new UntakenFrames(new MemoryShare(Infinity, { set() {} }), timers, { add() {} }),
-  ) {
+  constructor(timers: Timers, bounds: QueueBounds, options: FlusherOptions = {}) {
     this.#timers = timers
-    this.memory = memory
-    this.untaken = untaken
+    this.memory = options.memory ?? unbounded()
+    this.untaken = options.untaken ?? new UntakenFrames(unbounded(), timers, { add() {} })
     this.#bounds = bounds
     this.#high = shareOf(bounds, highShare)
     this.low = shareOf(bounds, lowShare)
     this.#crowded = { ...bounds, bytes: Math.min(bounds.bytes, crowdedBytes) }
     this.#crowdedHigh = shareOf(this.#crowded, highShare)
-    this.#onWritten = onWritten
-    this.progressPing = progressPing
+    this.#onWritten = options.onWritten ?? (() => {})
+    this.progressPing = options.progressPing ?? null
   }
 
   /** What may wait for one client. */
@@ -122,6 +123,10 @@ export class TurnFlusher {
     this.#running = this.#dirty.length > 0
     if (this.#running) this.#timers.soon(this.#run)
   }
+}
+
+function unbounded(): MemoryShare {
+  return new MemoryShare(Infinity, { set() {} })
 }
 
 function shareOf({ frames, bytes }: QueueBounds, share: number): QueueBounds {

@@ -52,7 +52,7 @@ beforeEach(async () => {
   const deps = {
     unfinished: new UnfinishedMessages(memory, noMetrics.counter('cuts', '')),
     begin: (session: SessionConnection) => `s${sessions.push(session)}`,
-    flusher: new TurnFlusher(time, { frames: 10, bytes: 1e6 }, undefined, null, memory, untaken),
+    flusher: new TurnFlusher(time, { frames: 10, bytes: 1e6 }, { memory, untaken }),
     timers: time,
     logger: silentLogger,
     metering: reads,

@@ -135,7 +135,7 @@ test('when the queues of all clients are full, one that does not read may only h
   const time = new VirtualTime()
   const memory = new MemoryShare(1_000_000, { set() {} })
   const bounds = { frames: 1_000, bytes: 10_000_000 }
-  const flusher = new TurnFlusher(time, bounds, () => {}, null, memory)
+  const flusher = new TurnFlusher(time, bounds, { memory })
   const queues = [1, 2, 3].map(() => new SendQueue(stalledPipe(), flusher))
   const fill = (queue: SendQueue): number => {
     let taken = 0

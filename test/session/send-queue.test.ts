@@ -302,7 +302,7 @@ describe('clients that take nothing', () => {
     const turns = new Turns()
     const memory = new MemoryShare(350_000, { set() {} })
     const untaken = new UntakenFrames(memory, turns.timers, { add() {} })
-    const flusher = new TurnFlusher(turns.timers, wide, undefined, null, undefined, untaken)
+    const flusher = new TurnFlusher(turns.timers, wide, { untaken })
     const pipes = Array.from({ length: count }, () => new Pipe(1))
     const queues = pipes.map((pipe) => new SendQueue(pipe, flusher))
     const send = (to: number, bytes = Buffer.alloc(100_000)): void => {
