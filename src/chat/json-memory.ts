@@ -6,7 +6,7 @@ import type { Json } from './command.ts'
  */
 
 /** A value with a key that no other object has, bytes. */
-const valueBytes = 160
+export const valueBytes = 160
 /** An object with small numbers as keys, bytes. It gets a place for each number up to its keys when it is merged, or comes over a link. */
 const numberedBytes = 32 * 1024
 /** Such objects in one request, and in one description. Above: refused. */
@@ -16,8 +16,6 @@ export const numberedCure = `at most ${maxNumbered} objects may have numbers bel
 const smallNumber = /^\d{1,4}$/
 /** With one of these, each character of a text takes two bytes. */
 const wideCharacter = /[\u0100-\uffff]/
-/** All of a JSON text but the commas and brackets behind which a value may begin. */
-const noMarks = /"[^"\\]*(?:\\.[^"\\]*)*"|[^",{[]+/g
 
 export interface JsonSize {
   /** At all depths, without the outermost. */
@@ -33,11 +31,6 @@ export function jsonSize(value: Json | undefined): Readonly<JsonSize> {
   addTo(size, value)
   size.extraBytes += size.values * valueBytes + size.numbered * numberedBytes
   return size
-}
-
-/** Roughly what the values of this JSON text take beyond its bytes. It does not parse. */
-export function extraBytesOf(json: string): number {
-  return json.replace(noMarks, '').length * valueBytes
 }
 
 function addTo(size: JsonSize, value: Json | undefined): void {

@@ -1,6 +1,7 @@
 import { sometimes } from '../assert.ts'
 import type { SessionId } from '../chat/command.ts'
-import { extraBytesOf } from '../chat/json-memory.ts'
+import { valueBytes } from '../chat/json-memory.ts'
+import { valuesIn } from '../wire/json-text.ts'
 import { limits, MemoryShare } from '../limits.ts'
 import type { Gauge, Metrics } from '../ports.ts'
 import { payerOf } from './addressee.ts'
@@ -206,6 +207,7 @@ function costOf(frames: readonly ServerMessage[]): number {
  */
 function memoryOf(frames: readonly ServerMessage[], areValues = false): number {
   let bytes = 0
-  for (const { json } of frames) bytes += 2 * json.length + (areValues ? extraBytesOf(json) : 0)
+  for (const { json } of frames)
+    bytes += 2 * json.length + (areValues ? valuesIn(json) * valueBytes : 0)
   return bytes
 }

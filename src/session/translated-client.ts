@@ -1,4 +1,5 @@
-import { extraBytesOf } from '../chat/json-memory.ts'
+import { valueBytes } from '../chat/json-memory.ts'
+import { valuesIn } from '../wire/json-text.ts'
 import { filesInText, fileUrl } from '../ids/file-id.ts'
 import type { Timers } from '../ports.ts'
 import { frameWhole } from '../wire/client-frames.ts'
@@ -349,5 +350,5 @@ const parsing: Encoding = {
 /** What translators get of a server message. */
 export function parsedMessage(json: string): ParsedMessage {
   const value = JSON.parse(json) as SessionMessage
-  return { json, value, weight: json.length + extraBytesOf(json), frames: undefined }
+  return { json, value, weight: json.length + valuesIn(json) * valueBytes, frames: undefined }
 }

@@ -15,6 +15,20 @@ const closeList = 0x5d
 
 /** Counts depth and keys, and stops at the first bound that is broken. */
 export function measure(json: string, limits: ClientObjectLimits): ClientFault | null {
+  const keys = countKeys(json, limits)
+  return typeof keys === 'number' ? null : keys
+}
+
+/** The values at all depths, without the outermost. */
+export function valuesIn(json: string): number {
+  return countKeys(json, { maxDepth: Infinity, maxKeys: Infinity }) as number
+}
+
+/** An item of a list counts as a key. */
+function countKeys(
+  json: string,
+  limits: Pick<ClientObjectLimits, 'maxDepth' | 'maxKeys'>,
+): number | ClientFault {
   let depth = 0
   let keys = 0
   for (let at = 0; at < json.length; at++) {
@@ -28,7 +42,7 @@ export function measure(json: string, limits: ClientObjectLimits): ClientFault |
     } else if (code === close || code === closeList) depth--
     if (keys > limits.maxKeys) return 'too-many-keys'
   }
-  return null
+  return keys
 }
 
 /**

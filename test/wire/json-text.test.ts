@@ -1,6 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { membersOf } from '../../src/wire/json-text.ts'
+import type { Json } from '../../src/chat/command.ts'
+import { jsonSize } from '../../src/chat/json-memory.ts'
+import { membersOf, valuesIn } from '../../src/wire/json-text.ts'
 
 test('members are those of JSON.parse, each as its text', () => {
   const object = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 }))
@@ -13,6 +15,14 @@ test('members are those of JSON.parse, each as its text', () => {
       expect(new Map(read as [string, unknown][])).toEqual(
         new Map(Object.entries(JSON.parse(json))),
       )
+    }),
+  )
+})
+
+test('a text has as many values as what it is parsed to', () => {
+  fc.assert(
+    fc.property(fc.jsonValue({ maxDepth: 4 }), fc.constantFrom(undefined, 1), (value, indent) => {
+      expect(valuesIn(JSON.stringify(value, null, indent))).toBe(jsonSize(value as Json).values)
     }),
   )
 })
