@@ -1,5 +1,5 @@
 import { Packr } from 'msgpackr'
-import { measure, withWholeCharacters } from './json-text.ts'
+import { measure, stringPattern, withWholeCharacters } from './json-text.ts'
 import { MsgpackReader } from './msgpack-reader.ts'
 import { JsonRequestId, MsgpackRequestId } from './request-id.ts'
 import type { RequestIdReader } from './request-id.ts'
@@ -156,7 +156,7 @@ function parseExactly(json: string): unknown {
 /** Stands before digits that are parsed as a text. It is the second half of a character, so no text with whole ones begins with it. */
 const mark = '\udc00'
 /** Strings and numbers. */
-const token = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
+const token = new RegExp(String.raw`${stringPattern}|-?\d[\d.eE+-]*`, 'g')
 const longInteger = /^-?\d{10,}$/
 /** A number, and not the digits of a text: parsing exactly takes longer. */
 const longNumber = /[:,[\s]-?\d{10}/

@@ -1,5 +1,5 @@
 import type { JsonObject } from './client-codec.ts'
-import { withWholeCharacters } from './json-text.ts'
+import { stringPattern, withWholeCharacters } from './json-text.ts'
 
 /**
  * Descriptions and payloads of notes are read and merged as values, and JavaScript would round their long
@@ -13,7 +13,7 @@ const mark = '\ufdd0'
 /** True for every text with a number that could be rounded. Cheap, and sometimes true without need. */
 const suspicious = /[\d.]{16}|\d[eE][-+]?\d{3}|\ufdd0|\\ufdd0/i
 /** Strings, keys with their colon, and numbers. The text is valid JSON. */
-const token = /"[^"\\]*(?:\\.[^"\\]*)*"(?:\s*:)?|-?\d[\d.eE+-]*/g
+const token = new RegExp(String.raw`${stringPattern}(?:\s*:)?|-?\d[\d.eE+-]*`, 'g')
 const number = String.raw`-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?`
 const likeKeptNumber = new RegExp(`^${mark}+${number}$`)
 /**

@@ -66,6 +66,12 @@ export function membersOf(json: string): Map<string, string> {
   }
 }
 
+/**
+ * For regular expressions that take JSON text apart: a string, up to the first quote behind an even number of backslashes. The
+ * usual pattern needs stack for each escape, and throws at some millions. A message that came as msgpack may have so many.
+ */
+export const stringPattern = String.raw`"[^]*?(?<!\\)(?:\\\\)*"`
+
 /** Cheap, and also true for whole pairs. */
 const surrogate = /\\ud[89a-f]/i
 /** An escaped backslash, a whole pair, or (in the group) half of one. */

@@ -171,6 +171,12 @@ test.for([
   expect(decodeClient('msgpack', codecs.msgpack.fromJson(json))).toMatchObject({ json })
 })
 
+test('a text of millions of escapes, which the largest msgpack can carry, is written beside a long number', () => {
+  const packed = packClient([2n ** 60n, '\n'.repeat(4_000_000)])
+  const json = `[${2n ** 60n},"${'\\n'.repeat(4_000_000)}"]`
+  expect(packed.equals(codecs.msgpack.fromJson(json) as Buffer)).toBe(true)
+})
+
 test('P10: a long number does not make objects with numbers as keys costly to write as msgpack', () => {
   const json = `[4294967296${',{"1000":0}'.repeat(4_000)}]`
   const before = process.memoryUsage().heapUsed

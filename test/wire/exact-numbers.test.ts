@@ -51,3 +51,8 @@ test('any JSON is read as JSON.parse reads it', () => {
     }),
   )
 })
+
+test('a number keeps its digits beside a text of millions of escapes', () => {
+  const json = `{"id":1161888007138312193,"text":"${'\\n'.repeat(4_000_000)}"}`
+  expect(writeKeptNumbers(parseKeepingNumbers(json)!) === json).toBe(true)
+})
