@@ -6,7 +6,7 @@ import type { DataObject, ParsedMessage, Translator } from '../session/client-pr
 import { isRefusal } from '../session/refusal.ts'
 import { attachmentsIn, tryAgainLater } from '../session/translated-client.ts'
 import type { Answered, ClientAnswer, TranslatedClient } from '../session/translated-client.ts'
-import { Backlog } from './backlog.ts'
+import { Backlog, lightened, wholeData } from './backlog.ts'
 import { bodies, decodeBody, encodeBody } from './bodies.ts'
 import type { BodyOf, Schema } from './bodies.ts'
 import { kimContentOf, kimPublishOf } from './contents.ts'
@@ -350,8 +350,8 @@ export class KimClient implements Translator {
   #take(message: ParsedMessage, data: DataObject): void {
     if (this.#history?.takes(data, message.weight) === true) return
     if (data.from === this.#uid) return this.#echoes.came(data)
-    if (this.#held === null) return this.#push(message)
-    this.#held.push(this.#backlog.add(message))
+    if (this.#held === null) return this.#push(lightened(message))
+    this.#held.push(this.#backlog.add(lightened(message)))
   }
 
   #push(message: ParsedMessage): void {
@@ -372,7 +372,7 @@ export class KimClient implements Translator {
       const dest = isGroup ? topic : this.#account
       this.#client.sendShared(message, `kim ${dest} ${sender}`, () => {
         const sendTime = sendTimeOf(Date.parse(ts))
-        const body = { messageId: id, ...kimContentOf(data), sender, sendTime }
+        const body = { messageId: id, ...kimContentOf(wholeData(message)), sender, sendTime }
         return writePacket({ command, flag: flags.push, dest }, encodeBody(bodies.push, body))
       })
     })

@@ -8,6 +8,7 @@ import type { ParsedMessage } from '../../src/session/client-protocol.ts'
 import { parsedMessage, TranslatedClient } from '../../src/session/translated-client.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually } from '../session/edge-fixture.ts'
+import { liveHeap } from '../session/heap.ts'
 import { kimSecret, kimToken } from './stock-client.ts'
 
 const turn = (): Promise<void> => new Promise((go) => setImmediate(go))
@@ -75,10 +76,20 @@ test.for(['its index', 'a name'])(
   },
 )
 
-test('nor do short ones with many values', async () => {
-  const { kim, closed } = await loggedIn(undefined, never)
-  for (let seq = 1; seq <= 7; seq++) kim.said(messageOf(seq, Array(8_000).fill(0)))
-  expect(closed).toEqual([1013])
+test('short ones with many values wait as text, so a burst of them closes nobody', async () => {
+  const time = new VirtualTime()
+  const members = [await loggedIn(time), await loggedIn(time)]
+  const content = Array(8_000).fill({})
+  const before = liveHeap()
+  for (let seq = 1; seq <= 30; seq++) {
+    const message = messageOf(seq, content)
+    for (const { kim } of members) kim.said(message)
+  }
+  expect(liveHeap() - before).toBeLessThan(4_000_000)
+  expect(members.flatMap(({ closed }) => closed)).toEqual([])
+  await eventually(() => (time.advance(0), members.every(({ sent }) => sent.length === 30)))
+  expect(members[0]!.sent[29]!.includes(JSON.stringify(content))).toBe(true)
+  expect(members[1]!.sent[29]).toBe(members[0]!.sent[29])
 })
 
 test('messages that have left do not count', async () => {
