@@ -9,6 +9,8 @@ export const maxHoldMs = 2_000
 interface Stretch {
   isOver: boolean
   readonly news: (() => void)[]
+  /** So many answers that wait for their turns have stopped its clock. */
+  stops: number
   /** Gives the answer `maxHoldMs` from now. */
   readonly startClock: () => void
   stopClock: Cancel
@@ -32,7 +34,7 @@ export class HeldNews {
       stretch.stopClock()
       if (!stretch.isOver) stretch.stopClock = timers.after(maxHoldMs, end)
     }
-    const stretch: Stretch = { isOver: false, news: [], startClock, stopClock() {} }
+    const stretch: Stretch = { isOver: false, news: [], stops: 0, startClock, stopClock() {} }
     this.#stretches.push(stretch)
     const end = (): void => {
       stretch.stopClock()
@@ -43,11 +45,13 @@ export class HeldNews {
     return end
   }
 
-  /** An answer waits for its turn. The time of those that are open begins anew when the result is called. */
+  /** An answer waits for its turn. The time of those that are open begins anew when the result is called, and no other waits. */
   prolong(): () => void {
     const open = [...this.#stretches]
-    for (const { stopClock } of open) stopClock()
-    return () => open.forEach(({ startClock }) => startClock())
+    for (const stretch of open) if (++stretch.stops === 1) stretch.stopClock()
+    return () => {
+      for (const stretch of open) if (--stretch.stops === 0) stretch.startClock()
+    }
   }
 
   /** Calls `tell` now, or in its turn. */

@@ -215,6 +215,19 @@ test('news waits for all earlier answers, and for no later one', () => {
   expect(time.waiting).toBe(1)
 })
 
+test('news waits for a list that waits for its turn, also if another list has given up', () => {
+  const [held, time, told] = [new HeldNews(), new VirtualTime(), [] as string[]]
+  const [first, second] = [0, 1].map(() => ({ end: held.begin(time), goOn: held.prolong() }))
+  held.add(() => told.push('news'))
+  second!.goOn()
+  second!.end()
+  time.advance(maxHoldMs)
+  expect(told).toEqual([])
+  first!.goOn()
+  time.advance(maxHoldMs)
+  expect(told).toEqual(['news'])
+})
+
 test('too much news waits no longer, and keeps its order', () => {
   const [held, told] = [new HeldNews(), [] as number[]]
   held.begin(new VirtualTime())
