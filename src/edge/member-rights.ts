@@ -38,9 +38,14 @@ export class MemberRights {
   /** Keeps only those for whom `isHere` holds, if the others are many: open groups have any number of visitors. */
   trim(here: number, isHere: () => ReadonlySet<UserId>): void {
     if (this.#members.size <= 2 * here + spareMembers) return
-    this.#changes++
     const users = isHere()
-    for (const uid of this.#members.keys()) if (!users.has(uid)) this.#members.delete(uid)
+    this.keepOnly((uid) => users.has(uid))
+  }
+
+  /** Forgets all others. They must have no session here. */
+  keepOnly(isKept: (uid: UserId) => boolean): void {
+    this.#changes++
+    for (const uid of this.#members.keys()) if (!isKept(uid)) this.#members.delete(uid)
   }
 
   /**

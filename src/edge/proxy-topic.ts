@@ -181,6 +181,7 @@ export class ProxyTopic {
   attached(term: Term, seq: number, modes: readonly MemberModes[]): void {
     if (!this.#follow(term)) return
     this.#supersede(modes)
+    if (this.isUnconfirmed) this.#forgetAbsent()
     this.isUnconfirmed = false
     for (const [uid, want, given, member, reader, , read, described] of modes) {
       this.#modes(uid, want, given, member, reader)
@@ -195,6 +196,13 @@ export class ProxyTopic {
       // Watchers only learn that there is something new, and the last message is enough for that.
       this.#deps.catchUp(this, this.#hasReaders() ? from + 1 : seq, seq + 1)
     } else this.#drain()
+  }
+
+  /** A report does not ask about users who are not here. Their rights may have changed unheard, and must not count when they come. */
+  #forgetAbsent(): void {
+    const isHere = (uid: UserId) => this.known.has(uid) || this.sessions.ofUser(uid).length > 0
+    this.rights.keepOnly(isHere)
+    this.#backlog &&= this.#backlog.filter((event) => event.kind !== 'modes' || isHere(event.uid))
   }
 
   /** The owner has accepted a watcher. The stream goes on as before. */

@@ -121,6 +121,51 @@ test.for(['enters', 'watches'] as const)(
   },
 )
 
+test.for(['before', 'after'] as const)(
+  'a right that was taken unheard does not count for a user who comes %s the report is answered',
+  async (when) => {
+    const { world, links, chat, host, guest, give, hello } = await chatOfTwo()
+    await new Client(world, 3, host.uid, 'keeps the proxy').sub(chat)
+    await give('JRWP') // the node hears that, although the guest is not there
+    links.hold(1, 3)
+    await give('JWP')
+    links.reset(1, 3)
+    if (when === 'after') links.release(1, 3)
+    else links.pass(1, 3, Infinity) // the node reports, and the answer waits
+    await world.settle()
+    links.hold(3, 1) // so does the watch
+    guest.send(meTopic(guest.uid), { kind: 'sub' })
+    await world.settle()
+    links.release(1, 3)
+    await hello()
+    links.release(3, 1)
+    await world.settle()
+    expect(guest.pres('msg')).toEqual([])
+  },
+)
+
+test('nor does one that waited for the answer to the report', async () => {
+  const { world, links, chat, host, guest, give, hello } = await chatOfTwo()
+  await new Client(world, 3, host.uid, 'keeps the proxy').sub(chat)
+  links.hold(1, 3)
+  await give('JRWP')
+  links.hold(3, 2)
+  world.groupOf(chat).elect(2)
+  world.groupOf(guest.uid).elect(1)
+  await give('JWP')
+  links.release(1, 3)
+  await world.settle()
+  links.release(3, 2)
+  await world.settle()
+  links.hold(3, 2)
+  guest.send(meTopic(guest.uid), { kind: 'sub' })
+  await world.settle()
+  await hello()
+  links.release(3, 2)
+  await world.settle()
+  expect(guest.pres('msg')).toEqual([])
+})
+
 test('a watch that is sent again does not show a user who has hidden meanwhile', async () => {
   const { world, chat, guest } = await chatOfTwo()
   const raft = world.groupOf(chat)
