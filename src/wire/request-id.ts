@@ -8,7 +8,7 @@ export interface RequestIdentity {
 export interface RequestIdReader {
   /** Takes the next bytes of the object, cut anywhere. */
   take(bytes: Uint8Array): void
-  /** True when both are known, so that more bytes say nothing new. */
+  /** True when more bytes say nothing new: both are known, or the reader has given up. */
   readonly isDone: boolean
   /** What was found so far. */
   readonly found: RequestIdentity
@@ -16,6 +16,11 @@ export interface RequestIdReader {
 
 /** Bytes of an id or a name that are kept. A longer one counts as missing. */
 const maxTextBytes = 256
+/**
+ * Keys and values that are parsed. Above: the rest is not looked at. No request has so many, and each takes far longer than its
+ * sender pays for its bytes.
+ */
+const maxParsed = 64
 
 const [quote, backslash, colon, comma] = [0x22, 0x5c, 0x3a, 0x2c]
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d]
@@ -33,8 +38,10 @@ export class JsonRequestId implements RequestIdReader {
   #text: number[] | null = null
   /** The key whose value comes next. Empty while a key is expected. */
   #key = ''
+  #parsed = 0
 
   get isDone(): boolean {
+    if (this.#parsed >= maxParsed) return true
     return this.found.id !== undefined && this.found.topic !== undefined
   }
 
@@ -89,6 +96,7 @@ export class JsonRequestId implements RequestIdReader {
 
   #lastText(): string | undefined {
     if (this.#text === null) return undefined
+    this.#parsed++
     try {
       return JSON.parse(`"${Buffer.from(this.#text).toString()}"`) as string
     } catch {

@@ -32,6 +32,17 @@ test.for(json)('%s', ([text, expected]) => {
   }
 })
 
+test.for([
+  ['"\\x"', ':'],
+  ['', '"a":'],
+  ['"id":', '"\\x"'],
+] as const)('the search ends where no request has so many members: %s and many %s', (parts) => {
+  const reader = codecs.json.requestId()
+  reader.take(Buffer.from(`{"pub":{"topic":"grpX",${parts[0]}${parts[1].repeat(100)},"id":"7"}}`))
+  expect(reader.isDone).toBe(true)
+  expect(reader.found).toEqual({ topic: 'grpX' })
+})
+
 test('in any request the id is found as the parser would', () => {
   const body = fc.dictionary(fc.string(), fc.jsonValue())
   const request = fc.record({
