@@ -157,7 +157,8 @@ function parseExactly(json: string): unknown {
 const mark = '\udc00'
 /** Strings and numbers. */
 const token = new RegExp(String.raw`${stringPattern}|-?\d[\d.eE+-]*`, 'g')
-const longInteger = /^-?\d{10,}$/
+/** Longer ones do not fit into 64 bits, and to make a bigint of millions of digits takes seconds. */
+const longInteger = /^-?\d{10,20}$/
 /** A number, and not the digits of a text: parsing exactly takes longer. */
 const longNumber = /[:,[\s]-?\d{10}/
 

@@ -161,6 +161,8 @@ test('whole numbers travel as such, because typed readers take no others for the
   expect(types('1767225600000')).toBe('d30000019b76daa800')
   expect(types('-2147483649')).toBe('d3ffffffff7fffffff')
   expect(types('4294967295')).toBe('ceffffffff')
+  expect(types('18446744073709551615')).toBe('cfffffffffffffffff')
+  expect(types('100000000000000000000')).toBe('cb4415af1d78b58c40')
   expect(types('1767225600000.5')).toBe('cb4279b76daa800800')
 })
 
