@@ -13,9 +13,10 @@ const maxWords = 32
 
 /**
  * More marks on one letter than any language has. To sort them takes time that grows with their square (UAX #15, 13).
- * The two half-width sound signs of Japanese count as letters, but decompose into marks.
+ * The two half-width sound signs of Japanese count as letters, but decompose into marks. A match begins only at the first
+ * mark, or each one would count those behind it again.
  */
-const longMarks = /([\p{M}\uff9e\uff9f]{30})[\p{M}\uff9e\uff9f]+/gu
+const longMarks = /(?<![\p{M}\uff9e\uff9f])([\p{M}\uff9e\uff9f]{30})[\p{M}\uff9e\uff9f]+/gu
 /** Up to so many characters it is quicker to sort them than to look for such letters. */
 const shortText = 256
 
