@@ -8,6 +8,8 @@ const aliasPrefix = 'alias:'
 const firstCharacter = /^[\p{L}\p{N}]/u
 const wholeTag = /^(?:[a-z][a-z0-9_]{1,15}:)?[\p{L}\p{M}\p{N}\-_+.!?#@ ]{1,96}$/u
 const aliasValue = /^[a-z0-9][a-z0-9\-_]{3,23}$/
+/** So many characters may become one when a tag is composed. */
+const maxComposed = 4
 
 type TagLimits = Pick<ChatLimits, 'maxTagCount' | 'minTagLength' | 'maxTagLength'>
 
@@ -79,8 +81,13 @@ export function changeTags(
 ): TagChange | null {
   // Up to 0.3.4 those of a login service were stored as it wrote them.
   const fixed = now.filter(isImmutable)
-  const repeated = new Set(said.map(folded))
-  const chosen = said.filter((tag) => !fixed.some((it) => folded(it) === folded(tag)))
+  const longest = maxComposed * Math.max(limits.maxTagLength, ...fixed.map((tag) => tag.length))
+  // What is too long for any tag is not folded, which may take seconds. It keeps its place in the list.
+  const typed = said.map((tag) => (tag.trim().length > longest ? '' : tag))
+  const foldedTags = typed.map(folded)
+  const repeated = new Set(foldedTags)
+  const foldedFixed = new Set(fixed.map(folded))
+  const chosen = typed.filter((_, at) => !foldedFixed.has(foldedTags[at]!))
   const asked = [
     ...normalTags(chosen, limits),
     ...fixed.filter((tag) => repeated.has(folded(tag))), // whatever characters they have
