@@ -66,24 +66,26 @@
   const marked = (text, search) => {
     // Each with its accents. More on one letter than any language has would take long to fold.
     const letters = text.match(/.\p{M}{0,30}/gsu) ?? []
-    const plain = letters.map(folded)
+    const foldedOnce = new Map([...new Set(letters)].map((letter) => [letter, folded(letter)]))
+    const plain = letters.map((letter) => foldedOnce.get(letter) ?? '')
     const all = plain.join('')
     // To which letter each one of `all` belongs: folding makes two of some, and none of an accent.
-    const origin = plain.flatMap((part, at) => Array(part.length).fill(at))
-    /** @type {Set<number>} */
-    const hits = new Set()
+    const origin = new Uint32Array(all.length)
+    let filled = 0
+    for (const [at, { length }] of plain.entries()) origin.fill(at, filled, (filled += length))
+    const hits = letters.map(() => false)
     for (const word of new Set(folded(search).split(/\s+/u).filter(Boolean)))
       for (let at = all.indexOf(word); at >= 0; at = all.indexOf(word, at + word.length))
-        for (let i = origin[at]; i <= origin[at + word.length - 1]; i++) hits.add(i)
-    const first = Math.min(...hits, letters.length)
-    const start = hits.size === 0 || first <= lead ? 0 : first - lead
+        hits.fill(true, origin[at], (origin[at + word.length - 1] ?? 0) + 1)
+    const start = Math.max(0, hits.indexOf(true) - lead)
     const end = Math.min(start + shown, letters.length)
     /** @type {[string, boolean][]} */
     const pieces = start > 0 ? [['…', false]] : []
     for (let i = start; i < end; i++) {
       const last = pieces.at(-1)
-      if (last?.[1] === hits.has(i)) last[0] += letters[i]
-      else pieces.push([letters[i] ?? '', hits.has(i)])
+      const isHit = hits[i] === true
+      if (last?.[1] === isHit) last[0] += letters[i]
+      else pieces.push([letters[i] ?? '', isHit])
     }
     if (end < letters.length) pieces.push(['…', false])
     return pieces

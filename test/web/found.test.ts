@@ -122,6 +122,10 @@ test('of a long message the part with the word is shown', () => {
   expect(long).toMatch(/^…(🎉){39} \[lunch\] b+…$/u)
 })
 
+test('a message may consist of the word alone, however often', () => {
+  expect(shown('lunch'.repeat(50_000), 'lunch')).toBe(`[${'lunch'.repeat(40)}]…`)
+})
+
 test('older messages are asked for until there are none', () => {
   expect(nextPage(false)).toEqual({ limit: 30 })
   expect(nextPage(false, { limit: 30 }, { before: 97 })).toEqual({ limit: 30, before: 97 })
