@@ -54,7 +54,8 @@ function blocks(tokens: readonly Token[], mentions: Mentions, to: RichTextWriter
     }
     to.text(gap)
     block(token, mentions, to)
-    gap = /\n\s*\n\s*$/.test(token.raw) ? '\n\n' : '\n'
+    const blanks = token.raw.slice(token.raw.trimEnd().length)
+    gap = blanks.split('\n').length > 2 ? '\n\n' : '\n'
   }
 }
 
@@ -129,7 +130,8 @@ function decoded(text: string): string {
 function words(text: string, mentions: Mentions, to: RichTextWriter): void {
   let end = 0
   for (const { index, 0: all, 1: login = '' } of text.matchAll(/(?<![\w.])@([a-z0-9][\w.-]*)/gi)) {
-    const name = [login, login.replace(/[.-]+$/, '')].find((it) => mentions(it.toLowerCase()))
+    const bare = login.replace(/(?<![.-])[.-]+$/, '') // tried once for each run of signs, not for each sign
+    const name = [login, bare].find((it) => mentions(it.toLowerCase()))
     const person = name === undefined ? undefined : mentions(name.toLowerCase())
     if (name === undefined || person === undefined) continue
     to.text(withEmojis(text.slice(end, index))).mention(person.uid, `@${person.name}`)

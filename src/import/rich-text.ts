@@ -18,6 +18,8 @@ interface Span {
 }
 
 const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
+/** Code units that it gets at a time: it takes the longer for each character, the longer the text is. */
+const maxSegmented = 256
 
 /** Puts a message together from its parts, in the order of reading. */
 export class RichTextWriter {
@@ -142,9 +144,14 @@ function placesIn(text: string): (at: number) => number {
   if (/^[\u0000-\u007f]*$/.test(text)) return (at) => at
   const places: number[] = []
   let count = 0
-  for (const { segment } of segmenter.segment(text)) {
-    for (let i = 0; i < segment.length; i++) places.push(count)
-    count++
+  while (places.length < text.length) {
+    const piece = text.slice(places.length, places.length + maxSegmented)
+    const found = Array.from(segmenter.segment(piece), ({ segment }) => segment.length)
+    // The last two may be parts of one character that the end of the piece has cut. They begin the next piece.
+    for (const length of found.slice(0, Math.max(1, found.length - 2))) {
+      for (let i = 0; i < length; i++) places.push(count)
+      count++
+    }
   }
   return (at) => places[at] ?? count
 }

@@ -207,3 +207,25 @@ test('Markdown that is nested too deep is taken as it was written', () => {
   const written = `${'>'.repeat(16_000)}x`
   expect(fromMarkdown(written, people).done()).toEqual({ content: written, head: {} })
 })
+
+test('code with many empty lines does not hold up the import', () => {
+  const code = `a${'\n'.repeat(16_000)}b`
+  expect(fromMarkdown(`\`\`\`\n${code}\n\`\`\``, people).plain).toBe(code)
+})
+
+test('nor does a name with many dots', () => {
+  const written = `@ann${'.'.repeat(600_000)}x`
+  expect(fromMarkdown(written, people).plain).toBe(written)
+})
+
+test.for([
+  ['я', 400_000],
+  ['🇩🇪', 3_000],
+  ['👩🏽‍🌾', 3_000],
+  ['e\u0301\u0316', 3_000],
+] as const)('formats of a long text count %s as one character', ([character, count]) => {
+  for (const start of count > 3_000 ? [''] : ['', 'a', 'ab', 'abc']) {
+    const { content } = fromMrkdwn(`${start}${character.repeat(count)} *end*`, people).done()
+    expect(content).toHaveProperty('fmt', [{ at: start.length + count + 1, len: 3, tp: 'ST' }])
+  }
+})
