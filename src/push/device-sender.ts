@@ -31,7 +31,7 @@ const maxParkedPerUser = 256
 /** So long they are tried, ms. */
 const parkedMs = 24 * 3_600_000
 
-/** A notice that has waited so long is brought up to date before it is sent, ms. So is each that has failed. */
+/** A notice whose facts are so old is brought up to date before it is sent, ms. So is each that has failed. */
 const freshMs = 2_000
 
 /** Without a reason `abort` makes an error with a stack. */
@@ -50,6 +50,8 @@ interface OpenNotice {
   readonly errand: Errand
   /** Monotonic ms. */
   readonly since: number
+  /** When the topic said that the user must hear of this, monotonic ms. */
+  readonly knownAt: number
   /** Ends its waits: it was replaced or given up. */
   readonly stop: AbortController
   /** Lets its delivery end. Only the first call counts. */
@@ -136,6 +138,7 @@ export class DeviceSender {
     notice: Notice,
     errand: Errand,
     update: Update = async () => notice,
+    knownAt = this.#deps.clock.monotonic(),
   ): Promise<boolean> {
     const way = this.#deps.ways.find((it) => it.takes(device))
     if (way === undefined) return Promise.resolve(true)
@@ -144,7 +147,7 @@ export class DeviceSender {
       // Nor must a silent one replace one that people see.
       const line = `${uid} ${device.id} ${notice.topic} ${isSilent(notice)}`
       const [since, stop] = [this.#deps.clock.monotonic(), new AbortController()]
-      const what = { uid, device, notice, update }
+      const what = { uid, device, notice, update, knownAt }
       const open = { ...what, way, errand, since, stop, settle, isParked: false }
       const replaced = this.#latest.get(line)
       if (replaced !== undefined) this.#end(replaced, true)
@@ -192,7 +195,7 @@ export class DeviceSender {
         await pacer.rest(restMs, signal)
         continue
       }
-      const isOld = hasFailed || this.#deps.clock.monotonic() - open.since >= freshMs
+      const isOld = hasFailed || this.#deps.clock.monotonic() - open.knownAt >= freshMs
       const notice = isOld && this.#isWanted(open) ? await updated(open, leave) : open.notice
       if (notice === null || !this.#isWanted(open)) {
         leave()

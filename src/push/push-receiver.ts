@@ -5,7 +5,7 @@ import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
-import type { Logger, Timers } from '../ports.ts'
+import type { Clock, Logger, Timers } from '../ports.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
 import { someAtOnce } from '../limits.ts'
 import { leaveToLater, NoticeLook } from './look.ts'
@@ -19,6 +19,7 @@ import type { Published, SecondLook } from './second-looks.ts'
 import { askAgainMs, askedAtOnce, SilentAccounts } from './silent-accounts.ts'
 
 export interface PushDeps {
+  readonly clock: Clock
   readonly timers: Timers
   readonly sender: Pick<DeviceSender, 'send' | 'close'>
   /** False: notices hold neither text nor names. */
@@ -46,6 +47,8 @@ interface News {
   readonly head: HeadFacts
   /** Its text is no longer what people see. */
   readonly isEdited: boolean
+  /** When the topic named the readers, monotonic ms. The questions to their accounts may take long. */
+  readonly knownAt: number
   /** Title and text. Readers of a channel are not shown who wrote it. */
   words(asChan: boolean): Words
 }
@@ -179,6 +182,7 @@ export class PushReceiver implements Receiver {
     const { entity: topic } = delivery
     const { readers } = found
     if (readers.length === 0) return []
+    const knownAt = this.#deps.clock.monotonic()
     const isGroup = kindOf(topic) === 'grp'
     const group = isGroup ? shownName(found.public) : null
     const sender = this.#deps.hasContent ? await shownNameOf(this.#deps.ask, message.from) : ''
@@ -196,6 +200,7 @@ export class PushReceiver implements Receiver {
       message,
       head,
       isEdited: found.isEdited === true,
+      knownAt,
       words,
     }
     const sending: Promise<boolean>[] = []
@@ -260,7 +265,7 @@ export class PushReceiver implements Receiver {
       const notice = news.isEdited ? withoutText(whole, device.lang) : whole
       const update = this.#updateOf(delivery, uid, device, notice)
       this.#deps.onNotice?.(topic, uid, device, notice)
-      return this.#deps.sender.send(uid, device, notice, errand, update)
+      return this.#deps.sender.send(uid, device, notice, errand, update, news.knownAt)
     })
   }
 

@@ -179,6 +179,7 @@ test('of scheduled messages that fall due together, each author hears of that of
   const receiver = new PushReceiver({
     ...rest,
     hasContent: false,
+    clock: new VirtualTime(),
     timers: new VirtualTime(),
     logger: silentLogger,
     sender: { send: async (uid, _device, { seq }) => heard.push([uid, seq]) > 0, close: () => {} },

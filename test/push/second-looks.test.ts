@@ -33,6 +33,7 @@ test.for([
   const rest = { settleMs: 0, idleMs: 60_000, owns: () => true, hasContent: false, ask }
   const receiver = new PushReceiver({
     ...rest,
+    clock: time,
     timers: time,
     logger: silentLogger,
     reads: () => isThere,
@@ -66,6 +67,7 @@ test('a topic that is never quiet keeps few of its messages', async () => {
     owns: () => true,
     hasContent: false,
     ask: async () => ({ readers: [{ uid: 'eve', unread: 1 }] }) as never,
+    clock: time,
     timers: time,
     logger: silentLogger,
     reads: () => true,
