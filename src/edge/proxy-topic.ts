@@ -251,7 +251,9 @@ export class ProxyTopic {
       this.#backlog = thinnedOut(this.#backlog)
       this.#stayed = this.#backlog.length
     }
-    this.#backlog.push(event)
+    // The answer to a deletion overtakes the messages that wait. So the session that has asked must hear of it again.
+    const isDeletion = event.kind === 'pres' && event.what === 'del'
+    this.#backlog.push(isDeletion ? { ...event, skipSid: '' } : event)
   }
 
   /** Missed messages from `low` on, ascending. `more`: the page was full, so there are more. */

@@ -58,7 +58,9 @@ export class Commands {
           return reads.lookUp(actor, call, topic, partition, lookUp, after, (found) =>
             this.#deps.again(from, [m[0], call, topic, m[3], { ...command, found }]),
           )
-        if (attach !== undefined || outcome.detach === true) topics.flush()
+        // Apps would keep a message that comes behind the answer to its deletion.
+        if (attach !== undefined || outcome.detach === true || command.kind === 'del')
+          topics.flush()
         const send = (said: Outcome): void => this.#answer(from, m, partition, said, term, after)
         if (receipts.length === 0 && !isCutOff && !this.#order.waits(line)) send(outcome)
         else {

@@ -3,6 +3,7 @@ import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { LateLinks } from './late-links.ts'
 import { unheard, ways } from './unheard.ts'
 import { Client } from './world.ts'
 
@@ -328,4 +329,34 @@ test('the first session of a node hears who is there, if the list of a new owner
   const { sub } = reader.got.find(({ meta }) => meta?.id === id).meta
   expect(sub.filter(({ online }: { online?: true }) => online)).toEqual([])
   expect(reader.pres('on')).toContainEqual({ topic: group, src: admin.uid, what: 'on' })
+})
+
+const lastTwo = { kind: 'del', what: 'msg', delseq: [{ low: 3, hi: 5 }], hard: true } as const
+
+test('a message comes before the answer to its deletion, also if both commit together', async () => {
+  const { world, admin, reader } = await scene()
+  world.groupOf(group).commits = false
+  reader.publish(group, 'fourth')
+  await world.settle(0)
+  const id = admin.send(group, lastTwo)
+  await world.settle(0)
+  world.groupOf(group).commits = true
+  world.groupOf(group).commit()
+  await world.settle()
+  expect(admin.got.slice(-2)).toMatchObject([{ data: { seq: 4 } }, { ctrl: { id, code: 200 } }])
+})
+
+test('a session hears of its own deletion, if the answer has overtaken a catch-up that brings the message', async () => {
+  const { world, reader, publish } = await scene()
+  const links = new LateLinks(world)
+  links.hold(3, 1)
+  await unheard(world, publish)
+  const id = reader.send(group, { ...lastTwo, hard: false })
+  links.release(3, 1)
+  await world.settle()
+  expect(reader.got).toMatchObject([
+    { ctrl: { id, code: 200 } },
+    { data: { seq: 4 } },
+    { pres: { what: 'del', delseq: lastTwo.delseq } },
+  ])
 })
