@@ -254,8 +254,7 @@ export class Answering {
       const rows = rest.value as readonly Row[]
       const proxy = this.#deps.proxies.get(reader.topic)
       for (const { user, online } of rows) {
-        if (typeof user === 'string' && online !== true)
-          proxy?.shownOffline(reader.subscriber.uid, user as UserId)
+        if (typeof user === 'string') proxy?.shownMember(user as UserId, online === true)
       }
       for (let at = 0; at < rows.length; at += cardsAtOnce) {
         const some = rows.slice(at, at + cardsAtOnce)

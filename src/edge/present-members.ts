@@ -8,25 +8,34 @@ export class PresentMembers {
   /** Null while no session is here, and until the owner's first list. */
   #uids: Set<UserId> | null = null
 
-  /** Those of them whom some session takes for gone. Null: none. */
+  /** Members whom some session takes for gone, although they may be here. Null: none. */
   #doubted: Set<UserId> | null = null
+  /** Members whom some session takes for here, although they are not in `#uids`. Null: none. */
+  #believed: Set<UserId> | null = null
 
   forget(): void {
     this.#uids = null
     this.#doubted = null
+    this.#believed = null
   }
 
-  /** A session was shown that the member is not here. If the next list has them, they are announced again. */
-  doubt(uid: UserId): void {
-    if (this.#uids?.has(uid) !== false) (this.#doubted ??= new Set()).add(uid)
+  /** A session was shown whether the member is here. If the owner's next list says otherwise, that is announced. */
+  shown(uid: UserId, isHere: boolean): void {
+    if (this.#uids?.has(uid) === isHere) return
+    if (isHere) (this.#believed ??= new Set()).add(uid)
+    else (this.#doubted ??= new Set()).add(uid)
   }
 
   /** Takes note of what sessions are told. */
   follow({ what, to, src }: PresEvent): void {
     if (to !== 'attached' || (what !== 'on' && what !== 'off')) return
-    this.#doubted?.delete(src as UserId)
-    if (what === 'on') this.#uids?.add(src as UserId)
-    else this.#uids?.delete(src as UserId)
+    const uid = src as UserId
+    this.#doubted?.delete(uid)
+    this.#believed?.delete(uid)
+    // It may be the end of an earlier stream to this node, which lacks what came next.
+    if (this.#uids === null) this.shown(uid, what === 'on')
+    else if (what === 'on') this.#uids.add(uid)
+    else this.#uids.delete(uid)
   }
 
   /**
@@ -36,11 +45,11 @@ export class PresentMembers {
   compare(present: readonly UserId[], hasSessions: boolean): readonly PresEvent[] {
     const now = new Set(present)
     const before = this.#uids ?? now // the sessions know it from their own lists
+    const [doubted, believed] = [this.#doubted, this.#believed ?? []]
+    this.forget()
     this.#uids = now
-    const doubted = this.#doubted
-    this.#doubted = null
     if (!hasSessions) return []
-    const gone = [...before].filter((uid) => !now.has(uid))
+    const gone = [...before, ...believed].filter((uid) => !now.has(uid))
     const come = present.filter((uid) => !before.has(uid) || doubted?.has(uid) === true)
     sometimes(gone.length + come.length > 0, 'topic: somebody came or went with an owner')
     return [...gone.map((uid) => news(uid, 'off')), ...come.map((uid) => news(uid, 'on'))]

@@ -59,10 +59,14 @@ export class ProxyTopic {
     this.#fanOut = new FanOut(this, this.rights, deps)
   }
 
-  /** A list has shown `uid` that nobody is online here, or that `member` is not. A new owner may not have known better yet. */
-  shownOffline(uid: UserId, member?: UserId): void {
-    if (member === undefined) this.known.doubt(uid)
-    else this.#present.doubt(member)
+  /** A list has shown `uid` that nobody is online here. A new owner may not have known better yet. */
+  shownOffline(uid: UserId): void {
+    this.known.doubt(uid)
+  }
+
+  /** A list of members has shown whether this one is online. */
+  shownMember(member: UserId, isOnline: boolean): void {
+    this.#present.shown(member, isOnline)
   }
 
   behind(attachment: Attachment, missed: DataEvent | null): void {
