@@ -6,11 +6,13 @@ export class LateLinks {
   readonly #world: World
   /** By `from to`. */
   readonly #held = new Map<string, (() => void)[]>()
+  readonly #broken = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
     const post = world.post.bind(world)
     world.post = (from, to, message) => {
+      if (this.#broken.has(`${from} ${to}`)) return false
       const held = this.#held.get(`${from} ${to}`)
       if (held === undefined) return post(from, to, message)
       const copy = structuredClone(message)
@@ -40,5 +42,22 @@ export class LateLinks {
     taker.nodeDown(from)
     sender.nodeUp(to)
     taker.nodeUp(from)
+  }
+
+  /** The links between two nodes lose what waits, and take nothing until they are mended. */
+  cut(one: NodeIndex, other: NodeIndex): void {
+    for (const [from, to] of [
+      [one, other],
+      [other, one],
+    ] as const) {
+      this.#held.get(`${from} ${to}`)?.splice(0)
+      this.#broken.add(`${from} ${to}`)
+      this.#world.node(from).topics.nodeDown(to)
+    }
+  }
+
+  /** The two directions come up one after the other. */
+  mend(from: NodeIndex, to: NodeIndex): void {
+    if (this.#broken.delete(`${from} ${to}`)) this.#world.node(from).topics.nodeUp(to)
   }
 }
