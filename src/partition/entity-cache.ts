@@ -27,8 +27,12 @@ export interface Slot {
   readonly cache: EntityCache
 }
 
-/** Runs the tasks that wait for an entity. Those that must wait longer join its line again, in their order. */
-export function runWaiting(slot: Slot): void {
+/**
+ * Runs the tasks that wait for an entity. Those that must wait longer join its line again, in their order. `release` comes first:
+ * an answer that waited behind all other entities once more would be too late.
+ */
+export function runWaiting(slot: Slot, release?: () => void): void {
+  release?.()
   for (const task of slot.waiting.splice(0)) task()
 }
 

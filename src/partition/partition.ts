@@ -191,7 +191,7 @@ export class Partition {
       loads.add(it.kind, (done) => this.#load(slot, done))
     } else if (slice.isOver || slot.waiting.length > 0) {
       const isFirst = slot.waiting.push(() => this.#evaluate(it, since ?? now)) === 1
-      if (isFirst) slice.later(() => runWaiting(slot))
+      if (isFirst) slice.later(() => runWaiting(slot, this.#release))
     } else {
       this.#runRule(it, slot, slot.entity)
       slice.spent(now)

@@ -56,6 +56,28 @@ test('another topic does not wait for all of them', async () => {
   expect(it.sent.indexOf('pub 202')).toBe(it.sent.indexOf('g5 meta') + 1)
 })
 
+test('an owner that is asked for twice what it can do answers all in time, and half of them with success', async () => {
+  const it = await slow()
+  const topics = Array.from({ length: 300 }, (_, n) => grpTopic(6, n + 1))
+  for (const name of topics) it.ask('make', { kind: 'sub', create: 'grp' }, name)
+  await it.finish()
+  it.state.descMs = sliceMs
+  const answers: { readonly isDone: boolean; readonly ms: number }[] = []
+  const slices = 400
+  for (let n = 0; n < 2 * slices; n++) {
+    const asked = it.time.now()
+    const note = (isDone: boolean) => () => void answers.push({ isDone, ms: it.time.now() - asked })
+    const sink = { released: note(true), refused: note(false) }
+    it.partition.command(topics[n % topics.length]!, actor, getDesc, sink)
+    if (n % 2 === 0) continue
+    it.time.advance(0)
+    for (const confirm of it.reads.splice(0)) confirm(it.log.length)
+    it.time.advance(1)
+  }
+  expect(answers.filter(({ ms }) => ms > limits.requestDeadlineMs).length).toBe(0)
+  expect(answers.filter(({ isDone }) => isDone).length).toBeGreaterThan(0.95 * slices)
+})
+
 test('what waits is certainly not done if the term ends, or if it has waited too long', async () => {
   const it = await slow()
   for (const name of names(3)) it.ask(name, getDesc)
