@@ -119,6 +119,7 @@ function standReal(core: Core, kind: Campaign): void {
   reset(core, core.term + 1)
   core.role = 'candidate'
   core.vote = core.id
+  core.termsVoted++
   core.votes = new Map()
   traceRole(core)
   requestVotes(core, 'vote', core.term, kind === 'transfer' ? afterTransfer : 0)
@@ -168,6 +169,7 @@ export function onVoteRequest(core: Core, m: Message): void {
     // Only a granted vote starts the timer anew. A candidate that cannot win must not keep others
     // from trying.
     waitAnew(core)
+    if (core.vote === none) core.termsVoted++
     core.vote = m.from
   }
   core.afterStore.push(answer)
@@ -297,7 +299,7 @@ export function becomeFollower(core: Core, term: Term, lead: RaftId): void {
 
 function becomeLeader(core: Core): void {
   assert(core.role === 'candidate', 'RAFT-13', { role: core.role })
-  core.hasteLeft = 0
+  core.hasteLeft = core.termsVoted = 0
   reset(core, core.term)
   core.role = 'leader'
   core.lead = core.id

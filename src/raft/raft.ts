@@ -321,6 +321,7 @@ export class Raft {
     if (core.role !== 'follower') becomeFollower(core, m.term, m.from)
     core.lead = m.from
     waitAnew(core)
+    core.termsVoted = 0
     if (m.kind === 'append') onAppend(core, m)
     else if (m.kind === 'heartbeat') onHeartbeat(core, m)
     else onSnapshot(core, m)

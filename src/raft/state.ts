@@ -106,6 +106,8 @@ export class Core {
    * others campaigned at the same moment.
    */
   hasteLeft = 0
+  /** In how many terms it has voted, for itself or for another, since it last knew a leader. */
+  termsVoted = 0
 
   /** Why the newest campaign began. Only `trace` uses it. */
   cause: CampaignCause = 'timeout'

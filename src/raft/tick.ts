@@ -5,6 +5,9 @@ import { sendHeartbeats } from './replication.ts'
 import type { Core, LeaderState } from './state.ts'
 import { abortTransfer } from './transfer.ts'
 
+/** The wait for votes is doubled so often at most. Disks that need longer could answer no request in time. */
+const maxDoublings = 3
+
 /** A unit of time for followers and candidates. */
 export function tickFollower(core: Core): void {
   core.electionElapsed++
@@ -18,11 +21,17 @@ export function tickFollower(core: Core): void {
 
 /**
  * Votes take two syncs and a round trip, which can be longer than a hasty timeout. So a candidate
- * hurries only once somebody has refused it.
+ * hurries only once somebody has refused it. On slow disks they take longer than any timeout, and
+ * each election would end the one before it. So after each that brought no leader, the candidate
+ * and its voters wait twice as long. Only pre-votes show that there is a majority to wait for.
  */
-function awaitsVotes({ role, electionElapsed, config, votes }: Core): boolean {
-  if (role !== 'candidate' || electionElapsed >= config.electionTick) return false
-  return [...votes.values()].every((granted) => granted)
+function awaitsVotes(core: Core): boolean {
+  const { role, vote, termsVoted, config } = core
+  const doublings = config.preVote && termsVoted > 1 ? Math.min(termsVoted - 1, maxDoublings) : 0
+  if (core.electionElapsed >= config.electionTick << doublings) return false
+  if (role === 'candidate') return [...core.votes.values()].every((granted) => granted)
+  const isForAnother = role === 'follower' && vote !== none && vote !== core.id
+  return isForAnother && doublings > 0 && !core.leaderSuspect
 }
 
 /** A unit of time for the leader. */

@@ -28,7 +28,8 @@ interface Op {
  */
 export class MemoryLog implements Log {
   readonly #timers: Timers
-  readonly #syncMs: number
+  /** As in the options. It may change. */
+  syncMs: number
   readonly #losable: number
   #live = new Map<GroupId, GroupLog>()
   #disk = new Map<GroupId, GroupLog>()
@@ -47,7 +48,7 @@ export class MemoryLog implements Log {
 
   constructor(options: MemoryLogOptions) {
     this.#timers = options.timers
-    this.#syncMs = options.syncMs ?? 0
+    this.syncMs = options.syncMs ?? 0
     this.#losable = options.losable ?? 0
   }
 
@@ -138,7 +139,7 @@ export class MemoryLog implements Log {
   image(): MemoryLog {
     const next = new MemoryLog({
       timers: this.#timers,
-      syncMs: this.#syncMs,
+      syncMs: this.syncMs,
       losable: this.#losable,
     })
     for (const [id, log] of this.#disk) {
@@ -174,7 +175,7 @@ export class MemoryLog implements Log {
       if (this.#crashed || this.#writing.length > 0) return
       this.#writing = this.#queue
       this.#queue = []
-      if (this.#syncMs > 0) this.#timers.after(this.#syncMs, () => this.#finish())
+      if (this.syncMs > 0) this.#timers.after(this.syncMs, () => this.#finish())
       else this.#timers.soon(() => this.#finish())
     }
     queueMicrotask(take)
