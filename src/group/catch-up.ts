@@ -46,10 +46,11 @@ export class CatchUpWindow {
   }
 }
 
-/** True while this node has so much to apply that the clients of a group would wait if it became the leader. */
+/** True while this node has so much to apply, or so slow a disk, that the clients of a group would wait if it became the leader. */
 export function isBehind(groups: Iterable<Group>): boolean {
   let lag = 0
   for (const group of groups) {
+    if (group.diskWatch.isSlow) return true
     if (group.lead !== none) lag += Math.max(0, group.leaderCommit - group.appliedIndex)
   }
   return lag > maxLagEntries

@@ -36,6 +36,10 @@ export class CommitWatch {
   #furthest = nowhere
   /** Since the last commit it has stayed once for the sake of a snapshot, although another could have led. */
   #hasStayed = false
+  /** One entry at a time is timed until its commit. `took`: the ticks of the last one that has got there. */
+  readonly #timed = { index: 0, ticks: 0, took: 0 }
+  /** Where the log ended at the last tick. */
+  #last: Index = 0
 
   constructor(group: Group, deps: GroupDeps, electionTick: number) {
     this.#group = group
@@ -49,9 +53,15 @@ export class CommitWatch {
     return isStuck ? reasonOf(this.#group.status()) : null
   }
 
+  /** How long the latest commit of this leader took, or the next one is taking, in ticks. */
+  get commitTicks(): number {
+    return this.#group.isLeader ? Math.max(this.#timed.ticks, this.#timed.took) : Infinity
+  }
+
   tick(isLeader: boolean): void {
     const { log } = this.#group
     const { commit } = log
+    this.#time(isLeader ? commit : Infinity, log.lastIndex())
     if (!isLeader || commit !== this.#commit || commit === log.lastIndex()) {
       this.#commit = commit
       this.#ticks = 0
@@ -61,6 +71,17 @@ export class CommitWatch {
     }
     this.#ticks++
     if (isHeirDue(this.#ticks, this.#limit, this.#limit / patience)) this.#handOver()
+  }
+
+  #time(commit: Index, last: Index): void {
+    const timed = this.#timed
+    const isNew = last !== this.#last
+    this.#last = last
+    if (commit < timed.index) return void timed.ticks++
+    timed.took = timed.ticks
+    if (!isNew) return
+    timed.index = last
+    timed.ticks = 0
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { GroupId } from '../ids/group-id.ts'
-import type { Logger } from '../ports.ts'
+import type { Clock, Logger } from '../ports.ts'
 import type { RaftId } from '../raft/entry.ts'
 import type { Message } from '../raft/message.ts'
 import type { Log } from '../store/log.ts'
@@ -10,6 +10,7 @@ import type { SnapshotSource } from './snapshot-source.ts'
 export interface GroupDeps {
   readonly node: RaftId
   readonly log: Log
+  readonly clock: Clock
   readonly logger: Logger
   readonly snapshots: Pick<SnapshotSource, 'make' | 'send' | 'chunksSent'>
   /** The group has been refilled after a loss, and votes again. */

@@ -356,10 +356,11 @@ export class GroupHost {
   }
 
   #makeGroupDeps(): GroupDeps {
-    const { node, log, logger, peers } = this.#deps
+    const { node, log, clock, logger, peers } = this.#deps
     return {
       node,
       log,
+      clock,
       logger,
       snapshots: this.#source,
       refilled: (id) => this.#refilled(id),

@@ -31,6 +31,7 @@ const maxReadiesPerTurn = 8
 /** A Raft group on this node: its member, its part of the log, and the state machine it drives. */
 export class Group {
   readonly id: GroupId
+  readonly diskWatch: DiskWatch
   /** True while the host has this group in its list for the next `turn`. */
   isDirty = false
   /** Set by the host: the number of this group among all that it has opened, from 1. */
@@ -53,7 +54,6 @@ export class Group {
   /** Index of the first entry of this leader's term, once it is committed. 0: not yet. */
   #leadsFrom: Index = 0
   #applied: Index
-  readonly #diskWatch: DiskWatch
   readonly #commitWatch: CommitWatch
   readonly #stores: Stores
   #isReading = false
@@ -78,7 +78,7 @@ export class Group {
     this.#term = this.#log.initialState().hardState.term
     this.#delivery = new Delivery(applied, (entries) => this.#machine.committed(entries))
     if (machine.opensAhead === true) this.#stores.whenRefilled(this.#delivery.hold())
-    this.#diskWatch = new DiskWatch(config.electionTick)
+    this.diskWatch = new DiskWatch(config.electionTick, deps.clock)
     this.#commitWatch = new CommitWatch(this, deps, config.electionTick)
     this.#reads = new Reads(() => deps.nextReadContext(), 2 * config.electionTick)
     machine.follow(this.#term, none)
@@ -217,7 +217,7 @@ export class Group {
     this.#commitWatch.tick(this.isLeader)
     // Most ticks of most groups only count. Those cost no turn.
     if (this.#raft.hasReady() || this.#log.isAsked) this.#deps.dirty(this)
-    return this.#diskWatch.tick(this.#stores.oldest)
+    return this.diskWatch.tick(this.#stores.oldest, this.#commitWatch.commitTicks)
   }
 
   /**

@@ -27,7 +27,7 @@ export interface NodeReport {
   readonly hasBucket?: boolean
   /** The disk of the node is full. Missing: it is not. */
   readonly full?: boolean
-  /** The node has much to catch up on (group/catch-up.ts). Missing: it has not. */
+  /** The node has much to catch up on, or a slow disk (group/catch-up.ts). Missing: it has not. */
   readonly behind?: boolean
   /** Missing: it may hold partitions. */
   readonly role?: 'edge'

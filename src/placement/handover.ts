@@ -46,7 +46,7 @@ export interface HandoverDeps {
   isUp(node: NodeIndex): boolean
   /** The disk of the node is full. */
   isFull(node: NodeIndex): boolean
-  /** The node has much to apply. All its groups share one store, so even one that has caught up would wait for that. */
+  /** The node has much to apply, or a slow disk. All its groups share one store, so even one that has caught up would wait for that. */
   isBehind(node: NodeIndex): boolean
   readonly writers: MainWriters
   readonly clock: Clock

@@ -17,6 +17,7 @@ test('a node reports what is new, also after a while in which nothing happened',
     isLeader: true,
     isQuiescent: true,
     isMuted: false,
+    diskWatch: {},
     log: { conf: null },
     status: () => ({ id: 1, term: 2, config, commit, progress: {}, confPending: false }),
   }
@@ -102,7 +103,14 @@ test.each<[string, number[], number[], ConfStep['kind'], number, boolean]>([
 test('a removal is judged by what the groups of this node are now, not at its last report', () => {
   const time = new VirtualTime()
   const status = { id: 1, term: 2, config: conf([1], [2]), progress: {}, confPending: false }
-  const meta = { id: 0, isLeader: true, isQuiescent: true, log: {}, status: () => status }
+  const meta = {
+    id: 0,
+    isLeader: true,
+    isQuiescent: true,
+    log: {},
+    diskWatch: {},
+    status: () => status,
+  }
   let judgedBy = (): ReadonlyMap<number, NodeReport> => new Map()
   const deps = {
     self: 1,
