@@ -11,7 +11,7 @@ import { HttpSender } from './http-sender.ts'
 import { secretsOf } from './settings.ts'
 import type { HookSettings } from './settings.ts'
 import { signedHeaders } from './signature.ts'
-import { UserPlaces } from './user-places.ts'
+import { FairPlaces } from '../edge/fair-places.ts'
 
 /** Messages that a node asks about at the same time, and how many of them may be of one user. Others wait. */
 const atOnce = 256
@@ -35,7 +35,7 @@ export class BeforeHook {
   readonly #timers: Timers
   readonly #logger: Logger
   readonly #sender = new HttpSender({ allowsPrivate: true, perHost: atOnce, inAll: atOnce })
-  readonly #places: UserPlaces
+  readonly #places: FairPlaces
   readonly #failed: Counter
   readonly #unasked: Counter
   #asked = 0
@@ -53,8 +53,8 @@ export class BeforeHook {
     this.#clock = deps.clock
     this.#timers = deps.timers
     this.#logger = deps.logger
-    this.#places = new UserPlaces(
-      { inAll: atOnce, perUser },
+    this.#places = new FairPlaces(
+      { inAll: atOnce, forOne: perUser },
       deps.metrics.gauge('hooks_questions_waiting', 'Messages that wait for a place at the hook'),
     )
     this.#unasked = deps.metrics.counter(

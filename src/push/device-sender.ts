@@ -4,7 +4,7 @@ import { asError } from '../errors.ts'
 import { PrivateAddress } from '../hooks/http-sender.ts'
 import { maxRetryAfterMs, Pacer } from '../hooks/pacer.ts'
 import type { Try } from '../hooks/pacer.ts'
-import { UserPlaces } from '../hooks/user-places.ts'
+import { FairPlaces } from '../edge/fair-places.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Errand } from '../partition/receiver.ts'
 import type { Cancel, Clock, Counter, Logger, Metrics, Random, Timers } from '../ports.ts'
@@ -91,9 +91,9 @@ export interface DeviceSenderDeps {
 export class DeviceSender {
   readonly #deps: DeviceSenderDeps
   readonly #pacers = lruCache<string, Pacer>(maxServers)
-  readonly #places: UserPlaces
+  readonly #places: FairPlaces
   /** Who is next to take places, by user, server and kind of try. */
-  readonly #turns = new Map<string, UserPlaces>()
+  readonly #turns = new Map<string, FairPlaces>()
   /** By device. New notices for them count as retries. */
   readonly #failing = lruCache<string, Failing>(maxFailing)
   /** The latest notice on its way, by user, device and topic. */
@@ -112,7 +112,7 @@ export class DeviceSender {
   constructor(deps: DeviceSenderDeps) {
     this.#deps = deps
     const { metrics } = deps
-    this.#places = new UserPlaces(
+    this.#places = new FairPlaces(
       anyServerAttempts,
       metrics.gauge('push_attempts_waiting', 'Notices by Web Push that wait for a connection'),
     )
@@ -278,7 +278,7 @@ export class DeviceSender {
     enterServer: () => Promise<boolean>,
   ): Promise<boolean> {
     const key = `${uid} ${kind} ${way.serverOf(device)}`
-    const turn = this.#turns.get(key) ?? new UserPlaces({ inAll: 1, perUser: Infinity })
+    const turn = this.#turns.get(key) ?? new FairPlaces({ inAll: 1, forOne: Infinity })
     this.#turns.set(key, turn)
     if (!turn.enterNow(uid) && !(await turn.enter(uid, stop.signal))) return false
     try {

@@ -12,7 +12,7 @@ export type Sent =
   | { readonly kind: 'refused'; readonly why: string }
 
 /** Attempts at the same time at servers that users name. Others wait, and their time does not run. */
-export const anyServerAttempts = { inAll: 256, perUser: 16 } as const
+export const anyServerAttempts = { inAll: 256, forOne: 16 } as const
 
 /** A way by which notices reach devices. */
 export interface PushWay {
