@@ -30,9 +30,14 @@ export class FairPlaces {
     return this.#waiting
   }
 
+  /** True if `who` may have another place now. */
+  admits(who: string): boolean {
+    return this.#shares.admits(who, Math.min(this.#free, this.#forOne - 1))
+  }
+
   /** Takes a place if `who` may have one now. Call `leave` when the request has ended. */
   enterNow(who: string): boolean {
-    if (!this.#shares.admits(who, Math.min(this.#free, this.#forOne - 1))) return false
+    if (!this.admits(who)) return false
     this.#shares.take(who)
     this.#free--
     return true

@@ -12,6 +12,8 @@ const maxLargeReads = 16
 const blocksOfLargeRead = 4
 /** What is fetched from another node at once: as much as a reader of this disk holds (copy-reader.ts). */
 const readsPerPart = 3
+/** The memory of a download without large reads. */
+export const smallReadBytes = readsPerPart * blockBytes
 
 export interface ClusterReadsDeps {
   readonly self: NodeIndex

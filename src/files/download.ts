@@ -11,6 +11,7 @@ import { isRefusal } from '../session/refusal.ts'
 import type { FileContent } from '../session/sent-file.ts'
 import { isFound } from './cluster-store.ts'
 import { isShownInline } from './content-type.ts'
+import { blockBytes } from './copy-format.ts'
 import { answerError } from './file-answer.ts'
 import { aboutFile } from './file-store.ts'
 import type { FileStore } from './file-store.ts'
@@ -143,7 +144,10 @@ export class Downloads {
       for await (const chunk of this.#deps.store.read(file, facts, from, to)) {
         if (!response.headersSent) begin()
         this.#bytes.add(chunk.length)
-        await Promise.all([written(response, chunk), call.pays(chunk.length * work.fileByteOut)])
+        await Promise.all([
+          writtenInBlocks(response, chunk),
+          call.pays(chunk.length * work.fileByteOut),
+        ])
         if (response.destroyed) return
       }
       response.end()
@@ -199,6 +203,13 @@ function partOf({ request }: HttpCall, { size }: FileFacts, etag: string): Part 
   const only =
     ranges === -2 || ranges.type !== 'bytes' || ranges.length !== 1 ? undefined : ranges[0]
   return only === undefined ? whole : { from: only.start, to: only.end + 1, isRange: true }
+}
+
+/** The node sees only whole writes end. With larger ones a slow client would look like one that takes nothing. */
+async function writtenInBlocks(response: HttpCall['response'], chunk: Uint8Array): Promise<void> {
+  for (let at = 0; at < chunk.length && !response.destroyed; at += blockBytes) {
+    await written(response, chunk.subarray(at, at + blockBytes))
+  }
 }
 
 /** Resolves when the kernel has the chunk, so that its memory is free, or when the client has gone. */

@@ -11,6 +11,7 @@ import type { ClientFiles } from '../session/sent-file.ts'
 import type { Store } from '../store/store.ts'
 import type { PeerMessage } from '../wire/peer-frames.ts'
 import { peerKinds } from '../wire/peer-kinds.ts'
+import { smallReadBytes } from './cluster-reads.ts'
 import { ClusterStore } from './cluster-store.ts'
 import type { ClusterStoreDeps } from './cluster-store.ts'
 import type { Copies } from './copies.ts'
@@ -107,7 +108,10 @@ export class Files implements ClientFiles {
     })
     this.routes = [
       route('/v0/file/u/', ['POST', 'PUT'], (call) => this.uploads.take(call)),
-      route('/v0/file/s/', ['GET', 'HEAD'], (call) => this.downloads.serve(call)),
+      {
+        ...route('/v0/file/s/', ['GET', 'HEAD'], (call) => this.downloads.serve(call)),
+        downloadBytes: smallReadBytes,
+      },
     ]
   }
 

@@ -43,6 +43,11 @@ export interface HttpRoute {
    */
   readonly holdsFile?: boolean
   /**
+   * For a route that sends files: the memory that an answer holds until `handle` has resolved, bytes. The answers of the route
+   * may take a quarter of the heap's size together. Above: requests wait (download-places.ts).
+   */
+  readonly downloadBytes?: number
+  /**
    * Answers now or later. If it throws, that is a bug here, and the client gets 500. Body and
    * response may take as long as bytes flow. The handler limits the size of the body. An early
    * answer reaches the client: the rest of the body is read and dropped.

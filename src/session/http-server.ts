@@ -20,6 +20,7 @@ import type { FormFields } from './http-who.ts'
 import type { Person } from './check-secret.ts'
 import type { Refusal } from './refusal.ts'
 import { AddressGate } from './address-gate.ts'
+import { DownloadPlaces } from './download-places.ts'
 import type { Entrance } from './entrance.ts'
 import { apiKeyOf, isValidApiKey } from './api-key.ts'
 import { httpPayer, meterHttp } from './read-meter.ts'
@@ -91,7 +92,7 @@ export class HttpServer {
     const { options } = deps
     this.#deps = deps
     this.#gate = new AddressGate(options.upgradesPerAddress, 1, deps.limits('connections'))
-    this.#routes = new HttpRoutes(deps.routes)
+    this.#routes = new HttpRoutes(deps.routes.map((route) => withPlaces(route, deps)))
     this.#server = serverFor(options, deps.certificate)
     this.#server.timeout = options.stallMs
     const serve = inTurn(
@@ -358,4 +359,11 @@ function websocketOptions(options: SessionOptions): ServerOptions<typeof ClientS
     handleProtocols: chooseSubprotocol,
   }
   return known
+}
+
+/** Each route has places of its own, so that a bucket that hangs does not hold up the chat page. */
+function withPlaces(route: HttpRoute, deps: HttpServerDeps): HttpRoute {
+  if (route.downloadBytes === undefined) return route
+  const places = new DownloadPlaces((2 * deps.options.allQueuesBytes) / route.downloadBytes, deps)
+  return { ...route, handle: (call) => places.run(call, () => route.handle(call)) }
 }

@@ -8,6 +8,7 @@ interface MemoryMetrics {
   readonly untakenBytes: Gauge
   readonly unfinishedBytes: Gauge
   readonly hoarders: Counter
+  readonly delayedDownloads: Counter
 }
 
 /** The metrics of a node's client address. */
@@ -136,6 +137,10 @@ function memoryMetrics(from: Metrics): MemoryMetrics {
     hoarders: from.counter(
       'session_hoarders_total',
       'Connections cut because what they had sent, or had not taken, took too much memory.',
+    ),
+    delayedDownloads: from.counter(
+      'session_downloads_delayed_total',
+      'Downloads that had to wait, because others held the memory for them.',
     ),
     untakenBytes: from.gauge(
       'session_untaken_bytes',

@@ -6,6 +6,8 @@ import type { HttpCall, HttpRoute } from '../session/http-route.ts'
 
 /** Files whose address carries their version never change. Seconds. */
 const yearS = 365 * 24 * 3_600
+/** A file is read in pieces of 64 KiB. One waits for the client, and one is read ahead. */
+const downloadBytes = 128 * 1024
 
 export interface WebAppDeps {
   /** The files that `web/collect.mjs` has collected. */
@@ -54,6 +56,7 @@ export function webAppRoutes(deps: WebAppDeps): HttpRoute[] {
       methods,
       needsKey: false,
       holdsFile: true,
+      downloadBytes,
       handle: (call) => servePage(call, (files ??= fileServer(deps.folder)), deps),
     },
     {

@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest'
+import type { ServerResponse } from 'node:http'
+import { expect, onTestFinished, test } from 'vitest'
+import { patienceMs } from '../../src/session/download-places.ts'
 import type { HttpCall } from '../../src/session/http-route.ts'
+import { VirtualTime } from '../peer/virtual-time.ts'
 import { eventually, TestEdge } from './edge-fixture.ts'
 import { RawClient, upgradeRequest } from './raw-client.ts'
 
@@ -62,4 +65,78 @@ test('files that requests hold open count with the connections', async () => {
   get(3)
   await eventually(() => ends.length === 3)
   for (const client of clients) client.close()
+})
+
+/** More than the kernel takes for a client that does not read. */
+const endless = Buffer.alloc(30_000_000)
+
+/** A node with memory for four downloads. Their clients read nothing. */
+async function downloads() {
+  const time = new VirtualTime()
+  const begun = new Map<string, ServerResponse>()
+  const handle = ({ path, response }: HttpCall) =>
+    new Promise<void>((ended) => {
+      begun.set(path.slice(1), response.on('close', ended))
+      if (!path.includes('unread')) response.write(endless)
+    })
+  const routes = [{ path: '/', methods: ['GET'], needsKey: false, downloadBytes: 500, handle }]
+  const options = { allQueuesBytes: 1_000, trustedProxies: ['127.0.0.1'] }
+  const edge = new TestEdge(options, { routes, time })
+  const { port } = await edge.edge.listen('127.0.0.1', 0)
+  onTestFinished(() => edge.edge.close())
+  const delayed = (): number => edge.counts.get('session_downloads_delayed_total') ?? 0
+  /** Resolves when it has begun, or waits. */
+  const get = async (name: string, from: number): Promise<RawClient> => {
+    const [client, before] = [await RawClient.open(port), delayed()]
+    onTestFinished(() => client.close())
+    const request = `GET /${name} HTTP/1.1\r\nHost: x\r\nX-Forwarded-For: 192.0.2.${from}\r\n\r\n`
+    client.socket.pause().write(request)
+    await eventually(() => begun.has(name) || delayed() > before)
+    return client
+  }
+  const cut = (): string[] => [...begun].filter(([, it]) => it.destroyed).map(([name]) => name)
+  return { time, begun, get, cut }
+}
+
+test('downloads wait for memory, and one address does not get all of it', async () => {
+  const { begun, get } = await downloads()
+  const first = await get('a1', 1)
+  for (const name of ['a2', 'a3', 'a4']) await get(name, 1)
+  await get('b1', 2)
+  await get('c1', 3)
+  expect([...begun.keys()]).toEqual(['a1', 'a2', 'a3', 'b1'])
+  first.close()
+  await eventually(() => begun.size === 5)
+  expect([...begun.keys()].at(-1)).toBe('c1')
+})
+
+test('while others wait, a download is cut if its client takes nothing', async () => {
+  const { time, begun, get, cut } = await downloads()
+  await get('stalled', 1)
+  await get('unread-by-the-node', 2)
+  const reader = await get('read', 3)
+  await get('stalled-too', 4)
+  time.advance(3 * patienceMs)
+  expect(cut()).toEqual([])
+  await get('late', 5)
+  reader.socket.removeAllListeners('data').resume()
+  await eventually(() => begun.get('read')!.writableLength === 0)
+  reader.socket.pause()
+  begun.get('read')!.write(endless)
+  time.advance(patienceMs)
+  expect(cut()).toEqual(['stalled', 'stalled-too'])
+  await eventually(() => begun.has('late'))
+})
+
+test('a download whose client has gone while it waited is not begun', async () => {
+  const { time, begun, get } = await downloads()
+  for (const from of [1, 2, 3, 4]) await get(`early${from}`, from)
+  const timers = time.waiting
+  const gone = await get('gone', 5)
+  gone.close()
+  await eventually(() => time.waiting === timers)
+  begun.get('early1')!.destroy()
+  await get('next', 6)
+  await eventually(() => begun.has('next'))
+  expect(begun.has('gone')).toBe(false)
 })
