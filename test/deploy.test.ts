@@ -15,6 +15,7 @@ import { parseAllDocuments } from 'yaml'
 import { parseClusterFile } from '../src/config/cluster-file.ts'
 import { noOverrides, resolveCluster } from '../src/config/config.ts'
 import { manyIndexes } from '../src/cli/cluster/few-indexes.ts'
+import { fullHeapShare } from '../src/cli/cluster/full-heaps.ts'
 import { exitCodes } from '../src/cli/exit-codes.ts'
 import { keepAliveMs } from '../src/session/http-server.ts'
 import { root } from './tidy-scan.ts'
@@ -173,6 +174,11 @@ test.runIf(existsSync(promtool))('the alerts fire when they should, and only the
 test('the alert and doctor warn of node indexes above the same number', () => {
   const alert = /flotilla_meta_node_indexes_used\) > (\d+)$/m.exec(read('prometheus/alerts.yml'))
   expect(Number(alert?.[1])).toBe(manyIndexes)
+})
+
+test('the alert and doctor warn of a heap above the same share', () => {
+  const alert = /flotilla_heap_limit_bytes > ([\d.]+)$/m.exec(read('prometheus/alerts.yml'))
+  expect(Number(alert?.[1])).toBe(fullHeapShare)
 })
 
 test('the service may write to the place of backups that the first page names', () => {

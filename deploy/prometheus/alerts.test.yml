@@ -155,3 +155,19 @@ tests:
             exp_annotations:
               summary: n1 has found damaged parts in the place of the backups
               cure: It has written them again if the cluster still has their content. Check that disk or bucket, and the backups with `flotilla backup verify`.
+  - interval: 1m
+    name: one heap stays nearly full, and another is so only for a moment
+    input_series:
+      - { series: 'flotilla_heap_live_bytes{node="n1"}', values: 300 800+0x9 }
+      - { series: 'flotilla_heap_limit_bytes{node="n1"}', values: 1000+0x10 }
+      - { series: 'flotilla_heap_live_bytes{node="n2"}', values: 300 900 900 300+0x3 900+0x3 }
+      - { series: 'flotilla_heap_limit_bytes{node="n2"}', values: 1000+0x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: FlotillaHeapNearlyFull }
+      - eval_time: 8m
+        alertname: FlotillaHeapNearlyFull
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1 }
+            exp_annotations:
+              summary: The heap of n1 stays 80% full; when it is full, the node ends
+              cure: Restart it with more memory, and half of that as heap (NODE_OPTIONS=--max-old-space-size=MEGABYTES), or add nodes. See "Limits of the machine" in docs/operating/running.md.

@@ -31,6 +31,8 @@ export interface Vitals extends Readiness {
   /** Counter: CPU time of the process, ms. */
   readonly cpuMs: number
   readonly memoryBytes: number
+  /** As in heap-watch.ts. Nodes up to 0.3.25 do not say it. */
+  readonly heap?: { readonly liveBytes: number; readonly limitBytes: number }
   /** Of the disk with the data folder. */
   readonly diskFreeBytes: number
   readonly clockAheadMs: number

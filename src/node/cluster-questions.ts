@@ -131,6 +131,10 @@ export class ClusterQuestions {
       syncs: metrics.distribution('disk_sync_seconds'),
       cpuMs: Math.round((user + system) / 1_000),
       memoryBytes: memoryBytes(),
+      heap: {
+        liveBytes: metrics.value('heap_live_bytes'),
+        limitBytes: metrics.value('heap_limit_bytes'),
+      },
       diskFreeBytes: metrics.value('disk_free_bytes'),
       clockAheadMs: metrics.value('clock_ahead_seconds') * 1_000,
       clockLeapMs: metrics.value('clock_leap_seconds') * 1_000,

@@ -14,6 +14,7 @@ import { IdleMemory, processCpuMs, shrinker, tuneHeap } from './idle-memory.ts'
 import { openLog } from './log.ts'
 import { divideMachine, machineWarnings, readMachine } from '../config/machine-limits.ts'
 import type { NodeShares } from '../config/machine-limits.ts'
+import { watchHeap } from '../admin/heap-watch.ts'
 import { MetricRegistry } from '../admin/metrics.ts'
 import { changedOptions, shownOptions } from '../config/options.ts'
 import type { RunningNode, StartNode } from './running-node.ts'
@@ -30,7 +31,7 @@ import { openSpanSource, PublishSpans } from './publish-spans.ts'
 import { checkSettingsFiles } from './settings-files.ts'
 import { realClock, realSystem } from './system.ts'
 import type { RealSystem } from './system.ts'
-import type { Logger } from '../ports.ts'
+import type { Cancel, Logger } from '../ports.ts'
 import { packageFolder, packageVersion } from './version.ts'
 
 /** How long a node without much data may take until it is ready, ms, and how often that is looked at. */
@@ -73,6 +74,7 @@ export class NodeRun {
   #node: RunningNode | undefined
   #spans: PublishSpans | null = null
   #memory: IdleMemory | undefined
+  #watchingHeap: Cancel | undefined
   #beside: DataNodeBeside | undefined
   /** As the data node of this edge has said. */
   #transfersMs: number | undefined
@@ -193,6 +195,7 @@ export class NodeRun {
           this.#isClosed = true
           this.#space?.close() // from here on no write waits for space
           this.#memory?.close()
+          this.#watchingHeap?.()
           await this.#node?.close()
           await this.#sendLastSpans()
         },
@@ -247,6 +250,7 @@ export class NodeRun {
     takeDataFormat(data)
     const machine = readMachine()
     for (const warning of machineWarnings(data, machine)) this.#log.warn({}, warning)
+    this.#watchingHeap = watchHeap(this.#metrics, machine.heapBytes)
     const hasApi = this.config.self.api !== undefined
     this.#shares = divideMachine(machine, this.config.options['log-memory-bytes'], hasApi)
   }

@@ -11,6 +11,7 @@ import type { ClientPort, Examined, Facts, Found, Said } from './examined.ts'
 import { fewIndexes } from './few-indexes.ts'
 import { finding } from './finding.ts'
 import type { Finding } from './finding.ts'
+import { fullHeaps } from './full-heaps.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
 import { fewCopies, lackedFiles, lowFactor, moreNodes } from './too-few-copies.ts'
 import { ignoredZones, zoneRisks, zonesOf } from './zones.ts'
@@ -103,6 +104,7 @@ function upkeep(found: readonly Found[], heard: readonly Facts[], now: number): 
       good: 'enough is free',
       cure: 'make space before the node takes nothing more: docs/operating/full-disk.md',
     }),
+    ...fullHeaps(heard),
     finding('damage', 'bad', found, ({ status }) => status.damage ?? '', {
       good: 'no node goes on with a store that it has found damaged',
       cure: 'check the disk, and restore a backup that had ended before that time: docs/operating/running.md',

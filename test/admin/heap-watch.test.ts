@@ -1,0 +1,20 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { expect, onTestFinished, test } from 'vitest'
+import { watchHeap } from '../../src/admin/heap-watch.ts'
+import { countingMetrics } from '../session/edge-fixture.ts'
+
+test('the gauge of the heap follows what is alive', async () => {
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc') as () => void
+  const values = new Map<string, number>()
+  onTestFinished(watchHeap(countingMetrics(values), 1_000))
+  const liveMb = (): number => (collect(), (values.get('heap_live_bytes') ?? 0) / 1e6)
+  const patient = { timeout: 10_000 }
+  const held = [Array<number>(10_000_000).fill(0.5)]
+  await expect.poll(liveMb, patient).toBeGreaterThan(80)
+  const full = liveMb()
+  held.pop()
+  await expect.poll(liveMb, patient).toBeLessThan(full - 60)
+  expect(values.get('heap_limit_bytes')).toBe(1_000)
+})
