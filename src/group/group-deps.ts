@@ -5,12 +5,14 @@ import type { Message } from '../raft/message.ts'
 import type { Log } from '../store/log.ts'
 import type { Group } from './group.ts'
 import type { SnapshotSource } from './snapshot-source.ts'
+import type { Unstored } from './unstored.ts'
 
 /** What a group needs of its host. */
 export interface GroupDeps {
   readonly node: RaftId
   readonly log: Log
   readonly clock: Clock
+  readonly unstored: Unstored
   readonly logger: Logger
   readonly snapshots: Pick<SnapshotSource, 'make' | 'send' | 'chunksSent'>
   /** The group has been refilled after a loss, and votes again. */

@@ -28,6 +28,7 @@ import { SnapshotSink } from './snapshot-sink.ts'
 import { SnapshotSource } from './snapshot-source.ts'
 import { SpareAppends } from './spare-appends.ts'
 import type { StateMachine } from './state-machine.ts'
+import { Unstored } from './unstored.ts'
 import { TickPace } from './tick-pace.ts'
 import { Ticker } from './ticker.ts'
 
@@ -361,6 +362,7 @@ export class GroupHost {
       node,
       log,
       clock,
+      unstored: new Unstored(this.#options.maxUnstoredBytes),
       logger,
       snapshots: this.#source,
       refilled: (id) => this.#refilled(id),

@@ -26,6 +26,8 @@ export interface GroupOptions {
   readonly maxApplyingBytes: number
   /** Bytes of proposals of one group that are not committed. Above: `uncommitted-full`. */
   readonly maxUncommittedBytes: number
+  /** Bytes of entries of all groups that wait for the log. Above: followers drop further ones, which their leaders send again. */
+  readonly maxUnstoredBytes: number
   /**
    * Bytes of snapshots that this node sends per second, to all others together. Above: the streams
    * wait.
@@ -49,5 +51,6 @@ export const defaultGroupOptions: GroupOptions = {
   maxApplyingBytes: 32 * mebibyte,
   // A partition stops by itself at limits.maxUncommittedBytes, which it may exceed by one entry.
   maxUncommittedBytes: 64 * mebibyte,
+  maxUnstoredBytes: 32 * mebibyte,
   snapshotBytesPerSecond: 64 * mebibyte,
 }

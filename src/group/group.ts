@@ -237,7 +237,7 @@ export class Group {
   receive(m: Message): void {
     if (this.isMuted && wakesOrVotes(m)) return
     if (m.kind === 'append' && m.index <= this.#log.lastIndex()) this.leaderCommit = m.commit
-    this.#raft.step(m)
+    this.#raft.step(this.#stores.admitted(m))
     this.#deps.dirty(this, confirmsRead(m))
   }
 

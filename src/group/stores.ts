@@ -1,6 +1,7 @@
 import { assert, sometimes } from '../assert.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { Index, Term } from '../raft/entry.ts'
+import { payloadBytes } from '../raft/log.ts'
 import type { Message } from '../raft/message.ts'
 import type { Ready } from '../raft/ready.ts'
 import type { Step } from '../store/log.ts'
@@ -69,6 +70,11 @@ export class Stores {
     return this.#waiting[0]
   }
 
+  /** A group that does not wait for the log takes all of `m`: it would answer at once, and be sent the same again and again. */
+  admitted(m: Message): Message {
+    return this.#waiting.length === 0 ? m : this.#deps.unstored.admitted(m)
+  }
+
   /** Stores a ready. Returns the messages that wait for nothing and can be sent now. */
   put(rd: Ready): readonly Message[] {
     const { hardState, entries, snapshot, mustSync, afterStore, term } = rd
@@ -80,7 +86,9 @@ export class Stores {
     const step: Step = { hardState, entries, snapshot: meta, conf: null }
     if (mustSync) {
       this.#waiting.push([...afterStore])
-      log.append(this.#id, step, true, () => deps.guard(() => this.#stored(term)))
+      const bytes = payloadBytes(entries)
+      deps.unstored.bytes += bytes
+      log.append(this.#id, step, true, () => deps.guard(() => this.#stored(term, bytes)))
     } else if (hardState !== null) log.append(this.#id, step, false, nothing)
     if (this.#mute === 'muted') this.#considerVoting()
     if (mustSync) return noMessages
@@ -109,7 +117,8 @@ export class Stores {
   }
 
   /** Stores end in their order (STORE-1), so this is the oldest one (GROUP-1). */
-  #stored(term: Term): void {
+  #stored(term: Term, bytes: number): void {
+    this.#deps.unstored.bytes -= bytes
     const messages = this.#waiting.shift()
     assert(messages !== undefined, 'GROUP-1', { group: this.#id })
     this.#term = term

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
+import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
 import { FaultyDisk } from '../store/faulty-disk.ts'
 import { Cluster } from './cluster.ts'
@@ -127,5 +128,31 @@ test('a node that waits for a follower keeps the entries of other groups, too, a
     expect([1, 2].map((id) => log.group(id).isFromStart)).toEqual([true, true])
     expect(log.stats().memoryBytes).toBe(0)
   }
+  cluster.stop()
+})
+
+test('a follower whose disk hangs keeps a bounded part of what its groups are sent, and gets the rest later', async () => {
+  const groups = [1, 2, 3]
+  const cluster = await Cluster.start({ groups, group: { maxUnstoredBytes: 50_000 } })
+  for (const id of groups) {
+    cluster.group((await cluster.elected(id)).id, id).transferLeader(1)
+    await cluster.time.until(() => cluster.leader(id)?.id === 1, `node 1 leads group ${id}`)
+    await cluster.write('first', id)
+  }
+  const log = cluster.node(3).log as MemoryLog
+  log.stall(true)
+  for (let n = 0; n < 60; n++) {
+    const group = cluster.group(1, 1 + (n % 3))
+    group.propose(Buffer.alloc(10_000, 'x'), group.term)
+    await cluster.time.advance(40)
+  }
+  const stored = (node: number) =>
+    Promise.all(groups.map((id) => cluster.machine(node, id).texts()))
+  expect((await stored(1)).flat()).toHaveLength(63)
+  expect(log.stats().memoryBytes).toBeLessThan(100_000)
+  log.stall(false)
+  await cluster.time.advance(1_000)
+  expect(await stored(3)).toEqual(await stored(1))
+  expect(cluster.fatal).toEqual([])
   cluster.stop()
 })
