@@ -2,7 +2,9 @@ import type { GroupId } from '../ids/group-id.ts'
 import type { Clock } from '../ports.ts'
 import { none } from '../raft/entry.ts'
 import type { RaftId } from '../raft/entry.ts'
+import type { Store } from '../store/store.ts'
 import type { Group } from './group.ts'
+import type { GroupOptions } from './group-options.ts'
 
 /** Committed entries of all groups that are on their way to one node, bytes. Above: they wait for its answers. */
 const maxBytes = 2 * 1024 * 1024
@@ -12,6 +14,8 @@ const minBytes = 16 * 1024
 const periodMs = 250
 /** A node that lacks more committed entries in all its groups together is behind. A busy store lags by half as many. */
 const maxLagEntries = 4_096
+/** What each group may be applying while the store is behind, bytes. It is enough for all but the busiest. */
+const minApplyingBytes = 256 * 1024
 
 /** The groups that have asked about one node. */
 interface Askers {
@@ -54,4 +58,13 @@ export function isBehind(groups: Iterable<Group>): boolean {
     if (group.lead !== none) lag += Math.max(0, group.leaderCommit - group.appliedIndex)
   }
   return lag > maxLagEntries
+}
+
+/**
+ * Bytes of committed entries that one group may be applying now. A log takes entries faster than a store that merges its tables, and
+ * with a full window for each group a node that catches up would hold gigabytes. What is not handed out waits on the disk.
+ */
+export function applyWindow(store: Store, { maxApplyingBytes }: GroupOptions): number {
+  const isSlow = (store.waitingBytes ?? 0) >= maxApplyingBytes
+  return isSlow ? Math.min(minApplyingBytes, maxApplyingBytes) : maxApplyingBytes
 }

@@ -8,18 +8,17 @@ import type { NodeHeartbeat } from '../wire/node-heartbeat.ts'
 import type { Log } from '../store/log.ts'
 import type { Store } from '../store/store.ts'
 import { Beats } from './beats.ts'
-import { CatchUpWindow } from './catch-up.ts'
+import { applyWindow, CatchUpWindow } from './catch-up.ts'
 import { Compaction } from './compaction.ts'
 import { Group } from './group.ts'
 import type { GroupDeps } from './group-deps.ts'
 import { groupStatusOf } from './group-status.ts'
 import type { GroupStatus } from './group-status.ts'
-import type { GroupOptions } from './group-options.ts'
 import type { HostMeters } from './host-meters.ts'
 import { countGroups, hostMeters, noteEvent } from './host-meters.ts'
 import { isBehindFence, stopNode } from './lost-tail.ts'
 import { GroupLeaving, checkFits, prepareLog } from './opening.ts'
-import { defaultGroupOptions } from './group-options.ts'
+import { defaultGroupOptions, type GroupOptions } from './group-options.ts'
 import { isNoLinkMessage, unlessOutdated } from './message-rules.ts'
 import type { PeerPort } from './peer-port.ts'
 import type { BulkChunks, BulkPort } from '../peer/bulk-port.ts'
@@ -153,6 +152,7 @@ export class GroupHost {
       promptCommit,
       random: this.#deps.random,
       catchUpBytes: (follower) => this.#catchUp.share(id, follower),
+      applyWindowBytes: () => applyWindow(this.#deps.store, this.#options),
       trace: (event) => noteEvent(id, event, this.#meters, this.#deps.logger),
     })
     this.#groups.set(id, group)

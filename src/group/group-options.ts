@@ -21,7 +21,7 @@ export interface GroupOptions {
   readonly maxCommittedSizePerReady: number
   /**
    * Bytes that a machine has got and not applied yet. Above: it gets no more until it has applied
-   * some.
+   * some. While as much waits for the store, from whichever groups, each gets far less (catch-up.ts).
    */
   readonly maxApplyingBytes: number
   /** Bytes of proposals of one group that are not committed. Above: `uncommitted-full`. */

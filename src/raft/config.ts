@@ -32,6 +32,8 @@ export interface RaftConfig {
    * handed out.
    */
   readonly maxApplyingBytes: number
+  /** In place of that. It is asked for each time, so that a host can lower it while it has much to apply in other groups. Above 0. */
+  readonly applyWindowBytes?: () => number
   /** Bytes of proposals that are not committed yet. Above: further proposals are refused. */
   readonly maxUncommittedBytes: number
   /** Ask the others before raising the term (thesis 9.6). */

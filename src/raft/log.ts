@@ -23,6 +23,7 @@ export function payloadBytes(entries: readonly Entry[]): number {
 export interface LogLimits {
   readonly maxCommittedSizePerReady: number
   readonly maxApplyingBytes: number
+  readonly applyWindowBytes?: () => number
 }
 
 const noEntries: readonly Entry[] = []
@@ -196,15 +197,18 @@ export class RaftLog {
   /** True if there are committed entries that are on disk here and may be handed out. */
   get hasCommitted(): boolean {
     if (this.unstable.snapshot !== null) return false
-    if (this.applyingBytes >= this.#limits.maxApplyingBytes) return false
-    return this.applying < Math.min(this.committed, this.stable)
+    return this.applying < Math.min(this.committed, this.stable) && this.#roomToApply > 0
+  }
+
+  get #roomToApply(): number {
+    const { applyWindowBytes, maxApplyingBytes } = this.#limits
+    return (applyWindowBytes?.() ?? maxApplyingBytes) - this.applyingBytes
   }
 
   /** Hands out the next page to apply. Throws Unavailable if the disk must be read first. */
   takeCommitted(): readonly Entry[] {
     if (!this.hasCommitted) return noEntries
-    const { maxCommittedSizePerReady, maxApplyingBytes } = this.#limits
-    const room = Math.min(maxCommittedSizePerReady, maxApplyingBytes - this.applyingBytes)
+    const room = Math.min(this.#limits.maxCommittedSizePerReady, this.#roomToApply)
     const page = this.slice(this.applying + 1, Math.min(this.committed, this.stable) + 1, room)
     let bytes = 0
     for (const entry of page) bytes += entryBytes(entry)

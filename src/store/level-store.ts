@@ -125,8 +125,7 @@ export class LevelStore implements Store {
     this.#isDamaged.set(this.#damage === undefined ? 0 : 1)
     this.#doubtful = doubtful
     this.#free = options.space ?? unwatchedSpace
-    const lasting = new LastingLevel(db, this.#free)
-    this.#lasting = lasting
+    const lasting = (this.#lasting = new LastingLevel(db, this.#free))
     this.#queue = new WriteQueue(
       {
         batch: (writes) => this.#batch(writes),
@@ -252,6 +251,10 @@ export class LevelStore implements Store {
     if (this.#doubledBytes < maxDoubledBytes) return
     this.#doubledBytes = 0
     await this.#doubled.giveBack()
+  }
+
+  get waitingBytes(): number {
+    return this.#queue.waitingBytes
   }
 
   hurry(): void {

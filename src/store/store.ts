@@ -84,6 +84,8 @@ export interface Store {
   growLater?(later: LaterWrite, bytes: number): boolean
   /** Somebody waits for a write that may wait: begins it now. */
   hurry?(): void
+  /** Of writes that have not begun. Missing: none ever wait. */
+  readonly waitingBytes?: number
   /**
    * Removes a range, in order with the writes into it. Other writes and `sync` do not wait for it. A crash may leave a part
    * of it. It takes all messages of a topic, or none.

@@ -84,6 +84,10 @@ export class WriteQueue {
     )
   }
 
+  get waitingBytes(): number {
+    return this.#waitingBytes
+  }
+
   get broken(): boolean {
     return this.#error !== null
   }

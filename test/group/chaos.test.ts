@@ -21,7 +21,8 @@ async function run(seed: number): Promise<number> {
   const nodes = random.below(2) === 0 ? 3 : 5
   const compactEvery = [10, 40, 1000][random.below(3)] as number
   const syncMs = [0, 2, 15][random.below(3)] as number
-  const cluster = await Cluster.start({ nodes, groups, seed, syncMs, group: { compactEvery } })
+  const group = { compactEvery, maxUnstoredBytes: seed % 3 === 0 ? 1 : Infinity }
+  const cluster = await Cluster.start({ nodes, groups, seed, syncMs, group })
   const truth = new Truth()
   for (const node of cluster.nodes.values()) truth.watch(node)
   const ids = [...cluster.nodes.keys()]

@@ -156,3 +156,23 @@ test('a follower whose disk hangs keeps a bounded part of what its groups are se
   expect(cluster.fatal).toEqual([])
   cluster.stop()
 })
+
+test('while much waits for its store, a node hands little to each machine', async () => {
+  const cluster = await Cluster.start()
+  await cluster.write('first')
+  const { id: leader } = await cluster.elected()
+  const id = leader === 1 ? 2 : 1
+  const store = Object.assign(cluster.node(id).store, { waitingBytes: 32 * 2 ** 20 })
+  let go = (): void => {}
+  cluster.machine(id).slow = new Promise((resolve) => (go = resolve))
+  const [group, follower] = [cluster.group(leader), cluster.group(id)]
+  const before = follower.log.lastIndex()
+  for (let n = 0; n < 20; n++) group.propose(Buffer.alloc(100_000, 'x'), group.term)
+  await cluster.time.advance(500)
+  expect(follower.log.lastIndex() - before).toBe(20)
+  expect(follower.delivery.handedOut - before).toBe(3)
+  store.waitingBytes = 0
+  go()
+  await cluster.time.until(() => follower.appliedIndex === before + 20, 'it has applied all')
+  cluster.stop()
+})
