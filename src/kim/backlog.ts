@@ -33,30 +33,77 @@ export function wholeData({ json, value }: ParsedMessage): DataObject {
   return whole.data as DataObject
 }
 
-/** Counts the messages that wait until a client has its login, its index, or the name of the sender. */
-export class Backlog {
-  readonly #client: Pick<TranslatedClient, 'refuse'>
-  #count = 0
+/** The memory of all backlogs of a node. A message that waits for many clients counts once. */
+export class BacklogMemory {
+  readonly backlogs = new Set<Backlog>()
+  readonly #maxBytes: number
+  /** In how many backlogs each message is. */
+  readonly #uses = new Map<ParsedMessage, number>()
   #bytes = 0
 
-  constructor(client: Pick<TranslatedClient, 'refuse'>) {
+  /** Above `maxBytes` the client that holds most is closed. */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  count(message: ParsedMessage, more: 1 | -1): void {
+    const before = this.#uses.get(message) ?? 0
+    if (before + more === 0) this.#uses.delete(message)
+    else this.#uses.set(message, before + more)
+    if (before === 0 || before + more === 0) this.#bytes += more * message.weight
+  }
+
+  /** Many may hold the same messages, so one that is closed need not free any. */
+  makeRoom(): void {
+    if (this.#bytes <= this.#maxBytes) return
+    for (const backlog of [...this.backlogs].toSorted((a, b) => b.bytes - a.bytes)) {
+      if (this.#bytes <= this.#maxBytes) return
+      backlog.close()
+      queueMicrotask(() => backlog.overflow()) // not while a topic goes through its readers
+    }
+  }
+}
+
+/** Counts the messages that wait until a client has its login, its index, or the name of the sender. */
+export class Backlog {
+  bytes = 0
+  readonly #client: Pick<TranslatedClient, 'refuse'>
+  readonly #memory: BacklogMemory
+  readonly #messages = new Set<ParsedMessage>()
+
+  constructor(client: Pick<TranslatedClient, 'refuse'>, memory: BacklogMemory) {
     this.#client = client
+    this.#memory = memory
+    memory.backlogs.add(this)
   }
 
   /** The message begins to wait. Gives it back. */
   add(message: ParsedMessage): ParsedMessage {
-    this.#count++
-    this.#bytes += message.weight
-    if (this.#count > maxHeld || this.#bytes > maxHeldBytes) {
-      this.#client.refuse('too many messages', tryAgainLater)
-    }
+    if (!this.#memory.backlogs.has(this) || this.#messages.has(message)) return message
+    this.#messages.add(message)
+    this.bytes += message.weight
+    this.#memory.count(message, 1)
+    if (this.#messages.size > maxHeld || this.bytes > maxHeldBytes) this.overflow()
+    this.#memory.makeRoom()
     return message
   }
 
   /** It waits no longer. Gives it back. */
   remove(message: ParsedMessage): ParsedMessage {
-    this.#count--
-    this.#bytes -= message.weight
+    if (!this.#messages.delete(message)) return message
+    this.bytes -= message.weight
+    this.#memory.count(message, -1)
     return message
+  }
+
+  overflow(): void {
+    this.close()
+    this.#client.refuse('too many messages', tryAgainLater)
+  }
+
+  /** The client has gone. Nothing counts from now on. */
+  close(): void {
+    this.#memory.backlogs.delete(this)
+    for (const message of this.#messages) this.remove(message)
   }
 }

@@ -62,7 +62,7 @@ export class KimClient implements Translator {
   constructor(client: TranslatedClient, deps: KimClientDeps) {
     this.#client = client
     this.#deps = deps
-    this.#backlog = new Backlog(client)
+    this.#backlog = new Backlog(client, deps.backlogs)
     this.#pace = new ConversionPace(deps.timers)
     this.#echoes = new Echoes(deps.timers)
   }
@@ -339,6 +339,10 @@ export class KimClient implements Translator {
   /** The timer would keep the index and the messages that wait in memory. */
   closed(): void {
     this.#awaitingPage?.()
+    this.#backlog.close()
+    // The socket of a client that takes nothing stays for a while, and with it this object.
+    this.#early = []
+    this.#held &&= []
   }
 
   /** The client hears of a new group before it hears what is said there. */

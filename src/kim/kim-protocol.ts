@@ -1,5 +1,6 @@
 import type { ClientProtocol } from '../session/client-protocol.ts'
 import { KimAccounts } from './accounts.ts'
+import { BacklogMemory } from './backlog.ts'
 import { KimClient } from './kim-client.ts'
 import type { KimTokens } from './tokens.ts'
 
@@ -9,10 +10,18 @@ export interface KimOptions {
   readonly tokens: KimTokens
   /** The largest message of a client, bytes. */
   readonly maxMessageBytes: number
+  /** Memory for the messages that wait for all clients, bytes. Missing: any. */
+  readonly backlogBytes?: number
 }
 
 /** Lets clients of KIM connect (docs/kim.md). */
-export function kimProtocol({ listen, tokens, maxMessageBytes }: KimOptions): ClientProtocol {
+export function kimProtocol({
+  listen,
+  tokens,
+  maxMessageBytes,
+  backlogBytes = Infinity,
+}: KimOptions): ClientProtocol {
+  const backlogs = new BacklogMemory(backlogBytes)
   let accounts: KimAccounts | null = null
   return {
     name: 'kim',
@@ -28,6 +37,7 @@ export function kimProtocol({ listen, tokens, maxMessageBytes }: KimOptions): Cl
       return new KimClient(client, {
         ...services,
         accounts,
+        backlogs,
         tokens,
         maxPacketBytes: maxMessageBytes,
       })

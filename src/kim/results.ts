@@ -1,11 +1,13 @@
 import type { ProtocolServices } from '../session/client-protocol.ts'
 import type { KimAccounts } from './accounts.ts'
+import type { BacklogMemory } from './backlog.ts'
 import { bodies, encodeBody } from './bodies.ts'
 import { statuses } from './packets.ts'
 import type { KimTokens } from './tokens.ts'
 
 export interface KimClientDeps extends ProtocolServices {
   readonly accounts: KimAccounts
+  readonly backlogs: BacklogMemory
   readonly tokens: KimTokens
   /** The largest packet that is carried out, bytes. */
   readonly maxPacketBytes: number

@@ -241,6 +241,7 @@ function clientServerOf(
 /** Those that are told where to listen. The others cost nothing. */
 function protocolsOf({
   config: { options },
+  node,
   files,
 }: ClientSideDeps): (ClientProtocol | ConnectionProtocol)[] {
   const { 'max-message-size': maxMessageBytes, 'goim-trust-mids': trustsMids } = options
@@ -258,6 +259,7 @@ function protocolsOf({
             listen: kim,
             tokens: readKimTokens(options['kim-tokens']),
             maxMessageBytes,
+            backlogBytes: node.shares.sendQueueBytes,
           }),
         ]),
   ]

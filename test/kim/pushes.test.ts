@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { BacklogMemory } from '../../src/kim/backlog.ts'
 import { bodies, encodeBody } from '../../src/kim/bodies.ts'
 import { KimHistory } from '../../src/kim/history.ts'
 import { KimClient } from '../../src/kim/kim-client.ts'
@@ -15,7 +16,11 @@ const turn = (): Promise<void> => new Promise((go) => setImmediate(go))
 const never = (): Promise<never> => new Promise(() => {})
 
 /** A client that has logged in. It answers to the test, not to a session. */
-async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
+async function loggedIn(
+  time = new VirtualTime(),
+  nameOf = async () => 'tina',
+  backlogs = new BacklogMemory(Infinity),
+) {
   const [sent, closed] = [[] as Buffer[], [] as number[]]
   const answers: Buffer[] = []
   const lease = { isSure: true }
@@ -41,6 +46,7 @@ async function loggedIn(time = new VirtualTime(), nameOf = async () => 'tina') {
     clock: { now: () => Date.now() },
     tokens: { secret: kimSecret },
     maxPacketBytes: 1_024,
+    backlogs,
     vouching: { forLogin: async () => ({ token: 'T' }) },
     topics: {
       ask: (_name: string, { kind }: { kind: string }) => kind === 'list' && never(),
@@ -90,6 +96,25 @@ test('short ones with many values wait as text, so a burst of them closes nobody
   await eventually(() => (time.advance(0), members.every(({ sent }) => sent.length === 30)))
   expect(members[0]!.sent[29]!.includes(JSON.stringify(content))).toBe(true)
   expect(members[1]!.sent[29]).toBe(members[0]!.sent[29])
+})
+
+test('nor do those of many clients together: who holds most is closed', async () => {
+  const backlogs = new BacklogMemory(10 * long.length)
+  const clients = await Promise.all([0, 1, 2, 3].map(() => loggedIn(undefined, never, backlogs)))
+  const tell = async (count: number, ...who: number[]): Promise<number[][]> => {
+    for (let seq = 1; seq <= count; seq++) {
+      const message = messageOf(++last, long)
+      for (const n of who) clients[n]!.kim.said(message)
+    }
+    await turn()
+    return clients.map(({ closed }) => closed)
+  }
+  let last = 0
+  await tell(9, 3)
+  clients[3]!.kim.closed()
+  expect(await tell(4, 0, 1, 2)).toEqual([[], [], [], []])
+  expect(await tell(5, 1)).toEqual([[], [], [], []])
+  expect(await tell(1, 2)).toEqual([[], [1013], [], []])
 })
 
 test('messages that have left do not count', async () => {

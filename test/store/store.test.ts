@@ -242,8 +242,10 @@ describe('WriteQueue', () => {
     await store.write([row(1, 0), ...rows].map((key) => ({ key, value: key })))
     const cleared = store.deleteRange(groupRange(2)).then(() => 'cleared')
     const written = store.write([{ key: row(3, 0), value: row(3, 0) }]).then(() => 'written')
+    expect(store.waitingBytes).toBe(8)
     expect(await Promise.race([cleared, written])).toBe('written')
     await cleared
+    expect(store.waitingBytes).toBe(0)
     const left = await store.range({ gte: row(1, 0), lt: row(4, 0) })
     expect(left.map(([key]) => key[1])).toEqual([1, 3])
     await store.close()
