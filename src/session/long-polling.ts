@@ -194,8 +194,17 @@ export class LongPolling {
       if (isMissed) void this.#ask({ sid, message: null, missed: answer })
     }
     if (response.destroyed) return giveBack()
+    if (Buffer.isBuffer(answer)) this.#countUntilTaken(sid, response, answer)
     response.once('close', giveBack)
     this.#answer(response, answer)
+  }
+
+  /** The message has left the queue of its session, but it stays in memory if the client does not read the response. */
+  #countUntilTaken(sid: string, response: ServerResponse, message: Buffer): void {
+    const { untaken } = this.#deps.queueBounds
+    const reader = { cut: () => this.#cut(sid, response.req) }
+    untaken.wait(reader, [message])
+    response.once('close', () => untaken.taken(reader))
   }
 
   /** Never fails for a passing reason: stock clients take an error for the end of the session. */

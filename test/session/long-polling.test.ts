@@ -308,3 +308,25 @@ test('the stock client talks this way as well', async () => {
   expect(await topic.publish('hello', true)).toMatchObject({ code: 202, params: { seq: 1 } })
   client.disconnect()
 })
+
+test('the answer to a poll counts until its client has taken it, and who takes nothing is cut', async () => {
+  /** More than the kernel takes for a client that does not read. */
+  const large = Buffer.alloc(20_000_000)
+  const relay: PollRelay = {
+    self: 1,
+    ask: async (_node, { missed }) => (missed ? null : large.subarray()),
+  }
+  await using edge = await TestEdge.open({ allQueuesBytes: 15_000_000 }, [], undefined, relay)
+  const path = `/v0/channels/lp?apikey=${stockKey}&sid=2-elsewhere`
+  const untaken = (): number => edge.counts.get('session_untaken_bytes') ?? 0
+  const deaf = await RawClient.open(edge.port)
+  deaf.socket.pause().write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`)
+  await eventually(() => untaken() > large.length)
+  const read = await fetch(`http://127.0.0.1:${edge.port}${path}`)
+  expect((await read.arrayBuffer()).byteLength).toBe(large.length)
+  await eventually(() => untaken() === 0)
+  expect(edge.counts.get('session_hoarders_total')).toBe(1)
+  deaf.socket.resume()
+  await deaf.ended
+  expect(deaf.received.length).toBeLessThan(large.length)
+})
