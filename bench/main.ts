@@ -7,6 +7,7 @@ import { apiCommand } from './api/api-command.ts'
 import { measurements } from './measurements/commands.ts'
 import { agedCommand } from './measurements/aged.ts'
 import { chatsCommand } from './measurements/chats.ts'
+import { crowdCommand } from './measurements/crowd.ts'
 import { pushCommand } from './measurements/push.ts'
 import { lightCommand } from './measurements/light.ts'
 import { returnCommand } from './measurements/return.ts'
@@ -25,6 +26,7 @@ try {
     .command(pushCommand)
     .command(lightCommand)
     .command(returnCommand)
+    .command(crowdCommand)
     .command(scaleCommand)
     .command(agedCommand)
     .command(peersCommand)

@@ -55,6 +55,8 @@ export class BenchSession {
   onData: ((frame: Buffer) => void) | undefined
   /** The same for `{info}`. */
   onInfo: ((frame: Buffer) => void) | undefined
+  /** Hears each `{ctrl}` and `{meta}`, also behind the first answer to a request. `rows`: of a list. */
+  onAnswer: ((code: number, rows: number) => void) | undefined
   /** Who has logged in; empty before that. */
   user = ''
   /** Topics to which this session is attached, or is being attached. */
@@ -181,8 +183,9 @@ export class BenchSession {
     }
     const { ctrl, meta } = JSON.parse(text) as {
       ctrl?: Ctrl
-      meta?: { id?: string; desc?: { seq?: number } }
+      meta?: { id?: string; desc?: { seq?: number }; sub?: unknown[] }
     }
+    this.onAnswer?.(ctrl?.code ?? 200, meta?.sub?.length ?? 0)
     if (ctrl !== undefined) {
       if (ctrl.code === 205) this.#detached(ctrl.topic)
       this.#answer(ctrl.id, {

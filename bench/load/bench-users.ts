@@ -13,6 +13,7 @@ export class BenchUsers {
   readonly #tokens = new Map<number, Promise<string>>()
   #turn = 0
   #signUps = 0
+  #isAnonymous = false
 
   /**
    * `max`: how many users there are. Further connections share them. `retry`: pause between attempts
@@ -22,6 +23,13 @@ export class BenchUsers {
     this.#urls = urls
     this.#max = max
     this.#retryMs = retry
+  }
+
+  /** Users without a login name, whom anybody may write to. Thousands sign up soon, because no password is hashed. */
+  static anonymous(urls: readonly string[], max: number): BenchUsers {
+    const users = new BenchUsers(urls, max)
+    users.#isAnonymous = true
+    return users
   }
 
   /** Connects to `node` and logs in, as the given user or as the next one. */
@@ -100,8 +108,11 @@ export class BenchUsers {
   /** Each attempt takes a new name: one that failed with 504 may have made its account. */
   async #signUp(session: BenchSession, user: number): Promise<string> {
     const secret = Buffer.from(`b${this.#run}${this.#signUps++}:bench-pass-1`).toString('base64')
+    const [scheme, access] = this.#isAnonymous
+      ? ['"anonymous"', '"defacs":{"auth":"JRWPA","anon":"JRWPA"},']
+      : [`"basic","secret":"${secret}"`, '']
     const text = (id: string) =>
-      `{"acc":{"id":"${id}","user":"new","scheme":"basic","secret":"${secret}","login":true,"desc":{"public":{"fn":"bench ${user}"}}}}`
+      `{"acc":{"id":"${id}","user":"new","scheme":${scheme},"login":true,"desc":{${access}"public":{"fn":"bench ${user}"}}}}`
     const { params } = await session.ask(text, signUpDeadlineMs)
     if (typeof params['token'] !== 'string') throw new Error('the answer to a sign-up has no token')
     session.user = String(params['user'])

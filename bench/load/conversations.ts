@@ -71,10 +71,11 @@ export class Conversations {
     urls: readonly string[],
     users: number,
     contacts: number,
+    accounts = new BenchUsers(urls, users),
   ): Promise<Conversations> {
     const people: Person[] = []
     say(`  ${users} users sign up`)
-    await new BenchUsers(urls, users).connectMany(users, (session, i) => {
+    await accounts.connectMany(users, (session, i) => {
       people[i] = new Person(session)
       return session.attach('me')
     })
