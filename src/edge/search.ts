@@ -37,6 +37,14 @@ const maxTriedCarriers = 16
  * message, because stock clients then forget those of the first.
  */
 const answerBytes = 512 * 1024
+/** So long may a search wait for its user's debt on top of its deadline, ms. Above: 503. */
+const maxPayingMs = 20_000
+
+/** When the questions of a search are given up, monotonic ms. Waits for a debt put that off, up to `latest`. */
+interface SearchTime {
+  until: number
+  readonly latest: number
+}
 
 export interface SearchesDeps {
   readonly ask: AskEntity
@@ -114,19 +122,21 @@ export class Searches {
 
   async #search(from: Subscriber, request: TopicRequest, to: Addressee): Promise<void> {
     const until = this.#clock.monotonic() + limits.requestDeadlineMs
+    const time = { until, latest: until + maxPayingMs }
     const text =
       this.#texts.get(from.sid) ??
       (await this.#ask(request.topic, { kind: 'search-text' }, until, from.uid))
     if (text === undefined) return this.#unreachable(from, to)
     const query = typeof text === 'string' ? parseSearch(text) : null
     if (query === null) return this.#nothing(from, to, 'sub')
-    const carriers = await this.#carriers(from, query, until)
+    const carriers = await this.#carriers(from, query, time)
     if (carriers === undefined) return this.#unreachable(from, to)
     const hits = findHits(query, carriers).filter(({ topic }) => topic !== (from.uid as string))
-    const ranked = await this.#ranked(from, rankHits(hits).slice(0, limits.maxListRows), until)
-    const answer = ranked && (await this.#answer(from, ranked, to, until))
+    const ranked = await this.#ranked(from, rankHits(hits).slice(0, limits.maxListRows), time)
+    const answer = ranked && (await this.#answer(from, ranked, to, time))
     if (answer === undefined) return this.#unreachable(from, to)
     if (answer === null) return this.#nothing(from, to, 'sub')
+    this.#debts.charge(from.uid, answer.json.length * work.byteOut)
     from.deliver(answer)
   }
 
@@ -137,13 +147,13 @@ export class Searches {
   async #carriers(
     from: Subscriber,
     query: SearchQuery,
-    until: number,
+    time: SearchTime,
   ): Promise<Map<string, TopicName[]> | undefined> {
     const find = { kind: 'tag-find', limit: limits.maxListRows } as const
     const carriers = new Map<string, TopicName[]>()
     const collect = async (tags: readonly string[], request: EntityRequest): Promise<boolean> => {
-      const found = await this.#each(from, tags, questionsAtOnce, (tag) =>
-        this.#ask(`tag:${tag}`, request, until, from.uid),
+      const found = await this.#each(from, tags, questionsAtOnce, time, (tag) =>
+        this.#ask(`tag:${tag}`, request, time.until, from.uid),
       )
       for (const [i, tag] of tags.entries())
         carriers.set(tag, (carriers.get(tag) ?? []).concat((found?.[i] ?? []) as TopicName[]))
@@ -206,11 +216,15 @@ export class Searches {
   }
 
   /** The best hits first. Only groups must be asked for that: they are ranked by their size, too. */
-  async #ranked(from: Subscriber, hits: readonly Hit[], until: number): Promise<Hit[] | undefined> {
+  async #ranked(
+    from: Subscriber,
+    hits: readonly Hit[],
+    time: SearchTime,
+  ): Promise<Hit[] | undefined> {
     const { uid, level } = from
     const groups = hits.filter(({ topic }) => kindOf(topic) !== 'me')
-    const found = await this.#each(from, groups, questionsAtOnce, ({ topic }) =>
-      this.#askIfReadable(topic, { kind: 'found-row', uid, level, brief: true }, until, uid),
+    const found = await this.#each(from, groups, questionsAtOnce, time, ({ topic }) =>
+      this.#askIfReadable(topic, { kind: 'found-row', uid, level, brief: true }, time.until, uid),
     )
     if (found === undefined) return undefined
     const sizes = new Map(
@@ -224,14 +238,14 @@ export class Searches {
     from: Subscriber,
     hits: readonly Hit[],
     to: Addressee,
-    until: number,
+    time: SearchTime,
   ): Promise<ServerMessage | null | undefined> {
     const { uid, level } = from
     const frames = new ListFrames(to, this.#clock.now(), answerBytes)
     for (let at = 0; at < hits.length; at += rowsAtOnce) {
       const some = hits.slice(at, at + rowsAtOnce)
-      const found = await this.#each(from, some, rowsAtOnce, ({ topic }) =>
-        this.#askIfReadable(topic, { kind: 'found-row', uid, level }, until, uid),
+      const found = await this.#each(from, some, rowsAtOnce, time, ({ topic }) =>
+        this.#askIfReadable(topic, { kind: 'found-row', uid, level }, time.until, uid),
       )
       if (found === undefined) return undefined
       const rows = some.flatMap((hit, i) => {
@@ -252,11 +266,14 @@ export class Searches {
     { uid }: Subscriber,
     items: readonly T[],
     atOnce: number,
+    time: SearchTime,
     ask: (item: T) => Promise<EntityResponse | undefined>,
   ): Promise<EntityResponse[] | undefined> {
     const answers: EntityResponse[] = []
     for (let at = 0; at < items.length; at += atOnce) {
+      const began = this.#clock.monotonic()
       await this.#debts.paid(uid)
+      time.until = Math.min(time.until + this.#clock.monotonic() - began, time.latest)
       const some = items.slice(at, at + atOnce)
       this.#debts.charge(uid, some.length * work.question)
       for (const answer of await Promise.all(some.map(ask))) {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { work } from '../../src/edge/work-debts.ts'
 import { fndTopic, grpTopic, meTopic } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
@@ -33,6 +34,8 @@ test('a search answers with one message of limited size, best hits first, and re
     pictures += JSON.stringify(message).split(picture).length - 1
     receive(from, message)
   }
+  const { debts } = world.node(2).hub
+  const chargedMs = debts.chargedMs
   const id = a.send(fnd, { kind: 'get', query: { what: ['sub'] } })
   await world.settle(1_000)
   const answers = a.got.filter(({ meta, ctrl }) => (meta ?? ctrl)?.id === id)
@@ -42,7 +45,37 @@ test('a search answers with one message of limited size, best hits first, and re
   expect(Buffer.byteLength(JSON.stringify(rows))).toBeLessThan(513 * 1024)
   expect(rows.length).toBeGreaterThan(20)
   expect(pictures).toBeLessThan(rows.length + 16)
+  const questionsMs = (1 + groups.length + rows.length) * work.question
+  const picturesMs = rows.length * picture.length * work.byteOut
+  expect(debts.chargedMs - chargedMs).toBeGreaterThan(questionsMs + picturesMs)
 })
+
+test.each([
+  { debtors: 10, answer: { meta: { sub: { length: 600 } } } },
+  { debtors: 60, answer: { ctrl: { code: 503 } } },
+])(
+  'a search with many hits waits for its debt beside $debtors other debtors, but not without end',
+  async ({ debtors, answer }) => {
+    const world = await new World(2).start(1)
+    for (const uid of [anna, ben]) await account(world, 1, uid, uid)
+    const [a, b] = [new Client(world, 2, anna, 'sa'), new Client(world, 1, ben, 'sb')]
+    for (let n = 1; n <= 600; n++)
+      b.send(grpTopic(9, n), { kind: 'sub', create: 'grp', tags: ['travel'] })
+    await a.sub(fndTopic(anna))
+    await a.ask(fndTopic(anna), { kind: 'set', desc: { public: 'travel' } })
+    const { hub } = world.node(2)
+    world.time.every(250, () => hub.receive(1, [topicKinds.strain, true, true, true]))
+    await world.settle(1_000)
+    for (let n = 0; n < debtors; n++) hub.debts.charge(`heavy ${n}`, 10_000)
+    await world.settle(1_000)
+    const id = a.send(fndTopic(anna), { kind: 'get', query: { what: ['sub'] } })
+    const answers = () => a.got.filter(({ meta, ctrl }) => (meta ?? ctrl)?.id === id)
+    await world.settle(limits.requestDeadlineMs)
+    expect(answers().length).toBe(0)
+    await world.settle(30_000)
+    expect(answers()).toMatchObject([answer])
+  },
+)
 
 test.each([
   ['search', { code: 501 }],
