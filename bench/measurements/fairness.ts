@@ -42,7 +42,7 @@ export interface FairnessResult {
 
 /** Attackers may take so long to sign up and to make what they need, ms. */
 const prepareMs = 60_000
-/** And then so long until each has done something, ms. */
+/** And then so long until a request of each is served, ms. */
 const reachMs = 10_000
 const restMs = 2_000
 
@@ -90,9 +90,12 @@ export async function benchFairness(
     const attackers = new Attackers(target.urls.map(addressOf), names, prepareMs)
     try {
       const name = names.length > 1 ? 'all together' : names.join('')
-      if (!(await attackers.atWork(names, prepareMs + reachMs))) {
-        const idle = names.filter((one) => (attackers.counts[one] ?? 0) === 0)
-        say(`  ${name}: nothing done after ${(prepareMs + reachMs) / 1_000} s: ${idle.join(', ')}`)
+      await attackers.atWork(names, prepareMs + reachMs)
+      for (const one of names.filter((it) => (attackers.counts[it] ?? 0) === 0)) {
+        const state = attackers.preparing.includes(one)
+          ? 'still prepares, so the figures may be too good'
+          : 'attacks, but none of its requests has been served yet'
+        say(`  ${one}: ${state}`)
       }
       for (let round = 0; round < rounds; round++) {
         parts.push(await measure(name, attackers))

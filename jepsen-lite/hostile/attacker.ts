@@ -16,6 +16,14 @@ export interface AttackOrder {
   readonly authorities: string | undefined
 }
 
+/** What the process says again and again. */
+export interface AttackReport {
+  /** How often each attack has acted so far. */
+  readonly counts: Readonly<Record<string, number>>
+  /** The attacks that still make what they need. */
+  readonly preparing: readonly AttackName[]
+}
+
 /**
  * The process of the attackers. It reports how often each attack has acted, and ends with its
  * parent. Real attackers have machines of their own, so this one only gets the time that servers
@@ -47,5 +55,6 @@ process.once('message', ({ addresses, names, prepareMs, maxBytes, authorities }:
     const attack = maxBytes === undefined ? attacks[name] : bounded(attacks[name], maxBytes)
     void attack({ addresses, belongings, over: over.signal, prepared, count })
   }
-  setInterval(() => process.send?.(counts), reportMs)
+  const report = (): AttackReport => ({ counts, preparing: [...preparing] })
+  setInterval(() => process.send?.(report()), reportMs)
 })

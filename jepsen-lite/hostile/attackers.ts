@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import type { ClientAddress } from '../client/connection.ts'
 import { trustedAuthorities } from '../client/trust.ts'
 import { sleep } from '../sleep.ts'
-import type { AttackOrder } from './attacker.ts'
+import type { AttackOrder, AttackReport } from './attacker.ts'
 import type { AttackName } from './attacks.ts'
 
 // Built beside this file.
@@ -15,7 +15,7 @@ const pollMs = 100
 /** Attackers in a process of their own, so that their work does not slow down the clients that are measured. */
 export class Attackers {
   readonly #process: ChildProcess
-  #counts: Readonly<Record<string, number>> = {}
+  #report: AttackReport
 
   /** Those that need nothing for it wait for the others until `prepareMs` have passed. `maxBytes`: of each attack. */
   constructor(
@@ -24,9 +24,10 @@ export class Attackers {
     prepareMs = 0,
     maxBytes?: number,
   ) {
+    this.#report = { counts: {}, preparing: names }
     this.#process = fork(program)
-    this.#process.on('message', (counts: Readonly<Record<string, number>>) => {
-      this.#counts = counts
+    this.#process.on('message', (report: AttackReport) => {
+      this.#report = report
     })
     const order: AttackOrder = {
       addresses,
@@ -40,13 +41,18 @@ export class Attackers {
 
   /** How often each attack has acted so far. */
   get counts(): Readonly<Record<string, number>> {
-    return this.#counts
+    return this.#report.counts
+  }
+
+  /** The attacks that still make what they need. */
+  get preparing(): readonly AttackName[] {
+    return this.#report.preparing
   }
 
   /** Resolves when each of these has acted, or after `withinMs`: a process takes a while to start, and attacks to prepare. */
   async atWork(names: readonly AttackName[], withinMs: number): Promise<boolean> {
     const deadline = performance.now() + withinMs
-    const isAtWork = (): boolean => names.every((name) => (this.#counts[name] ?? 0) > 0)
+    const isAtWork = (): boolean => names.every((name) => (this.counts[name] ?? 0) > 0)
     while (!isAtWork() && performance.now() < deadline) await sleep(pollMs)
     return isAtWork()
   }
