@@ -47,6 +47,8 @@ const noSnapshotMs = 30_000
 
 /** How long a group may have no leader before the node calls itself not ready, ms. Clients should stay for an election. */
 const leaderlessMs = 2_000
+/** So long a node that starts waits for a partition whose other voters are down, ms. They may be starting, too. */
+const othersStartMs = 15_000
 /** How often the node looks at its groups, ms. */
 const lookEveryMs = 250
 /** For so long a node that was ready counts as ready, where every request asks, ms. */
@@ -99,7 +101,7 @@ export class NodeFactsReader implements NodeFacts {
   readonly #leaderless = new Map<GroupId, number>()
   /** What `isReady` says without another look, and until when, monotonic ms. */
   #last = { isReady: false, until: -Infinity }
-  /** When all groups first had a leader at the same time, monotonic ms. Infinity: not yet. */
+  /** When all groups first had a leader at the same time, or were lost, monotonic ms. Infinity: not yet. */
   #settledAt = Infinity
   /** Until then snapshots bring what the node had missed when it started, monotonic ms. */
   #startingUntil = Infinity
@@ -156,7 +158,8 @@ export class NodeFactsReader implements NodeFacts {
     const remarks: string[] = []
     if (leaderless.length > 0) {
       const have = leaderless.length === 1 ? 'group has' : 'groups have'
-      const list = this.#areLost(leaderless.map(([group]) => group)) ? remarks : reasons
+      const areLost = this.#settled && this.#areLost(leaderless.map(([group]) => group))
+      const list = areLost ? remarks : reasons
       list.push(`${leaderless.length} ${have} no leader that this node knows of`)
     }
     const statuses = groups.statuses('active')
@@ -188,7 +191,8 @@ export class NodeFactsReader implements NodeFacts {
 
   /** Two dead nodes may share a partition with each of the others. Those must go on taking clients for all the rest. */
   #areLost(ids: readonly GroupId[]): boolean {
-    if (!this.#settled || ids.includes(metaGroup)) return false
+    if (ids.length === 0) return true
+    if (ids.includes(metaGroup)) return false
     const { groups, peers, identity } = this.#of
     const isUp = (node: NodeIndex): boolean => node === identity.index || peers.isUp(node)
     const isDown = downForAll(isUp, this.#of.reports())
@@ -210,6 +214,8 @@ export class NodeFactsReader implements NodeFacts {
     const state = meta.state()
     const voters = new Set(groups.statuses().find((it) => it.group === metaGroup)?.voters ?? [])
     const { clusterId, incarnation: disk } = identity
+    const bootIdOf = (node: NodeIndex) =>
+      node === identity.index ? identity.bootId : this.#of.bootIdOf(node)
     const disks = (state?.members ?? []).map((it) => it.incarnation).filter((it) => it !== '')
     return {
       node: {
@@ -240,9 +246,7 @@ export class NodeFactsReader implements NodeFacts {
                 : 'learner',
         role: roleOf(member),
         up: peers.isUp(member.index),
-        bootId: textOrNull(
-          member.index === identity.index ? identity.bootId : this.#of.bootIdOf(member.index),
-        ),
+        bootId: bootIdOf(member.index)?.toString() ?? null,
         rttMs: peers.rtt(member.index) ?? null,
       })),
       groups: groups.statuses().map(groupReport),
@@ -347,7 +351,9 @@ export class NodeFactsReader implements NodeFacts {
       if (lead !== 0 || this.#isMoving(group)) this.#leaderless.delete(group)
       else if (!this.#leaderless.has(group)) this.#leaderless.set(group, now)
     }
-    if (this.#leaderless.size === 0 && leaders.size > 0 && !this.#settled) this.#settledAt = now
+    if (this.#settled || leaders.size === 0) return
+    if (Math.max(...this.#leaderless.values()) > now - othersStartMs) return
+    if (this.#areLost([...this.#leaderless.keys()])) this.#settledAt = now
   }
 
   /**
@@ -390,8 +396,4 @@ export class NodeFactsReader implements NodeFacts {
   #name(node: NodeIndex): string {
     return this.#of.meta.state()?.members.find((it) => it.index === node)?.name ?? String(node)
   }
-}
-
-function textOrNull(bootId: number | undefined): string | null {
-  return bootId === undefined ? null : String(bootId)
 }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { MetricRegistry } from '../../src/admin/metrics.ts'
 import { NodeFactsReader } from '../../src/admin/node-facts.ts'
 import type { NodeFactsDeps } from '../../src/admin/node-facts.ts'
@@ -193,42 +193,60 @@ test.each([
 })
 
 /** Node 1 of five holds partition 1 with nodes 4 and 5. Node 2 leads meta. Each digit is a node. */
-test.each([
+describe.each([
   ['its other voters are down', '23', '23', [], true],
   ['they live, and only this node does not reach them', '23', '2345', [], false],
   ['one of them is there, so that they could elect', '234', '234', [2], false],
   ['one of them is there, but has lost its vote with its log', '234', '234', [1], true],
   ['this node does not hear the leader of meta', '3', '', [], false],
 ])('P8: a partition of five nodes has lost its leader: %s', (_, linked, active, muted, ready) => {
-  const nodes = (digits: string): number[] => digits.split('').map(Number)
-  const members = nodes('12345').map((index) => ({ index, state: 'active', incarnation: disk }))
-  const partitions = ['145', '123', '134'].map((it) => ({ replicas: nodes(it) }))
-  const voters = (group: number) => nodes(group === 0 ? '123' : '145')
-  const config = (group: number) => ({ ...metaWith(voters(group)).status().config, ...noLearners })
-  const heard = members.map(({ index }) => ({ node: index, active: active.includes(`${index}`) }))
-  const reports = new Map<number, object>()
-  if (active !== '') reports.set(2, { leads: [{ group: 0, members: heard }] })
-  if (linked.includes('4')) reports.set(4, { leads: [], muted })
-  const leaders = well.leaders().set(1, 4)
-  const time = new VirtualTime()
-  const facts = reader({}, {
-    clock: time,
-    timers: time,
-    groups: {
-      ...well,
-      leaders: () => leaders,
-      get: (group: number) => ({ status: () => ({ config: config(group) }) }),
-    },
-    meta: { state: () => ({ members, table: { partitions } }) },
-    peers: { isUp: (node: number) => nodes(linked).includes(node) },
-    reports: () => reports,
-  } as unknown as NodeFactsDeps)
-  time.advance(1_000)
-  leaders.set(1, 0)
-  time.advance(3_000)
-  const { reasons, ...rest } = facts.ready()
-  expect(rest.ready).toBe(ready)
-  expect(reasons).toContain('1 group has no leader that this node knows of')
+  function scene(lead: number) {
+    const nodes = (digits: string): number[] => digits.split('').map(Number)
+    const members = nodes('12345').map((index) => ({ index, state: 'active', incarnation: disk }))
+    const partitions = ['145', '123', '134'].map((it) => ({ replicas: nodes(it) }))
+    const voters = (group: number) => nodes(group === 0 ? '123' : '145')
+    const config = (group: number) => ({
+      ...metaWith(voters(group)).status().config,
+      ...noLearners,
+    })
+    const heard = members.map(({ index }) => ({ node: index, active: active.includes(`${index}`) }))
+    const reports = new Map<number, object>()
+    if (active !== '') reports.set(2, { leads: [{ group: 0, members: heard }] })
+    if (linked.includes('4')) reports.set(4, { leads: [], muted })
+    const leaders = well.leaders().set(1, lead)
+    const time = new VirtualTime()
+    const facts = reader({}, {
+      clock: time,
+      timers: time,
+      groups: {
+        ...well,
+        leaders: () => leaders,
+        get: (group: number) => ({ status: () => ({ config: config(group) }) }),
+      },
+      meta: { state: () => ({ members, table: { partitions } }) },
+      peers: { isUp: (node: number) => nodes(linked).includes(node) },
+      reports: () => reports,
+    } as unknown as NodeFactsDeps)
+    return { facts, time, leaders }
+  }
+
+  test('while the node runs', () => {
+    const { facts, time, leaders } = scene(4)
+    time.advance(1_000)
+    leaders.set(1, 0)
+    time.advance(3_000)
+    const { reasons, ...rest } = facts.ready()
+    expect(rest.ready).toBe(ready)
+    expect(reasons).toContain('1 group has no leader that this node knows of')
+  })
+
+  test('before it starts. It first waits for nodes that start with it', () => {
+    const { facts, time } = scene(0)
+    time.advance(10_000)
+    expect(facts.ready().ready).toBe(false)
+    time.advance(10_000)
+    expect(facts.ready().ready).toBe(ready)
+  })
 })
 
 test('a node with a full disk is ready, and says so', () => {
