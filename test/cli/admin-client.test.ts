@@ -12,7 +12,7 @@ test('requests that begin together all get the token that the node asks for', as
       'content-type': 'application/json',
       ...(isAllowed ? {} : { 'www-authenticate': 'Bearer realm="c"' }),
     })
-    response.end('{}')
+    response.end(isAllowed ? '{}' : '{"error":"not-allowed"}')
   }).listen(0, '127.0.0.1')
   await once(node, 'listening')
   const address = `127.0.0.1:${(node.address() as AddressInfo).port}`

@@ -10,7 +10,8 @@ import { program } from '../../src/cli/program.ts'
 const reasons = ['starting', 'the disk is full: 0 MiB free, 448 MiB needed']
 
 /** The admin address of a node that has these answers, and tells to all else that it starts. */
-async function answering(answers: Readonly<Record<string, object>>): Promise<string> {
+async function answering(facts: Readonly<Record<string, object>>): Promise<string> {
+  const answers: typeof facts = { '/healthz': { alive: true }, ...facts }
   const node = createServer(({ url = '' }, response) => {
     response.writeHead(url in answers ? 200 : 503, { 'content-type': 'application/json' })
     response.end(JSON.stringify(answers[url] ?? { error: 'starting' }))

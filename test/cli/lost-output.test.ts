@@ -40,10 +40,10 @@ test.for([
   ['app new', exitCodes.failed.code],
 ] as const)('%s, whose reader is gone, ends with %i', async ([line, code]) => {
   const app = { id: 'a', key: 'secret', scopes: [], createdAt: 0, note: '' }
-  await using node = createServer(({ method }, to) =>
+  await using node = createServer(({ method, url }, to) =>
     to
       .setHeader('content-type', 'application/json')
-      .end(JSON.stringify(method === 'GET' ? [app] : app)),
+      .end(JSON.stringify(url === '/healthz' ? { alive: true } : method === 'GET' ? [app] : app)),
   )
   await once(node.listen(0, '127.0.0.1'), 'listening')
   const where = ['--admin', `127.0.0.1:${(node.address() as AddressInfo).port}`]

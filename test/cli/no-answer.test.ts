@@ -80,6 +80,30 @@ test.for([
   expect(out).toBe('')
 })
 
+test.for([
+  ['users suspend anna', 200],
+  ['nodes activate n1', 200],
+  ['secret end', 200],
+  ['backup create PLACE', 200],
+  ['status', 200],
+  ['secret end', 401],
+] as const)(
+  '%s takes the JSON of another service, status %i, for no answer',
+  async ([line, status]) => {
+    const tokens: string[] = []
+    const other = createServer(({ headers: { authorization } }, reply) => {
+      if (authorization !== undefined) tokens.push(authorization)
+      reply.writeHead(tokens.length > 0 ? 200 : status, { 'www-authenticate': 'Bearer realm="x"' })
+      reply.end('{"ok":true}')
+    }).listen(0, '127.0.0.1')
+    await once(other, 'listening')
+    const failure = await run(line, `127.0.0.1:${(other.address() as AddressInfo).port}`)
+    other.close().closeAllConnections()
+    expect(failure).toEqual(unreachable(/something else answers there/))
+    expect([out, tokens]).toEqual(['', []])
+  },
+)
+
 test.for(['status', 'app new'])('%s says that the address for clients is wrong', async (line) => {
   expect(await run(line, node.client)).toEqual(unreachable(/Name the admin address/))
 })

@@ -7,6 +7,7 @@ import { program } from '../../src/cli/program.ts'
 /** What `trace` prints if a node refuses to describe the group, and has traced one message of it. */
 async function trace(status: number, error: string): Promise<string> {
   const node = createServer(({ url }, response) => {
+    if (url === '/healthz') return void response.end('{"alive":true}')
     const isTrace = url?.startsWith('/v1/trace') === true
     const body = isTrace ? { messages: [{ seq: 7, hops: [] }] } : { error, says: error }
     response.writeHead(isTrace ? 200 : status, { 'content-type': 'application/json' })

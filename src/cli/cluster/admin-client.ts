@@ -96,6 +96,8 @@ export class AdminClient {
   readonly #credentials: Credentials
   /** Known once a node has wanted it. */
   #adminToken: string | undefined
+  /** The address has answered in a way that only a node does. */
+  #isNode = false
 
   constructor(address: string, timeoutMs = 2_000, credentials: Credentials = () => []) {
     this.address = address
@@ -142,8 +144,7 @@ export class AdminClient {
   async profile(kind: ProfileKind, seconds: number): Promise<object> {
     const path = `/v1/profile?kind=${kind}&seconds=${seconds}`
     const reply = await this.#call('GET', path, undefined, seconds * 1_000 + changeTimeoutMs)
-    if (reply.code === 200) return reply.body as object
-    throw this.#refusal(reply)
+    return (await this.#accepted(reply)).body as object
   }
 
   async vitals(): Promise<VitalsReport> {
@@ -221,7 +222,7 @@ export class AdminClient {
     return (await this.#change(method, whole, body, key)) as T
   }
 
-  /** A part of a backup. `agent` keeps the connection for the next one. */
+  /** A part of a backup, from a node that has said that it is ready. `agent` keeps the connection for the next one. */
   async part(
     method: 'GET' | 'POST' | 'DELETE',
     path: string,
@@ -244,8 +245,7 @@ export class AdminClient {
 
   async #get(path: string, expected: readonly number[]): Promise<unknown> {
     const reply = await this.#call('GET', path, undefined, this.#timeoutMs)
-    if (expected.includes(reply.code)) return reply.body
-    throw this.#refusal(reply)
+    return (await this.#accepted(reply, expected)).body
   }
 
   async #change(
@@ -256,8 +256,21 @@ export class AdminClient {
   ): Promise<unknown> {
     const isChange = method !== 'GET'
     const reply = await this.#call(method, path, body, changeTimeoutMs, { key, isChange })
-    if (reply.code === 200) return reply.body
-    throw this.#refusal(reply)
+    return (await this.#accepted(reply)).body
+  }
+
+  /** Throws unless a node has sent the reply, with an expected status. Other services answer 200 with JSON, too. */
+  async #accepted(reply: AdminReply, expected: readonly number[] = [200]): Promise<AdminReply> {
+    if (!expected.includes(reply.code)) throw this.#refusal(reply)
+    if (this.#isNode) return reply
+    const { body } = await this.#send(
+      { method: 'GET', path: '/healthz', timeoutMs: this.#timeoutMs },
+      false,
+    )
+    const isAlive = (body as { alive?: unknown } | null)?.alive === true
+    if (!isAlive) throw new AdminUnanswered(this.address, whyNotNode(reply.code))
+    this.#isNode = true
+    return reply
   }
 
   /** The first time without the admin token. If the node wants it, the node names its cluster. */
@@ -272,6 +285,10 @@ export class AdminClient {
     const sent = this.#adminToken // another call may set it meanwhile
     let reply = await this.#send({ ...call, adminToken: sent }, isChange && sent !== undefined)
     if (reply.code !== 401 || reply.realm === null || sent !== undefined) return reply
+    // Another service that asks for a token does not get it.
+    if ((reply.body as { error?: unknown } | null)?.error !== 'not-allowed')
+      throw this.#refusal(reply)
+    this.#isNode = true
     const known = this.#adminToken
     for (const adminToken of known === undefined ? this.#credentials(reply.realm) : [known]) {
       reply = await this.#send({ ...call, adminToken }, isChange)
