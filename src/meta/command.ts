@@ -99,6 +99,8 @@ export type MetaRefusal =
   | 'still-holds'
   | 'bad-table'
   | 'bad-version'
+  /** The leader cannot read what another node has sent, and did not put it into the log. */
+  | 'bad-request'
   /**
    * The leader has looked at the copies of what the node holds, and did not put the command into
    * the log (removal.ts).

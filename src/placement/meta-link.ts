@@ -1,6 +1,7 @@
 import type { NodeIndex } from '../ids/node-index.ts'
-import { decodeCommand, encodeCommand } from '../meta/codec.ts'
+import { encodeCommand } from '../meta/codec.ts'
 import type { MetaCommand } from '../meta/command.ts'
+import { forwardedCommand } from '../meta/forwarded.ts'
 import type { MetaGroup, MetaOutcome } from '../meta/meta-group.ts'
 import { limits } from '../limits.ts'
 import type { BootId } from '../peer/identity.ts'
@@ -27,7 +28,10 @@ export class MetaLink {
       bootId: this.#bootId,
       post,
       serve: (_from, body, reply) => {
-        meta.accept(decodeCommand(body as Uint8Array)).then(reply, () => {
+        const command = forwardedCommand(body)
+        if (command === null)
+          return reply({ ok: false, error: 'bad-request' } satisfies MetaOutcome)
+        meta.accept(command).then(reply, () => {
           // The command has broken this node, which is about to stop. The sender will see its
           // deadline pass.
         })
