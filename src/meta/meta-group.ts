@@ -141,6 +141,11 @@ export class MetaGroup {
     return this.#raft?.isLeader ?? false
   }
 
+  /** For the leader: its log may have a removal that is not applied yet. */
+  get mayBeRemoving(): boolean {
+    return this.removals.isUndecided(this.#group().term, this.#lastApplied())
+  }
+
   /**
    * Carries out a command, wherever the leader is. Resolves once, when it is applied or has failed.
    */
@@ -163,8 +168,7 @@ export class MetaGroup {
 
   #propose(raft: MetaRaft, command: MetaCommand): Promise<MetaOutcome> {
     if (this.#waiting.size >= maxWaitingCommands) return failure('queue-full')
-    const applied = { state: this.#state, index: this.#applied, term: this.#appliedTerm }
-    const refusal = this.removals.refusal(command, raft.term, applied)
+    const refusal = this.removals.refusal(command, raft.term, this.#lastApplied())
     if (refusal === 'not-owner' || refusal === 'queue-full') return failure(refusal)
     if (refusal !== null) return Promise.resolve({ ok: false, error: refusal })
     const proposed = raft.propose(encodeCommand(this.#stamped(command)), raft.term)
@@ -321,6 +325,10 @@ export class MetaGroup {
   /** Adds the clock of the node that proposes, because tokens expire by it. */
   #stamped(command: MetaCommand): MetaCommand {
     return 'nowMs' in command ? { ...command, nowMs: this.#options.clock.now() } : command
+  }
+
+  #lastApplied() {
+    return { state: this.#state, index: this.#applied, term: this.#appliedTerm }
   }
 
   #tell(): void {

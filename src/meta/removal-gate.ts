@@ -22,15 +22,28 @@ export class RemovalGate {
   /** The last removal that this node has put into the log. */
   #last = { index: 0, term: 0 }
   #reports: (() => ReadonlyMap<NodeIndex, NodeReport>) | null = null
+  #hasHeardAll = (): boolean => true
 
-  /** The newest reports of the nodes. Without them nothing is refused. */
-  judgeBy(reports: () => ReadonlyMap<NodeIndex, NodeReport>): void {
+  /**
+   * The newest reports of the nodes. Without them nothing is refused. `hasHeardAll`: false while this node leads for so short a
+   * time that some have reported only to the leader before it.
+   */
+  judgeBy(
+    reports: () => ReadonlyMap<NodeIndex, NodeReport>,
+    hasHeardAll = this.#hasHeardAll,
+  ): void {
     this.#reports = reports
+    this.#hasHeardAll = hasHeardAll
+  }
+
+  /** True if the log of the leader of `term` may have a removal that is not applied yet. */
+  isUndecided(term: number, applied: Applied): boolean {
+    return applied.term !== term || (this.#last.term === term && this.#last.index > applied.index)
   }
 
   /**
    * Why the leader of `term` must not take the command. `not-owner`: it does not know yet what
-   * earlier leaders have committed. `queue-full`: the removal before this one is not decided yet.
+   * earlier leaders have committed or ordered. `queue-full`: the removal before this one is not decided yet.
    */
   refusal(
     command: MetaCommand,
@@ -41,7 +54,8 @@ export class RemovalGate {
     if (this.#reports === null || state === null || !isRemoval(command)) return null
     if (memberAt(state, command.index)?.role !== 'edge') {
       if (applied.term !== term) return 'not-owner'
-      if (this.#last.term === term && this.#last.index > applied.index) return 'queue-full'
+      if (this.isUndecided(term, applied)) return 'queue-full'
+      if (command.kind === 'remove-member' && !this.#hasHeardAll()) return 'not-owner'
     }
     return removalFault({ state, reports: this.#reports() }, command)
   }

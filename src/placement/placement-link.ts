@@ -60,8 +60,8 @@ export class PlacementLink {
   #turns = 0
   /** Monotonic ms. */
   #restsUntil = -Infinity
-  /** Since when this node leads meta, ms. Null: it does not. */
-  #leadsSince: number | null = null
+  /** In which term this node leads meta, and since when, ms. Null: it does not. */
+  #leads: { readonly term: number; readonly since: number } | null = null
   /** Nothing had to be done, and nobody has reported anything new since. */
   #isSettled = false
   /** True while commands of the last decision are under way. */
@@ -90,7 +90,10 @@ export class PlacementLink {
         'Partitions whose members are not what the table says, as last reported',
       ),
     }
-    deps.meta.removals.judgeBy(() => this.#reportsOfNow())
+    deps.meta.removals.judgeBy(
+      () => this.#reportsOfNow(),
+      () => this.#hasHeardAll(),
+    )
     this.#ticking = deps.timers.every(reportEveryMs, () => this.#turn())
   }
 
@@ -155,20 +158,28 @@ export class PlacementLink {
     }
     const group = replicas.get(metaGroup)
     if (group?.isLeader !== true) {
-      this.#leadsSince = null
+      this.#leads = null
       return
     }
-    const now = clock.monotonic()
-    this.#leadsSince ??= now
+    if (this.#leads?.term !== group.term)
+      this.#leads = { term: group.term, since: clock.monotonic() }
     const state = meta.state()
-    if (state === null || now - this.#leadsSince < settleMs || lead !== self) return
-    this.#decide(state)
+    if (state === null || !this.#hasHeardAll() || lead !== self) return
+    // A removal was judged by the next change of each group. Further changes might need the node.
+    if (!meta.mayBeRemoving) this.#decide(state)
+  }
+
+  #hasHeardAll(): boolean {
+    const { replicas, clock } = this.#deps
+    const leads = this.#leads
+    if (leads === null || leads.term !== replicas.get(metaGroup)?.term) return false
+    return clock.monotonic() - leads.since >= settleMs
   }
 
   /** Nothing happens in the groups of this node, and the cluster knows the node. */
   #isCalm(): boolean {
     const { self, meta, replicas } = this.#deps
-    if (this.#leadsSince !== null && !this.#isSettled) return false
+    if (this.#leads !== null && !this.#isSettled) return false
     const state = meta.state()
     if (state === null || memberAt(state, self)?.state !== 'active') return false
     for (const group of replicas.groups()) if (!group.isQuiescent) return false

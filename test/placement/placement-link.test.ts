@@ -1,11 +1,16 @@
 import { pack, unpack } from 'msgpackr'
 import { expect, test } from 'vitest'
+import { MetaGroup } from '../../src/meta/meta-group.ts'
 import type { ConfStep, NodeReport } from '../../src/meta/node-report.ts'
+import { preferredTable } from '../../src/meta/placement.ts'
 import { PlacementLink } from '../../src/placement/placement-link.ts'
 import type { PlacementLinkDeps } from '../../src/placement/placement-link.ts'
 import { noMetrics, silentLogger } from '../../src/ports.ts'
+import { MemoryStore } from '../../src/store/memory-store.ts'
 import { peerKinds } from '../../src/wire/peer-kinds.ts'
-import { conf } from '../meta/view-of.ts'
+import { HandRaft } from '../meta/hand-raft.ts'
+import { frozenState } from '../meta/seeds.ts'
+import { conf, viewOf } from '../meta/view-of.ts'
 import { VirtualTime } from '../peer/virtual-time.ts'
 
 test('a node reports what is new, also after a while in which nothing happened', () => {
@@ -132,6 +137,88 @@ test('a removal is judged by what the groups of this node are now, not at its la
   status.confPending = true
   expect(judgedBy().get(1)?.leads).toMatchObject([{ group: 0, pending: true }])
   link.close()
+})
+
+/** Node 1 of four has just begun to lead meta. Node 2 leads the partitions, of which some should move to node 4. */
+async function newLeader() {
+  const time = new VirtualTime()
+  const ports = { clock: time, timers: time, metrics: noMetrics }
+  const before = frozenState(4)
+  const partitions = before.table.partitions.map(() => ({ replicas: [1, 2, 3] }))
+  const table = { version: 1, partitions }
+  const seed = { ...before, table: preferredTable({ ...before, table }) }
+  const meta = await MetaGroup.open({
+    ...ports,
+    store: new MemoryStore(),
+    seed,
+    log: silentLogger,
+    forward: () => expect.unreachable(),
+    onFatal: (error) => expect.unreachable(error.message),
+  })
+  const raft = new HandRaft()
+  const commit = () =>
+    meta.committed(raft.log.slice(raft.committed, (raft.committed = raft.log.length)))
+  meta.attach(raft)
+  meta.lead(1)
+  commit()
+  const groups = [0, ...partitions.map((_, at) => at + 1)]
+  const { reports } = viewOf(seed, {
+    confs: Object.fromEntries(groups.slice(1).map((id) => [id, conf([1, 2, 3])])),
+    leaders: Object.fromEntries(groups.map((id) => [id, 2])),
+  })
+  let orders = 0
+  const deps = {
+    ...ports,
+    self: 1,
+    meta,
+    replicas: { groups: () => [], get: () => raft, held: [], tableVersion: seed.table.version },
+    others: () => [],
+    files: () => ({}),
+    secrets: { accepted: [] },
+    space: {},
+    post: () => ++orders > 0,
+    logger: silentLogger,
+  }
+  const link = new PlacementLink(deps as unknown as PlacementLinkDeps)
+  const hear = () => {
+    for (const node of [2, 3, 4]) link.receive(node, [peerKinds.report, pack(reports.get(node))])
+  }
+  time.every(100, hear)
+  hear()
+  const ordersIn = (ms: number): number => ((orders = 0), time.advance(ms), orders)
+  const remove = () =>
+    meta.accept({ kind: 'remove-member', index: 4, expect: 'active', force: true })
+  return { raft, commit, ordersIn, remove }
+}
+
+test('a new leader of meta removes no node before all have had the time to report to it', async () => {
+  const { raft, commit, ordersIn, remove } = await newLeader()
+  const removed = () => {
+    const outcome = remove()
+    commit()
+    return outcome
+  }
+  expect(await removed()).toEqual({ ok: false, failed: 'not-owner' })
+  ordersIn(2_000)
+  raft.term = 3 // another node has led between two turns
+  raft.append(new Uint8Array(0))
+  commit()
+  expect(await removed()).toEqual({ ok: false, failed: 'not-owner' })
+  ordersIn(2_000)
+  expect(await removed()).toEqual({ ok: true, value: 0 })
+})
+
+test('no orders are given while a removal is in the log, also by the next leader', async () => {
+  const { raft, commit, ordersIn, remove } = await newLeader()
+  expect(ordersIn(2_000)).toBeGreaterThan(0)
+  void remove()
+  expect(ordersIn(1_000)).toBe(0)
+  raft.term = 2
+  expect(ordersIn(2_000)).toBe(0)
+  raft.truncate()
+  raft.append(new Uint8Array(0))
+  commit()
+  expect(ordersIn(1_000)).toBeGreaterThan(0)
 })
 
 test.each([
