@@ -127,10 +127,15 @@ function standReal(core: Core, kind: Campaign): void {
   core.afterStore.push(draftMessage(core, 'vote-response', core.id))
 }
 
+/** Candidates: asks those who have not answered. They may have been away, and a long wait must not be in vain. */
+export function requestVotesAgain(core: Core): void {
+  requestVotes(core, 'vote', core.term, 0)
+}
+
 function requestVotes(core: Core, kind: 'pre-vote' | 'vote', term: Term, context: number): void {
   const { voters, outgoing } = core.conf
   for (const to of new Set([...voters, ...outgoing])) {
-    if (to === core.id) continue
+    if (to === core.id || core.votes.has(to)) continue
     const m = draftMessage(core, kind, to)
     m.term = term
     m.index = core.log.lastIndex
@@ -165,11 +170,11 @@ export function onVoteRequest(core: Core, m: Message): void {
     return
   }
   trace(core, { kind: 'vote', term: m.term, to: m.from, granted })
-  if (granted) {
-    // Only a granted vote starts the timer anew. A candidate that cannot win must not keep others
-    // from trying.
+  if (granted && core.vote === none) {
+    // Only a granted vote starts the timer anew, and only once. A candidate that cannot win must not
+    // keep others from trying.
     waitAnew(core)
-    if (core.vote === none) core.termsVoted++
+    core.termsVoted++
     core.vote = m.from
   }
   core.afterStore.push(answer)

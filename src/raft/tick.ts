@@ -1,4 +1,4 @@
-import { becomeFollower, campaign, checkQuorum } from './election.ts'
+import { becomeFollower, campaign, checkQuorum, requestVotesAgain } from './election.ts'
 import { none } from './entry.ts'
 import { leaveJointIfDue } from './membership.ts'
 import { sendHeartbeats } from './replication.ts'
@@ -13,8 +13,12 @@ export function tickFollower(core: Core): void {
   core.electionElapsed++
   const isSuspectDue = core.suspectTicks > 0 && --core.suspectTicks === 0
   if (!core.isVoter) return
+  if (awaitsVotes(core)) {
+    const isAskingDue = core.electionElapsed % core.config.electionTick === 0
+    if (core.role === 'candidate' && isAskingDue) requestVotesAgain(core)
+    return
+  }
   if (!isSuspectDue && core.electionElapsed < core.electionTimeout) return
-  if (awaitsVotes(core)) return
   const isLinkLost = isSuspectDue || core.hasteLeft > 0
   campaign(core, core.config.preVote ? 'pre' : 'real', isLinkLost ? 'lost-link' : 'timeout')
 }

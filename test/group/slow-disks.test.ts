@@ -71,3 +71,19 @@ test.for([
   await cluster.linkDown(id)
   await cluster.write('goes on')
 })
+
+test('a candidate that has long waited for a hanging disk soon gets the vote of a node that comes back', async () => {
+  const id = await slowed([1, 1, 1])
+  const [hanging, away] = [(id % 3) + 1, ((id + 1) % 3) + 1]
+  cluster.isolate(away)
+  await writeFor(200) // so the one that comes back cannot win
+  ;(cluster.node(hanging).log as MemoryLog).stall(true)
+  await cluster.boot(id, cluster.kill(id))
+  const { term } = cluster.group(id)
+  for (let later = 1; later <= 5; later++)
+    await cluster.time.until(() => cluster.group(id).term >= term + later, 'the next election')
+  await cluster.time.advance(100)
+  cluster.heal()
+  await cluster.time.advance(1_000)
+  expect(cluster.group(id).isLeader).toBe(true)
+})
