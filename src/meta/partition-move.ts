@@ -159,6 +159,7 @@ function awaitsHandover(
 ): boolean {
   const preferred = assigned[0]
   if (preferred === undefined || !target.includes(preferred)) return false
-  // A node with a full disk gets no leadership (placement/handover.ts).
+  // A node with a full or slow disk gets no leadership (placement/handover.ts), and may stay so for days.
+  if (scene.reports.get(preferred)?.behind === true) return false
   return takesCopies(scene, preferred) && isCaughtUp(scene, led, preferred)
 }

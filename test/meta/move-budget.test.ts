@@ -59,6 +59,15 @@ test.for<[string, number[], number[], Change, string[]]>([
   expect(stepsWithFull4(first, second, change)).toEqual(steps)
 })
 
+test('nor does that leader wait for a node with a slow disk', () => {
+  const before = frozenState(5)
+  const partitions = before.table.partitions.with(0, { replicas: [4, 2, 3] })
+  const state = { ...before, table: { version: 7, partitions } }
+  const ofFirst = (behind: boolean): string[] =>
+    stepsOf(viewOf(state, { confs: { 1: conf([1, 2, 3, 4]) }, reports: { 4: { behind } } }))
+  expect([ofFirst(false), ofFirst(true)]).toEqual([[], ['1: remove 1']])
+})
+
 /** The table gives the first partitions `wishes`, and all others stay on 1, 2 and 3. Learners on `stuck` nodes have nothing yet. */
 function stepsBeside(
   stuck: number[],
