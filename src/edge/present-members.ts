@@ -26,8 +26,9 @@ export class PresentMembers {
     else (this.#doubted ??= new Set()).add(uid)
   }
 
-  /** Takes note of what sessions are told. */
-  follow({ what, to, src }: PresEvent): void {
+  /** Takes note of what sessions are told. `hasSessions`: some are here. */
+  follow({ what, to, src }: PresEvent, hasSessions: boolean): void {
+    if (!hasSessions) return this.forget()
     if (to !== 'attached' || (what !== 'on' && what !== 'off')) return
     const uid = src as UserId
     this.#doubted?.delete(uid)

@@ -339,7 +339,7 @@ export class ProxyTopic {
     switch (event.kind) {
       case 'pres':
         if (event.what === 'msg' && this.#isAnnounced(event.seq ?? 0)) return
-        this.#present.follow(event)
+        this.#present.follow(event, this.#hasReaders())
         return this.#fanOut.pres(event)
       case 'info':
         return this.#fanOut.info(event)

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { PresentMembers } from '../../src/edge/present-members.ts'
+import type { UserId } from '../../src/ids/user-id.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { LateLinks } from './late-links.ts'
@@ -55,4 +57,13 @@ test.for([
   links.release(1, 3)
   await world.settle()
   expect(isOnline().at(-1)).toBe(last)
+})
+
+test('a node where nobody has the group open keeps no note of who comes and goes', () => {
+  const present = new PresentMembers()
+  const [came, went] = ['usrA' as UserId, 'usrB' as UserId]
+  const news = { kind: 'pres', to: 'attached', needs: 0, anyOf: 0 } as const
+  present.follow({ ...news, what: 'on', src: came }, false)
+  present.follow({ ...news, what: 'off', src: went }, false)
+  expect(present.compare([went], true)).toEqual([])
 })
