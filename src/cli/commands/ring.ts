@@ -49,7 +49,7 @@ export const ringCommand: CommandModule<object, Whereabouts & { json: boolean }>
 
 const lent = 'lent'
 const aboutLent =
-  'lent: another node leads for now, because nearly all publishes come through it, or because the preferred one has just come back or is about to stop. Nothing needs to be done.'
+  'lent: another node leads for now, because nearly all publishes come through it, or because the preferred one has just come back, is about to stop, or has a slow or full disk. Only a disk needs your help, and flotilla doctor names it.'
 
 /** Why a partition is not led by its preferred owner. `answering`: the nodes that run. */
 export function remarkOn(
