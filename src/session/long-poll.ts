@@ -103,6 +103,7 @@ export class LongPoll implements ClientConnection {
     this.#clear()
     this.listener?.closed(tryAgainLater)
     this.end(tryAgainLater, '', false)
+    this.#forget() // or it would take a message back, and others would be cut for that memory
   }
 
   beat(): void {

@@ -189,22 +189,24 @@ export class LongPolling {
   /** A message for a client that has hung up meanwhile waits for its next poll. */
   async #poll(sid: string, response: ServerResponse): Promise<void> {
     const answer = await this.#ask({ sid, message: null })
-    const giveBack = (): void => {
-      const isMissed = !response.writableFinished && Buffer.isBuffer(answer)
-      if (isMissed) void this.#ask({ sid, message: null, missed: answer })
-    }
+    if (!Buffer.isBuffer(answer)) return this.#answer(response, answer)
+    const giveBack = (): void => void this.#ask({ sid, message: null, missed: answer })
     if (response.destroyed) return giveBack()
-    if (Buffer.isBuffer(answer)) this.#countUntilTaken(sid, response, answer)
-    response.once('close', giveBack)
-    this.#answer(response, answer)
-  }
-
-  /** The message has left the queue of its session, but it stays in memory if the client does not read the response. */
-  #countUntilTaken(sid: string, response: ServerResponse, message: Buffer): void {
+    // The message has left the queue of its session, but it stays in memory if the client does not read the response.
     const { untaken } = this.#deps.queueBounds
-    const reader = { cut: () => this.#cut(sid, response.req) }
-    untaken.wait(reader, [message])
-    response.once('close', () => untaken.taken(reader))
+    let isCut = false // Node 20 calls such a response finished
+    const reader = {
+      cut: (): void => {
+        isCut = true
+        this.#cut(sid, response.req)
+      },
+    }
+    untaken.wait(reader, [answer])
+    response.once('close', () => {
+      untaken.taken(reader)
+      if (isCut || !response.writableFinished) giveBack()
+    })
+    this.#answer(response, answer)
   }
 
   /** Never fails for a passing reason: stock clients take an error for the end of the session. */

@@ -312,9 +312,10 @@ test('the stock client talks this way as well', async () => {
 test('the answer to a poll counts until its client has taken it, and who takes nothing is cut', async () => {
   /** More than the kernel takes for a client that does not read. */
   const large = Buffer.alloc(20_000_000)
+  let givenBack = 0
   const relay: PollRelay = {
     self: 1,
-    ask: async (_node, { missed }) => (missed ? null : large.subarray()),
+    ask: async (_node, { missed }) => (missed ? (givenBack++, null) : large.subarray()),
   }
   await using edge = await TestEdge.open({ allQueuesBytes: 15_000_000 }, [], undefined, relay)
   const path = `/v0/channels/lp?apikey=${stockKey}&sid=2-elsewhere`
@@ -329,4 +330,31 @@ test('the answer to a poll counts until its client has taken it, and who takes n
   deaf.socket.resume()
   await deaf.ended
   expect(deaf.received.length).toBeLessThan(large.length)
+  expect(givenBack).toBe(1) // its session is at another node, and must not go on with a gap
+})
+
+test('the answer of a client that is cut is dropped, so nobody else is cut for it', async () => {
+  const large = JSON.stringify({ data: { content: 'x'.repeat(10_000_000) } })
+  await using edge = await TestEdge.open({ allQueuesBytes: 12_500_000 })
+  const untaken = (): number => edge.counts.get('session_untaken_bytes') ?? 0
+  const deaf: RawClient[] = []
+  for (const n of [1, 2, 3]) {
+    const client = await Poller.open(edge.port)
+    await client.login(edge, `user${n}`)
+    await client.ask('sub', { topic: group(n) })
+    client.close()
+    const raw = await RawClient.open(edge.port)
+    const { pathname, search } = new URL(client.url)
+    const polls = client.statuses.length
+    raw.socket.pause().write(`GET ${pathname}${search} HTTP/1.1\r\nHost: x\r\n\r\n`)
+    await eventually(() => client.statuses.length > polls) // it has replaced the poll that was held
+    edge.topics.broadcast(group(n), new ServerMessage(large))
+    await eventually(() => untaken() > Math.min(n, 2) * large.length)
+    deaf.push(raw)
+  }
+  deaf[0]!.socket.resume()
+  await deaf[0]!.ended
+  expect(edge.counts.get('session_hoarders_total')).toBe(1)
+  expect(edge.edge.sessions).toBe(2)
+  for (const raw of deaf) raw.close()
 })
