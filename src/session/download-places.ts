@@ -2,6 +2,7 @@ import { FairPlaces } from '../edge/fair-places.ts'
 import type { Cancel, Timers } from '../ports.ts'
 import type { HttpCall } from './http-route.ts'
 import type { SessionMetrics } from './session-metrics.ts'
+import type { SessionOptions } from './session-options.ts'
 
 /** While others wait, a download may be cut if its client has taken nothing for so long, ms. */
 export const patienceMs = 10_000
@@ -10,6 +11,7 @@ type Download = Pick<HttpCall, 'address' | 'response'>
 
 interface DownloadPlacesDeps {
   readonly timers: Timers
+  readonly options: Pick<SessionOptions, 'stallMs'>
   readonly metrics: Pick<SessionMetrics, 'delayedDownloads' | 'hoarders'>
 }
 
@@ -29,12 +31,13 @@ export class DownloadPlaces {
     this.#places = new FairPlaces({ inAll: Math.max(1, Math.floor(count)), forOne: Infinity })
   }
 
-  /** Calls `send` when the download has a place; not at all if its client has gone by then. */
-  async run(download: Download, send: () => void | Promise<void>): Promise<void> {
-    if (!this.#places.enterNow(download.address) && !(await this.#wait(download))) return
+  /** Calls `send` when the download has a place. False: it got none in `stallMs`, or its client has gone. */
+  async run(download: Download, send: () => void | Promise<void>): Promise<boolean> {
+    if (!this.#places.enterNow(download.address) && !(await this.#wait(download))) return false
     this.#running.set(download, null)
     try {
       await send()
+      return true
     } finally {
       this.#running.delete(download)
       this.#places.leave(download.address)
@@ -43,15 +46,17 @@ export class DownloadPlaces {
 
   async #wait({ address, response }: Download): Promise<boolean> {
     if (response.closed) return false
-    const { timers, metrics } = this.#deps
-    const gone = new AbortController()
-    response.once('close', () => gone.abort())
+    const { timers, metrics, options } = this.#deps
+    const over = new AbortController()
+    response.once('close', () => over.abort())
+    const cancel = timers.after(options.stallMs, () => over.abort())
     metrics.delayedDownloads.add()
     if (this.#looking === null) {
       for (const download of this.#running.keys()) this.#running.set(download, takenOf(download))
       this.#looking = timers.every(patienceMs, () => this.#cutStalled())
     }
-    const hasPlace = await this.#places.enter(address, gone.signal)
+    const hasPlace = await this.#places.enter(address, over.signal)
+    cancel()
     if (this.#places.waiting === 0) {
       this.#looking?.()
       this.#looking = null

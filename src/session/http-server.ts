@@ -92,7 +92,7 @@ export class HttpServer {
     const { options } = deps
     this.#deps = deps
     this.#gate = new AddressGate(options.upgradesPerAddress, 1, deps.limits('connections'))
-    this.#routes = new HttpRoutes(deps.routes.map((route) => withPlaces(route, deps)))
+    this.#routes = new HttpRoutes(deps.routes.map((route) => this.#withPlaces(route)))
     this.#server = serverFor(options, deps.certificate)
     this.#server.timeout = options.stallMs
     const serve = inTurn(
@@ -165,6 +165,18 @@ export class HttpServer {
     const hasKey = (form?: FormFields): boolean => this.#hasKey(request, query, form)
     const pays = (ms: number): Promise<void> | undefined => this.pays(address, ms)
     this.#run(route, { request, response, path, query, address, who, pays, hasKey })
+  }
+
+  /** Each route has places of its own, so that a bucket that hangs does not hold up the chat page. */
+  #withPlaces(route: HttpRoute): HttpRoute {
+    if (route.downloadBytes === undefined) return route
+    const count = (2 * this.#deps.options.allQueuesBytes) / route.downloadBytes
+    const places = new DownloadPlaces(count, this.#deps)
+    const handle = async (call: HttpCall): Promise<void> => {
+      const isSent = await places.run(call, () => route.handle(call))
+      if (!isSent && !call.response.headersSent) this.#answer(call.response, 503)
+    }
+    return { ...route, handle }
   }
 
   /** As in HttpCall. */
@@ -359,11 +371,4 @@ function websocketOptions(options: SessionOptions): ServerOptions<typeof ClientS
     handleProtocols: chooseSubprotocol,
   }
   return known
-}
-
-/** Each route has places of its own, so that a bucket that hangs does not hold up the chat page. */
-function withPlaces(route: HttpRoute, deps: HttpServerDeps): HttpRoute {
-  if (route.downloadBytes === undefined) return route
-  const places = new DownloadPlaces((2 * deps.options.allQueuesBytes) / route.downloadBytes, deps)
-  return { ...route, handle: (call) => places.run(call, () => route.handle(call)) }
 }

@@ -12,7 +12,7 @@ export interface SessionOptions {
   readonly handshakeMs: number
   /**
    * Time in which a request body must bring at least 64 KiB, and the client must take something of
-   * a response, ms. Above: cut.
+   * a response, ms. Above: cut. A download waits as long for its turn. Above: HTTP 503.
    */
   readonly stallMs: number
   /** Time from the upgrade to the login, ms. Above: close 1008. */

@@ -71,7 +71,7 @@ test('files that requests hold open count with the connections', async () => {
 const endless = Buffer.alloc(30_000_000)
 
 /** A node with memory for four downloads. Their clients read nothing. */
-async function downloads() {
+async function downloads(stallMs = 120_000) {
   const time = new VirtualTime()
   const begun = new Map<string, ServerResponse>()
   const handle = ({ path, response }: HttpCall) =>
@@ -80,7 +80,7 @@ async function downloads() {
       if (!path.includes('unread')) response.write(endless)
     })
   const routes = [{ path: '/', methods: ['GET'], needsKey: false, downloadBytes: 500, handle }]
-  const options = { allQueuesBytes: 1_000, trustedProxies: ['127.0.0.1'] }
+  const options = { allQueuesBytes: 1_000, stallMs, trustedProxies: ['127.0.0.1'] }
   const edge = new TestEdge(options, { routes, time })
   const { port } = await edge.edge.listen('127.0.0.1', 0)
   onTestFinished(() => edge.edge.close())
@@ -139,4 +139,13 @@ test('a download whose client has gone while it waited is not begun', async () =
   await get('next', 6)
   await eventually(() => begun.has('next'))
   expect(begun.has('gone')).toBe(false)
+})
+
+test('a download does not wait for ever', async () => {
+  const { begun, get } = await downloads(200)
+  for (const from of [1, 2, 3, 4]) await get(`unread${from}`, from)
+  const late = await get('late', 5)
+  late.socket.resume()
+  expect(await late.status()).toBe(503)
+  expect(begun.has('late')).toBe(false)
 })
