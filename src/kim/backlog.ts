@@ -35,6 +35,7 @@ export function wholeData({ json, value }: ParsedMessage): DataObject {
 
 /** The memory of all backlogs of a node. A message that waits for many clients counts once. */
 export class BacklogMemory {
+  /** Those in which something waits. */
   readonly backlogs = new Set<Backlog>()
   readonly #maxBytes: number
   /** In how many backlogs each message is. */
@@ -70,16 +71,17 @@ export class Backlog {
   readonly #client: Pick<TranslatedClient, 'refuse'>
   readonly #memory: BacklogMemory
   readonly #messages = new Set<ParsedMessage>()
+  #isClosed = false
 
   constructor(client: Pick<TranslatedClient, 'refuse'>, memory: BacklogMemory) {
     this.#client = client
     this.#memory = memory
-    memory.backlogs.add(this)
   }
 
   /** The message begins to wait. Gives it back. */
   add(message: ParsedMessage): ParsedMessage {
-    if (!this.#memory.backlogs.has(this) || this.#messages.has(message)) return message
+    if (this.#isClosed || this.#messages.has(message)) return message
+    this.#memory.backlogs.add(this)
     this.#messages.add(message)
     this.bytes += message.weight
     this.#memory.count(message, 1)
@@ -93,6 +95,7 @@ export class Backlog {
     if (!this.#messages.delete(message)) return message
     this.bytes -= message.weight
     this.#memory.count(message, -1)
+    if (this.#messages.size === 0) this.#memory.backlogs.delete(this)
     return message
   }
 
@@ -103,7 +106,7 @@ export class Backlog {
 
   /** The client has gone. Nothing counts from now on. */
   close(): void {
-    this.#memory.backlogs.delete(this)
+    this.#isClosed = true
     for (const message of this.#messages) this.remove(message)
   }
 }

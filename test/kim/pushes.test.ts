@@ -117,6 +117,16 @@ test('nor do those of many clients together: who holds most is closed', async ()
   expect(await tell(1, 2)).toEqual([[], [1013], [], []])
 })
 
+test('the node keeps no client for which nothing waits: one that gets no session is never closed', async () => {
+  const backlogs = new BacklogMemory(Infinity)
+  const { kim, sent } = await loggedIn(undefined, undefined, backlogs)
+  expect(backlogs.backlogs.size).toBe(0)
+  kim.said(messageOf(1, 'hello'))
+  expect(backlogs.backlogs.size).toBe(1)
+  await eventually(() => sent.length === 1)
+  expect(backlogs.backlogs.size).toBe(0)
+})
+
 test('messages that have left do not count', async () => {
   const { kim, sent, closed } = await loggedIn()
   for (let seq = 1; seq <= 70; seq++) {
