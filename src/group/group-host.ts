@@ -360,7 +360,7 @@ export class GroupHost {
       node,
       log,
       clock,
-      unstored: new Unstored(this.#options.maxUnstoredBytes),
+      unstored: new Unstored(this.#options.maxUnstoredBytes, this.#deps.metrics),
       logger,
       snapshots: this.#source,
       refilled: (id) => this.#refilled(id),

@@ -1,4 +1,5 @@
 import { sometimes } from '../assert.ts'
+import type { Counter, Metrics } from '../ports.ts'
 import type { Message } from '../raft/message.ts'
 
 /**
@@ -7,10 +8,15 @@ import type { Message } from '../raft/message.ts'
  */
 export class Unstored {
   readonly #maxBytes: number
+  readonly #dropped: Counter
   bytes = 0
 
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, metrics: Metrics) {
     this.#maxBytes = maxBytes
+    this.#dropped = metrics.counter(
+      'group_appends_dropped_total',
+      'Appends whose entries this node dropped, because too many waited for its log',
+    )
   }
 
   /**
@@ -20,6 +26,7 @@ export class Unstored {
   admitted(m: Message): Message {
     if (this.bytes < this.#maxBytes || m.kind !== 'append' || m.entries.length === 0) return m
     sometimes(true, 'group: entries were dropped, because too many waited for the log')
+    this.#dropped.add()
     return { ...m, entries: [] }
   }
 }

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { noMetrics } from '../../src/ports.ts'
 import type { MemoryLog } from '../../src/store/memory-log.ts'
 import { SegmentedLog } from '../../src/store/segmented-log.ts'
+import { countingMetrics } from '../session/edge-fixture.ts'
 import { FaultyDisk } from '../store/faulty-disk.ts'
 import { Cluster } from './cluster.ts'
 
@@ -133,7 +134,9 @@ test('a node that waits for a follower keeps the entries of other groups, too, a
 
 test('a follower whose disk hangs keeps a bounded part of what its groups are sent, and gets the rest later', async () => {
   const groups = [1, 2, 3]
-  const cluster = await Cluster.start({ groups, group: { maxUnstoredBytes: 50_000 } })
+  const counts = new Map<string, number>()
+  const metrics = countingMetrics(counts)
+  const cluster = await Cluster.start({ groups, metrics, group: { maxUnstoredBytes: 50_000 } })
   for (const id of groups) {
     cluster.group((await cluster.elected(id)).id, id).transferLeader(1)
     await cluster.time.until(() => cluster.leader(id)?.id === 1, `node 1 leads group ${id}`)
@@ -150,6 +153,7 @@ test('a follower whose disk hangs keeps a bounded part of what its groups are se
     Promise.all(groups.map((id) => cluster.machine(node, id).texts()))
   expect((await stored(1)).flat()).toHaveLength(63)
   expect(log.stats().memoryBytes).toBeLessThan(100_000)
+  expect(counts.get('group_appends_dropped_total')).toBeGreaterThan(0)
   log.stall(false)
   await cluster.time.advance(1_000)
   expect(await stored(3)).toEqual(await stored(1))
