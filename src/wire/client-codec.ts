@@ -130,7 +130,7 @@ function decodeJson(json: string, limits: ClientObjectLimits): DecodedObject {
 }
 
 function decodeMsgpack(frame: Buffer, limits: ClientObjectLimits): DecodedObject {
-  const reader = new MsgpackReader(frame, limits.maxDepth)
+  const reader = new MsgpackReader(frame, limits.maxDepth, limits.maxKeys)
   const json = reader.readWhole()
   const { unfit, fault } = reader
   if (unfit === null) return fault === null ? decodeJson(json, limits) : refuse(fault)

@@ -15,11 +15,14 @@ export class MsgpackReader {
   unfit: UnfitValue | null = null
   readonly #bytes: Buffer
   readonly #maxDepth: number
+  /** So many more members and items may come. */
+  #keysLeft: number
   #at = 0
 
-  constructor(bytes: Buffer, maxDepth: number) {
+  constructor(bytes: Buffer, maxDepth: number, maxKeys = Infinity) {
     this.#bytes = bytes
     this.#maxDepth = maxDepth
+    this.#keysLeft = maxKeys
   }
 
   /** Reads the one value that fills all the bytes. */
@@ -105,14 +108,14 @@ export class MsgpackReader {
   }
 
   #array(length: number, depth: number): string {
-    if (!this.#enter(length, depth)) return ''
+    if (!this.#enter(length, length, depth)) return ''
     const items: string[] = []
     for (let n = 0; n < length && this.fault === null; n++) items.push(this.#value(depth + 1))
     return `[${items.join(',')}]`
   }
 
   #map(length: number, depth: number): string {
-    if (!this.#enter(length * 2, depth)) return ''
+    if (!this.#enter(length, length * 2, depth)) return ''
     const members: string[] = []
     for (let n = 0; n < length && this.fault === null; n++) {
       const key = this.#value(depth + 1)
@@ -123,8 +126,10 @@ export class MsgpackReader {
   }
 
   /** Each item takes at least a byte, so a length above the number of remaining bytes is a lie. */
-  #enter(items: number, depth: number): boolean {
+  #enter(keys: number, items: number, depth: number): boolean {
     if (this.#has(items) && depth > this.#maxDepth) this.#fail('too-deep')
+    this.#keysLeft -= keys
+    if (this.#keysLeft < 0) this.#fail('too-many-keys')
     return this.fault === null
   }
 

@@ -96,6 +96,7 @@ describe('msgpack from strangers', () => {
     ['a key that is no text', '810101', 'key-not-text'],
     ['infinity', '81a161cb7ff0000000000000', 'not-finite'],
     ['two values', '81a161018001', 'malformed'],
+    ['too many items, which are not read', `81a161dc2000${'c1'.repeat(8_192)}`, 'too-many-keys'],
     ['nil', 'c0', 'not-an-object'],
   ] as const)('%s', ([, hex, fault]) => {
     expect(decodeClient('msgpack', Buffer.from(hex, 'hex'))).toEqual({ ok: false, fault })
