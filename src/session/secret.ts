@@ -22,8 +22,12 @@ export function loginAndPassword(secret: Buffer): { login: string; password: str
   const text = secret.toString('utf8')
   const cut = text.indexOf(':')
   if (cut < 0) return null
-  return { login: normalName(text.slice(0, cut)), password: text.slice(cut + 1) }
+  const typed = text.slice(0, Math.min(cut, maxTypedLogin))
+  return { login: normalName(typed), password: text.slice(cut + 1) }
 }
+
+/** Of a longer name only so many characters are read: they are too many already, and to spell them all may take a second. */
+const maxTypedLogin = 1_024
 
 /** Longest login name, in code points, also for searches. */
 export const maxLoginLength = 32

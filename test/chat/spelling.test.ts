@@ -51,3 +51,9 @@ test('a tag may have a space inside', () => {
   expect(normalTags([' New York ', 'new\nyork'], limits)).toEqual(['new york'])
   expect(parseSearch('"New York"')?.and).toEqual([['new york']])
 })
+
+test('a login name that is far too long is not spelled to its end', () => {
+  const login = loginOf('A'.repeat(100_000))
+  expect(login.length).toBe(1_024)
+  expect(faultOfLogin(login, 2)).toContain('2 to 32 letters')
+})
