@@ -104,7 +104,7 @@ export class Answering {
       if (part.kind === 'ctrl') {
         to.deliver(replyMessage(addressee, part, ts))
       } else if (part.kind === 'meta' && part.peer === undefined && part.cards !== true) {
-        to.deliver(partMessage(to, addressee, part, ts))
+        this.#writePart(to, addressee, part, ts)
       } else return parts.slice(i)
     }
     return []
@@ -119,7 +119,7 @@ export class Answering {
       else if (part.kind === 'history') await this.#writeMessages(answer, part, page)
       else if (part.kind === 'list') await this.#writeList(answer, part)
       else if (part.cards === true) await this.#write(answer, this.#members(answer, part))
-      else subscriber.deliver(await this.#described(answer, part))
+      else await this.#writeDescribed(answer, part)
     }
   }
 
@@ -296,12 +296,12 @@ export class Answering {
   }
 
   /** The `desc` of a p2p topic: the public card of the other user. */
-  async #described({ reader, to, ts, until }: Answer, part: MetaPart): Promise<ServerMessage> {
+  async #writeDescribed({ reader, to, ts, until }: Answer, part: MetaPart): Promise<void> {
     const payer = payerOf(reader.subscriber)
     const card =
       part.peer === undefined ? null : await this.#deps.cards.card(part.peer, payer, until)
-    if (card === undefined) return unreachable(to, ts)
-    if (card === null) return partMessage(reader.subscriber, to, part, ts)
+    if (card === undefined) return void reader.subscriber.deliver(unreachable(to, ts))
+    if (card === null) return this.#writePart(reader.subscriber, to, part, ts)
     const value = { ...(part.value as { [key: string]: Json }) }
     if (part.ims === undefined || card.updated > part.ims) putColumns(value, card, shownColumns)
     const updated = value['updated']
@@ -310,7 +310,16 @@ export class Answering {
       const { when, ua } = card.seen
       if (await this.#seesOthers(reader.subscriber, until)) value['seen'] = { when, ua }
     }
-    return partMessage(reader.subscriber, to, { ...part, value }, ts)
+    this.#writePart(reader.subscriber, to, { ...part, value }, ts)
+  }
+
+  #writePart(client: Subscriber, to: Addressee, { part, value }: MetaPart, ts: number): void {
+    const { debts } = this.#deps
+    const began = debts.stopwatch()
+    const hasCards = (part === 'desc' || part === 'sub') && to.topic !== 'fnd'
+    const message = metaMessage(to, part, hasCards ? readable(client, value) : value, ts)
+    client.deliver(message)
+    debts.chargeTime(payerOf(client), began, message.json.length)
   }
 
   /** False for a user who hides (protocol.md 6.2), and if that cannot be found out in time. */
@@ -351,16 +360,6 @@ export class Answering {
   #pause(): Promise<void> {
     return new Promise((resolve) => void this.#deps.timers.after(retryMs, resolve))
   }
-}
-
-function partMessage(
-  client: Subscriber,
-  to: Addressee,
-  { part, value }: MetaPart,
-  ts: number,
-): ServerMessage {
-  const hasCards = (part === 'desc' || part === 'sub') && to.topic !== 'fnd'
-  return metaMessage(to, part, hasCards ? readable(client, value) : value, ts)
 }
 
 type Range = HistoryPart['ranges'][number]

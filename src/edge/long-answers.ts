@@ -160,13 +160,21 @@ export class LongAnswers {
       for (const frame of frames) {
         if (line.to.isSlow) await this.#eased(line)
         if (line.isGone) return false
-        if (isStale?.(frame) !== true) line.to.deliver(frame)
+        if (isStale?.(frame) !== true) this.#deliver(line.to, frame)
       }
       return done !== true
     } finally {
       line.steps--
       line.waiting.shift()?.()
     }
+  }
+
+  /** For clients that do not read JSON the message is taken apart here, which may cost far more than its bytes. */
+  #deliver(to: Subscriber, frame: ServerMessage): void {
+    const { length } = frame.json
+    const began = this.#debts.stopwatch()
+    to.deliver(frame)
+    this.#debts.chargeTime(payerOf(to), began, length, length * work.byteOut)
   }
 
   /** Resolves when the session can take more, or is gone. */

@@ -127,7 +127,7 @@ export class Searches {
       this.#texts.get(from.sid) ??
       (await this.#ask(request.topic, { kind: 'search-text' }, until, from.uid))
     if (text === undefined) return this.#unreachable(from, to)
-    const query = typeof text === 'string' ? parseSearch(text) : null
+    const query = typeof text === 'string' ? this.#read(from, text, parseSearch) : null
     if (query === null) return this.#nothing(from, to, 'sub')
     const carriers = await this.#carriers(from, query, time)
     if (carriers === undefined) return this.#unreachable(from, to)
@@ -138,6 +138,14 @@ export class Searches {
     if (answer === null) return this.#nothing(from, to, 'sub')
     this.#debts.charge(from.uid, answer.json.length * work.byteOut)
     from.deliver(answer)
+  }
+
+  /** A long text is sent once, and read again for each short request that follows. */
+  #read<T>({ uid }: Subscriber, text: string, parse: (text: string) => T): T {
+    const began = this.#debts.stopwatch()
+    const read = parse(text)
+    this.#debts.chargeTime(uid, began, text.length)
+    return read
   }
 
   /**
@@ -169,7 +177,7 @@ export class Searches {
 
   /** Finds who holds one complete tag. Of those who share one, the first. */
   async #holder(from: Subscriber, to: Addressee): Promise<void> {
-    const tag = uniqueTag(this.#texts.get(from.sid) ?? '')
+    const tag = this.#read(from, this.#texts.get(from.sid) ?? '', uniqueTag)
     if (tag === null) return this.#nothing(from, to, 'tags')
     const holder = await this.#holderOf(tag, from)
     if (holder === undefined) return this.#unreachable(from, to)

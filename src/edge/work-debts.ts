@@ -70,6 +70,12 @@ export function changeWork(kind: Command['kind'], outboxMessages: number): numbe
   return kind === 'set' || kind === 'del' ? work.commit : 0
 }
 
+/** Texts up to so many bytes cannot take much longer than their price says. */
+const untimedBytes = 256
+/** What a longer one is charged for its time at most, ms: for each byte, and in all. If it took longer, the node stood still. */
+const mostPerByteMs = 1e-3
+const mostPerTextMs = 1_000
+
 /** Work that a user may cause at once, ms. Above: the user is in debt. */
 const allowanceMs = 50
 /** Work that each user may always cause, ms a second: a hundred small messages, and a little more. */
@@ -181,6 +187,21 @@ export class WorkDebts {
     this.#attention.rouse()
     if (this.#share.isUnlimited) debt.ms = allowanceMs
     else this.#begin(payer, debt)
+  }
+
+  /** For `chargeTime`: a clock that is put back by all that is charged, ms. */
+  stopwatch(): number {
+    return this.#clock.monotonic() - this.chargedMs
+  }
+
+  /**
+   * Charges the time that a text of so many bytes has taken since `began`, less what was charged meanwhile and `paidMs`.
+   * Prices go by size, but a text of many small values or of odd letters takes thirty times as long as others.
+   */
+  chargeTime(payer: string, began: number, bytes: number, paidMs = 0): void {
+    if (bytes <= untimedBytes) return
+    const ms = Math.min(this.stopwatch() - began - paidMs, bytes * mostPerByteMs, mostPerTextMs)
+    if (ms > 0) this.charge(payer, ms, false)
   }
 
   /** Takes up to `ms` off a debt, because somebody else pays them. Returns how much that was. */

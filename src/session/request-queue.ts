@@ -137,8 +137,12 @@ export class RequestQueue {
   #run(payload: Buffer, codec: ClientCodec): void {
     const { length } = payload
     this.#bytes = length
-    this.#deps.topics.debts.charge(this.#owner.payer, requestWork(length))
+    const { debts } = this.#deps.topics
+    const { payer } = this.#owner
+    const began = debts.stopwatch()
+    debts.charge(payer, requestWork(length))
     this.#owner.run(payload, codec)
+    debts.chargeTime(payer, began, length)
     this.#bytes = 0
   }
 

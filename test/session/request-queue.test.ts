@@ -5,13 +5,15 @@ import { RequestQueue } from '../../src/session/request-queue.ts'
 import type { SessionDeps } from '../../src/session/session-deps.ts'
 import { codecNames } from '../../src/wire/client-codec.ts'
 
+const debts = { isInDebt: () => false, charge() {}, stopwatch: () => 0, chargeTime() {} }
+
 test('a session that ends while its waiting messages begin gives back their memory once', () => {
   const memory = new MemoryShare(1_000_000, { set() {} })
   const deps = {
     requestMemory: new RequestMemory(memory),
     clock: { monotonic: () => 0 },
     metrics: { latency: { observe() {} }, paused: { add() {} } },
-    topics: { debts: { isInDebt: () => false, charge() {} } },
+    topics: { debts },
   } as unknown as SessionDeps
   const owner = {
     payer: '',
@@ -38,7 +40,7 @@ test('a message that has to wait does not need the memory in which it came', () 
     requestMemory: new RequestMemory(new MemoryShare(1_000_000, { set() {} })),
     clock: { monotonic: () => 0 },
     metrics: { latency: { observe() {} } },
-    topics: { debts: { isInDebt: () => false, charge() {} } },
+    topics: { debts },
   } as unknown as SessionDeps
   const begun: string[] = []
   const run = (payload: Buffer) => void begun.push(String(payload))
@@ -57,7 +59,7 @@ test('many short messages that wait share their memory, and keep order and codec
     requestMemory: new RequestMemory(new MemoryShare(1_000_000, { set() {} })),
     clock: { monotonic: () => 0 },
     metrics: { latency: { observe() {} }, paused: { add() {} } },
-    topics: { debts: { isInDebt: () => false, charge() {} } },
+    topics: { debts },
   } as unknown as SessionDeps
   const begun: string[] = []
   const buffers = new Set<unknown>()

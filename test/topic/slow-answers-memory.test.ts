@@ -11,7 +11,7 @@ const megabyte = 1_000_000
 
 /** Clients that become slow with their first message. Their answers may hold 10 MB together. */
 function slowClients() {
-  const debts = { paid() {}, charge() {} } as unknown as WorkDebts
+  const debts = { paid() {}, charge() {}, stopwatch() {}, chargeTime() {} } as unknown as WorkDebts
   const long = new LongAnswers(noMetrics, debts, 10 * megabyte)
   const closed: string[] = []
   const made: string[] = []

@@ -33,7 +33,7 @@ function entities(tag: string, { name, index, isInAccount, isSuspended }: Known)
 
 /** What Anna hears when she asks who has the tag. */
 async function holderOf(tag: string, known: Known): Promise<unknown> {
-  const debts = { charge() {} } as never
+  const debts = { charge() {}, stopwatch() {}, chargeTime() {} } as never
   const searches = new Searches({
     askIfReadable: async () => null,
     pass() {},
