@@ -49,6 +49,8 @@ export const work = {
   /** A byte of a file: kept on several nodes, or sent. */
   fileByteIn: 10e-6,
   fileByteOut: 2e-6,
+  /** A part of a form, with its headers. */
+  formPart: 0.5,
   /** A byte of a large request. */
   byteIn: 65e-6,
 } as const

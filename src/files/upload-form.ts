@@ -15,6 +15,8 @@ import type { Intake } from './intake.ts'
 const maxFields = 16
 const maxFieldBytes = 8 * 1024
 const maxParts = 24
+/** Headers of one part, bytes. Above: the rest is not read. They take the parser far longer than the bytes of a file. */
+const maxPartHeaderBytes = 4 * 1024
 
 /** Why a form cannot be used. `aborted`: the client has gone away. */
 export type FormFault = ErrorCode | 'aborted'
@@ -53,8 +55,9 @@ export function readForm(
     let taken: Promise<FormFault | null> | null = null
     let isOver = false
     const pieces = new Pieces(intake, payer, (piece) => {
-      if (hasTooManyParts(piece, `\r\n--${boundary}`)) end('malformed')
-      return !isOver
+      const parts = partsIn(piece, `\r\n--${boundary}`)
+      if (parts > maxParts + 1) end('malformed')
+      return isOver ? null : parts * work.formPart
     })
     const drop = (): void => {
       isOver = true
@@ -141,14 +144,12 @@ function boundaryOf({ headers }: IncomingMessage): string | null {
   return /^[ -~]+$/.test(boundary) && !/["\\]/.test(boundary) ? boundary : null
 }
 
-/** A piece is parsed in one step, so the limit of parts has to hold before that. */
-function hasTooManyParts(piece: Buffer, delimiter: string): boolean {
-  let at = -1
-  for (let found = 0; found <= maxParts + 1; found++) {
-    at = piece.indexOf(delimiter, at + 1)
-    if (at < 0) return false
-  }
-  return true
+/** A piece is parsed in one step, so the limit of parts has to hold before that. Stops counting above it. */
+function partsIn(piece: Buffer, delimiter: string): number {
+  let found = 0
+  let at = piece.indexOf(delimiter)
+  for (; at >= 0 && found <= maxParts + 1; found++) at = piece.indexOf(delimiter, at + 1)
+  return found
 }
 
 function formOf(boundary: string, pieceBytes: number): BusboyInstance | null {
@@ -157,7 +158,12 @@ function formOf(boundary: string, pieceBytes: number): BusboyInstance | null {
       headers: { 'content-type': `multipart/form-data; boundary="${boundary}"` },
       highWaterMark: pieceBytes,
       isPartAFile: (name, _type, fileName) => name === 'file' || fileName !== undefined,
-      limits: { fields: maxFields, fieldSize: maxFieldBytes, parts: maxParts },
+      limits: {
+        fields: maxFields,
+        fieldSize: maxFieldBytes,
+        parts: maxParts,
+        headerSize: maxPartHeaderBytes,
+      },
     })
   } catch {
     return null // the boundary is too long
@@ -174,12 +180,12 @@ class Pieces extends Transform {
   #leastBytes = 0
   readonly #intake: Intake
   readonly #payer: Payer
-  readonly #admits: (piece: Buffer) => boolean
+  readonly #priceOf: (piece: Buffer) => number | null
 
-  /** `admits`: false drops the piece. */
-  constructor(intake: Intake, payer: Payer, admits: (piece: Buffer) => boolean = () => true) {
+  /** `priceOf`: what a piece costs besides its bytes, ms. Null drops it. */
+  constructor(intake: Intake, payer: Payer, priceOf: (piece: Buffer) => number | null = () => 0) {
     super({ writableHighWaterMark: 1 }) // what has to wait stays in the body, where it is joined
-    this.#admits = admits
+    this.#priceOf = priceOf
     this.#intake = intake
     this.#payer = payer
   }
@@ -201,11 +207,12 @@ class Pieces extends Transform {
   /** Calls `done` when the piece is paid. */
   #pass(done: () => void): void {
     const piece = Buffer.concat(this.#chunks, this.#bytes)
-    if (piece.length > 0 && this.#admits(piece)) this.push(piece)
+    const price = piece.length > 0 ? this.#priceOf(piece) : null
+    if (price !== null) this.push(piece)
     this.#chunks = []
     this.#bytes = 0
     this.#leastBytes = this.#intake.pieceBytes
-    const paid = this.#payer.pays?.(piece.length * work.fileByteIn)
+    const paid = this.#payer.pays?.(piece.length * work.fileByteIn + (price ?? 0))
     if (paid === undefined) done()
     else void paid.then(done)
   }

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { PassThrough } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { work } from '../../src/edge/work-debts.ts'
 import { Intake } from '../../src/files/intake.ts'
 import { BrokenOff, readForm, sentBody } from '../../src/files/upload-form.ts'
 import type { FilePart } from '../../src/files/upload-form.ts'
@@ -84,4 +85,22 @@ test('a piece with more parts than a form may have is not parsed at all', async 
     return useUp(file)
   })
   expect({ fault, isParsed }).toEqual({ fault: 'malformed', isParsed: false })
+})
+
+test.for([
+  [4_000, null],
+  [4_100, 'malformed'],
+] as const)('the name of a part behind %i bytes of headers: %s', async ([bytes, fault]) => {
+  const padded = part('file').replace('\r\n', `\r\nx: ${'x'.repeat(bytes)}\r\n`)
+  const request = requestOf(`${padded}x\r\n--b--`, true)
+  request.push(null)
+  expect(await readForm(request, intake, new Map(), useUp)).toBe(fault)
+})
+
+test('P10: each part of a form is paid for', async () => {
+  const request = requestOf(`${`${part('id')}7\r\n`.repeat(10)}--b--`, true)
+  request.push(null)
+  let ms = 0
+  await readForm(request, intake, new Map(), useUp, { pays: (more) => void (ms += more) })
+  expect(ms).toBeGreaterThan(10 * work.formPart)
 })

@@ -159,7 +159,9 @@ describe('uploads', () => {
     const headers = { 'content-type': 'multipart/form-data; boundary=b' }
     world.paidMs = 0
     await fetch(world.url(1, '/v0/file/u/'), { method: 'POST', headers, body })
-    expect(world.paidMs).toBeCloseTo(1_000_000 * work.fileByteIn, 1)
+    const forParts = world.paidMs - 1_000_000 * work.fileByteIn
+    expect(forParts).toBeGreaterThan(0)
+    expect(forParts).toBeLessThan(4 * work.formPart)
   })
 
   test('one address cannot take all places for uploads', async () => {
