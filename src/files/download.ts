@@ -186,6 +186,9 @@ function headersOf(
   }
 }
 
+/** Characters of a Range header. Above: it is ignored. To join a thousand parts takes longer than a request pays for. */
+const maxRangeLength = 256
+
 /**
  * The requested part. A request for several parts gets the whole file. Null if the file has none of
  * the part.
@@ -195,6 +198,7 @@ function partOf({ request }: HttpCall, { size }: FileFacts, etag: string): Part 
   const { range } = request.headers
   const condition = request.headers['if-range']
   if (range === undefined || (condition !== undefined && condition !== etag)) return whole
+  if (range.length > maxRangeLength) return whole
   // RFC 9110 14.1.2: the last 100 bytes of a shorter file are all of it. The library finds no such part.
   const last = /^bytes=\s*-(\d+)$/.exec(range)?.[1]
   if (last !== undefined && Number(last) >= size) return { ...whole, isRange: size > 0 }

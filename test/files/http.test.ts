@@ -257,6 +257,7 @@ describe('downloads', () => {
     ['bytes=600000-', 416, 0, 0],
     ['bytes=5-2', 416, 0, 0],
     ['bytes=0-1,5-9', 200, 0, 600_000],
+    [`bytes=${'0-1,'.repeat(70)}0-1`, 200, 0, 600_000],
     ['lines=1-2', 200, 0, 600_000],
     ['nonsense', 200, 0, 600_000],
   ])('range "%s": %i', async ([range, status, from, to]) => {
