@@ -20,12 +20,13 @@ const sweepMs = 25
 /**
  * Takes an answer. Return `again` if it was none yet: the call is then sent once more, a little
  * later. `isLast`: it answers the latest attempt. `isDoubtful`: an earlier attempt may have been
- * carried out.
+ * carried out. `deadline`: monotonic ms.
  */
 export type OnAnswer = (
   message: TopicMessage,
   isLast: boolean,
   isDoubtful: boolean,
+  deadline: number,
 ) => 'done' | 'more' | 'again'
 /**
  * Makes the message of one attempt. `call`: the number of the attempt. `isDoubtful`: an earlier
@@ -194,7 +195,7 @@ export class Calls {
   answer(id: number, message: TopicMessage): void {
     const call = this.#byId.get(id)
     if (call === undefined) return
-    const verdict = call.answered(message, id === call.id, call.isDoubtful)
+    const verdict = call.answered(message, id === call.id, call.isDoubtful, call.deadline)
     if (verdict === 'done') this.#remove(call)
     else if (verdict === 'again') this.#holdBack(call)
   }

@@ -145,6 +145,7 @@ export class Hub implements Topics {
     if (command.kind === 'pub') {
       return this.#publishes.publish(from, request, command, attached && attachment, done)
     }
+    if (command.kind !== 'note') this.#publishes.sendHeld(from.sid, topic)
     if (command.kind === 'leave' && !command.unsub) {
       if (kindOf(topic) === 'fnd') this.#search.forget(from.sid)
       if (attachment !== undefined) this.#proxies.depart(from.sid, topic)
@@ -164,8 +165,9 @@ export class Hub implements Topics {
 
   act(from: Subscriber, request: TopicRequest, done: () => void): void {
     const { command } = request
-    if (command.kind === 'pub') this.#publishes.publish(from, request, command, true, done)
-    else this.#requests.command(from, request, command, true, done)
+    if (command.kind === 'pub') return this.#publishes.publish(from, request, command, true, done)
+    this.#publishes.sendHeld(from.sid, request.topic)
+    this.#requests.command(from, request, command, true, done)
   }
 
   /**

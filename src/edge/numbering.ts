@@ -4,6 +4,7 @@ import { producerIdAt, producerIdTime } from '../ids/producer-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Clock } from '../ports.ts'
+import type { PublishWindow } from './publish-window.ts'
 
 /** Topics of which the edge keeps a session's numbers. Above: it forgets those unused for longest. */
 const maxTopics = 4_096
@@ -63,6 +64,11 @@ export class Numbering {
     return numbers
   }
 
+  /** The numbers that the session has, by topic. */
+  allOf(sid: SessionId): ReadonlyMap<TopicName, Numbers> | undefined {
+    return this.#sessions.get(sid)?.topics
+  }
+
   /** The topic has retired `producer`. Returns the one under which these numbers go on. */
   renew(numbers: Numbers, producer: string): string {
     sometimes(true, 'edge: a session whose producer was retired became another')
@@ -114,6 +120,8 @@ export class Numbers {
   producer: string
   /** Higher for the topic in which the session has published later. */
   lastUse = 0
+  /** Null unless the owner has had too much to do. */
+  window: PublishWindow | null = null
   readonly #clock: Clock
   /** Those without an answer, ascending. Answers mostly come in this order. */
   readonly #open: number[] = []
@@ -132,8 +140,12 @@ export class Numbers {
 
   /** True if no publish is under way that may still be stored. */
   get isSettled(): boolean {
-    if (this.#open.length > 0) return false
+    if (this.#open.length > 0 || this.window?.isEmpty === false) return false
     return this.#doubtful === null || this.#clock.monotonic() >= this.#doubtful.at + doubtMs
+  }
+
+  get underWay(): number {
+    return this.#open.length
   }
 
   begin(): number {

@@ -4,6 +4,8 @@ import { replies } from '../chat/replies.ts'
 import type { CtrlPart } from '../chat/replies.ts'
 import type { NewScheduled } from '../chat/scheduled.ts'
 import { errors } from '../errors.ts'
+import type { ErrorCode } from '../errors.ts'
+import type { GroupId } from '../ids/group-id.ts'
 import { partitionOf } from '../ids/routing-key.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -17,6 +19,8 @@ import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import { EndedProducers } from './ended-producers.ts'
 import { Numbering } from './numbering.ts'
+import type { Numbers } from './numbering.ts'
+import { HeldCount, maxHeldMs, PublishWindow } from './publish-window.ts'
 import { acceptedMessage, errorMessage, replyMessage } from './render.ts'
 import { Unanswered } from './topics.ts'
 import type { Subscriber, TopicRequest } from './topics.ts'
@@ -38,6 +42,7 @@ export class Publishes {
   readonly #clock: Clock
   readonly #numbering: Numbering
   readonly #stored: Counter
+  readonly #held: HeldCount
   readonly #debts: WorkDebts
   readonly #order: OrderEntity
 
@@ -60,6 +65,12 @@ export class Publishes {
       'publishes_stored_total',
       'Publishes of clients of this node that were stored',
     )
+    this.#held = new HeldCount(
+      deps.metrics.gauge(
+        'publishes_held',
+        'Publishes that wait here because their owner had too much to do',
+      ),
+    )
   }
 
   /** `place`: where the session is attached to the topic; true if it need not be. Only `sys` takes publishes without it. */
@@ -70,29 +81,78 @@ export class Publishes {
     place: Attachment | boolean,
     done: () => void,
   ): void {
-    const to = addressee(from, request)
     if (place === false && kindOf(request.topic) !== 'sys') {
-      from.deliver(replyMessage(to, replies.attachFirst, this.#clock.now()))
+      from.deliver(replyMessage(addressee(from, request), replies.attachFirst, this.#clock.now()))
       return done()
     }
     const { sendAt } = command
-    if (sendAt !== undefined) return void this.#schedule(from, request, command, sendAt).then(done)
     const isNumbered = command.producer !== ''
+    if (isNumbered || sendAt !== undefined) this.sendHeld(from.sid, request.topic)
+    if (sendAt !== undefined) return void this.#schedule(from, request, command, sendAt).then(done)
     const numbers = isNumbered ? null : this.#numbering.of(from, request.topic)
-    if (numbers === undefined) {
-      from.deliver(errorMessage(to, 'queue-full', this.#clock.now()))
-      return done()
-    }
+    if (numbers === undefined) return this.#refuse(from, request, done)
+    const attachment = typeof place === 'object' ? place : null
+    if (numbers === null || numbers.window === null)
+      this.#send(from, request, command, attachment, numbers, limits.requestDeadlineMs, done)
+    else this.#hold(from, request, command, attachment, numbers, done)
+  }
+
+  /** Empties the session's window, because its next request to the topic must not overtake what waits there. */
+  sendHeld(sid: SessionId, topic: TopicName): void {
+    if (this.#held.value > 0) this.#numbering.allOf(sid)?.get(topic)?.window?.goOn(true)
+  }
+
+  /** A method of its own, so that other publishes do not pay for its closures. */
+  #hold(
+    from: Subscriber,
+    request: TopicRequest,
+    command: PubCommand,
+    attachment: Attachment | null,
+    numbers: Numbers,
+    done: () => void,
+  ): void {
+    numbers.window?.add({
+      send: (forMs) => this.#send(from, request, command, attachment, numbers, forMs, done),
+      refuse: () => this.#refuse(from, request, done),
+    })
+  }
+
+  #refuse(from: Subscriber, request: TopicRequest, done: () => void): void {
+    from.deliver(errorMessage(addressee(from, request), 'queue-full', this.#clock.now()))
+    done()
+  }
+
+  /** `numbers` null: the client numbers. */
+  #send(
+    from: Subscriber,
+    request: TopicRequest,
+    command: PubCommand,
+    attachment: Attachment | null,
+    numbers: Numbers | null,
+    forMs: number,
+    done: () => void,
+  ): void {
+    const to = addressee(from, request)
     const first = numbers === null ? command.producer : numbers.producer
     let producer = first
-    const attachment = typeof place === 'object' ? place : null
     const n = numbers === null ? command.n : numbers.begin()
+    const sentAt = numbers?.window ? this.#clock.monotonic() : null
+    const partition = partitionOf(request.topic, this.#count)
+    const failed = (why: ErrorCode): void => {
+      const isUnknown = !errors[why].definite
+      numbers?.giveUp(n, isUnknown)
+      // A push of goim names no sender, so its client would take the echo for a message of somebody else.
+      if (isUnknown && from.isTranslated !== true) attachment?.unanswered()
+      from.deliver(errorMessage(to, why, this.#clock.now()))
+      if (numbers !== null) this.#afterFailure(numbers, why, partition)
+      done()
+    }
     this.#calls.call(
-      partitionOf(request.topic, this.#count),
+      partition,
       (call) =>
         publishMessage(call, from, request.topic, command, producer, n, numbers?.isFirst(n)),
-      limits.requestDeadlineMs,
-      (m, isLast, isDoubtful) => {
+      forMs,
+      (m, isLast, isDoubtful, deadline) => {
         if (m[0] === topicKinds.accepted) {
           this.#stored.add()
           attachment?.accepted(m[2])
@@ -101,14 +161,16 @@ export class Publishes {
           const repeated = m[5] === true && !isDoubtful
           if (request.id !== undefined) from.deliver(acceptedMessage(to, m[2], m[3], repeated))
         } else if (m[0] === topicKinds.answer) {
-          // A publish that was refused once may succeed at the next attempt, because rights can
-          // come back.
-          if (!isLast) return 'more'
+          // A publish that was refused once may succeed at the next attempt, because rights can come back.
           const reply = m[3][0]
-          if (reply?.kind !== 'ctrl') return 'more'
-          // An earlier publish went to an owner that is gone. It reaches the new owner first, so
-          // repeat this one.
-          if (reply.error === 'out-of-order' && !isNumbered) return 'again'
+          if (!isLast || reply?.kind !== 'ctrl') return 'more'
+          // An earlier publish was refused, or went to an owner that is gone. So repeat this one, unless it would wait too long again.
+          if (reply.error === 'out-of-order' && numbers !== null) {
+            const isLate = deadline - this.#clock.monotonic() < maxHeldMs
+            if (!isLate || isDoubtful || numbers.window === null) return 'again'
+            failed('queue-full')
+            return 'done'
+          }
           // No attempt has stored it, so it may go under a new producer; once, because that may be refused as well.
           if (reply.error === 'key-retired' && numbers && !isDoubtful && producer === first) {
             producer = this.#numbering.renew(numbers, first)
@@ -117,20 +179,25 @@ export class Publishes {
           from.deliver(replyMessage(to, reply, m[2]))
         }
         numbers?.end(n, isDoubtful)
+        if (numbers?.window) afterAnswer(numbers, numbers.window, sentAt)
         done()
         return 'done'
       },
-      (why) => {
-        const isUnknown = !errors[why].definite
-        numbers?.giveUp(n, isUnknown)
-        // A push of goim names no sender, so its client would take the echo for a message of somebody else.
-        if (isUnknown && from.isTranslated !== true) attachment?.unanswered()
-        from.deliver(errorMessage(to, why, this.#clock.now()))
-        done()
-      },
+      failed,
       'keyed',
       payerOf(from),
     )
+  }
+
+  /** Without other publishes under way there is no hole to fear. And an owner that is missing has not too much to do. */
+  #afterFailure(numbers: Numbers, why: ErrorCode, partition: GroupId): void {
+    const isOverload = why === 'queue-full' || why === 'no-answer'
+    if (isOverload && this.#calls.ownerOf(partition) !== 0) {
+      if (numbers.underWay > 0)
+        numbers.window ??= new PublishWindow(numbers, this.#held, this.#clock)
+      numbers.window?.shrink()
+    }
+    numbers.window?.goOn()
   }
 
   /** Asks the topic to keep a message until its time. Owners that cannot do that answer null. */
@@ -152,8 +219,16 @@ export class Publishes {
 
   /** The session is gone, so it is no producer any more. */
   forget(sid: SessionId): void {
+    for (const topic of this.#numbering.allOf(sid)?.keys() ?? []) this.sendHeld(sid, topic)
     this.#numbering.forget(sid)
   }
+}
+
+/** `sentAt` null: the publish was sent before there was a window. */
+function afterAnswer(numbers: Numbers, window: PublishWindow, sentAt: number | null): void {
+  if (sentAt !== null) window.answered(sentAt)
+  window.goOn()
+  if (window.isNeedless) numbers.window = null
 }
 
 function publishMessage(

@@ -67,7 +67,7 @@ test.for([
   'a page of messages is one question, which says why it fails: %s',
   async ([why, answer]) => {
     const call: Calls['call'] = (_partition, _make, _forMs, answered, failed) => {
-      if (why === null) answered([topicKinds.page, 1, []], true, false)
+      if (why === null) answered([topicKinds.page, 1, []], true, false, 0)
       else failed(why)
     }
     // There is nobody to take any other question.
@@ -79,7 +79,7 @@ test.for([
 
 test('an owner of 0.3.8 is not taken to have no files, or to have deleted one', async () => {
   const call: Calls['call'] = (_partition, _make, _forMs, answered) =>
-    void answered([topicKinds.listed, 1, [], ''], true, false)
+    void answered([topicKinds.listed, 1, [], ''], true, false, 0)
   const inspection = new Inspection(1, { call } as Calls)
   const deps = { inspection, topics: { order: async () => null }, deliveries: {} }
   const { files } = new People(deps as unknown as PeopleDeps)

@@ -215,7 +215,7 @@ test('of many changes that wait for their turn the owner is told only the last',
   for (let n = 0; n < maxWatchCalls; n++) watchCalls.watch(proxy, [uid, ''])
   watchCalls.watch(proxy, [uid, '', 'shown', true])
   for (let n = 1; n <= 10; n++) watchCalls.watch(proxy, [uid, `app ${n}`, 'hidden'])
-  for (const answered of answers) answered([topicKinds.interested, 0, 1, 0, []], true, false)
+  for (const answered of answers) answered([topicKinds.interested, 0, 1, 0, []], true, false, 0)
   expect(sent.slice(maxWatchCalls)).toEqual([
     [topicKinds.watch, 0, proxy.name, uid, 'app 10', 'hidden', true, 7],
   ])

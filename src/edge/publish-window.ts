@@ -1,0 +1,101 @@
+import { limits } from '../limits.ts'
+import type { Clock, Gauge } from '../ports.ts'
+
+/** An answer within this time shows that the owner can take more, ms. */
+const quickMs = 500
+/** An answer after this time shows that too much is under way, ms. */
+const slowMs = 1_500
+/**
+ * How long a publish may take from its arrival to its answer, if the owner is as fast as last time, ms. Above: it is refused and
+ * not sent. The rest of its deadline is for an owner that gets slower.
+ */
+export const maxHeldMs = limits.requestDeadlineMs / 2
+
+/** A publish that has no number yet. One of its methods is called, once. */
+export interface HeldPublish {
+  /** `forMs`: what is left of its deadline. */
+  send(forMs: number): void
+  refuse(): void
+}
+
+/**
+ * Limits the publishes that one session has under way to one topic, after their owner had too much to do. Without it, each publish that
+ * is refused makes all behind it come out of order, and the owner spends its time on these.
+ *
+ * It begins with one publish at a time, which leaves no hole. It grows with quick answers and shrinks with slow ones, as the window of
+ * TCP does. The others wait here in their order: fewer than `limits.maxOutstandingPerSession`, and until an earlier one ends.
+ */
+export class PublishWindow {
+  readonly #clock: Clock
+  readonly #count: HeldCount
+  readonly #numbers: { readonly underWay: number }
+  readonly #held: { readonly publish: HeldPublish; readonly since: number }[] = []
+  #size = 1
+  /** How long the latest answer took. */
+  #answerMs = 0
+
+  constructor(numbers: { readonly underWay: number }, count: HeldCount, clock: Clock) {
+    this.#numbers = numbers
+    this.#count = count
+    this.#clock = clock
+  }
+
+  get isEmpty(): boolean {
+    return this.#held.length === 0
+  }
+
+  /** True if it has grown so far that it limits nothing. */
+  get isNeedless(): boolean {
+    return this.#size >= limits.maxOutstandingPerSession && this.isEmpty
+  }
+
+  add(publish: HeldPublish): void {
+    const now = this.#clock.monotonic()
+    if (this.isEmpty && this.#hasRoom) return publish.send(limits.requestDeadlineMs)
+    this.#held.push({ publish, since: now })
+    this.#count.add(1)
+  }
+
+  /** The owner has answered a publish that was sent at `sentAt`, monotonic ms. */
+  answered(sentAt: number): void {
+    const ms = (this.#answerMs = this.#clock.monotonic() - sentAt)
+    if (ms < quickMs) this.#size++
+    else if (ms < slowMs) this.#size += 1 / this.#size
+    else this.#size = Math.max(1, this.#size - 1 / 2)
+  }
+
+  shrink(): void {
+    this.#size = 1
+  }
+
+  /** Refuses what would be answered too late, and sends what there is room for. `isAll`: there is room for all. */
+  goOn(isAll = false): void {
+    for (let next = this.#held[0]; next !== undefined; next = this.#held[0]) {
+      const heldMs = this.#clock.monotonic() - next.since
+      const isLate = heldMs + this.#answerMs > maxHeldMs
+      if (!isLate && !isAll && !this.#hasRoom) return
+      this.#held.shift()
+      this.#count.add(-1)
+      if (isLate) next.publish.refuse()
+      else next.publish.send(limits.requestDeadlineMs - heldMs)
+    }
+  }
+
+  get #hasRoom(): boolean {
+    return this.#numbers.underWay + 1 <= this.#size
+  }
+}
+
+/** Counts the publishes that wait in all windows of a node. */
+export class HeldCount {
+  readonly #gauge: Gauge
+  value = 0
+
+  constructor(gauge: Gauge) {
+    this.#gauge = gauge
+  }
+
+  add(more: number): void {
+    this.#gauge.set((this.value += more))
+  }
+}

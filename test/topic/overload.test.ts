@@ -1,0 +1,189 @@
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { maxHeldMs } from '../../src/edge/publish-window.ts'
+import { grpTopic } from '../../src/ids/topic-name.ts'
+import { userIdFromHalves } from '../../src/ids/user-id.ts'
+import { limits } from '../../src/limits.ts'
+import { RuleEnv } from '../../src/partition/evaluation.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
+import { account, Client, World } from './world.ts'
+
+const [anna, ben] = [userIdFromHalves(1, 1), userIdFromHalves(1, 2)]
+const groupOf = (i: number) => grpTopic(6, i + 1)
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** Node 1 owns everything. Each of Anna's sessions on node 2 has a group of its own. */
+async function scene(sessions: number) {
+  const world = await new World(2).start(1)
+  await account(world, 1, anna, 'anna')
+  const writers = Array.from({ length: sessions }, (_, i) => new Client(world, 2, anna, `a${i}`))
+  for (const [i, writer] of writers.entries())
+    writer.send(groupOf(i), { kind: 'sub', create: 'grp' })
+  await world.settle(500)
+  return { world, writers }
+}
+
+test.for([2, 5])(
+  'an owner that is offered %i times what it can do goes on at its capacity',
+  async (times) => {
+    const [evaluationMs, sessions, slices, settled] = [30, 20, 600, 300]
+    const { world, writers } = await scene(sessions)
+    await account(world, 1, ben, 'ben')
+    const light = new Client(world, 2, ben, 'b')
+    await light.sub(groupOf(sessions), { create: 'grp' }, 'new')
+    const at = Reflect.get(RuleEnv.prototype, 'at')
+    const spy = vi.spyOn(RuleEnv.prototype, 'at').mockImplementation(function (
+      this: RuleEnv,
+      ...args
+    ) {
+      world.time.work(evaluationMs)
+      return at.apply(this, args)
+    })
+    const began = world.time.now()
+    const sent: { writer: Client; id: string; isSettled: boolean }[] = []
+    const lightIds: string[] = []
+    for (let slice = 0; slice < slices; slice = (world.time.now() - began) / evaluationMs) {
+      while (sent.length <= slice * times) {
+        const i = sent.length % sessions
+        const id = writers[i]!.publish(groupOf(i), `${sent.length}`)
+        sent.push({ writer: writers[i]!, id, isSettled: slice >= settled })
+      }
+      if (slice > settled + 50 * lightIds.length)
+        lightIds.push(light.publish(groupOf(sessions), 'hi'))
+      for (let i = 0; i < 3; i++) await Promise.resolve(world.time.advance(0))
+      world.time.advance(1)
+    }
+    spy.mockRestore()
+    await world.settle(limits.requestDeadlineMs)
+
+    const answers = sent.filter((it) => it.isSettled).map(({ writer, id }) => writer.answer(id))
+    expect(answers.filter(({ code }) => code === 202).length).toBeGreaterThan(
+      0.9 * (slices - settled),
+    )
+    expect(new Set(answers.map((it) => it.params.error ?? it.code))).toEqual(
+      new Set([202, 'queue-full']),
+    )
+    expect(new Set(lightIds.map((id) => light.answer(id).code))).toEqual(new Set([202]))
+    // Each message has its place in the order of sending, and none that was refused has one.
+    for (const writer of writers) {
+      let [least, most] = [1, 1]
+      for (const { id } of sent.filter((it) => it.writer === writer)) {
+        const { code, params } = writer.answer(id)
+        if (code === 504) most++
+        if (code !== 202) continue
+        expect(params.seq).toSatisfy((seq: number) => seq >= least && seq <= most)
+        least = most = params.seq + 1
+      }
+    }
+  },
+)
+
+test.for([
+  ['is refused, too', false, [503, 503]],
+  ['is sent again if an earlier owner may have stored it', true, [504, 202]],
+] as const)('a publish behind one that was refused late %s', async ([, hasNewOwner, codes]) => {
+  const { world, writers } = await scene(1)
+  const [writer, partition] = [writers[0]!, world.groupOf(groupOf(0))]
+  const post = vi.spyOn(world, 'post')
+  world.cut.add('2 1')
+  const ids = ['a', 'b'].map((text) => writer.publish(groupOf(0), text))
+  if (hasNewOwner) partition.elect(1)
+  await world.settle(limits.maxWaitAtOwnerMs)
+  world.cut.clear()
+  const publishes = post.mock.calls.map(([, , m]) => m).filter((m) => m[0] === topicKinds.publish)
+  const [a, b] = publishes.slice(-2)
+  world.post(1, 2, [topicKinds.refused, a![1], 'queue-full', 1, partition.term])
+  world.post(2, 1, b!)
+  await world.settle()
+  expect(ids.map((id) => writer.answer(id).code)).toEqual(codes)
+})
+
+describe('after the owner has refused one publish of a burst', () => {
+  const group = groupOf(0)
+
+  /** `b` is stored as message 1. From then on nothing commits until `finish`. */
+  async function refused() {
+    const { world, writers } = await scene(1)
+    const writer = writers[0]!
+    const reader = new Client(world, 1, anna, 'reader')
+    await reader.sub(group)
+    const partition = world.groupOf(group)
+    const post = vi.spyOn(world, 'post').mockImplementationOnce((_from, _to, [, call]) => {
+      const refusal = [topicKinds.refused, call as number, 'queue-full', 1, partition.term] as const
+      world.time.soon(() => world.node(2).topics.receive(1, refusal))
+      return true
+    })
+    const burst = (...texts: string[]) => texts.map((text) => writer.publish(group, text))
+    const codes = (ids: string[]) => ids.map((id) => writer.answer(id)?.code)
+    const first = burst('a', 'b')
+    await world.settle()
+    expect(codes(first)).toEqual([503, 202])
+    partition.commits = false
+    post.mockClear()
+    const finish = async () => {
+      partition.commits = true
+      partition.commit()
+      await world.settle()
+      return reader
+        .data(group)
+        .map(([, text]) => text)
+        .join('')
+    }
+    const posted = () => post.mock.calls.filter(([, , m]) => m[0] === topicKinds.publish).length
+    return { world, writer, partition, burst, codes, finish, posted }
+  }
+
+  test('the next go one at a time, and more as answers come quickly', async () => {
+    const { partition, burst, finish, posted } = await refused()
+    burst('c', 'd', 'e')
+    expect(posted()).toBe(1)
+    expect(await finish()).toBe('bcde')
+    partition.commits = false
+    burst('f', 'g', 'h')
+    expect(posted()).toBe(6)
+  })
+
+  test('those that have waited too long are refused, and leave no hole', async () => {
+    const { world, burst, codes, finish } = await refused()
+    const ids = burst('c', 'd')
+    await world.settle(maxHeldMs)
+    await finish()
+    ids.push(...burst('e'))
+    expect(await finish()).toBe('bce')
+    expect(codes(ids)).toEqual([202, 503, 202])
+  })
+
+  test('all have their answers by the deadline if the owner stays silent', async () => {
+    const { world, burst, codes } = await refused()
+    const ids = burst('c', 'd')
+    await world.settle(limits.requestDeadlineMs)
+    expect(codes(ids)).toEqual([504, 503])
+  })
+
+  test('they keep their order when the owner changes', async () => {
+    const { world, partition, burst, finish } = await refused()
+    burst('c', 'd', 'e')
+    await world.settle()
+    partition.elect(2)
+    expect(await finish()).toBe('bcde')
+  })
+
+  test.for<[string, (writer: Client) => unknown, string]>([
+    ['leaving', (writer) => writer.send(group, { kind: 'leave', unsub: false }), 'bcd'],
+    ['the end of the session', (writer) => writer.gone(), 'bcd'],
+    [
+      'a publish with a key',
+      (writer) => {
+        const body = { hash: 1, head: null, content: '"k"', noecho: true }
+        writer.send(group, { kind: 'pub', producer: 'own', n: 1, ...body })
+      },
+      'bcdk',
+    ],
+  ])('%s does not overtake those that wait', async ([, act, stored]) => {
+    const { writer, burst, finish, posted } = await refused()
+    burst('c', 'd')
+    act(writer)
+    expect(posted()).toBe(stored.length - 1)
+    expect(await finish()).toBe(stored)
+  })
+})
