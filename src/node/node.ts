@@ -254,6 +254,7 @@ export class FlotillaNode implements RunningNode {
       bootId: this.identity.bootId,
       partitions,
       post: (to, m) => this.#peers.post(to, m as unknown as PeerMessage, mayWait(m)),
+      waitingBytes: (node) => this.#peers.waitingBytes(node),
       nodes: () => this.#others(),
       mayGrow: (partition) => this.#cluster.full.mayGrow(partition),
       logger: this.#deps.logger.child({ room: 'topic' }),

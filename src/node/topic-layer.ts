@@ -21,6 +21,8 @@ export interface TopicLayerDeps {
   /** How many partitions the cluster has. */
   readonly partitions: number
   readonly post: Post
+  /** Bytes that were posted to the node and have not left yet. */
+  waitingBytes(node: NodeIndex): number
   /** Missing or null: no publishes are traced for OpenTelemetry. */
   readonly spans?: PublishSpans | null
   /** The other members. */

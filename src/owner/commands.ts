@@ -1,16 +1,18 @@
 import type { Actor, Command } from '../chat/command.ts'
 import type { Outcome } from '../chat/outcome.ts'
+import { replies } from '../chat/replies.ts'
 import type { NodeIndex } from '../ids/node-index.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { Clock, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
-import type { Dropped, Post, Request } from '../wire/topic-messages.ts'
+import type { AnswerMessage, Dropped, Post, Request } from '../wire/topic-messages.ts'
 import { AnswerOrder } from './answer-order.ts'
 import { whenDelivered } from './delivery.ts'
 import { Entering } from './entering.ts'
 import type { OwnerReads } from './history-reads.ts'
 import type { Refuse } from './interests.ts'
+import type { LargeAnswers } from './large-answers.ts'
 import { outcomeMessage } from './outcome-message.ts'
 import { isUnseen } from './owner-topic.ts'
 import type { OwnerTopics } from './owner-topics.ts'
@@ -19,6 +21,7 @@ import type { Revocations } from './revocations.ts'
 export interface CommandsDeps {
   readonly topics: OwnerTopics
   readonly reads: OwnerReads
+  readonly large: LargeAnswers
   readonly revocations: Revocations
   readonly post: Post
   readonly clock: Clock
@@ -61,7 +64,7 @@ export class Commands {
         // Apps would keep a message that comes behind the answer to its deletion.
         if (attach !== undefined || outcome.detach === true || command.kind === 'del')
           topics.flush()
-        const send = (said: Outcome): void => this.#answer(from, m, partition, said, term, after)
+        const send = (said: Outcome): void => this.#answer(actor, m, partition, said, term, after)
         if (receipts.length === 0 && !isCutOff && !this.#order.waits(line)) send(outcome)
         else {
           const letIn = attach && topics.open(partition.id, topic).letIn(uid, attach)
@@ -108,18 +111,29 @@ export class Commands {
 
   /** Sends the outcome, and then the history that it names. */
   #answer(
-    from: NodeIndex,
-    [, call, topic, , , pageBytes]: Request,
+    actor: Actor,
+    [, call, topic, , { kind }, pageBytes]: Request,
     partition: Partition,
     outcome: Outcome,
     term: Term,
     after: number,
   ): void {
-    const { topics, reads, post, clock } = this.#deps
-    post(from, outcomeMessage(call, clock.now(), outcome, term, topics.reach(topic, outcome)))
-    for (const part of outcome.parts) {
-      if (part.kind === 'history')
-        reads.history(from, call, topic, partition, part, after, pageBytes)
+    const { topics, reads, large, post, refuse, clock } = this.#deps
+    const { node: from, uid } = actor
+    const { parts } = outcome
+    const message = (said: Outcome): AnswerMessage =>
+      outcomeMessage(call, clock.now(), said, term, topics.reach(topic, outcome))
+    const firstRead = parts.findIndex((part) => part.kind !== 'ctrl')
+    if (firstRead < 0) post(from, message(outcome))
+    else if (large.send(from, uid, message(outcome))) {
+      for (const part of parts) {
+        if (part.kind === 'history')
+          reads.history(actor, call, topic, partition, part, after, pageBytes)
+      }
+    } else if (kind === 'get') refuse(from, call, topic, 'queue-full')
+    else {
+      // A `{sub}` has been carried out. Only what it wanted to read is refused.
+      post(from, message({ ...outcome, parts: [...parts.slice(0, firstRead), replies.overloaded] }))
     }
   }
 

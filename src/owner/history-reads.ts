@@ -18,8 +18,9 @@ import type { Partition } from '../partition/partition.ts'
 import type { PartitionRows, PastMessage, PastPage } from '../partition/partition-rows.ts'
 import { entityKey } from '../partition/rows.ts'
 import type { Clock, Gauge, Logger, Metrics } from '../ports.ts'
-import type { CatchUp, ListEntities, PageMessage, Post } from '../wire/topic-messages.ts'
+import type { CatchUp, ListEntities, Page, PageMessage, Post } from '../wire/topic-messages.ts'
 import { topicKinds } from '../wire/topic-messages.ts'
+import type { LargeAnswers } from './large-answers.ts'
 
 /**
  * Reads a row that nobody has: only the confirmation that this node still owns the partition
@@ -63,6 +64,7 @@ type RefuseRead = (from: NodeIndex, call: number, partition: GroupId, why: Owner
  */
 export class OwnerReads {
   readonly #post: Post
+  readonly #large: LargeAnswers
   readonly #refuse: RefuseRead
   readonly #logger: Logger
   readonly #clock: Clock
@@ -70,7 +72,8 @@ export class OwnerReads {
   readonly #searches: FairQueue<TopicName>
   readonly #open = new Set<OpenRead>()
 
-  constructor(deps: OwnerReadsDeps, refuse: RefuseRead) {
+  constructor(deps: OwnerReadsDeps, large: LargeAnswers, refuse: RefuseRead) {
+    this.#large = large
     this.#post = deps.post
     this.#refuse = refuse
     this.#logger = deps.logger
@@ -86,7 +89,7 @@ export class OwnerReads {
    * first.
    */
   history(
-    from: NodeIndex,
+    { node: from, uid }: Actor,
     call: number,
     topic: TopicName,
     partition: Partition,
@@ -100,7 +103,7 @@ export class OwnerReads {
     const line = part.search === undefined ? this.#pages : this.#searches
     this.#read(read, after, this.#inTurn(line, topic, find), (page) => {
       if (page === null) this.#refuse(from, call, partition.id, 'queue-full')
-      else this.#send(read, page, pageBytes)
+      else this.#send(read, uid, page, pageBytes)
     })
   }
 
@@ -146,7 +149,8 @@ export class OwnerReads {
           pageOf(rows, entityKey(topic), spans, high, pageBytes)
         this.#read(read, after, find, (page) => {
           const end = spans.at(-1)?.[1] ?? high
-          if (page.messages.length > 0 || end >= high) return this.#send(read, page, pageBytes)
+          if (page.messages.length > 0 || end >= high)
+            return this.#send(read, topic, page, pageBytes)
           // They were removed before they were read. An empty page would say that none follow.
           this.catchUp(from, [kind, call, topic, end, high, ...rest], partition)
         })
@@ -197,14 +201,20 @@ export class OwnerReads {
   }
 
   /** `pageBytes`: undefined if the node that asks knows only complete pages. */
-  #send({ from, call }: OpenRead, found: PastPage, pageBytes: number | undefined): void {
+  #send(
+    { from, call, partition }: OpenRead,
+    reader: string,
+    found: PastPage,
+    pageBytes: number | undefined,
+  ): void {
     const { messages, cutAt, bytes } = found
     const page = messages.map(pageMessage)
-    const knowsCuts = pageBytes !== undefined
-    this.#post(
-      from,
-      knowsCuts ? [topicKinds.page, call, page, cutAt, bytes] : [topicKinds.page, call, page],
-    )
+    const answer: Page =
+      pageBytes === undefined
+        ? [topicKinds.page, call, page]
+        : [topicKinds.page, call, page, cutAt, bytes]
+    if (!this.#large.send(from, reader, answer))
+      this.#refuse(from, call, partition.id, 'queue-full')
   }
 
   #read<T>(read: OpenRead, after: number, find: Find<T>, then: (found: T) => void): void {

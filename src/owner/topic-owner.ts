@@ -28,6 +28,8 @@ import { Commands } from './commands.ts'
 import { isGrowing } from './growing.ts'
 import { Interests } from './interests.ts'
 import type { Refuse } from './interests.ts'
+import { LargeAnswers, shareOf } from './large-answers.ts'
+import type { LargeAnswersDeps } from './large-answers.ts'
 import { OwnerTopics } from './owner-topics.ts'
 import type { Overhearers } from './owner-topics.ts'
 import { whenDelivered } from './delivery.ts'
@@ -35,7 +37,7 @@ import { OwnerReads } from './history-reads.ts'
 import { Revocations } from './revocations.ts'
 import type { RevocationsDeps } from './revocations.ts'
 
-export interface TopicOwnerDeps extends RevocationsDeps, Overhearers {
+export interface TopicOwnerDeps extends RevocationsDeps, LargeAnswersDeps, Overhearers {
   /** The number of partitions in the cluster. */
   readonly partitions: number
   /** The owner of a partition, as far as this node knows; node 0 if it knows of none. */
@@ -60,6 +62,7 @@ export class TopicOwner implements PartitionListener {
   readonly #talk: Talk
   readonly #commands: Commands
   readonly #reads: OwnerReads
+  readonly #large: LargeAnswers
   readonly #revocations: Revocations
   readonly #count: number
   readonly #post: Post
@@ -82,12 +85,16 @@ export class TopicOwner implements PartitionListener {
     const refuse: Refuse = (from, call, name, why) => this.#refuse(from, call, name, why)
     this.#interests = new Interests(this.#topics, deps.post, refuse)
     this.#revocations = new Revocations(deps)
-    this.#reads = new OwnerReads(deps, (from, call, id, why) => this.#refuseIn(from, call, id, why))
+    this.#large = new LargeAnswers(deps)
+    this.#reads = new OwnerReads(deps, this.#large, (from, call, id, why) =>
+      this.#refuseIn(from, call, id, why),
+    )
     this.#talk = new Talk(this.#topics, this.#reads, deps, refuse)
     this.#commands = new Commands({
       ...deps,
       topics: this.#topics,
       reads: this.#reads,
+      large: this.#large,
       revocations: this.#revocations,
       refuse,
       again: (from, request) => this.#request(from, request),
@@ -255,11 +262,17 @@ export class TopicOwner implements PartitionListener {
     const partition = this.#owner(entity, from, call, isGrowing(ask))
     if (partition === null) return
     if (ask.kind === 'audit-list') return this.#reads.audit({ from, call, partition }, entity, ask)
+    const reader = shareOf(entity, ask)
     partition.ask(entity, ask, {
       released: (result, receipts) => {
         const { response, events } = result
         this.#revocations.tell(result)
-        const send = (): void => void this.#post(from, [topicKinds.entityResponse, call, response])
+        const send = (): void => {
+          const answer = [topicKinds.entityResponse, call, response] as const
+          if (reader === null) this.#post(from, answer)
+          else if (!this.#large.send(from, reader, answer))
+            this.#refuse(from, call, entity, 'queue-full')
+        }
         if (receipts.length === 0) send()
         else whenDelivered(partition, receipts, this.#timers, send)
         this.#topics.tell(entity, events)

@@ -160,6 +160,7 @@ export class ChaosNode implements LinkEnd {
       partitions,
       post: (to, m) => this.up && links.post(this, to, m),
       nodes: () => Array.from({ length: world.count }, (_, i) => i + 1).filter((i) => i !== index),
+      waitingBytes: () => 0,
       mayGrow: () => true,
       clock: time,
       timers,

@@ -33,6 +33,8 @@ export class World {
   readonly groups: readonly WorldGroup[]
   /** Messages that are lost on the way, by (from, to). */
   readonly cut = new Set<string>()
+  /** Bytes that seem to wait in a link, by (from, to). Whatever is posted to a link that is named here is added. */
+  readonly waiting = new Map<string, number>()
 
   /** Of logins. */
   readonly leaseMs: number
@@ -74,6 +76,9 @@ export class World {
 
   post(from: NodeIndex, to: NodeIndex, message: TopicMessage): boolean {
     if (this.cut.has(`${from} ${to}`)) return true // swallowed
+    const waiting = this.waiting.get(`${from} ${to}`)
+    if (waiting !== undefined)
+      this.waiting.set(`${from} ${to}`, waiting + JSON.stringify(message).length)
     // What travels between nodes is plain data: a copy shows that nothing is shared.
     const copy = from === to ? message : (structuredClone(message) as TopicMessage)
     const arrive = this.#joining.send(`${from} ${to}`, copy, (arrived) => {
@@ -170,6 +175,7 @@ export class WorldNode {
       partitions,
       post: (to, m) => world.post(index, to, m),
       nodes: () => world.nodes.filter((n) => n.index !== index && n.up).map((n) => n.index),
+      waitingBytes: (to) => world.waiting.get(`${index} ${to}`) ?? 0,
       mayGrow: () => !world.isFull,
       clock: time,
       timers: time,
