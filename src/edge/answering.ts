@@ -318,6 +318,8 @@ export class Answering {
     const began = debts.stopwatch()
     const hasCards = (part === 'desc' || part === 'sub') && to.topic !== 'fnd'
     const message = metaMessage(to, part, hasCards ? readable(client, value) : value, ts)
+    // A description may be as large as a page of history.
+    debts.charge(payerOf(client), message.json.length * work.byteOut)
     client.deliver(message)
     debts.chargeTime(payerOf(client), began, message.json.length)
   }

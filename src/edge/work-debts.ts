@@ -26,7 +26,7 @@ export const work = {
   password: 50,
   /** A message to another topic or user that a request causes. */
   outboxMessage: 0.2,
-  /** A byte of a list or of history, from its owner to the client. */
+  /** A byte of a description, a list or history, from its owner to the client. */
   byteOut: 15e-6,
   /** A message that is looked through for words. */
   searched: 7e-3,

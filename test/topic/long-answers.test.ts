@@ -105,6 +105,15 @@ test('a change costs its commits, and to attach again costs none', async () => {
   expect(await commitsOf(() => a.sub(group))).toBe(0)
 })
 
+test('a description costs its bytes', async () => {
+  const { world, a } = await scene()
+  await a.ask(team, { kind: 'set', desc: { public: { note: 'x'.repeat(100_000) } } })
+  const charge = vi.spyOn(world.node(2).hub.debts, 'charge')
+  expect(await a.ask(team, { kind: 'get', query: { what: ['desc'] } })).toHaveProperty('desc')
+  const sum = charge.mock.calls.reduce((all, [, ms]) => all + ms, 0)
+  expect(sum).toBeGreaterThanOrEqual(100_000 * work.byteOut)
+})
+
 test('a search of long messages costs more than one of short messages', async () => {
   const { world, a } = await scene()
   for (let i = 0; i < 2; i++) a.publish(team, 'é'.repeat(50_000))
