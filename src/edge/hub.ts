@@ -209,8 +209,8 @@ export class Hub implements Topics {
   forget(sid: SessionId): void {
     this.#logins.end(sid)
     this.#search.forget(sid)
+    this.#publishes.forget(sid) // first: the owner gets what was held before it hears that the session has gone
     this.#proxies.forget(sid)
-    this.#publishes.forget(sid)
     this.#requests.forget(sid)
   }
 

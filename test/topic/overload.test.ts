@@ -130,7 +130,7 @@ describe('after the owner has refused one publish of a burst', () => {
         .join('')
     }
     const posted = () => post.mock.calls.filter(([, , m]) => m[0] === topicKinds.publish).length
-    return { world, writer, partition, burst, codes, finish, posted }
+    return { world, writer, partition, burst, codes, finish, post, posted }
   }
 
   test('the next go one at a time, and more as answers come quickly', async () => {
@@ -151,6 +151,20 @@ describe('after the owner has refused one publish of a burst', () => {
     ids.push(...burst('e'))
     expect(await finish()).toBe('bce')
     expect(codes(ids)).toEqual([202, 503, 202])
+  })
+
+  test('the owner gets them before it hears that their session has gone', async () => {
+    const { world, writer, burst, post } = await refused()
+    burst('c', 'd')
+    writer.gone()
+    await world.settle()
+    const { publish, dropped } = topicKinds
+    const kinds = post.mock.calls.map(([, , m]) => m[0])
+    expect(kinds.filter((it) => it === publish || it === dropped)).toEqual([
+      publish,
+      publish,
+      dropped,
+    ])
   })
 
   test('all have their answers by the deadline if the owner stays silent', async () => {
