@@ -72,7 +72,8 @@ export class PublishWindow {
   goOn(isAll = false): void {
     for (let next = this.#held[0]; next !== undefined; next = this.#held[0]) {
       const heldMs = this.#clock.monotonic() - next.since
-      const isLate = heldMs + this.#answerMs > maxHeldMs
+      // With `isAll` no answer has just come, and the latest one may be old.
+      const isLate = heldMs + (isAll ? 0 : this.#answerMs) > maxHeldMs
       if (!isLate && !isAll && !this.#hasRoom) return
       this.#held.shift()
       this.#count.add(-1)

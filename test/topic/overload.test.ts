@@ -167,6 +167,16 @@ describe('after the owner has refused one publish of a burst', () => {
     ])
   })
 
+  test('a slow answer before them does not get them refused when the session leaves', async () => {
+    const { world, writer, burst, finish } = await refused()
+    burst('c')
+    await world.settle(maxHeldMs)
+    await finish()
+    burst('d', 'e')
+    writer.send(group, { kind: 'leave', unsub: false })
+    expect(await finish()).toBe('bcde')
+  })
+
   test('all have their answers by the deadline if the owner stays silent', async () => {
     const { world, burst, codes } = await refused()
     const ids = burst('c', 'd')
