@@ -10,6 +10,8 @@ const slowMs = 1_500
  * not sent. The rest of its deadline is for an owner that gets slower.
  */
 export const maxHeldMs = limits.requestDeadlineMs / 2
+/** A window ends when no publish of it has ended for so long, ms. It then knows nothing about the owner any more. */
+export const maxUnusedWindowMs = 10_000
 
 /** A publish that has no number yet. One of its methods is called, once. */
 export interface HeldPublish {
@@ -33,20 +35,24 @@ export class PublishWindow {
   #size = 1
   /** How long the latest answer took. */
   #answerMs = 0
+  /** When its latest publish ended, monotonic ms. */
+  #usedAt: number
 
   constructor(numbers: { readonly underWay: number }, count: HeldCount, clock: Clock) {
     this.#numbers = numbers
     this.#count = count
     this.#clock = clock
+    this.#usedAt = clock.monotonic()
   }
 
   get isEmpty(): boolean {
     return this.#held.length === 0
   }
 
-  /** True if it has grown so far that it limits nothing. */
+  /** True if it has grown so far that it limits nothing, or was not used for long. */
   get isNeedless(): boolean {
-    return this.#size >= limits.maxOutstandingPerSession && this.isEmpty
+    const isOld = this.#clock.monotonic() - this.#usedAt > maxUnusedWindowMs
+    return this.isEmpty && (isOld || this.#size >= limits.maxOutstandingPerSession)
   }
 
   add(publish: HeldPublish): void {
@@ -56,9 +62,14 @@ export class PublishWindow {
     this.#count.add(1)
   }
 
-  /** The owner has answered a publish that was sent at `sentAt`, monotonic ms. */
-  answered(sentAt: number): void {
-    const ms = (this.#answerMs = this.#clock.monotonic() - sentAt)
+  /** The owner has answered a publish that was sent at `sentAt`, monotonic ms. Null: before there was a window. */
+  answered(sentAt: number | null): void {
+    if (sentAt !== null) this.#resize(this.#clock.monotonic() - sentAt)
+    this.goOn()
+  }
+
+  #resize(ms: number): void {
+    this.#answerMs = ms
     if (ms < quickMs) this.#size++
     else if (ms < slowMs) this.#size += 1 / this.#size
     else this.#size = Math.max(1, this.#size - 1 / 2)
@@ -70,6 +81,7 @@ export class PublishWindow {
 
   /** Refuses what would be answered too late, and sends what there is room for. `isAll`: there is room for all. */
   goOn(isAll = false): void {
+    if (!isAll) this.#usedAt = this.#clock.monotonic()
     for (let next = this.#held[0]; next !== undefined; next = this.#held[0]) {
       const heldMs = this.#clock.monotonic() - next.since
       // With `isAll` no answer has just come, and the latest one may be old.

@@ -92,6 +92,7 @@ export class Publishes {
     const numbers = isNumbered ? null : this.#numbering.of(from, request.topic)
     if (numbers === undefined) return this.#refuse(from, request, done)
     const attachment = typeof place === 'object' ? place : null
+    if (numbers?.window?.isNeedless === true) numbers.window = null
     if (numbers === null || numbers.window === null)
       this.#send(from, request, command, attachment, numbers, limits.requestDeadlineMs, done)
     else this.#hold(from, request, command, attachment, numbers, done)
@@ -179,7 +180,7 @@ export class Publishes {
           from.deliver(replyMessage(to, reply, m[2]))
         }
         numbers?.end(n, isDoubtful)
-        if (numbers?.window) afterAnswer(numbers, numbers.window, sentAt)
+        numbers?.window?.answered(sentAt)
         done()
         return 'done'
       },
@@ -222,13 +223,6 @@ export class Publishes {
     for (const topic of this.#numbering.allOf(sid)?.keys() ?? []) this.sendHeld(sid, topic)
     this.#numbering.forget(sid)
   }
-}
-
-/** `sentAt` null: the publish was sent before there was a window. */
-function afterAnswer(numbers: Numbers, window: PublishWindow, sentAt: number | null): void {
-  if (sentAt !== null) window.answered(sentAt)
-  window.goOn()
-  if (window.isNeedless) numbers.window = null
 }
 
 function publishMessage(

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { maxHeldMs } from '../../src/edge/publish-window.ts'
+import { maxHeldMs, maxUnusedWindowMs } from '../../src/edge/publish-window.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { userIdFromHalves } from '../../src/ids/user-id.ts'
 import { limits } from '../../src/limits.ts'
@@ -175,6 +175,23 @@ describe('after the owner has refused one publish of a burst', () => {
     burst('d', 'e')
     writer.send(group, { kind: 'leave', unsub: false })
     expect(await finish()).toBe('bcde')
+  })
+
+  test.for([
+    ['stays after a short pause', maxUnusedWindowMs / 2, [202, 503, 503]],
+    [
+      'ends with a long pause, so a later failover refuses nothing',
+      maxUnusedWindowMs,
+      [202, 202, 202],
+    ],
+  ] as const)('the window %s', async ([, pauseMs, expected]) => {
+    const { world, partition, burst, codes, finish } = await refused()
+    await world.settle(pauseMs)
+    const ids = burst('c', 'd', 'e')
+    await world.settle(maxHeldMs)
+    partition.elect(2)
+    await finish()
+    expect(codes(ids)).toEqual(expected)
   })
 
   test('all have their answers by the deadline if the owner stays silent', async () => {
