@@ -1,10 +1,12 @@
 import { limits } from '../limits.ts'
 import type { Clock, Gauge } from '../ports.ts'
 
-/** An answer within this time shows that the owner can take more, ms. */
-const quickMs = 500
-/** An answer after this time shows that too much is under way, ms. */
-const slowMs = 1_500
+/** An answer that takes less than so much longer than the quickest shows that the owner can take more, ms. */
+const quickMs = 250
+/** One that takes so much longer shows that too much is under way, ms. */
+const slowMs = 1_000
+/** The quickest answer counts as so long at most, ms. Slow disks explain that much; a longer one has waited in a queue. */
+const maxQuickestMs = 1_500
 /**
  * How long a publish may take from its arrival to its answer, if the owner is as fast as last time, ms. Above: it is refused and
  * not sent. The rest of its deadline is for an owner that gets slower.
@@ -35,6 +37,7 @@ export class PublishWindow {
   #size = 1
   /** How long the latest answer took. */
   #answerMs = 0
+  #quickestMs = maxQuickestMs
   /** When its latest publish ended, monotonic ms. */
   #usedAt: number
 
@@ -70,8 +73,10 @@ export class PublishWindow {
 
   #resize(ms: number): void {
     this.#answerMs = ms
-    if (ms < quickMs) this.#size++
-    else if (ms < slowMs) this.#size += 1 / this.#size
+    this.#quickestMs = Math.min(this.#quickestMs, ms)
+    const queuedMs = ms - this.#quickestMs
+    if (queuedMs < quickMs) this.#size++
+    else if (queuedMs < slowMs) this.#size += 1 / this.#size
     else this.#size = Math.max(1, this.#size - 1 / 2)
   }
 

@@ -194,6 +194,23 @@ describe('after the owner has refused one publish of a burst', () => {
     expect(codes(ids)).toEqual(expected)
   })
 
+  test.for([600, 1_000, 1_600])('commits of %i ms do not keep a bridge slow', async (commitMs) => {
+    const { world, partition, burst, codes } = await refused()
+    let open: string[] = []
+    let stored = 0
+    for (let round = 0; round < 8; round++) {
+      open.push(...burst(...Array.from({ length: 16 - open.length }, () => 'x')))
+      await world.settle(commitMs)
+      partition.commits = true
+      partition.commit()
+      partition.commits = false
+      await world.settle(0)
+      stored = codes(open).filter((code) => code === 202).length
+      open = open.filter((id) => codes([id])[0] === undefined)
+    }
+    expect(stored).toBe(16)
+  })
+
   test('all have their answers by the deadline if the owner stays silent', async () => {
     const { world, burst, codes } = await refused()
     const ids = burst('c', 'd')
