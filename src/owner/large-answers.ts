@@ -24,12 +24,12 @@ const largeReads: ReadonlySet<EntityRequest['kind']> = new Set([
 ] as const)
 
 /**
- * Whose share the answer takes: the user who is named, or else the entity. Null if it is always sent, because the request
- * may change something, or its answer is small.
+ * Whose share the answer takes: that of the user who is named. Otherwise what is read has a share of its own, because anybody
+ * may ask for a user's card. Null if it is always sent, because the request may change something, or its answer is small.
  */
 export function shareOf(entity: string, ask: EntityRequest): string | null {
   if (!largeReads.has(ask.kind)) return null
-  return 'uid' in ask ? ask.uid : entity
+  return 'uid' in ask ? ask.uid : `${ask.kind} ${entity}`
 }
 
 export interface LargeAnswersDeps {

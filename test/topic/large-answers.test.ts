@@ -71,3 +71,13 @@ test('a node catches up when its link has room again', async () => {
   await world.settle(1_000)
   expect(other.data(group).map(([seq]) => seq)).toEqual([1, 2, 3])
 })
+
+test("who asks for a user's card again and again does not use up that user's share", async () => {
+  const { world, other } = await scene()
+  await other.me()
+  await other.ask(meTopic(other.uid), { kind: 'set', desc: { public: { note: large } } })
+  world.waiting.set(link, crowdedBytes)
+  for (let i = 0; i < 40; i++) void world.node(2).hub.ask(other.uid, { kind: 'card' })
+  await world.settle()
+  expect(await other.ask(group, desc)).toHaveProperty('desc')
+})
