@@ -14,6 +14,7 @@ import type { Answer } from './answer.ts'
 import type { Calls } from './calls.ts'
 import type { AskEntity, Cards } from './cards.ts'
 import { PageFrames } from './heard-deletions.ts'
+import { historySteps } from './history-steps.ts'
 import { ListFrames } from './list-frames.ts'
 import { ListTurns } from './list-turns.ts'
 import { LongAnswers } from './long-answers.ts'
@@ -25,16 +26,16 @@ import type { MessageSearch } from './message-search.ts'
 import { neededList, readable } from './phone-apps.ts'
 import type { Proxies } from './proxies.ts'
 import { historyQuery, readAs } from './reads.ts'
-import type { HistoryPage, ReadAnswer, TopicReader } from './reads.ts'
+import type { FirstPage, HistoryPage, ReadAnswer, TopicReader } from './reads.ts'
 import type { Addressee } from './render.ts'
-import { ctrlMessage, dataMessage, errorMessage, metaMessage, replyMessage } from './render.ts'
+import { ctrlMessage, errorMessage, metaMessage, replyMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
 import type { Subscriber } from './topics.ts'
 import { work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
-/** Resolves with the page of history that belongs to the answer; undefined if it does not come. */
-export type NextPage = () => Promise<HistoryPage | undefined>
+/** Resolves with the page of history that belongs to the answer. */
+export type NextPage = () => Promise<FirstPage>
 
 export interface AnsweringDeps {
   readonly partitions: number
@@ -63,6 +64,8 @@ const maxTries = 20
 const retryMs = 200
 /** What a search in all topics takes for one that cannot be read: that must not hide those behind it (P11). */
 const noMessages: ReadAnswer = { parts: [], page: null }
+/** In place of a dropped page whose messages were deleted meanwhile, or may not be read any more. */
+const emptyPage: HistoryPage = { messages: [], cutAt: null, bytes: 0 }
 
 /**
  * Writes an answer as messages to the client, part by part and in order. Fetches what the owners of
@@ -133,14 +136,19 @@ export class Answering {
     return this.#write(answer, this.#inAll(answer, part, answer.search, frames), frames)
   }
 
-  #writeMessages(answer: Answer, part: HistoryPart, first: NextPage): Promise<void> {
+  #writeMessages(answer: Answer, part: HistoryPart, kept: NextPage): Promise<void> {
     const { reader, search: asked, isDeleted } = answer
     const frames = new PageFrames(isDeleted)
+    const read = (query: GetQuery) => this.#again(() => this.#read(reader, query))
+    const first = async () => {
+      const page = await kept()
+      if (page !== 'dropped') return page
+      const again = await read(historyQuery(part))
+      return again && (again.page ?? emptyPage)
+    }
     if (asked === undefined)
-      return this.#write(answer, this.#history(answer, part, first, frames), frames)
-    const search = this.#search(answer, asked, frames, (data) =>
-      this.#again(() => this.#read(reader, { what: ['data'], data })),
-    )
+      return this.#write(answer, historySteps(answer, part, frames, first, read), frames)
+    const search = this.#search(answer, asked, frames, (data) => read({ what: ['data'], data }))
     if (asked.time !== undefined)
       return this.#write(answer, findMessageAt(search, asked.time, first))
     return this.#write(answer, searchTopic(search, part, first), frames)
@@ -191,35 +199,6 @@ export class Answering {
       charge: (messages, bytes) =>
         debts.charge(payer, messages * work.searched + bytes * work.searchedByte),
     }
-  }
-
-  /** The messages, newest first and page by page; then a ctrl with their number. */
-  async *#history(answer: Answer, part: HistoryPart, first: NextPage, frames: PageFrames): Steps {
-    const { reader, to, ts } = answer
-    let { ranges } = part
-    const reactions = new Map(part.reactions)
-    let count = 0
-    let page = await first()
-    while (page !== undefined) {
-      const { messages, cutAt } = page
-      count += messages.length
-      const shown = messages.map(([seq, from, at, head, content]) => {
-        const data = { seq, from, ts: at, head, content }
-        const frame = dataMessage(to.topic ?? '', data, part.anonymous, reactions.get(seq))
-        return frames.add(frame, seq)
-      })
-      ranges = cutAt === null ? [] : below(ranges, cutAt)
-      if (ranges.length === 0 || count >= part.limit) {
-        return yield [...shown, counted(to, ts, count)]
-      }
-      yield shown
-      const query = historyQuery({ ranges, limit: part.limit - count })
-      const more = await this.#again(() => this.#read(reader, query))
-      // The rest was deleted meanwhile, or the user lost the right to read.
-      if (more !== undefined && more.page === null) return yield [counted(to, ts, count)]
-      page = more?.page ?? undefined
-    }
-    yield [unreachable(to, ts)]
   }
 
   async *#list(answer: Answer, part: ListPart): Steps {
@@ -362,19 +341,6 @@ export class Answering {
   #pause(): Promise<void> {
     return new Promise((resolve) => void this.#deps.timers.after(retryMs, resolve))
   }
-}
-
-type Range = HistoryPart['ranges'][number]
-
-/** The parts of the ranges below `end`. */
-function below(ranges: readonly Range[], end: number): Range[] {
-  return ranges.flatMap(([low, high]): Range[] => (low < end ? [[low, Math.min(high, end)]] : []))
-}
-
-function counted(to: Addressee, ts: number, count: number): ServerMessage {
-  return count === 0
-    ? ctrlMessage(to, 204, ts, { what: 'data' })
-    : ctrlMessage(to, 208, ts, { what: 'data', count })
 }
 
 /**

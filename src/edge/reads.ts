@@ -52,17 +52,43 @@ export function historyQuery({
   return { what: ['data'], data: { limit, ranges: spans, ...soughtOf(sought) } }
 }
 
+/** While so many pieces of work wait for a user's debt, further pages of history are not kept for that user. */
+const maxUnpaid = 16
+/** A page of at most this size is kept however long it must wait, bytes. To read it again would cost more. */
+const smallPageBytes = 16 * 1024
+
+/** `dropped`: it came, but was not kept. Undefined: it did not come. */
+export type FirstPage = HistoryPage | 'dropped' | undefined
+
 /** An answer of which only the page of history is missing. Only that is asked for again. */
 export class AwaitedPage {
   readonly command: Command
-  readonly page: Promise<HistoryPage | undefined>
   readonly isDeleted: IsDeleted | undefined
-  take!: (page: HistoryPage | undefined) => void
+  /** What a search has found is always kept: the owner would have to search again. */
+  readonly #isSearch: boolean
+  #resolve: ((page: FirstPage) => void) | null = null
+  /** Null once it is handed over. */
+  #page: Promise<FirstPage> | null = new Promise((resolve) => (this.#resolve = resolve))
 
   constructor(part: HistoryPart, isDeleted: IsDeleted | undefined) {
     this.isDeleted = isDeleted
+    this.#isSearch = part.search !== undefined
     this.command = { kind: 'get', query: historyQuery(part) }
-    this.page = new Promise((resolve) => (this.take = resolve))
+  }
+
+  /** `unpaid`: how many pieces of work wait for the user's debt. A large page that would wait behind many is dropped. */
+  take(page: HistoryPage | undefined, unpaid = 0): void {
+    const waitsLong = this.#page !== null && unpaid >= maxUnpaid
+    const isDropped = waitsLong && !this.#isSearch && (page?.bytes ?? 0) > smallPageBytes
+    this.#resolve?.(isDropped ? 'dropped' : page)
+    this.#resolve = null
+  }
+
+  /** Call it once. The page is not held here any longer. */
+  async handOver(): Promise<FirstPage> {
+    const page = this.#page
+    this.#page = null
+    return page ?? undefined
   }
 }
 

@@ -118,7 +118,7 @@ export class Requests {
         const doubt = isDoubtful || isDoubted
         if (m[0] === topicKinds.page) {
           if (awaited === null) return 'more' // its answer was lost with a link, and comes again
-          awaited.take(pageOf(m))
+          awaited.take(pageOf(m), this.#debts.waitingOf(payerOf(from)))
           return 'done'
         }
         if (m[0] !== topicKinds.answer) return 'more'
@@ -304,7 +304,7 @@ export class Requests {
       .writeRest(
         { reader, to, ts, until, isAnswered, search, isDeleted: awaited?.isDeleted },
         rest,
-        () => awaited?.page ?? nothing,
+        () => awaited?.handOver() ?? nothing,
       )
       .catch((error: unknown) => {
         this.#logger.error({ error: String(error) }, 'an answer could not be written')

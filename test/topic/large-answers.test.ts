@@ -1,8 +1,11 @@
-import { expect, test } from 'vitest'
+import { setImmediate as turn } from 'node:timers/promises'
+import { expect, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
 import { crowdedBytes, fullBytes } from '../../src/owner/large-answers.ts'
+import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
+import { liveHeap } from '../session/heap.ts'
 import type { Client } from './world.ts'
 
 // Small requests with large answers must not fill the link from an owner to an edge (P10).
@@ -80,4 +83,39 @@ test("who asks for a user's card again and again does not use up that user's sha
   for (let i = 0; i < 40; i++) void world.node(2).hub.ask(other.uid, { kind: 'card' })
   await world.settle()
   expect(await other.ask(group, desc)).toHaveProperty('desc')
+})
+
+test('pages of history do not pile up while their user is in debt, and all arrive afterwards', async () => {
+  const { world, greedy } = await scene()
+  for (let i = 0; i < 4; i++) greedy.publish(group, large)
+  const sessions = Array.from({ length: 40 }, (_, i) => greedy.beside(`more${i}`))
+  for (const session of sessions) await session.sub(group)
+  const { topics, hub } = world.node(2)
+  const pages: WeakRef<object>[] = []
+  const receive = topics.receive.bind(topics)
+  topics.receive = (from, m) => {
+    if (m[0] === topicKinds.page) pages.push(new WeakRef(m[2]))
+    return receive(from, m)
+  }
+  const unpaid: (() => void)[] = []
+  vi.spyOn(hub.debts, 'paid').mockImplementation(() => new Promise((pay) => unpaid.push(pay)))
+  vi.spyOn(hub.debts, 'waitingOf').mockImplementation(() => unpaid.length)
+  const held = async (): Promise<number> => {
+    await world.settle()
+    await turn()
+    liveHeap() // collects the garbage
+    return pages.filter((page) => page.deref() !== undefined).length
+  }
+
+  for (const session of sessions) session.send(group, { kind: 'get', query: { what: ['data'] } })
+  expect(await held()).toBeLessThan(20)
+  expect(pages).toHaveLength(40)
+  while (unpaid.length > 0) {
+    for (const pay of unpaid.splice(0)) pay()
+    expect(await held()).toBeLessThan(5)
+  }
+  for (const session of sessions) {
+    expect(session.data(group).map(([seq]) => seq)).toEqual([5, 4, 3, 2, 1])
+    expect(session.got.at(-1)).toMatchObject({ ctrl: { code: 208, params: { count: 5 } } })
+  }
 })

@@ -1,0 +1,53 @@
+import type { GetQuery } from '../chat/command.ts'
+import type { HistoryPart } from '../chat/outcome.ts'
+import type { Answer } from './answer.ts'
+import type { PageFrames } from './heard-deletions.ts'
+import type { Steps } from './long-answers.ts'
+import { historyQuery } from './reads.ts'
+import type { HistoryPage, ReadAnswer } from './reads.ts'
+import { ctrlMessage, dataMessage, errorMessage } from './render.ts'
+import type { ServerMessage } from './server-message.ts'
+
+/**
+ * The messages, newest first and page by page; then a ctrl with their number. No variable holds a page between two steps,
+ * because the next one may wait long for the user's debt. `first` and `more` give undefined if no answer comes.
+ */
+export async function* historySteps(
+  { to, ts }: Answer,
+  part: HistoryPart,
+  frames: PageFrames,
+  first: () => Promise<HistoryPage | undefined>,
+  more: (query: GetQuery) => Promise<ReadAnswer | undefined>,
+): Steps {
+  const reactions = new Map(part.reactions)
+  let { ranges } = part
+  let count = 0
+  const isComplete = (): boolean => ranges.length === 0 || count >= part.limit
+  const counted = (): ServerMessage =>
+    count === 0
+      ? ctrlMessage(to, 204, ts, { what: 'data' })
+      : ctrlMessage(to, 208, ts, { what: 'data', count })
+
+  /** Null: the rest was deleted meanwhile, or the user lost the right to read. */
+  const show = (page: HistoryPage | null | undefined): ServerMessage[] => {
+    ranges = below(ranges, page?.cutAt ?? 0)
+    if (page === undefined) return [errorMessage(to, 'no-owner', ts)]
+    const shown = (page?.messages ?? []).map(([seq, from, at, head, content]) => {
+      const data = { seq, from, ts: at, head, content }
+      return frames.add(dataMessage(to.topic ?? '', data, part.anonymous, reactions.get(seq)), seq)
+    })
+    count += shown.length
+    return isComplete() ? [...shown, counted()] : shown
+  }
+
+  yield first().then(show)
+  while (!isComplete())
+    yield more(historyQuery({ ranges, limit: part.limit - count })).then((it) => show(it?.page))
+}
+
+type Range = HistoryPart['ranges'][number]
+
+/** The parts of the ranges below `end`. */
+function below(ranges: readonly Range[], end: number): Range[] {
+  return ranges.flatMap(([low, high]): Range[] => (low < end ? [[low, Math.min(high, end)]] : []))
+}
