@@ -41,6 +41,7 @@ const versions = [
   '0.3.23',
   '0.3.24',
   '0.3.25',
+  '0.3.26',
 ]
 
 /** The clusters that wrote them had this secret, which protects nothing. */
