@@ -57,6 +57,7 @@ async function scene(isOld = false) {
   const restorations = new Restorations({ order: async (name, request) => w.ask(name, request) })
   if (!isOld)
     restorationRoutes(app, { people: () => ({ restorations }) as never, refuse: () => null })
+  app.get('/healthz', async () => ({ alive: true }))
   app.get('/readyz', async () => ({ ready: true }))
   let disks: Pick<ClusterName, 'disk' | 'disks'> = {}
   app.get('/v1/status', async () => ({ cluster: { id: '1', name: 'chat', ...disks }, members: [] }))
