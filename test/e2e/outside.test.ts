@@ -254,18 +254,23 @@ test('an app hears by the token of its {hi}, until it takes the token back', asy
     apps.events
       .filter(({ data }) => data['device'].id === `phone of ${of.uid}`)
       .map(({ data }) => data['notice'].seq as number)
-  await anna.publish(group, 'one')
-  await until('a notice for both', () => heard(ben).includes(1) && heard(eve).includes(1))
+  // A phone is registered behind the answer to its {hi}, so a message may still come before that.
+  await until('a notice for both', async () => {
+    const { params } = await anna.publish(group, 'for both')
+    const hasHeard = (member: RawClient) => heard(member).includes(params['seq'])
+    return until('one about this', () => members.every(hasHeard), 2_000)
+  })
+  const before = new Set(heard(ben))
 
   const again = await RawClient.logIn(cluster.nodes[0]!.client, ben.token)
   await again.must({ hi: { dev: `phone of ${ben.uid}` } })
   await again.must({ hi: { dev: '\u2421' } })
   again.close()
-  for (const seq of [2, 3]) {
-    await anna.publish(group, `number ${seq}`)
-    await until('a notice for Eve', () => heard(eve).includes(seq))
+  for (const text of ['more', 'and more']) {
+    const { params } = await anna.publish(group, text)
+    await until('a notice for Eve', () => heard(eve).includes(params['seq']))
   }
-  expect(new Set(heard(ben))).toEqual(new Set([1]))
+  expect(new Set(heard(ben))).toEqual(before)
   anna.close()
 })
 
