@@ -112,6 +112,14 @@ export class Shares {
   }
 }
 
+/** Counts how often each item is held, so that what many share is paid for once. True if `item` got its first use, or lost its last. */
+export function countUse<Item>(uses: Map<Item, number>, item: Item, more: 1 | -1): boolean {
+  const before = uses.get(item) ?? 0
+  if (before + more === 0) uses.delete(item)
+  else uses.set(item, before + more)
+  return before === 0 || before + more === 0
+}
+
 /** Ends a task. Further calls do nothing. */
 export type EndTask = () => void
 type Task = (done: EndTask) => void

@@ -9,6 +9,7 @@ interface Bounds {
 /**
  * Places for requests of users, or of addresses. The fewer are free, the fewer one of them gets ({@link Shares}), and those who wait
  * take turns. With a connection for each place, a request that has one spends none of its time waiting.
+ * Unlike `FairQueue`, this keeps places free for those who come later: use it where one may hold a place for long.
  */
 export class FairPlaces {
   readonly #forOne: number

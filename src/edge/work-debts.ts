@@ -191,9 +191,9 @@ export class WorkDebts {
     else this.#begin(payer, debt)
   }
 
-  /** For `chargeTime`: a clock that is put back by all that is charged, ms. */
-  stopwatch(): number {
-    return this.#clock.monotonic() - this.chargedMs
+  /** For `chargeTime`: a clock that is put back by all that is charged, ms. It is not read for a text known to be short. */
+  stopwatch(bytes = Infinity): number {
+    return bytes <= untimedBytes ? 0 : this.#clock.monotonic() - this.chargedMs
   }
 
   /**

@@ -1,3 +1,4 @@
+import { countUse } from '../limits.ts'
 import type { DataObject, ParsedMessage } from '../session/client-protocol.ts'
 import { tryAgainLater } from '../session/translated-client.ts'
 import type { TranslatedClient } from '../session/translated-client.ts'
@@ -48,10 +49,7 @@ export class BacklogMemory {
   }
 
   count(message: ParsedMessage, more: 1 | -1): void {
-    const before = this.#uses.get(message) ?? 0
-    if (before + more === 0) this.#uses.delete(message)
-    else this.#uses.set(message, before + more)
-    if (before === 0 || before + more === 0) this.#bytes += more * message.weight
+    if (countUse(this.#uses, message, more)) this.#bytes += more * message.weight
   }
 
   /** Many may hold the same messages, so one that is closed need not free any. */

@@ -139,7 +139,7 @@ export class RequestQueue {
     this.#bytes = length
     const { debts } = this.#deps.topics
     const { payer } = this.#owner
-    const began = debts.stopwatch()
+    const began = debts.stopwatch(length)
     debts.charge(payer, requestWork(length))
     this.#owner.run(payload, codec)
     debts.chargeTime(payer, began, length)

@@ -1,4 +1,5 @@
 import { sometimes } from '../assert.ts'
+import { countUse } from '../limits.ts'
 import type { MemoryShare } from '../limits.ts'
 import type { Counter, Timers } from '../ports.ts'
 
@@ -63,9 +64,6 @@ export class UntakenFrames {
   }
 
   #use(frame: Buffer, more: 1 | -1): void {
-    const before = this.#uses.get(frame) ?? 0
-    if (before + more === 0) this.#uses.delete(frame)
-    else this.#uses.set(frame, before + more)
-    if (before === 0 || before + more === 0) this.#memory.add(more * (frame.length + overheadBytes))
+    if (countUse(this.#uses, frame, more)) this.#memory.add(more * (frame.length + overheadBytes))
   }
 }
