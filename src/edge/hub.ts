@@ -32,6 +32,11 @@ import { nullIfUnreadable, Unanswered } from './topics.ts'
 import type { Principal, Subscriber, TopicRequest, Topics } from './topics.ts'
 import { WorkDebts, work } from './work-debts.ts'
 
+/** What logins and push read. A crowded link refuses it for a moment (owner/large-answers.ts). */
+const patientReads: ReadonlySet<EntityRequest['kind']> = new Set(['account', 'card', 'row'])
+/** Such a question is asked again after this pause, ms. Each further pause is twice as long. */
+const firstPauseMs = 250
+
 /**
  * The edge of a node: sends requests of its sessions to the owners of their topics, and passes the
  * streams of the owners to the sessions. Edge and owner only exchange messages, so it makes no
@@ -42,6 +47,7 @@ export class Hub implements Topics {
   readonly #self: NodeIndex
   readonly #count: number
   readonly #clock: Clock
+  readonly #timers: Timers
   readonly #calls: Calls
   readonly #pressure: Pressure
   readonly #proxies: Proxies
@@ -70,6 +76,7 @@ export class Hub implements Topics {
     this.#self = deps.self
     this.#count = deps.partitions
     this.#clock = deps.clock
+    this.#timers = deps.timers
     const tell = ({ isLate, isWaitedFor }: Strain, isHeavy: boolean): void => {
       for (const node of deps.nodes())
         deps.post(node, [topicKinds.strain, isLate, isWaitedFor, isHeavy])
@@ -242,7 +249,7 @@ export class Hub implements Topics {
 
   /** As `ask`, for one of many: null also if the entity cannot be read. */
   async askIfReadable(...question: Parameters<AskEntity>): ReturnType<AskEntity> {
-    return nullIfUnreadable(await this.#order(...question))
+    return nullIfUnreadable(await this.#patiently(...question))
   }
 
   async #ask(
@@ -251,8 +258,25 @@ export class Hub implements Topics {
     until?: number,
     payer?: string,
   ): Promise<EntityResponse | undefined> {
-    const answer = await this.#order(entity, ask, until, payer)
+    const answer = await this.#patiently(entity, ask, until, payer)
     return answer instanceof Unanswered ? undefined : answer
+  }
+
+  /**
+   * Repeats a refused read until its deadline. Who asks does not learn the reason, and would give up as if the owner were lost.
+   * A request with a `payer` gets 503 at once: its client can repeat it.
+   */
+  async #patiently(
+    ...[entity, ask, until, payer]: Parameters<AskEntity>
+  ): Promise<EntityResponse | Unanswered> {
+    const isPatient = payer === undefined && patientReads.has(ask.kind)
+    const deadline = until ?? this.#clock.monotonic() + limits.requestDeadlineMs
+    for (let pauseMs = firstPauseMs; ; pauseMs *= 2) {
+      const answer = await this.#order(entity, ask, deadline, payer)
+      const isRefused = answer instanceof Unanswered && answer.why === 'queue-full'
+      if (!isPatient || !isRefused || this.#clock.monotonic() + pauseMs >= deadline) return answer
+      await new Promise<void>((resolve) => this.#timers.after(pauseMs, resolve))
+    }
   }
 
   #order(

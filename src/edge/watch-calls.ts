@@ -148,8 +148,14 @@ export class WatchCalls {
         if (message[2] >= since) proxy.tellNews(uid, expandData(message))
         return 'done'
       },
-      () => {
-        // The topic has had no owner for long. Its row in the list says the same.
+      (why) => {
+        // Otherwise the topic has had no owner for long. Its row in the list says the same.
+        if (why !== 'queue-full') return
+        this.#deps.later(() => {
+          // The stream has told of any later message.
+          const isDue = proxy.watchers.has(uid) && proxy.cursor <= seq
+          if (isDue && this.#deps.isCurrent(proxy)) this.#tellLast(proxy, uid, seq, since)
+        }, why)
       },
     )
   }

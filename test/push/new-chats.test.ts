@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { grpTopic, meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
 import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { fullBytes } from '../../src/owner/large-answers.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { account, Client } from '../topic/world.ts'
 import { Phones } from './phones.ts'
@@ -161,4 +162,18 @@ test.for([
   await heard(100)
   phones.isDown = false
   expect(await heard(10_000)).toEqual(expected)
+})
+
+test('the notice waits while the link from the owner of the group is full', async () => {
+  const { world, ann, ben, invite, heard } = await people()
+  const far = [1, 2, 3, 4]
+    .map((n) => grpTopic(9, n))
+    .find((it) => world.groupOf(it) !== world.groupOf(ben.uid))!
+  await ann.sub(far, { create: 'grp' })
+  world.groupOf(ben.uid).elect(2)
+  await invite(far)
+  world.waiting.set('1 2', fullBytes + 1)
+  expect(await heard(3_500)).toEqual([])
+  world.waiting.clear()
+  expect(await heard()).toEqual([far])
 })

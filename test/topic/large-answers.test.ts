@@ -1,12 +1,12 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
-import { meTopic } from '../../src/ids/topic-name.ts'
+import { meTopic, p2pName } from '../../src/ids/topic-name.ts'
 import { crowdedBytes, fullBytes } from '../../src/owner/large-answers.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import { group, Scene } from '../conformance/topic.ts'
 import { liveHeap } from '../session/heap.ts'
-import type { Client } from './world.ts'
+import { Client } from './world.ts'
 
 // Small requests with large answers must not fill the link from an owner to an edge (P10).
 
@@ -118,4 +118,59 @@ test('pages of history do not pile up while their user is in debt, and all arriv
     expect(session.data(group).map(([seq]) => seq)).toEqual([5, 4, 3, 2, 1])
     expect(session.got.at(-1)).toMatchObject({ ctrl: { code: 208, params: { count: 5 } } })
   }
+})
+
+test('the card that a login needs comes when its link has room again', async () => {
+  const { world, other } = await scene()
+  world.waiting.set(link, fullBytes + 1)
+  const card = world.node(2).hub.ask(other.uid, { kind: 'card' })
+  await world.settle(1_000)
+  world.waiting.clear()
+  await world.settle(1_000)
+  expect(await card).toMatchObject({ state: 'ok' })
+})
+
+test('while a link stays full, such a question is asked only a few times, and ends in time', async () => {
+  const { world, other } = await scene()
+  world.waiting.set(link, fullBytes + 1)
+  const post = world.post.bind(world)
+  let asked = 0
+  world.post = (from, to, m) => {
+    if (m[0] === topicKinds.entityRequest && m[3].kind === 'card') asked++
+    return post(from, to, m)
+  }
+  const answers: unknown[] = []
+  void world
+    .node(2)
+    .hub.ask(other.uid, { kind: 'card' })
+    .then((card) => answers.push(card))
+  await world.settle(4_000)
+  expect(answers).toEqual([undefined])
+  expect(asked).toBeLessThan(6)
+})
+
+test.each([
+  ['hears of its first message', [], [1]],
+  ['does not hear of its first message behind the second', ['second'], [2]],
+])('who gets a new chat while a link is full %s', async (_, later, heard) => {
+  const { world, greedy, other } = await scene()
+  await other.me()
+  // The first message is there before the owner of the chat knows who listens.
+  const post = world.post.bind(world)
+  const held: (() => void)[] = []
+  world.post = (from, to, m) =>
+    m[0] === topicKinds.watch ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+  const chat = p2pName(greedy.uid, other.uid)
+  const writer = new Client(world, 1, greedy.uid, 'writer')
+  await writer.sub(chat)
+  writer.publish(chat, 'first')
+  await world.settle()
+  world.waiting.set(link, fullBytes + 1)
+  for (const send of held) send()
+  await world.settle()
+  for (const text of later) writer.publish(chat, text)
+  await world.settle()
+  world.waiting.clear()
+  await world.settle(1_000)
+  expect(other.pres('msg').map(({ seq }) => seq)).toEqual(heard)
 })
