@@ -140,14 +140,14 @@ export class Answering {
     const { reader, search: asked, isDeleted } = answer
     const frames = new PageFrames(isDeleted)
     const read = (query: GetQuery) => this.#again(() => this.#read(reader, query))
+    if (asked === undefined)
+      return this.#write(answer, historySteps(answer, part, frames, kept, read), frames)
     const first = async () => {
       const page = await kept()
       if (page !== 'dropped') return page
       const again = await read(historyQuery(part))
       return again && (again.page ?? emptyPage)
     }
-    if (asked === undefined)
-      return this.#write(answer, historySteps(answer, part, frames, first, read), frames)
     const search = this.#search(answer, asked, frames, (data) => read({ what: ['data'], data }))
     if (asked.time !== undefined)
       return this.#write(answer, findMessageAt(search, asked.time, first))

@@ -1,10 +1,11 @@
 import type { GetQuery } from '../chat/command.ts'
 import type { HistoryPart } from '../chat/outcome.ts'
+import { countIds } from '../chat/seq-ranges.ts'
 import type { Answer } from './answer.ts'
 import type { PageFrames } from './heard-deletions.ts'
 import type { Steps } from './long-answers.ts'
 import { historyQuery } from './reads.ts'
-import type { HistoryPage, ReadAnswer } from './reads.ts'
+import type { FirstPage, HistoryPage, ReadAnswer } from './reads.ts'
 import { ctrlMessage, dataMessage, errorMessage } from './render.ts'
 import type { ServerMessage } from './server-message.ts'
 
@@ -16,7 +17,7 @@ export async function* historySteps(
   { to, ts }: Answer,
   part: HistoryPart,
   frames: PageFrames,
-  first: () => Promise<HistoryPage | undefined>,
+  first: () => Promise<FirstPage>,
   more: (query: GetQuery) => Promise<ReadAnswer | undefined>,
 ): Steps {
   const reactions = new Map(part.reactions)
@@ -40,9 +41,17 @@ export async function* historySteps(
     return isComplete() ? [...shown, counted()] : shown
   }
 
-  yield first().then(show)
-  while (!isComplete())
-    yield more(historyQuery({ ranges, limit: part.limit - count })).then((it) => show(it?.page))
+  /** What was deleted meanwhile counts too, or the client would take this answer for the end of the history. */
+  const read = async (): Promise<ServerMessage[]> => {
+    const answer = await more(historyQuery({ ranges, limit: part.limit - count }))
+    const left = answer?.parts.find((it) => it.kind === 'history')?.ranges ?? ranges
+    count += countIds(ranges) - countIds(left)
+    ranges = left
+    return show(answer?.page)
+  }
+
+  yield first().then((page) => (page === 'dropped' ? read() : show(page)))
+  while (!isComplete()) yield read()
 }
 
 type Range = HistoryPart['ranges'][number]

@@ -174,3 +174,26 @@ test.each([
   await world.settle(1_000)
   expect(other.pres('msg').map(({ seq }) => seq)).toEqual(heard)
 })
+
+test.each([
+  ['a page that was dropped', 16, { low: 4, hi: 6 }, [6, 3, 2]],
+  ['all of a page that was dropped', 16, { low: 2, hi: 7 }, []],
+  ['a later page', 0, { low: 2, hi: 3 }, [6, 5, 4, 3]],
+])('messages of %s count although they were deleted meanwhile', async (_, unpaid, gone, shown) => {
+  const { world, greedy, other } = await scene()
+  for (let i = 0; i < 5; i++) greedy.publish(group, large)
+  await world.settle()
+  const { debts } = world.node(2).hub
+  let pay!: () => void
+  vi.spyOn(debts, 'paid').mockReturnValue(new Promise((resolve) => (pay = resolve)))
+  vi.spyOn(debts, 'waitingOf').mockReturnValue(unpaid)
+  other.got.length = 0
+  other.send(group, { kind: 'get', query: { what: ['data'], data: { limit: 5 } } })
+  await world.settle()
+  await greedy.ask(group, { kind: 'del', what: 'msg', delseq: [gone], hard: true })
+  pay()
+  await world.settle()
+  expect(other.data(group).map(([seq]) => seq)).toEqual(shown)
+  // With less than its limit, the client would take this page for the last one.
+  expect(other.got.at(-1)).toMatchObject({ ctrl: { code: 208, params: { count: 5 } } })
+})
