@@ -9,7 +9,7 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
-import { limits } from '../limits.ts'
+import { limits, MemoryShare } from '../limits.ts'
 import type { OutboxMessage } from '../chat/outcome.ts'
 
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
@@ -63,7 +63,7 @@ export class Hub implements Topics {
     partitions: number
     /** See Logins. */
     loginLeaseMs: number
-    /** See Answering. */
+    /** See Answering. Pages that wait for their turn have half as much. */
     longAnswerBytes?: number
     post: Post
     /** The other members. */
@@ -89,11 +89,14 @@ export class Hub implements Topics {
     const ask: AskEntity = (...question) => this.#ask(...question)
     const askIfReadable: AskEntity = (...question) => this.askIfReadable(...question)
     const { partitions, post, clock, timers, logger, metrics } = deps
+    const share = (name: string, help: string): MemoryShare =>
+      new MemoryShare((deps.longAnswerBytes ?? Infinity) / 2, metrics.gauge(name, help))
     this.#proxies = new Proxies({ partitions, post, calls, ask, clock, timers, metrics })
     const order: typeof this.order = (...request) => this.#order(...request)
     this.#publishes = new Publishes({ partitions, calls, order, clock, metrics, debts })
     const proxies = this.#proxies
-    this.#requests = new Requests({ ...deps, calls, proxies, ask, askIfReadable, debts })
+    const pages = share('kept_page_bytes', 'Pages of history that have come before their turn')
+    this.#requests = new Requests({ ...deps, calls, proxies, ask, askIfReadable, debts, pages })
     this.#search = new Searches({
       ask,
       askIfReadable,

@@ -34,7 +34,7 @@ export interface MessageSearch {
 
 /**
  * The messages of one topic that contain some words, newest first, and then a ctrl with their numbers. The owner looks
- * through a part of the history at a time.
+ * through a part of the history at a time. No variable holds a page between two steps, because the next one may wait long.
  */
 export async function* searchTopic(
   { to, ts, asked, frames, more, charge }: MessageSearch,
@@ -45,28 +45,38 @@ export async function* searchTopic(
   const end = (before: number): ServerMessage =>
     ended(to, ts, found.length, { found }, before > 0 ? { before } : {})
   let looked = 0
-  let next: FoundPart | null | undefined = { part, page: await first() }
-  while (next?.page !== undefined) {
-    const { part: history, page } = next
-    if (!isUnderstood(history, asked)) return yield [errorMessage(to, 'not-implemented', ts)]
+  /** Where the next step begins. 0: there is none. */
+  let next = 0
+
+  const show = (it: FoundPart | null | undefined): ServerMessage[] => {
+    next = 0
+    if (it === null) return [end(0)]
+    if (it?.page === undefined) return [errorMessage(to, 'no-owner', ts)]
+    const { part: history, page } = it
+    if (!isUnderstood(history, asked)) return [errorMessage(to, 'not-implemented', ts)]
     looked += countOf(history)
     charge(countOf(history), page.bytes)
     const messages = messagesOf(to.topic ?? '', history, page, frames)
     for (const [seq] of page.messages) found.push(seq)
     const before = restOf(history, page, asked.since)
     if (before === 0 || found.length >= part.limit || looked >= maxLooked) {
-      return yield [...messages, end(before)]
+      return [...messages, end(before)]
     }
-    yield messages
-    next = partOf(await more({ ...asked, before, limit: part.limit - found.length }))
-    if (next === null) return yield [end(0)]
+    next = before
+    return messages
   }
-  yield [errorMessage(to, 'no-owner', ts)]
+  const hasMore = (): boolean => next > 0
+
+  yield first().then((page) => show({ part, page }))
+  while (hasMore()) {
+    const query = { ...asked, before: next, limit: part.limit - found.length }
+    yield more(query).then((answer) => show(partOf(answer)))
+  }
 }
 
 /**
  * The latest messages with some words in each of these topics, and then a ctrl with their numbers by topic. It ends at a
- * topic whose owner does not answer, and says that there may be more.
+ * topic whose owner does not answer, and says that there may be more. It holds no page between two steps either.
  */
 export async function* searchTopics(
   { to, ts, asked, frames, more, charge }: MessageSearch,
@@ -78,32 +88,39 @@ export async function* searchTopics(
   let count = 0
   let looked = 0
   let isAll = true
+  /** Where the next step in the topic begins. 0: at its newest message, or there is none. Null: the search has ended. */
+  let before = 0 as number | null
+
+  const step = async (topic: TopicName, numbers: number[]): Promise<ServerMessage[]> => {
+    const query = { ...asked, before: before ?? 0, limit: limit - numbers.length }
+    const next = partOf(await more(query, topic))
+    before = 0
+    // Nothing is there, the user may not read it, or nobody can. Whoever is in debt waits here, too.
+    if (next === null) return []
+    if (next?.page === undefined || !isUnderstood(next.part, asked)) {
+      before = null
+      return [ended(to, ts, count, { found }, { more: true })]
+    }
+    const { part, page } = next
+    looked += countOf(part)
+    charge(countOf(part), page.bytes)
+    const name = clientTopicName(topic, uid, part.anonymous)
+    for (const [seq] of page.messages) (found[name] ??= numbers).push(seq)
+    count += page.messages.length
+    before = restOf(part, page, 1)
+    return messagesOf(name, part, page, frames)
+  }
+
   for (const [i, topic] of topics.entries()) {
     if (i === maxTopics || looked >= maxLooked) {
       isAll = false
       break
     }
     const numbers: number[] = []
-    let before = 0
+    before = 0 as number | null
     do {
-      const next = partOf(await more({ ...asked, before, limit: limit - numbers.length }, topic))
-      if (next === null) {
-        // Nothing is there, the user may not read it, or nobody can. Whoever is in debt waits here, too.
-        yield []
-        before = 0
-        break
-      }
-      if (next?.page === undefined || !isUnderstood(next.part, asked)) {
-        return yield [ended(to, ts, count, { found }, { more: true })]
-      }
-      const { part, page } = next
-      looked += countOf(part)
-      charge(countOf(part), page.bytes)
-      const name = clientTopicName(topic, uid, part.anonymous)
-      for (const [seq] of page.messages) (found[name] ??= numbers).push(seq)
-      count += page.messages.length
-      yield messagesOf(name, part, page, frames)
-      before = restOf(part, page, 1)
+      yield step(topic, numbers)
+      if (before === null) return
     } while (before > 0 && numbers.length < limit && looked < maxLooked)
     isAll &&= before === 0
   }

@@ -6,6 +6,7 @@ import type { ErrorCode } from '../errors.ts'
 import type { GroupId } from '../ids/group-id.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import { limits } from '../limits.ts'
+import type { MemoryShare } from '../limits.ts'
 import { expandData, topicKinds } from '../wire/topic-messages.ts'
 import type { Page, PageMessage } from '../wire/topic-messages.ts'
 import { payerOf, principalOf } from './addressee.ts'
@@ -54,7 +55,7 @@ export function historyQuery({
 
 /** While so many pieces of work wait for a user's debt, further pages of history are not kept for that user. */
 const maxUnpaid = 16
-/** A page of at most this size is kept however long it must wait, bytes. To read it again would cost more. */
+/** A page of at most this size is kept however long it must wait, if the node has room, bytes. To read it again would cost more. */
 const smallPageBytes = 16 * 1024
 
 /** `dropped`: it came, but was not kept. Undefined: it did not come. */
@@ -64,28 +65,38 @@ export type FirstPage = HistoryPage | 'dropped' | undefined
 export class AwaitedPage {
   readonly command: Command
   readonly isDeleted: IsDeleted | undefined
-  /** What a search has found is always kept: the owner would have to search again. */
+  /** What a search has found is kept while the node has room: the owner would have to search again. */
   readonly #isSearch: boolean
+  readonly #memory: MemoryShare
+  /** What it has of `#memory`. */
+  #bytes = 0
   #resolve: ((page: FirstPage) => void) | null = null
   /** Null once it is handed over. */
   #page: Promise<FirstPage> | null = new Promise((resolve) => (this.#resolve = resolve))
 
-  constructor(part: HistoryPart, isDeleted: IsDeleted | undefined) {
+  /** `memory`: for all pages of the node that have come before their turn. */
+  constructor(part: HistoryPart, isDeleted: IsDeleted | undefined, memory: MemoryShare) {
+    this.#memory = memory
     this.isDeleted = isDeleted
     this.#isSearch = part.search !== undefined
     this.command = { kind: 'get', query: historyQuery(part) }
   }
 
-  /** `unpaid`: how many pieces of work wait for the user's debt. A large page that would wait behind many is dropped. */
+  /** `unpaid`: how many pieces of work wait for the user's debt. */
   take(page: HistoryPage | undefined, unpaid = 0): void {
-    const waitsLong = this.#page !== null && unpaid >= maxUnpaid
-    const isDropped = waitsLong && !this.#isSearch && (page?.bytes ?? 0) > smallPageBytes
-    this.#resolve?.(isDropped ? 'dropped' : page)
+    const resolve = this.#resolve
     this.#resolve = null
+    if (resolve === null || page === undefined || this.#page === null) return resolve?.(page)
+    const waitsLong = unpaid >= maxUnpaid && !this.#isSearch && page.bytes > smallPageBytes
+    if (waitsLong || this.#memory.isFull) return resolve('dropped')
+    this.#memory.add((this.#bytes = page.bytes))
+    resolve(page)
   }
 
-  /** Call it once. The page is not held here any longer. */
+  /** The page is not held here any longer. Call it also if nobody needs the page. Further calls give undefined. */
   async handOver(): Promise<FirstPage> {
+    this.#memory.add(-this.#bytes)
+    this.#bytes = 0
     const page = this.#page
     this.#page = null
     return page ?? undefined

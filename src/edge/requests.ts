@@ -9,9 +9,11 @@ import { partitionOf } from '../ids/routing-key.ts'
 import { kindOf, meTopic } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import { limits } from '../limits.ts'
-import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
+import type { MemoryShare } from '../limits.ts'
+import type { Clock, Logger, Timers } from '../ports.ts'
 import { addressee, madeAddressee, payerOf, principalOf, resumed } from './addressee.ts'
 import { Answering } from './answering.ts'
+import type { AnsweringDeps } from './answering.ts'
 import type { Attachment } from './attachment.ts'
 import type { Calls } from './calls.ts'
 import { approaches, Cards } from './cards.ts'
@@ -28,6 +30,15 @@ import type { Subscriber, TopicRequest } from './topics.ts'
 import { changeWork, work } from './work-debts.ts'
 import type { WorkDebts } from './work-debts.ts'
 
+interface RequestsDeps extends Omit<AnsweringDeps, 'cards'> {
+  readonly proxies: Proxies
+  /** For what answers show. Commands must not take somebody who cannot be read for nobody. */
+  readonly askIfReadable: AskEntity
+  readonly logger: Logger
+  /** For pages of history that have come before their turn. */
+  readonly pages: MemoryShare
+}
+
 /** Sends requests of sessions to the owners of their topics, and writes the answers. */
 export class Requests {
   readonly #count: number
@@ -40,21 +51,9 @@ export class Requests {
   readonly #timers: Timers
   readonly #logger: Logger
   readonly #debts: WorkDebts
+  readonly #pages: MemoryShare
 
-  constructor(deps: {
-    partitions: number
-    calls: Calls
-    proxies: Proxies
-    ask: AskEntity
-    /** For what answers show. Commands must not take somebody who cannot be read for nobody. */
-    askIfReadable: AskEntity
-    clock: Clock
-    timers: Timers
-    logger: Logger
-    metrics: Metrics
-    debts: WorkDebts
-    longAnswerBytes?: number
-  }) {
+  constructor(deps: RequestsDeps) {
     this.#count = deps.partitions
     this.#calls = deps.calls
     this.#proxies = deps.proxies
@@ -66,6 +65,7 @@ export class Requests {
     this.#timers = deps.timers
     this.#logger = deps.logger
     this.#debts = deps.debts
+    this.#pages = deps.pages
   }
 
   forget(sid: SessionId): void {
@@ -147,7 +147,7 @@ export class Requests {
           this.#unanswered(from, request, place, isDenied ? 'denied' : 'no-answer', done)
           return 'done'
         }
-        if (history !== undefined) awaited = new AwaitedPage(history, isDeleted)
+        if (history !== undefined) awaited = new AwaitedPage(history, isDeleted, this.#pages)
         this.#answered(from, request, place, m, awaited, done, until)
         return history === undefined ? 'done' : 'more'
       },
@@ -311,6 +311,7 @@ export class Requests {
         this.fail(from, request, 'internal')
       })
       .finally(() => {
+        void awaited?.handOver()
         tellNews?.()
         written?.()
       })

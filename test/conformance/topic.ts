@@ -12,6 +12,7 @@ import { Client, World, account } from '../topic/world.ts'
 export interface TopicConformance {
   readonly nodes: number
   readonly owner: number
+  readonly longAnswerBytes?: number
   /** Node of the i-th client. */
   place(i: number): number
 }
@@ -29,7 +30,8 @@ export class Scene {
 
   /** n users, each with a session; the first has made the group, all are attached to it. */
   static async make(it: TopicConformance, count: number): Promise<Scene> {
-    const world = await new World(it.nodes).start(it.owner)
+    const world = new World(it.nodes, undefined, undefined, undefined, it.longAnswerBytes)
+    await world.start(it.owner)
     const clients: Client[] = []
     for (let i = 0; i < count; i++) {
       const uid = userIdFromBigInt(BigInt(1_000 + i * 7))

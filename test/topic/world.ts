@@ -38,6 +38,8 @@ export class World {
 
   /** Of logins. */
   readonly leaseMs: number
+  /** Of each node. */
+  readonly longAnswerBytes: number
   /** The disks of all nodes are full. */
   isFull = false
   /** Of nodes. It gives each its boot id. */
@@ -52,7 +54,9 @@ export class World {
     leaseMs = 10_000,
     partitionCount = partitions,
     startMs = 1_800_000_000_000,
+    longAnswerBytes = Infinity,
   ) {
+    this.longAnswerBytes = longAnswerBytes
     this.time = new VirtualTime(startMs)
     this.leaseMs = leaseMs
     this.partitions = partitionCount
@@ -183,6 +187,7 @@ export class WorldNode {
       metrics: noMetrics,
       presenceGraceMs: 1_000,
       loginLeaseMs: world.leaseMs,
+      longAnswerBytes: world.longAnswerBytes,
     })
     this.hub = this.topics.hub
     this.owner = this.topics.owner
