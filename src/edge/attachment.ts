@@ -1,6 +1,7 @@
 import type { TopicName } from '../ids/topic-name.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { Timers } from '../ports.ts'
+import { largeBytes } from './large-events.ts'
 import { HeardDeletions } from './heard-deletions.ts'
 import type { IsDeleted } from './heard-deletions.ts'
 import { HeldNews } from './held-news.ts'
@@ -14,6 +15,8 @@ import type { Subscriber } from './topics.ts'
  * dropped here and come from history.
  */
 export const maxHeldEvents = 4_096
+/** The large ones among them, bytes. Above: further large messages come from history, and large notes are dropped. */
+export const maxHeldBytes = 4 * 1024 * 1024
 
 /** A session at a topic of this node. It begins when the session's `{sub}` goes to the owner. */
 export class Attachment implements Reader, KnownReader {
@@ -65,6 +68,7 @@ export class Attachment implements Reader, KnownReader {
   invited: Map<TopicName, number> | undefined
   /** Events between the session's request and the answer; null once it is live. */
   #held: TopicEvent[] | null = []
+  #heldBytes = 0
   /** News for `me` that wait until the session is live. */
   #notices: (() => void)[] = []
   /** Null until an answer makes news wait. */
@@ -114,6 +118,9 @@ export class Attachment implements Reader, KnownReader {
   /** Keeps an event for later. Returns false if the session is live and must get the event now. */
   hold(event: TopicEvent): boolean {
     if (this.#held === null) return false
+    const bytes = largeBytes(event)
+    if (bytes > 0 && this.#heldBytes >= maxHeldBytes) return true
+    this.#heldBytes += bytes
     this.#held.push(event)
     if (this.#held.length > maxHeldEvents) this.#held.shift()
     return true
@@ -153,6 +160,7 @@ export class Attachment implements Reader, KnownReader {
   enter(since: number): readonly TopicEvent[] {
     const held = this.#held ?? []
     this.#held = null
+    this.#heldBytes = 0
     this.since = since
     this.isBehind = false
     this.isPaused = false

@@ -1,4 +1,4 @@
-import type { DataEvent, TopicEvent } from '../chat/event.ts'
+import type { DataEvent, PresEvent, TopicEvent } from '../chat/event.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
 import { each, infoKey, passing } from './news-key.ts'
 
@@ -67,7 +67,7 @@ function isMessage(event: Streamed): event is DataEvent | PassedEvent {
   return event.kind === 'data' || event.kind === 'passed'
 }
 
-function isNews(event: Streamed): boolean {
+export function isNews(event: Streamed): event is PresEvent & { readonly what: 'msg' } {
   return event.kind === 'pres' && event.what === 'msg'
 }
 

@@ -15,6 +15,7 @@ import type { OutboxMessage } from '../chat/outcome.ts'
 import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { Term } from '../raft/entry.ts'
 import type { Attachment } from './attachment.ts'
+import { LargeEvents } from './large-events.ts'
 import { Calls } from './calls.ts'
 import type { AskEntity } from './cards.ts'
 import type { EdgeMessage, Post } from '../wire/topic-messages.ts'
@@ -63,7 +64,7 @@ export class Hub implements Topics {
     partitions: number
     /** See Logins. */
     loginLeaseMs: number
-    /** See Answering. Pages that wait for their turn have half as much. */
+    /** See Answering. Pages that wait for their turn have half as much, and so have backlogs. */
     longAnswerBytes?: number
     post: Post
     /** The other members. */
@@ -91,7 +92,13 @@ export class Hub implements Topics {
     const { partitions, post, clock, timers, logger, metrics } = deps
     const share = (name: string, help: string): MemoryShare =>
       new MemoryShare((deps.longAnswerBytes ?? Infinity) / 2, metrics.gauge(name, help))
-    this.#proxies = new Proxies({ partitions, post, calls, ask, clock, timers, metrics })
+    const backlogs = new LargeEvents(
+      share(
+        'backlog_bytes',
+        'Large messages and notes that wait while missed messages are fetched',
+      ),
+    )
+    this.#proxies = new Proxies({ partitions, post, calls, ask, clock, timers, metrics, backlogs })
     const order: typeof this.order = (...request) => this.#order(...request)
     this.#publishes = new Publishes({ partitions, calls, order, clock, metrics, debts })
     const proxies = this.#proxies

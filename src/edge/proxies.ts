@@ -66,6 +66,7 @@ export class Proxies {
     clock: Clock
     timers: Timers
     metrics: Metrics
+    backlogs: ProxyDeps['backlogs']
   }) {
     this.#count = deps.partitions
     this.#post = deps.post
@@ -113,6 +114,7 @@ export class Proxies {
     })
     this.#deps = {
       now: () => clock.now(),
+      backlogs: deps.backlogs,
       meSessions: (uid) => this.#meSessions(uid),
       translated: this.#watches.translated,
       isAttached: (sid, topic) => this.isAttached(sid, topic),
@@ -128,6 +130,7 @@ export class Proxies {
       idle: (topic) => {
         if (this.#isCurrent(topic)) this.#proxies.delete(topic.name)
         this.#reports.remove(topic)
+        deps.backlogs.recount(topic, null)
       },
     }
   }

@@ -3,12 +3,14 @@ import type { DataEvent, ListEvent } from '../chat/event.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Attachment } from './attachment.ts'
+import type { LargeEvents } from './large-events.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import type { Subscriber } from './topics.ts'
 
 /** What ProxyTopic needs from the proxies around it. */
 export interface ProxyDeps {
   now(): number
+  readonly backlogs: LargeEvents
   /** The sessions of a user on this node that are attached to `me`. */
   meSessions(uid: UserId): Iterable<Attachment>
   /** Users of whose sessions on `me` here one speaks another protocol. */

@@ -254,10 +254,11 @@ export class ProxyTopic {
     if (this.#backlog.length >= Math.max(maxBacklog, 2 * this.#stayed)) {
       this.#backlog = thinnedOut(this.#backlog)
       this.#stayed = this.#backlog.length
+      this.#deps.backlogs.recount(this, this.#backlog)
     }
     // The answer to a deletion overtakes the messages that wait. So the session that has asked must hear of it again.
     const isDeletion = event.kind === 'pres' && event.what === 'del'
-    this.#backlog.push(isDeletion ? { ...event, skipSid: '' } : event)
+    this.#deps.backlogs.add(this, this.#backlog, isDeletion ? { ...event, skipSid: '' } : event)
   }
 
   /** Missed messages from `low` on, ascending. `more`: the page was full, so there are more. */
@@ -289,6 +290,7 @@ export class ProxyTopic {
       if (this.#backlog === null) this.#take(event)
       else (this.#backlog as Streamed[]).push(event) // a gap opened while the events were passed on
     }
+    this.#deps.backlogs.recount(this, this.#backlog)
     this.#fanOut.flush()
   }
 

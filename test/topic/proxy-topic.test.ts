@@ -5,6 +5,8 @@ import type { DataEvent } from '../../src/chat/event.ts'
 import { parseUserId } from '../../src/ids/user-id.ts'
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { Attachment } from '../../src/edge/attachment.ts'
+import { LargeEvents } from '../../src/edge/large-events.ts'
+import { MemoryShare } from '../../src/limits.ts'
 import { ProxyTopic } from '../../src/edge/proxy-topic.ts'
 import type { ServerMessage } from '../../src/edge/server-message.ts'
 import { proxyWorld, quick } from './proxy-world.ts'
@@ -47,6 +49,7 @@ function world() {
   const asked: { low: number; high: number }[] = []
   const needs: boolean[] = []
   const proxy = new ProxyTopic(grpTopic(1, 2), 1, {
+    backlogs: new LargeEvents(new MemoryShare(Infinity, { set() {} })),
     translated: new Set(),
     now: () => 0,
     meSessions: () => [],

@@ -1,6 +1,8 @@
 import { grpTopic } from '../../src/ids/topic-name.ts'
 import { parseUserId } from '../../src/ids/user-id.ts'
 import { Attachment } from '../../src/edge/attachment.ts'
+import { LargeEvents } from '../../src/edge/large-events.ts'
+import { MemoryShare } from '../../src/limits.ts'
 import { ProxyTopic } from '../../src/edge/proxy-topic.ts'
 import type { Principal } from '../../src/edge/topics.ts'
 
@@ -25,6 +27,7 @@ export function proxyWorld(mode = 0x0f) {
   const asked: [number, number][] = []
   const got: any[] = []
   const proxy = new ProxyTopic(grpTopic(1, 2), 1, {
+    backlogs: new LargeEvents(new MemoryShare(Infinity, { set() {} })),
     translated: new Set(),
     now: () => 0,
     meSessions: () => [],

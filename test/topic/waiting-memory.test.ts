@@ -1,6 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Command } from '../../src/chat/command.ts'
+import { maxHeldBytes } from '../../src/edge/attachment.ts'
+import { ProxyTopic } from '../../src/edge/proxy-topic.ts'
 import { meTopic } from '../../src/ids/topic-name.ts'
 import { topicKinds } from '../../src/wire/topic-messages.ts'
 import type { TopicMessage } from '../../src/wire/topic-messages.ts'
@@ -30,12 +32,14 @@ function follow(world: World, pick: (m: TopicMessage) => readonly object[]): () 
     parts.push(...pick(m).map((part) => new WeakRef(part)))
     return receive(from, m)
   }
-  return async () => {
-    await world.settle()
-    await turn()
-    liveHeap() // collects the garbage
-    return parts.filter((part) => part.deref() !== undefined).length
-  }
+  return () => stillThere(world, parts)
+}
+
+async function stillThere(world: World, parts: readonly WeakRef<object>[]): Promise<number> {
+  await world.settle()
+  await turn()
+  liveHeap() // collects the garbage
+  return parts.filter((part) => part.deref() !== undefined).length
 }
 
 const search: Command = {
@@ -57,19 +61,20 @@ test.each([
   vi.spyOn(debts, 'paid').mockImplementation(() => new Promise((pay) => unpaid.push(pay)))
   const topic = where === 'me' ? meTopic(reader.uid) : group
 
-  for (const _round of [1, 2]) {
-    reader.got.length = 0
+  const askOften = async (): Promise<void> => {
     for (let i = 0; i < 12; i++) reader.send(topic, command)
-    // The second round shows that the memory was given back.
     expect(await held()).toBe(where === 'me' ? 0 : 4)
-    for (let step = 0; unpaid.length > 0; step++) {
-      for (const pay of unpaid.splice(0)) pay()
-      if (step < 2) expect(await held()).toBeLessThan(5)
-      else await world.settle()
-    }
-    expect(reader.got.filter((m) => m.ctrl?.params?.count === 5)).toHaveLength(12)
-    expect(seqs(reader)).toHaveLength(12 * 5)
   }
+
+  await askOften()
+  for (let step = 0; unpaid.length > 0; step++) {
+    for (const pay of unpaid.splice(0)) pay()
+    if (step === 0) expect(await held()).toBeLessThan(5)
+    else await world.settle()
+  }
+  expect(reader.got.filter((m) => m.ctrl?.params?.count === 5)).toHaveLength(12)
+  expect(seqs(reader)).toHaveLength(5 + 12 * 5) // the first five came live
+  await askOften() // the memory was given back
 })
 
 test('a session that ends gives back the memory of its pages', async () => {
@@ -89,4 +94,87 @@ test('a session that ends gives back the memory of its pages', async () => {
   expect(await held()).toBe(0)
   for (let i = 0; i < 6; i++) reader.send(group, search)
   expect(await held()).toBe(4)
+})
+
+/** Holds back the messages of this kind to node 2. Call the result to let them go. */
+function holdBack(world: World, kind: number): () => void {
+  const post = world.post.bind(world)
+  const held: (() => void)[] = []
+  world.post = (from, to, m) =>
+    to === 2 && m[0] === kind ? held.push(() => post(from, to, m)) > 0 : post(from, to, m)
+  return () => {
+    world.post = post
+    for (const go of held) go()
+  }
+}
+
+/** The result counts the messages and notes of the group's stream that node 2 still has in memory. */
+function followStream(world: World): () => Promise<number> {
+  const events: WeakRef<object>[] = []
+  const take = Reflect.get(ProxyTopic.prototype, 'events')
+  ProxyTopic.prototype.events = function (term, streamed) {
+    for (const event of streamed)
+      if (event.kind === 'data' || event.kind === 'info') events.push(new WeakRef(event))
+    take.call(this, term, streamed)
+  }
+  onTestFinished(() => void (ProxyTopic.prototype.events = take))
+  return () => stillThere(world, events)
+}
+
+/** Node 2 misses a message, and the page with it is late. Call the result to let that come. */
+async function missOne(world: World, writer: Client): Promise<() => void> {
+  world.cut.add('1 2')
+  writer.publish(group, 'lost')
+  await world.settle()
+  world.cut.clear()
+  const letGo = holdBack(world, topicKinds.page)
+  writer.publish(group, 'next')
+  return letGo
+}
+
+test('few large messages wait behind a catch-up, and all arrive in their places', async () => {
+  const { world, writer, reader } = await scene()
+  const held = followStream(world)
+  for (const round of [1, 2]) {
+    const letGo = await missOne(world, writer)
+    for (let i = 0; i < 30; i++) writer.publish(group, large)
+    await world.settle()
+    writer.send(group, { kind: 'note', what: 'kp', seq: 0 })
+    await world.settle()
+    writer.publish(group, large)
+    expect(await held()).toBeOneOf([12, 13]) // `next`, a megabyte, the note, and perhaps the latest
+    letGo()
+    await world.settle(1_000)
+    expect(seqs(reader)).toEqual(upTo(round * 33))
+    expect(reader.got.at(-2)).toMatchObject({ info: { what: 'kp' } })
+  }
+})
+
+test('few large notes wait behind a catch-up, and a topic that is left gives their memory back', async () => {
+  const { world, writer, reader } = await scene()
+  const held = followStream(world)
+  for (const _round of [1, 2]) {
+    const letGo = await missOne(world, writer)
+    const note = { kind: 'note', what: 'data', seq: 1, payload: Array(1_500).fill({}) } as const
+    for (let i = 0; i < 30; i++) writer.send(group, note)
+    expect(await held()).toBe(1 + 5)
+    await reader.ask(group, { kind: 'leave', unsub: false })
+    letGo()
+    await reader.sub(group)
+  }
+})
+
+test('few large messages wait for the answer to a {sub}, and all arrive', async () => {
+  const { world, writer, reader } = await scene()
+  const held = followStream(world)
+  const letGo = holdBack(world, topicKinds.answer)
+  const late = reader.beside('late')
+  late.send(group, { kind: 'sub' })
+  await world.settle()
+  for (let i = 0; i < 60; i++) writer.publish(group, large)
+  writer.publish(group, 'small')
+  expect(await held()).toBe(Math.ceil(maxHeldBytes / large.length) + 1)
+  letGo()
+  await world.settle(1_000)
+  expect([seqs(reader), seqs(late)]).toEqual([upTo(61), upTo(61)])
 })

@@ -1,0 +1,68 @@
+import { jsonSize } from '../chat/json-memory.ts'
+import type { MemoryShare } from '../limits.ts'
+import { writeKeptNumbers } from '../wire/exact-numbers.ts'
+import { isNews } from './backlog.ts'
+import type { Streamed } from './backlog.ts'
+
+/** Events up to this size are bounded by their number alone, bytes. */
+const smallBytes = 1_024
+
+/** A note may wait for many sessions, and is weighed once. */
+const noteBytes = new WeakMap<Streamed, number>()
+
+/** About the memory of a large message or note, bytes. 0 for all other events. */
+export function largeBytes(event: Streamed): number {
+  let bytes = 0
+  if (event.kind === 'data') bytes = event.content.length + (event.head?.length ?? 0)
+  else if (event.kind === 'info' && event.payload !== undefined) {
+    const { payload } = event
+    bytes = noteBytes.get(event) ?? writeKeptNumbers(payload).length + jsonSize(payload).extraBytes
+    noteBytes.set(event, bytes)
+  }
+  return bytes > smallBytes ? bytes : 0
+}
+
+/**
+ * The large events in all backlogs of a node have one bound. Above it only the number of a large message waits, so the message is
+ * fetched in its place (P4). A large note is dropped.
+ */
+export class LargeEvents {
+  readonly #memory: MemoryShare
+  /** What is counted for each proxy that has large events. */
+  readonly #bytes = new Map<object, number>()
+
+  constructor(memory: MemoryShare) {
+    this.#memory = memory
+  }
+
+  /** Adds the event to the backlog of `proxy`, or what there is room for. */
+  add(proxy: object, backlog: Streamed[], event: Streamed): void {
+    const bytes = largeBytes(event)
+    if (!this.#memory.isFull) {
+      backlog.push(event)
+      if (bytes > 0) this.#count(proxy, (this.#bytes.get(proxy) ?? 0) + bytes)
+      return
+    }
+    // Numbers that follow each other are joined: each costs a call. Watchers get the news when the messages are fetched.
+    const last = backlog.at(-1)
+    const passed = last?.kind === 'passed' ? last.seq : 0
+    if (passed > 0 && isNews(event) && (event.seq ?? 0) <= passed) return
+    if (bytes === 0) backlog.push(event)
+    else if (event.kind === 'data') {
+      if (passed > 0) backlog.pop()
+      backlog.push({ kind: 'passed', seq: Math.max(passed, event.seq) })
+    }
+  }
+
+  /** Call it when events have left the backlog of `proxy`. */
+  recount(proxy: object, backlog: readonly Streamed[] | null): void {
+    if (!this.#bytes.has(proxy)) return
+    this.#count(proxy, backlog?.reduce((sum, event) => sum + largeBytes(event), 0) ?? 0)
+  }
+
+  #count(proxy: object, bytes: number): void {
+    this.#memory.add(bytes - (this.#bytes.get(proxy) ?? 0))
+    if (bytes === 0) this.#bytes.delete(proxy)
+    else this.#bytes.set(proxy, bytes)
+  }
+}
