@@ -82,6 +82,8 @@ export interface ChatLimits {
   readonly callTimeoutS: number
   /** With what people may react to messages, unless a topic says otherwise. Empty: with nothing. */
   readonly reactions: readonly string[]
+  /** The memory of one topic's reactions, bytes. Above: they can only be taken back. Missing: any. */
+  readonly maxReactionBytes?: number
 }
 
 /**

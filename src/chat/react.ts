@@ -45,6 +45,9 @@ export function setReaction(
     const texts = allowed.filter((one) => typeof one === 'string') // admins may write anything
     return malformedReply(`react.val is one of ${texts.join(' ')}, or ${clearMark} to take it back`)
   }
+  if (!isGone && s.rare.reactions.weight >= (env.limits.maxReactionBytes ?? Infinity)) {
+    return policy('this topic has as many reactions as its server has memory for')
+  }
   if (!s.rare.reactions.set(seq, actor.uid, isGone ? null : val, s.times.gaps)) {
     return policy(`a message has at most ${maxReactions} reactions`)
   }

@@ -130,7 +130,7 @@ export class FlotillaNode implements RunningNode {
       hub,
       owner,
       deliveries: this.#deliveries.options,
-      limits: chatLimits(config),
+      limits: chatLimits(config, deps.shares.entityBytes),
       memory: deps.shares,
       onFatal: (error: Error) => deps.fatal(error),
     })

@@ -75,7 +75,8 @@ export function raftOptions({ options }: NodeConfig, { shares }: NodeDeps): Grou
   }
 }
 
-export function chatLimits({ options }: NodeConfig): ChatLimits {
+/** `entityBytes`: the memory for all topics and users. A topic cannot be opened in parts, so one must not need more. */
+export function chatLimits({ options }: NodeConfig, entityBytes: number): ChatLimits {
   return {
     maxSubscriberCount: options['max-subscriber-count'],
     maxChannelReaders: options['max-channel-readers'],
@@ -87,6 +88,7 @@ export function chatLimits({ options }: NodeConfig): ChatLimits {
     keepMessages: options['keep-messages-per-topic'],
     keepMessagesS: options['keep-messages-s'],
     reactions: options['allowed-reactions'],
+    maxReactionBytes: entityBytes,
     callTimeoutS: options['ice-servers'].length === 0 ? 0 : options['call-timeout-s'],
   }
 }

@@ -248,3 +248,14 @@ test('that a reaction was taken back is forgotten with its message', () => {
   const rows = rowsOf(w).filter(({ table }) => table === tables.takenBack)
   expect(rows.map(({ key }) => numberFromKey(key))).toEqual([2])
 })
+
+test('P10: when the reactions of a topic take too much memory, they can only be taken back', () => {
+  const w = reacted(3)
+  w.limits = { ...limits, maxReactionBytes: 550 }
+  const set = (uid: UserId, seq: number, val: string) =>
+    codes(w.run(uid, team, { kind: 'set', react: { seq, val } }))
+  expect(set(anna, 1, '👍')).toEqual([200])
+  expect(set(anna, 2, '👍')).toEqual([422])
+  expect(set(ben, 3, '␡')).toEqual([200])
+  expect(set(anna, 2, '👍')).toEqual([200])
+})
