@@ -19,7 +19,7 @@ export type ApplyFact = (
 
 interface Delivery {
   readonly messages: readonly OutboxMessage[]
-  readonly done: (upTo: number | null) => void
+  done: (upTo: number | null) => void
   at: number
   open: number
   failed: boolean
@@ -34,7 +34,7 @@ interface Delivery {
 export class Inbox {
   /** The last counter that was evaluated, by source. */
   readonly #last = new Map<GroupId, number>()
-  readonly #running = new Set<GroupId>()
+  readonly #running = new Map<GroupId, Delivery>()
 
   restore(source: GroupId, last: number): void {
     this.#last.set(source, last)
@@ -50,8 +50,10 @@ export class Inbox {
 
   /**
    * Evaluates the new ones among `messages`. `done(counter)`: all up to there are committed.
-   * `done(null)`: send again, because another delivery of that source is under way, or this node is
-   * not the owner any more.
+   * `done(null)`: send again, as when this node is not the owner any more.
+   *
+   * A source repeats a delivery that takes longer than a call. The repetition then gets the answer of
+   * the first. If it were refused, it would come twenty times a second, when there is most to do.
    *
    * A source always begins with the first message that it still has. So one that is missing before
    * it was lost, as by `accept-loss`, and waiting for it would hold up all others for ever.
@@ -62,9 +64,14 @@ export class Inbox {
     done: (upTo: number | null) => void,
     rule: ApplyFact,
   ): void {
-    if (this.#running.has(source)) return done(null)
-    this.#running.add(source)
+    const running = this.#running.get(source)
+    if (running !== undefined) {
+      const earlier = running.done
+      running.done = done
+      return earlier(null)
+    }
     const delivery: Delivery = { messages, done, at: 0, open: 1, failed: false }
+    this.#running.set(source, delivery)
     this.#next(source, delivery, rule)
   }
 

@@ -221,9 +221,13 @@ test.each([
 })
 
 test('a second delivery of the same source waits for the first', () => {
-  const { take } = inbox()
-  take([1])
-  expect(take([1])).toEqual([null])
+  const { rules, take, evaluate, release } = inbox()
+  const answers = [take([1]), take([1]), take([1, 2])]
+  expect(answers).toEqual([[null], [null], []]) // a refusal of the latest would bring it again at once
+  evaluate(0)
+  release(0)
+  expect(answers).toEqual([[null], [null], [1]])
+  expect(rules).toHaveLength(1)
 })
 
 test('a refused message makes the source ask again', () => {
