@@ -1,4 +1,5 @@
 import type { Entity } from '../chat/entity.ts'
+import { limits } from '../limits.ts'
 import type { Index } from '../raft/entry.ts'
 import type { EntityMemory } from './entity-memory.ts'
 import { entityKey } from './rows.ts'
@@ -8,9 +9,11 @@ export interface Slot {
   readonly name: string
   readonly key: Uint8Array
   entity: Entity | null
-  /** Tasks that wait until the rows have been read, or for the next time slice. */
-  readonly waiting: (() => void)[]
-  /** The reading of its rows has begun. */
+  /** Tasks that wait until the rows have been read, or for the next time slice. `since` is given if they are too late. */
+  readonly waiting: ((since?: number) => void)[]
+  /** When the latest task began to wait for its rows, monotonic ms. */
+  askedAt: number
+  /** The reading of its rows has begun, or was given up. */
   isRead: boolean
   /**
    * Index of the last entry that carries rows of this entity. Until the store has applied it, the
@@ -66,6 +69,7 @@ export class EntityCache {
         key: entityKey(name),
         entity: null,
         waiting: [],
+        askedAt: 0,
         isRead: false,
         lastIndex: 0,
         touched: false,
@@ -78,6 +82,20 @@ export class EntityCache {
       this.#memory.enter(slot)
     } else slot.isUsed = slot.isRecent = true
     return slot
+  }
+
+  /**
+   * It is the turn of the slot to be read. Returns false if there is no need. If all its tasks have waited too long, they are told
+   * so. Otherwise a disk that has fallen behind would read only for requests that were given up.
+   */
+  beginsRead(slot: Slot, now: number): boolean {
+    if (slot.isRead || slot.cache !== this) return false
+    slot.isRead = true
+    if (now - slot.askedAt <= limits.maxWaitAtOwnerMs) return true
+    this.#slots.delete(slot.name)
+    this.#memory.remove(slot)
+    for (const task of slot.waiting.splice(0)) task(slot.askedAt)
+    return false
   }
 
   /** The entity has grown or shrunk. */

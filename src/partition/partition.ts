@@ -176,7 +176,7 @@ export class Partition {
 
   // --- evaluation ---
 
-  /** `since`: when it began to wait for a time slice, monotonic ms. */
+  /** `since`: when it began to wait in a line, monotonic ms. */
   #evaluate<T extends Outcome | EntityResult>(it: Evaluation<T>, since?: number): void {
     if (!this.#owned) return it.sink.refused('not-owner')
     const now = this.#clock.monotonic()
@@ -187,7 +187,8 @@ export class Partition {
     const { loads, slice } = this.#memory
     const slot = this.#entities.touch(it.name)
     if (slot.entity === null) {
-      slot.waiting.push(() => this.#evaluate(it))
+      slot.askedAt = now
+      slot.waiting.push((lateSince) => this.#evaluate(it, lateSince))
       loads.add(it.kind, (done) => this.#load(slot, done))
     } else if (slice.isOver || slot.waiting.length > 0) {
       const isFirst = slot.waiting.push(() => this.#evaluate(it, since ?? now)) === 1
@@ -318,8 +319,7 @@ export class Partition {
 
   /** The store has all its rows: it was not dropped before that, and no term begins before that. */
   #load(slot: Slot, done: () => void): void {
-    if (slot.isRead || slot.cache !== this.#entities) return done()
-    slot.isRead = true
+    if (!this.#entities.beginsRead(slot, this.#clock.monotonic())) return done()
     const isWanted = (): boolean => slot.cache === this.#entities
     this.#opener.open(slot, done, isWanted).then(
       (entity) => {

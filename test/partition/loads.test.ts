@@ -1,0 +1,39 @@
+import { expect, test, vi } from 'vitest'
+import type { EndTask } from '../../src/limits.ts'
+import { limits } from '../../src/limits.ts'
+import { maxLoads } from '../../src/partition/entity-memory.ts'
+import { publish, withGroup } from './world.ts'
+
+/** A new owner whose disk is busy with others until `free`. A publish has waited for its topic too long. */
+async function busyDisk() {
+  const it = await withGroup()
+  await it.lead(2)
+  const ends: EndTask[] = []
+  for (let n = 0; n < maxLoads; n++) it.memory.loads.add('others', (end) => void ends.push(end))
+  const reads = vi.spyOn(it.partition.rows, 'readEntity')
+  it.ask('late', publish(1))
+  it.time.advance(limits.maxWaitAtOwnerMs + 1)
+  const free = async (): Promise<void> => {
+    for (const end of ends) end()
+    await it.run()
+    await it.commit()
+  }
+  return { ...it, reads, free }
+}
+
+test('rows are not read for requests that would be answered too late', async () => {
+  const it = await busyDisk()
+  await it.free()
+  expect(it.sent).toEqual(['late queue-full'])
+  expect(it.reads).not.toHaveBeenCalled()
+  it.ask('again', publish(1))
+  await it.free()
+  expect(it.sent).toEqual(['late queue-full', 'again 202'])
+})
+
+test('but they are if a later request waits for them, too', async () => {
+  const it = await busyDisk()
+  it.ask('next', publish(2))
+  await it.free()
+  expect(it.sent).toEqual(['late 202', 'next 202'])
+})
