@@ -44,6 +44,8 @@ export interface Evaluation<T extends Outcome | EntityResult> {
   readonly mayWait?: boolean
   /** It changes nothing, and its answer may be out of date. So the lead is not confirmed for it. */
   readonly mayBeStale?: boolean
+  /** It costs next to nothing, and many users wait for it. So it does not wait for a time slice. */
+  readonly isUrgent?: boolean
   /** The answer if the rows are larger than an entry may be. Null: the error `internal`. */
   readonly tooLarge: T | null
   rule(entity: Entity, env: Env): T
@@ -95,7 +97,8 @@ export function requestEvaluation(
   const mayBeStale = 'mayBeStale' in ask && ask.mayBeStale === true
   const rule = (entity: Entity, env: Env): EntityResult => entity.ask(ask, env)
   const changes = mayBeStale ? 'nothing' : null
-  return { name, kind: ask.kind, sink, changes, mayBeStale, tooLarge: null, rule }
+  const isUrgent = ask.kind === 'serial' // leases of logins (edge/logins.ts)
+  return { name, kind: ask.kind, sink, changes, mayBeStale, isUrgent, tooLarge: null, rule }
 }
 
 /** Of a run of publishes: the outcome of each, and the events and outbox messages of all. */

@@ -190,7 +190,7 @@ export class Partition {
       slot.askedAt = now
       slot.waiting.push((lateSince) => this.#evaluate(it, lateSince))
       loads.add(it.kind, (done) => this.#load(slot, done))
-    } else if (slice.isOver || slot.waiting.length > 0) {
+    } else if ((slice.isOver || slot.waiting.length > 0) && it.isUrgent !== true) {
       const isFirst = slot.waiting.push(() => this.#evaluate(it, since ?? now)) === 1
       if (isFirst) slice.later(() => runWaiting(slot, this.#release))
     } else {

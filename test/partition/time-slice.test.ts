@@ -120,3 +120,14 @@ test.each([
     expect(sent).toEqual(rest)
   },
 )
+
+test('the question on which a lease of logins depends does not wait for its turn', async () => {
+  const it = await slow()
+  const ask = () => it.partition.ask(actor.uid, { kind: 'serial' }, { released() {}, refused() {} })
+  ask()
+  await it.finish()
+  for (const name of names(10)) it.ask(name, getDesc)
+  const before = it.evaluated()
+  ask()
+  expect(it.evaluated()).toBe(before + 1)
+})
