@@ -51,6 +51,7 @@ export class Commands {
     // From now on this node gets the stream, so that it misses nothing after the evaluation.
     if (command.kind === 'sub') topics.open(partition.id, topic).presence.listen(from)
     const { term } = partition
+    const cameAt = this.#deps.clock.monotonic()
     const line = lineOf(from, sid, topic)
     const entered = command.kind === 'sub' ? this.#entering.begin(from, line) : undefined
     partition.command(topic, actor, command, {
@@ -79,7 +80,7 @@ export class Commands {
           })
           // What went to other partitions should have arrived there before the client goes on.
           if (receipts.length === 0) ready()
-          else whenDelivered(partition, receipts, this.#deps.timers, ready)
+          else whenDelivered(partition, receipts, this.#deps, cameAt, ready)
         }
         topics.tell(topic, outcome.events)
         this.#deps.revocations.tell(outcome)

@@ -67,14 +67,12 @@ export class TopicOwner implements PartitionListener {
   readonly #count: number
   readonly #post: Post
   readonly #clock: Clock
-  readonly #timers: Timers
   readonly #deps: TopicOwnerDeps
 
   constructor(deps: TopicOwnerDeps) {
     this.#count = deps.partitions
     this.#post = deps.post
     this.#clock = deps.clock
-    this.#timers = deps.timers
     this.#deps = deps
     this.#topics = new OwnerTopics({
       ...deps,
@@ -263,6 +261,7 @@ export class TopicOwner implements PartitionListener {
     if (partition === null) return
     if (ask.kind === 'audit-list') return this.#reads.audit({ from, call, partition }, entity, ask)
     const reader = shareOf(entity, ask)
+    const cameAt = this.#clock.monotonic()
     partition.ask(entity, ask, {
       released: (result, receipts) => {
         const { response, events } = result
@@ -274,7 +273,7 @@ export class TopicOwner implements PartitionListener {
             this.#refuse(from, call, entity, 'queue-full')
         }
         if (receipts.length === 0) send()
-        else whenDelivered(partition, receipts, this.#timers, send)
+        else whenDelivered(partition, receipts, this.#deps, cameAt, send)
         this.#topics.tell(entity, events)
       },
       refused: (why) => this.#refuse(from, call, entity, why),

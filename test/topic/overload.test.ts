@@ -245,3 +245,17 @@ describe('after the owner has refused one publish of a burst', () => {
     expect(await finish()).toBe(stored)
   })
 })
+
+test('a change that has taken long is answered in time, although its facts are still on their way', async () => {
+  const { world, writers } = await scene(1)
+  const post = world.post.bind(world)
+  world.post = (from, to, m) => m[0] === topicKinds.outbox || post(from, to, m)
+  const partition = world.groupOf(groupOf(1))
+  partition.commits = false
+  const id = writers[0]!.send(groupOf(1), { kind: 'sub', create: 'grp' })
+  await world.settle(limits.maxWaitAtOwnerMs)
+  partition.commits = true
+  partition.commit()
+  await world.settle(limits.requestDeadlineMs - limits.maxWaitAtOwnerMs)
+  expect(writers[0]!.answer(id).code).toBe(200)
+})
