@@ -7,8 +7,15 @@ import type { Proxies } from './proxies.ts'
 
 /** Lists of chats that fetch their order and their first rows at the same time. Above: they wait, and users take turns. */
 export const maxLists = 32
-/** Topics of a list that keeps its place while others wait. Above: it goes on without, or a few such lists could stop all others. */
-const maxTopicsInPlace = 512
+/**
+ * Longer lists have fewer places, or they would miss their deadlines together. These are places of their own, so they stop no short
+ * list. A list belongs to the first row that has room for its topics.
+ */
+const lengths = [
+  { maxTopics: 128, places: maxLists },
+  { maxTopics: 512, places: 8 },
+  { maxTopics: Infinity, places: 4 },
+] as const
 /** How often to look at the lists while some wait, ms. */
 const lookMs = 250
 /**
@@ -21,6 +28,8 @@ const neededMs = limits.requestDeadlineMs / 2
 
 /** Gives rows, or undefined if they have not come. `until`: the deadline for the first ones, monotonic ms. */
 type List<Rows> = (until: number) => AsyncGenerator<Rows | undefined, void>
+
+type Queue = FairQueue<UserId>
 
 interface Wait {
   isWanted(): boolean
@@ -43,9 +52,9 @@ interface ListTurnsDeps {
 export class ListTurns {
   readonly #deps: ListTurnsDeps
   /** A session has no more lists here than it has steps (LongAnswers). */
-  readonly #queue: FairQueue<UserId>
-  /** The lists that have a place: what frees it, and how many topics they have. */
-  readonly #places = new Map<EndTask, number>()
+  readonly #queues: readonly Queue[]
+  /** What frees the place of each list that has one. */
+  readonly #places = new Set<EndTask>()
   readonly #waits = new Set<Wait>()
   /** How many waits have ended so far. */
   #waited = 0
@@ -54,17 +63,20 @@ export class ListTurns {
   constructor(deps: ListTurnsDeps) {
     this.#deps = deps
     const help = 'Lists of chats that wait until they may be begun'
-    this.#queue = new FairQueue(maxLists, deps.metrics.gauge('lists_waiting', help))
+    const gauge = deps.metrics.gauge('lists_waiting', help)
+    const ofAll = { set: () => gauge.set(this.#waits.size) }
+    this.#queues = lengths.map(({ places }) => new FairQueue(places, ofAll))
   }
 
   /** What `list` gives when it is its turn; only undefined if that does not come. `topics`: how many it has. */
   async *inTurn<Rows>(answer: Answer, topics: number, list: List<Rows>): ReturnType<List<Rows>> {
     if (topics < 2) return yield* list(answer.until) // apps ask for one row after each change, and only once
+    const queue = this.#queues[lengths.findIndex((it) => topics <= it.maxTopics)] as Queue
     for (let tries = 1; ; tries++) {
       const waited = this.#waited
-      const place = await (this.#queue.isFull ? this.#wait(answer) : this.#take(answer))
+      const place = await (queue.isFull ? this.#wait(queue, answer) : this.#take(queue, answer))
       if (place === null) return yield undefined
-      this.#places.set(place, topics)
+      this.#places.add(place)
       const now = this.#deps.clock.monotonic()
       const rows = list(answer.isAnswered ? now + limits.requestDeadlineMs : answer.until)
       let isInCrowd = false
@@ -80,12 +92,12 @@ export class ListTurns {
     }
   }
 
-  #take({ reader }: Answer): Promise<EndTask> {
-    return new Promise((begin) => this.#queue.add(reader.subscriber.uid, begin))
+  #take(queue: Queue, { reader }: Answer): Promise<EndTask> {
+    return new Promise((begin) => queue.add(reader.subscriber.uid, begin))
   }
 
   /** Null: too little time is left, or the session has left `me`. The list of a `{sub}` waits as long as it must. */
-  #wait({ reader, until, isAnswered }: Answer): Promise<EndTask | null> {
+  #wait(queue: Queue, { reader, until, isAnswered }: Answer): Promise<EndTask | null> {
     const { clock, proxies } = this.#deps
     const { subscriber } = reader
     const me = proxies.get(reader.topic)?.sessions.get(subscriber.sid)
@@ -109,12 +121,12 @@ export class ListTurns {
         place()
       }
       const giveUp = (): void => {
-        this.#queue.withdraw(subscriber.uid, begin)
         end(null)
+        queue.withdraw(subscriber.uid, begin)
       }
       const wait = { isWanted, giveUp }
       this.#waits.add(wait)
-      this.#queue.add(subscriber.uid, begin)
+      queue.add(subscriber.uid, begin)
       this.#lookLater()
     })
   }
@@ -134,9 +146,7 @@ export class ListTurns {
   #look(): void {
     this.#isLooking = false
     for (const wait of this.#waits) if (!wait.isWanted()) wait.giveUp()
-    const { lacksOwner } = this.#deps.calls
-    for (const [place, topics] of this.#places)
-      if (lacksOwner || topics > maxTopicsInPlace) this.#free(place)
+    if (this.#deps.calls.lacksOwner) for (const place of this.#places) this.#free(place)
     this.#lookLater()
   }
 }

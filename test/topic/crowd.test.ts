@@ -215,6 +215,30 @@ test('the long lists of one user do not keep others from theirs', async () => {
   expect(rowsOf(other)).toBe(2)
 })
 
+test.for([
+  [129, 8],
+  [513, 4],
+])(
+  'of lists with %i topics only %i ask at a time, however long that takes',
+  async ([size, most]) => {
+    const { world, crowd } = await crowdOf(maxLists, 2)
+    await attach(world, crowd)
+    const topics = upTo(size!).map((n) => ({ topic: grpTopic(8, n), updated: 1 }))
+    const post = world.post.bind(world)
+    let begun = 0
+    world.post = (from, to, m) => {
+      const [part] = m[0] === topicKinds.answer ? m[3] : []
+      if (part?.kind === 'list') Object.assign(part, { topics })
+      if (m[0] !== topicKinds.entityRequest || m[3].kind !== 'row-times') return post(from, to, m)
+      if (m[2] === grpTopic(8, 1)) begun++
+      return true
+    }
+    for (const client of crowd) client.send(me, getList)
+    await world.settle(1_000)
+    expect(begun).toBe(most)
+  },
+)
+
 test('a list that is begun again lets those go first who wait', async () => {
   const { world, crowd } = await crowdOf(maxLists, 2)
   const other = await bystander(world)
