@@ -5,7 +5,7 @@ import { clientTopicName, kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { EventDelivery, Errand, Receiver } from '../partition/receiver.ts'
-import type { Clock, Logger, Timers } from '../ports.ts'
+import type { Clock, Logger, Metrics, Timers } from '../ports.ts'
 import type { DeviceSender, Update } from './device-sender.ts'
 import { someAtOnce } from '../limits.ts'
 import { leaveToLater, NoticeLook } from './look.ts'
@@ -14,6 +14,7 @@ import { plainTitle, shownName, withoutText, wording } from './notice.ts'
 import type { HeadFacts, Notice } from './notice.ts'
 import { shownNameOf, memberRowOf, targetsOf, unreadElsewhere, wantsNotices } from './questions.ts'
 import type { Ask } from './questions.ts'
+import { ReaderTurns } from './reader-turns.ts'
 import { SecondLooks } from './second-looks.ts'
 import type { Published, SecondLook } from './second-looks.ts'
 import { askAgainMs, askedAtOnce, SilentAccounts } from './silent-accounts.ts'
@@ -35,6 +36,7 @@ export interface PushDeps {
   /** Hears of each notice that is on its way. */
   onNotice?(topic: TopicName, uid: UserId, device: Device, notice: Notice): void
   readonly logger: Logger
+  readonly metrics: Metrics
 }
 
 /** Everything about a message that is the same for all who get a notice. */
@@ -66,12 +68,14 @@ export class PushReceiver implements Receiver {
   readonly #looks = new Map<TopicName, NoticeLook[]>()
   readonly #secondLooks: SecondLooks
   readonly #silent: SilentAccounts
+  readonly #turns: ReaderTurns
   #isClosed = false
 
   constructor(deps: PushDeps) {
     this.#deps = deps
     this.settleMs = deps.settleMs
     this.#secondLooks = new SecondLooks(deps.timers, deps.idleMs)
+    this.#turns = new ReaderTurns(deps)
     this.#silent = new SilentAccounts({ ...deps, catchUp: (...who) => this.#catchUp(...who) })
   }
 
@@ -204,9 +208,11 @@ export class PushReceiver implements Receiver {
       words,
     }
     const sending: Promise<boolean>[] = []
-    await someAtOnce(askedAtOnce, readers, async (reader) => {
-      if (errand.isWanted) sending.push(...(await this.#notify(news, reader, errand)))
-    })
+    await someAtOnce(askedAtOnce, readers, (reader) =>
+      this.#turns.run(topic, async () => {
+        if (errand.isWanted) sending.push(...(await this.#notify(news, reader, errand)))
+      }),
+    )
     return sending
   }
 

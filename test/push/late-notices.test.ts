@@ -31,7 +31,14 @@ async function deliver(
   const owners = { isOf: async () => true, gone: async () => {} }
   const sender = new DeviceSender({ ...system, ...owners, metrics: noMetrics, ways: [way] })
   const rest = { settleMs: 0, idleMs: 60_000, reads: () => false, owns: () => true }
-  const receiver = new PushReceiver({ ...system, ...rest, sender, hasContent: true, ask })
+  const receiver = new PushReceiver({
+    ...system,
+    metrics: noMetrics,
+    ...rest,
+    sender,
+    hasContent: true,
+    ask,
+  })
   const event = { kind: 'message', seq: 7, from: ann } as const
   const delivery = { id: 'd7', entity: 'grpOne' as TopicName, at: 9, event, message }
   const done = receiver.take(delivery, { isWanted: true, failed: () => {} })

@@ -51,7 +51,14 @@ function topicOf(members: string[], silentAtFirst: string[]) {
     gone: async () => {},
   })
   const rest = { hasContent: false, settleMs: 0, idleMs: 60_000, reads: () => false }
-  const receiver = new PushReceiver({ ...system, ...rest, owns: () => state.isOwner, sender, ask })
+  const receiver = new PushReceiver({
+    ...system,
+    metrics: noMetrics,
+    ...rest,
+    owns: () => state.isOwner,
+    sender,
+    ask,
+  })
   onTestFinished(() => receiver.close())
   const pass = async (ms: number): Promise<void> => {
     for (let left = ms; left > 0; left -= 100) {

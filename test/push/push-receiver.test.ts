@@ -177,6 +177,7 @@ test('of scheduled messages that fall due together, each author hears of that of
   }
   const rest = { settleMs: 0, idleMs: 60_000, reads: () => false, owns: () => true, ask }
   const receiver = new PushReceiver({
+    metrics: noMetrics,
     ...rest,
     hasContent: false,
     clock: new VirtualTime(),

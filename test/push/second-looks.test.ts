@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { EntityRequest, EntityResponse } from '../../src/chat/ask.ts'
 import type { StoredMessage } from '../../src/chat/message-row.ts'
 import type { TopicName } from '../../src/ids/topic-name.ts'
-import { silentLogger } from '../../src/ports.ts'
+import { noMetrics, silentLogger } from '../../src/ports.ts'
 import { PushReceiver } from '../../src/push/push-receiver.ts'
 import { VirtualTime } from '../group/virtual-time.ts'
 import { liveHeap } from '../session/heap.ts'
@@ -32,6 +32,7 @@ test.for([
   }
   const rest = { settleMs: 0, idleMs: 60_000, owns: () => true, hasContent: false, ask }
   const receiver = new PushReceiver({
+    metrics: noMetrics,
     ...rest,
     clock: time,
     timers: time,
@@ -62,6 +63,7 @@ test.for([
 test('a topic that is never quiet keeps few of its messages', async () => {
   const time = new VirtualTime()
   const receiver = new PushReceiver({
+    metrics: noMetrics,
     settleMs: 0,
     idleMs: 60_000,
     owns: () => true,
