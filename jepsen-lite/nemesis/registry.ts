@@ -15,6 +15,7 @@ import type { Nemesis } from './nemesis.ts'
 import { processNemeses } from './process-nemeses.ts'
 import { restartInStall } from './restart-in-stall.ts'
 import { shapeNemeses } from './shape-nemeses.ts'
+import { slowEverywhere } from './slow-everywhere.ts'
 import { zoneNemeses } from './zone-nemeses.ts'
 
 const all: readonly Nemesis[] = [
@@ -37,6 +38,7 @@ export const nemeses: readonly Nemesis[] = [
   ...all,
   // Not in `everything`: other faults complain of an owner that is slow to notice them.
   restartInStall,
+  ...slowEverywhere,
   ...zoneNemeses,
   ...edgeNemeses,
   hostile,
