@@ -57,8 +57,6 @@ export interface Node {
   readonly onKill: (() => void)[]
 }
 
-const linkMs = 1
-
 /** Nodes in one process, over a network and disks that do as told, in virtual time. */
 export class Cluster {
   readonly time = new VirtualTime()
@@ -75,6 +73,8 @@ export class Cluster {
   bulksOpened = 0
   /** Messages that are lost, besides those on links that are cut. */
   isLost: (from: RaftId, to: RaftId, m: Message) => boolean = () => false
+  /** How long a frame is on its way, ms. None overtakes another on its link. */
+  delayMs: (from: RaftId, to: RaftId, frame: PeerMessage) => number = () => 1
   /** This node does not know the heartbeats of whole nodes. */
   older: RaftId | null = null
   /** Streams to this node break for their sender at the end. What was sent arrives when it is called for. */
@@ -84,6 +84,8 @@ export class Cluster {
   /** Streams from this node bring nothing more, not even their end. */
   silentFrom: RaftId | null = null
   readonly late: (() => Promise<void>)[] = []
+  /** When the last frame of each link arrives. */
+  readonly #arrivals = new Map<string, number>()
   readonly #options: ClusterOptions
   readonly #groups: readonly number[]
 
@@ -278,7 +280,11 @@ export class Cluster {
   #post(from: RaftId, to: RaftId, frame: PeerMessage, kind: string): void {
     this.frames.push(`${from}>${to} ${kind}`)
     if (!this.nodes.has(from) || this.cut.has(`${from}>${to}`)) return
-    this.time.after(linkMs, () => {
+    const now = this.time.monotonic()
+    const before = this.#arrivals.get(`${from}>${to}`) ?? 0
+    const at = Math.max(before, now + this.delayMs(from, to, frame))
+    this.#arrivals.set(`${from}>${to}`, at)
+    this.time.after(at - now, () => {
       const node = this.nodes.get(to)
       if (node === undefined || !node.isUp || this.cut.has(`${from}>${to}`)) return
       node.loop.message(() => this.#deliver(from, node, frame))
