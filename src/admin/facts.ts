@@ -150,6 +150,8 @@ export interface MemberReport {
   /** Of the node's current run; null if unknown. */
   readonly bootId: string | null
   readonly rttMs: number | null
+  /** Round trips keep taking more than half an election timeout. Missing: an older version. */
+  readonly isSlow?: boolean
 }
 
 export interface GroupReport {

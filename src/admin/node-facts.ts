@@ -248,6 +248,7 @@ export class NodeFactsReader implements NodeFacts {
         up: peers.isUp(member.index),
         bootId: bootIdOf(member.index)?.toString() ?? null,
         rttMs: peers.rtt(member.index) ?? null,
+        isSlow: peers.isSlow(member.index),
       })),
       groups: groups.statuses().map(groupReport),
       shares: this.#of.shares,

@@ -82,6 +82,9 @@ export function countGroups(groups: Iterable<Group>, meters: HostMeters): number
   return quiescent
 }
 
+const quorumCure =
+  'if this repeats while all nodes run, links or machines are too slow for tick-ms: docs/operating/running.md'
+
 /** Called by Raft in the middle of its work, so this only counts and logs. */
 export function noteEvent(
   group: GroupId,
@@ -93,6 +96,6 @@ export function noteEvent(
     meters.elections.add()
     meters.electionsBy[event.cause].add()
   } else if (event.kind === 'quorum-lost') {
-    logger.warn({ group, term: event.term }, 'this leader has lost its quorum')
+    logger.warn({ group, term: event.term, cure: quorumCure }, 'this leader has lost its quorum')
   }
 }

@@ -43,7 +43,7 @@ import { OwnLog } from './own-log.ts'
 import { RaftLinks } from './raft-links.ts'
 import { Replicas } from '../placement/replicas.ts'
 import type { NodeDeps, RunningNode } from './running-node.ts'
-import { chatLimits, raftOptions } from './room-options.ts'
+import { chatLimits, peerSettings, raftOptions } from './room-options.ts'
 
 /** The part of `drain-timeout-ms` after which transfers are cut. In the rest, edges beside the node end. */
 const transfersPart = 0.8
@@ -214,7 +214,7 @@ export class FlotillaNode implements RunningNode {
         timers,
         onFatal,
       }),
-      settings: { maxUnproven: this.#deps.shares.unprovenPeers },
+      settings: peerSettings(this.#config, this.#deps),
       handlers: {
         message: this.#router.receive,
         up: (node, bootId) => this.#up(node, bootId),

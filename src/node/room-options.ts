@@ -4,6 +4,7 @@ import { defaultGroupOptions } from '../group/group-options.ts'
 import type { GroupOptions } from '../group/group-options.ts'
 import type { MetaState } from '../meta/meta-state.ts'
 import { seedState } from '../meta/seed.ts'
+import type { PeerSettings } from '../peer/peer-settings.ts'
 import { readKnownMembers } from '../placement/known-members.ts'
 import { defaultSessionOptions, maxTagLength, minTagLength } from '../session/session-options.ts'
 import type { SessionOptions } from '../session/session-options.ts'
@@ -73,6 +74,12 @@ export function raftOptions({ options }: NodeConfig, { shares }: NodeDeps): Grou
     maxSegmentsForFollowers: Math.max(segments, defaultGroupOptions.maxSegmentsForFollowers),
     snapshotBytesPerSecond: options['move-bytes-per-second'],
   }
+}
+
+/** A new leader must be answered within an election timeout. Half of that is left for jitter and busy nodes. */
+export function peerSettings({ options }: NodeConfig, { shares }: NodeDeps): Partial<PeerSettings> {
+  const electionMs = options['tick-ms'] * options['election-ticks']
+  return { maxUnproven: shares.unprovenPeers, slowRttMs: electionMs / 2 }
 }
 
 /** `entityBytes`: the memory for all topics and users. A topic cannot be opened in parts, so one must not need more. */

@@ -18,6 +18,8 @@ const noTlsCure =
   'if it is a node of the cluster: set peer-tls to optional on all nodes, restart them one after another, and only then set it to required: docs/operating/tls-and-proxies.md'
 const certificateCure =
   'if it is a node of the cluster: run flotilla config check on both, and compare their files of peer-tls-ca: docs/operating/tls-and-proxies.md'
+const slowCure =
+  'unless one of the two is an edge, elections may fail. If they are far apart, raise tick-ms on all nodes; if the link is full, widen it: docs/operating/running.md'
 
 /**
  * Metrics and log lines of all links. A refusal is logged at once. The same reason is then logged
@@ -87,6 +89,14 @@ export class LinkReport {
 
   down(node: NodeIndex, why: string): void {
     this.#logger.warn({ node, why }, 'peer: down')
+  }
+
+  slow(node: NodeIndex, rttMs: number): void {
+    if (!this.#mayTell(`slow ${node}`)) return
+    this.#logger.warn(
+      { node, rttMs: Math.round(rttMs), cure: slowCure },
+      'peer: round trips take more than half an election timeout',
+    )
   }
 
   overflow(node: NodeIndex, bytes: number): void {

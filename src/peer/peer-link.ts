@@ -18,6 +18,7 @@ import type { PeerAddress, PeerIdentity } from './identity.ts'
 import type { TimeExchange } from './cluster-clock.ts'
 import type { LinkReport } from './link-report.ts'
 import type { PeerSettings } from './peer-settings.ts'
+import { RoundTrips } from './round-trips.ts'
 import type { Transport } from './transport.ts'
 import { isLogReach, type LogReach } from './witness.ts'
 
@@ -66,7 +67,7 @@ export class PeerLink {
   #lastHeard = 0
   #lastTick = 0
   #lastPing = 0
-  #rttMs: number | undefined
+  #roundTrips: RoundTrips
   #whyLost: string | undefined
   /** How far the log of the peer had come at its last pong. It outlives connections. */
   #witnessed: LogReach | null = null
@@ -82,6 +83,7 @@ export class PeerLink {
     this.#events = events
     const { backoffMinMs, backoffMaxMs } = deps.settings
     this.#backoff = new Backoff({ minMs: backoffMinMs, maxMs: backoffMaxMs }, deps.random)
+    this.#roundTrips = new RoundTrips(deps.settings.slowRttMs)
   }
 
   /** The node at the other end. Null while the link is not up. */
@@ -91,7 +93,12 @@ export class PeerLink {
 
   /** Average time between a ping and its answer, ms. Undefined before the first answer. */
   get rttMs(): number | undefined {
-    return this.#rttMs
+    return this.#roundTrips.averageMs
+  }
+
+  /** True while answers come so late that elections may fail. */
+  get isSlow(): boolean {
+    return this.#roundTrips.isSlow
   }
 
   /** Why the link is not up, for people: how its last connection ended. */
@@ -269,7 +276,7 @@ export class PeerLink {
     // A pong without a question is a sign of life: the peer is receiving bytes.
     if (typeof asked !== 'number' || asked <= 0 || asked > now) return
     const took = now - asked
-    this.#rttMs = this.#rttMs === undefined ? took : this.#rttMs + (took - this.#rttMs) / 8
+    if (this.#roundTrips.add(took)) this.#deps.report.slow(this.target, took)
     this.#events.alive()
     const [, , agreed, machine, reach] = message
     if (isLogReach(reach)) this.#witnessed = reach
@@ -283,7 +290,7 @@ export class PeerLink {
     this.#trial?.close(why)
     this.#socket = null
     this.#peer = null
-    this.#rttMs = undefined
+    this.#roundTrips = new RoundTrips(this.#deps.settings.slowRttMs)
     this.#cancelTimer()
     if (!this.#isClosed) {
       const pause = this.#backoff.next()

@@ -4,6 +4,8 @@ export interface PeerSettings {
   readonly pingEveryMs: number
   /** A connection without a sign of life for this long is closed, ms. */
   readonly deadAfterMs: number
+  /** A link whose round trips keep taking longer counts as slow, ms. That is only reported. */
+  readonly slowRttMs: number
   /** Longest time for connecting and the handshake, ms. It begins when the name has been looked up. */
   readonly handshakeMs: number
   /**
@@ -36,6 +38,7 @@ export interface PeerSettings {
 export const defaultPeerSettings: PeerSettings = {
   pingEveryMs: 500,
   deadAfterMs: 2_000,
+  slowRttMs: 300,
   handshakeMs: 2_000,
   backoffMinMs: 50,
   backoffMaxMs: 1_000,

@@ -79,7 +79,6 @@ export class Peers {
   readonly #handlers: PeerHandlers
   readonly #settings: PeerSettings
   readonly #deps: LinkDeps
-  readonly #report: LinkReport
   readonly #upGauge: Gauge
   readonly #queueGauge: Gauge
   readonly #unprovenGauge: Gauge
@@ -109,7 +108,6 @@ export class Peers {
     this.#members = options.members
     this.#handlers = handlers
     this.#settings = { ...defaultPeerSettings, ...options.settings }
-    this.#report = new LinkReport(logger, metrics, clock)
     this.#upGauge = metrics.gauge('peer_up', 'Peers that messages can be posted to')
     this.#queueGauge = metrics.gauge('peer_queue_bytes', 'Bytes that wait for peers, all links')
     this.#unprovenGauge = metrics.gauge('peer_unproven', 'Connections in the handshake')
@@ -132,7 +130,7 @@ export class Peers {
       timers,
       clock,
       random,
-      report: this.#report,
+      report: new LinkReport(logger, metrics, clock),
       times: options.times,
       expelled: (reason, by) => handlers.expelled?.(reason, by),
     }
@@ -160,7 +158,7 @@ export class Peers {
     }, room)
     this.#server = server
     server.maxConnections = this.#settings.maxConnections
-    server.on('tlsClientError', (error: Error) => this.#report.tlsRefused(error))
+    server.on('tlsClientError', (error: Error) => this.#deps.report.tlsRefused(error))
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       // Only client addresses are shared by several processes.
@@ -262,6 +260,10 @@ export class Peers {
     return node === this.#self.index ? 0 : this.#peers.get(node)?.link.rttMs
   }
 
+  isSlow(node: NodeIndex): boolean {
+    return this.#peers.get(node)?.link.isSlow === true
+  }
+
   /** Bytes that wait for the node. */
   waitingBytes(node: NodeIndex): number {
     return this.#peers.get(node)?.link.waitingBytes ?? 0
@@ -296,7 +298,7 @@ export class Peers {
     },
     closed: (incoming: Incoming, why: string) => {
       this.#unproven.delete(incoming)
-      this.#report.closedIncoming(incoming.peer?.name ?? incoming.socket.remote, why)
+      this.#deps.report.closedIncoming(incoming.peer?.name ?? incoming.socket.remote, why)
       if (incoming.purpose === 'bulk') this.#bulks.closed(incoming, why)
       else if (incoming.peer !== null) this.#lost(incoming.peer.index, incoming, why)
     },

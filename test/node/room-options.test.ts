@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { nodeConfig, noOverrides, resolveCluster } from '../../src/config/config.ts'
+import type { NodeConfig } from '../../src/config/config.ts'
 import type { Profile } from '../../src/config/cluster-file.ts'
 import type { Options } from '../../src/config/options.ts'
 import type { NodeDeps } from '../../src/node/running-node.ts'
-import { sessionOptions } from '../../src/node/room-options.ts'
+import { peerSettings, sessionOptions } from '../../src/node/room-options.ts'
 
 test.for<[Profile, Options['sign-up'] | undefined, string]>([
   ['development', undefined, 'open'],
@@ -17,4 +18,9 @@ test.for<[Profile, Options['sign-up'] | undefined, string]>([
   const config = nodeConfig(resolveCluster(file, '/c.json', noOverrides), 'n1', 'c.json')
   const deps = { shares: {}, version: '1' } as NodeDeps
   expect(sessionOptions(config, deps)).toMatchObject({ signUp })
+})
+
+test('a link counts as slow above half an election timeout', () => {
+  const config = { options: { 'tick-ms': 100, 'election-ticks': 12 } } as NodeConfig
+  expect(peerSettings(config, { shares: {} } as NodeDeps)).toMatchObject({ slowRttMs: 600 })
 })

@@ -13,6 +13,7 @@ import { finding } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { fullHeaps } from './full-heaps.ts'
 import { beyondRefill, waitsInVain } from './refills.ts'
+import { slowLinks } from './slow-links.ts'
 import { fewCopies, lackedFiles, lowFactor, moreNodes } from './too-few-copies.ts'
 import { ignoredZones, zoneRisks, zonesOf } from './zones.ts'
 
@@ -71,6 +72,7 @@ export function diagnose(nodes: readonly Examined[], now: number): Finding[] {
       good: `a message takes ${slowestLink(found)} ms at most between any two nodes and back`,
       cure: cureAfter([secret, peerTls], linkCure(found)),
     }),
+    ...slowLinks(found),
     finding('partitions', 'bad', witness, ({ ring }) => leaderless(ring), {
       good: 'every partition has a leader',
       cure: cureAfter(

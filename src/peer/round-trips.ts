@@ -1,0 +1,30 @@
+/** So many late answers in a row make a link slow. A node that stands still for a moment gives fewer. */
+const lateInARow = 10
+
+/** The times between the pings of one connection and their answers. */
+export class RoundTrips {
+  readonly #slowMs: number
+  #averageMs: number | undefined
+  #late = 0
+
+  constructor(slowMs: number) {
+    this.#slowMs = slowMs
+  }
+
+  /** Undefined before the first answer. */
+  get averageMs(): number | undefined {
+    return this.#averageMs
+  }
+
+  get isSlow(): boolean {
+    return this.#late >= lateInARow
+  }
+
+  /** Returns true if the link has become slow with this one. */
+  add(ms: number): boolean {
+    const average = this.#averageMs ?? ms
+    this.#averageMs = average + (ms - average) / 8
+    this.#late = ms > this.#slowMs ? this.#late + 1 : 0
+    return this.#late === lateInARow
+  }
+}
