@@ -49,6 +49,13 @@ export function invitesToCall(head: string | null): head is string {
   return webrtc !== undefined && webrtc !== null
 }
 
+/** How a call stands by a message with this head: `started`, `accepted`, or how it has ended. Null: it is about no call. */
+export function callStateOf(head: string | null): string | null {
+  if (!invitesToCall(head)) return null
+  const { webrtc } = JSON.parse(head) as { webrtc: Json }
+  return typeof webrtc === 'string' ? webrtc : null
+}
+
 /** Why no call can begin here now. Null: it can. */
 export function refuseCall(s: TopicState, env: Env): CtrlPart | null {
   if (env.limits.callTimeoutS === 0) return replies.notImplemented

@@ -38,6 +38,8 @@ export interface FanOutDeps {
 
 /** Sends one event of a topic to all sessions of this node that it concerns. */
 export class FanOut {
+  /** Sessions on `me` were invited to a call, and have not heard that it was accepted or has ended. */
+  isRinging = false
   readonly #topic: FanOutTopic
   readonly #name: TopicName
   readonly #sessions: AttachedSessions
@@ -130,6 +132,7 @@ export class FanOut {
   }
 
   info(event: InfoEvent): void {
+    if (event.what === 'call' && event.toWatchers) this.isRinging = false
     const own = event.onlyOwn === true && event.from !== '' ? event.from : undefined
     if (event.onlyUser === undefined) this.#toAttached(event, own)
     if (event.toWatchers) this.#infoToWatchers(event, event.onlyUser ?? own)
@@ -144,6 +147,7 @@ export class FanOut {
       // A translator attaches when it hears of the message, and gets it in the stream.
       if (!live || isAttached || subscriber.isSlow || subscriber.isTranslated === true) continue
       subscriber.deliver(frame)
+      this.isRinging = true
       me.invited ??= new Map()
       me.invited.set(this.#name, message.seq)
     }

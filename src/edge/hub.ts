@@ -23,6 +23,7 @@ import { topicKinds } from '../wire/topic-messages.ts'
 import { expand } from '../wire/topic-messages.ts'
 import { Inspection } from './inspection.ts'
 import { Logins } from './logins.ts'
+import { noteSpeaker } from './lost-signals.ts'
 import { Pressure } from './pressure.ts'
 import type { Strain } from './pressure.ts'
 import { Proxies } from './proxies.ts'
@@ -156,8 +157,10 @@ export class Hub implements Topics {
     if (kindOf(topic) === 'fnd' && this.#search.takes(request)) {
       return this.#search.request(from, request, done)
     }
-    const attachment = this.#proxies.get(topic)?.sessions.get(from.sid)
+    const proxy = this.#proxies.get(topic)
+    const attachment = proxy?.sessions.get(from.sid)
     const attached = attachment?.live === true
+    noteSpeaker(proxy, from, command)
     this.#proxies.acts(from)
     if (command.kind === 'pub') {
       return this.#publishes.publish(from, request, command, attached && attachment, done)

@@ -14,6 +14,7 @@ import { evictAll, evictUser } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { KnownWatchers } from './known-watchers.ts'
 import { tellLostNews } from './lost-news.ts'
+import { lostSignals } from './lost-signals.ts'
 import { MemberRights } from './member-rights.ts'
 import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
 import { PresentMembers } from './present-members.ts'
@@ -38,6 +39,8 @@ export class ProxyTopic {
   lastUse = 0
   /** Set by Reports: the rights here may be old until a new owner has answered. */
   isUnconfirmed = false
+  /** Of a chat between two: the session here by which each has last begun or accepted a call. */
+  speakers: Map<UserId, SessionId> | null = null
   readonly rights = new MemberRights()
   readonly #fanOut: FanOut
   readonly #deps: ProxyDeps
@@ -198,7 +201,8 @@ export class ProxyTopic {
       sometimes(true, 'topic: a proxy caught up after its owner changed')
       this.#backlog ??= []
       // Watchers only learn that there is something new, and the last message is enough for that.
-      this.#deps.catchUp(this, this.#hasReaders() ? from + 1 : seq, seq + 1)
+      const needsAll = this.#hasReaders() || this.#fanOut.isRinging
+      this.#deps.catchUp(this, needsAll ? from + 1 : seq, seq + 1)
     } else this.#drain()
   }
 
@@ -274,7 +278,10 @@ export class ProxyTopic {
       if (message.seq > this.cursor + 1) this.#fanOut.flush() // a run has no holes
       this.#cursor = message.seq
       this.#fanOut.data(message)
-      if (!this.#isAnnounced(message.seq)) this.#fanOut.presToWatchers(newsOf(message))
+      if (this.#isAnnounced(message.seq)) continue
+      this.#fanOut.presToWatchers(newsOf(message))
+      const signals = lostSignals(this, message, { page: messages, high }, this.#backlog ?? [])
+      for (const signal of signals) this.#passOn(signal)
     }
     this.#fanOut.flush()
     if (more) return this.#deps.catchUp(this, this.cursor + 1, high)
