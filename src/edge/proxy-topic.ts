@@ -164,13 +164,6 @@ export class ProxyTopic {
     this.watchers.set(watcher[0], watcher)
   }
 
-  /** As an owner is told of them. */
-  get allWatchers(): readonly Watcher[] {
-    return [...this.watchers.values()].map(([uid, ua, visibility]) => {
-      return [uid, ua, visibility ?? 'shown', !this.known.has(uid)]
-    })
-  }
-
   unwatch(uid: UserId): void {
     this.watchers.delete(uid)
     this.known.forget(uid)

@@ -134,7 +134,7 @@ export class Reports {
       (call) => {
         proxy.announcements++ // each attempt lacks those who are just entering
         const term = this.#deps.calls.termOf(proxy.partition)
-        return [topicKinds.interest, call, proxy.name, sessionsOf(proxy), proxy.allWatchers, term]
+        return [topicKinds.interest, call, proxy.name, sessionsOf(proxy), watchersOf(proxy), term]
       },
       limits.requestDeadlineMs,
       (m) => {
@@ -190,4 +190,10 @@ function sessionsOf({ sessions }: ProxyTopic): Interest[3] {
   return [...sessions.values()]
     .filter((attachment) => attachment.live)
     .map(({ subscriber: { sid, uid, userAgent, level } }) => [sid, uid, userAgent, level])
+}
+
+function watchersOf({ watchers, known }: ProxyTopic): Interest[4] {
+  return [...watchers.values()].map(([uid, ua, visibility]) => {
+    return [uid, ua, visibility ?? 'shown', !known.has(uid)]
+  })
 }
