@@ -49,6 +49,8 @@ export type EntityRequest =
     } & Read)
   /** p2p, grp, slf, user: when it last changed, as far as `uid` may see. → RowTimes | null */
   | { readonly kind: 'row-times'; readonly uid: UserId }
+  /** p2p, grp: whose marks or rights have changed since then, ms. → true, and a MembersEvent if there are any */
+  | { readonly kind: 'changed-members'; readonly since: number }
   /** p2p: does `uid` want nothing of the other one any more? → boolean */
   | { readonly kind: 'blocks'; readonly uid: UserId }
   /** User: the topics in the user's list, without those that the user has left. → TopicName[] */
@@ -225,6 +227,7 @@ export const entityRequests = {
   'name-claim': { of: ['name'], repeat: 'again' },
   'name-find': { of: ['name'], repeat: 'again' },
   'alias-or-end': { of: ['conversation', 'user'], repeat: 'again' },
+  'changed-members': { of: ['conversation'], repeat: 'again' },
   blocks: { of: ['conversation'], repeat: 'again' },
   sweep: { of: ['conversation'], repeat: 'again' },
   'published-before': { of: ['conversation'], repeat: 'again' },

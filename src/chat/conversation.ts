@@ -7,6 +7,7 @@ import { aliasOrEnd } from './aliases.ts'
 import { isRequestOf } from './ask.ts'
 import type { EntityRequest, MeRow } from './ask.ts'
 import { namedAt } from './attachments.ts'
+import { changedMembers } from './changed-members.ts'
 import { ownColumns, pickColumns } from './columns.ts'
 import { bringBackMember, bringBackTopic, lastWrites, lifeOf } from './bring-back.ts'
 import { isOffered } from './verbs.ts'
@@ -125,10 +126,9 @@ export class Conversation implements Entity {
     followLimit(this.#state, env.writingTime)
     switch (ask.kind) {
       case 'row':
-        return {
-          ...respond(this.#row(ask, env)),
-          events: remindOfCall(this.#state, env),
-        }
+        return { ...respond(this.#row(ask, env)), events: remindOfCall(this.#state, env) }
+      case 'changed-members':
+        return { ...respond(true), events: changedMembers(this.#state, ask.since) }
       case 'row-times':
         return respond(this.#rowTimes(ask.uid, env))
       case 'found-row':

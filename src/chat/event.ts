@@ -23,6 +23,7 @@ export type TopicEvent =
   | CallEvent
   | InviteEvent
   | PresentEvent
+  | MembersEvent
   | AccountEvent
   | { readonly kind: 'visits-end' } // for the owner itself, which knows who visits an open group, and evicts them
   | { readonly kind: 'closed' } // the topic was deleted: attachments end without a message
@@ -193,6 +194,20 @@ export interface ListEvent {
 export interface PresentEvent {
   readonly kind: 'present'
   readonly uids: readonly UserId[]
+}
+
+/** How some members are now, for one node that may have missed news of them. It tells its sessions what they do not know. */
+export interface MembersEvent {
+  readonly kind: 'members'
+  readonly members: readonly ChangedMember[]
+}
+
+/** What has not changed is missing. Whoever has left has no rights. */
+export interface ChangedMember {
+  readonly uid: UserId
+  readonly acs?: { readonly want: AccessMode; readonly given: AccessMode }
+  readonly read?: number
+  readonly recv?: number
 }
 
 /** On a user's own topic: the user works with that program now, and others may see it. */

@@ -3,6 +3,7 @@ import { J } from '../chat/access-mode.ts'
 import type { SessionId } from '../chat/command.ts'
 import type { DataEvent, TopicEvent } from '../chat/event.ts'
 import type { GroupId } from '../ids/group-id.ts'
+import { kindOf } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Term } from '../raft/entry.ts'
@@ -12,6 +13,7 @@ import { maxBacklog, thinnedOut, takesOut, withoutRightsOf } from './backlog.ts'
 import type { Streamed } from './backlog.ts'
 import { evictAll, evictUser } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
+import { KnownMembers } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
 import { tellLostNews } from './lost-news.ts'
 import { lostSignals } from './lost-signals.ts'
@@ -33,6 +35,8 @@ export class ProxyTopic {
   /** Users who have a session on `me` here and this topic in their list, as others may see them. */
   readonly watchers = new Map<UserId, Watcher>()
   readonly known = new KnownWatchers()
+  /** Null unless sessions are attached to a chat or group. */
+  members: KnownMembers | null = null
   /** Rises whenever the owner may have forgotten a session that is just entering: with each report, and on `me` whenever an owner begins. */
   announcements = 0
   /** Set by Reports: higher for the topic in which something has happened later. */
@@ -115,6 +119,8 @@ export class ProxyTopic {
       if (resume < Math.min(seq, attachment.since)) this.#rewind(attachment, resume)
       return // it asked twice without waiting for the answer
     }
+    if (['p2p', 'grp'].includes(kindOf(this.name)))
+      this.members ??= new KnownMembers(this.#deps.now())
     const cursor = (this.#cursor ??= seq)
     attachment.past = this.#backlog?.filter(takesOut) ?? []
     const held = attachment.enter(Math.min(resume, seq))
@@ -152,6 +158,7 @@ export class ProxyTopic {
     this.sessions.delete(sid)
     this.rights.trim(this.sessions.size + this.watchers.size, () => this.#users())
     if (!this.#hasReaders()) this.#present.forget()
+    if (!this.#hasReaders()) this.members = null
     if (this.isIdle) this.#deps.idle(this)
     return attachment
   }
@@ -272,6 +279,7 @@ export class ProxyTopic {
       this.#cursor = message.seq
       this.#fanOut.data(message)
       if (this.#isAnnounced(message.seq)) continue
+      this.members?.wrote(message.from, message.seq)
       this.#fanOut.presToWatchers(newsOf(message))
       const signals = lostSignals(this, message, { page: messages, high }, this.#backlog ?? [])
       for (const signal of signals) this.#passOn(signal)
@@ -338,6 +346,7 @@ export class ProxyTopic {
   #passOn(event: Exclude<TopicEvent, DataEvent>): void {
     // News about a message concern others than those who get it.
     if (event.kind !== 'pres' || event.what !== 'msg') this.#fanOut.flush()
+    this.members?.follow(event)
     switch (event.kind) {
       case 'pres':
         if (event.what === 'msg' && this.#isAnnounced(event.seq ?? 0)) return
@@ -366,6 +375,8 @@ export class ProxyTopic {
           this.#fanOut.pres(news)
         }
         return
+      case 'members':
+        return this.members?.compare(event.members).forEach((news) => this.#passOn(news))
       case 'agent':
         return this.#deps.agentChanged(this.name as string as UserId, event.ua)
     }

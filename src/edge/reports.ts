@@ -134,7 +134,9 @@ export class Reports {
       (call) => {
         proxy.announcements++ // each attempt lacks those who are just entering
         const term = this.#deps.calls.termOf(proxy.partition)
-        return [topicKinds.interest, call, proxy.name, sessionsOf(proxy), watchersOf(proxy), term]
+        const since = proxy.isUnconfirmed ? (proxy.members?.since ?? 0) : 0
+        const { name } = proxy
+        return [topicKinds.interest, call, name, sessionsOf(proxy), watchersOf(proxy), term, since]
       },
       limits.requestDeadlineMs,
       (m) => {

@@ -37,7 +37,7 @@ export class Interests {
   /** An edge reports to a new owner who listens there. */
   interest(from: NodeIndex, report: Interest, partition: Partition | null): void {
     if (partition === null) return
-    const [, call, name, sids, watchers] = report
+    const [, call, name, sids, watchers, , since = 0] = report
     this.#topics.retell(partition.id, from, report)
     const users = new Map<UserId, AuthLevel>(watchers.map(([uid]) => [uid, 'auth']))
     for (const [, uid, , level = 'auth'] of sids) users.set(uid, level)
@@ -51,6 +51,20 @@ export class Interests {
       }
       if (--unknown === 0) current?.reported(sids, watchers)
     })
+    if (since > 0 && sids.length > 0) this.#tellMembers(partition, name, since, from)
+  }
+
+  /** Only that node gets them, behind the answer to its report, and in their place in the stream. */
+  #tellMembers(partition: Partition, name: TopicName, since: number, to: NodeIndex): void {
+    const sink: Sink<EntityResult> = {
+      released: ({ events }) => {
+        if (events.length === 0) return
+        this.#topics.flush()
+        this.#post(to, [topicKinds.events, name, partition.term, events])
+      },
+      refused: () => undefined, // the node reports to the next owner, and asks again
+    }
+    partition.ask(name, { kind: 'changed-members', since }, sink)
   }
 
   /** A member has opened their `me` on some node, or others may see something else of them. */

@@ -231,8 +231,8 @@ export type Interest = readonly [
   topic: TopicName,
   sids: readonly (readonly [sid: SessionId, uid: UserId, ua: string, level?: AuthLevel])[],
   watchers: readonly Watcher[],
-  /** Of the owner for whom it is meant. A later one refuses it. Nodes up to 0.3.23 do not say. */
-  term?: Term,
+  term?: Term, // of the owner for whom it is meant. A later one refuses it. Nodes up to 0.3.23 do not say
+  since?: number, // asks for the members who have changed since then, ms. Owners up to 0.3.26 ignore it
 ]
 /**
  * edge → owner: whether reports of this node about the partition are still to come. While they are, the node gets the events of all

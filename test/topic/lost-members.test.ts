@@ -1,0 +1,115 @@
+import { expect, test } from 'vitest'
+import { maxSmallGroup } from '../../src/chat/large-group.ts'
+import { p2pName } from '../../src/ids/topic-name.ts'
+import type { TopicName } from '../../src/ids/topic-name.ts'
+import { userIdFromBigInt } from '../../src/ids/user-id.ts'
+import { group, Scene } from '../conformance/topic.ts'
+import { unheard, ways } from './unheard.ts'
+import { Client } from './world.ts'
+
+// What an open chat shows of the other members, after news of them were lost between nodes.
+
+/** Node 1 owns all, and everybody acts on node 2. Ann has written two messages, and has the topic open on node 3. */
+async function scene(kind: 'group' | 'chat' = 'group') {
+  const { world, clients } = await Scene.make({ nodes: 3, owner: 1, place: () => 2 }, 3)
+  const [ann, ben, cem] = [clients[0]!, clients[1]!, clients[2]!]
+  const topic: TopicName = kind === 'group' ? group : p2pName(ann.uid, ben.uid)
+  if (kind === 'chat') for (const client of [ann, ben]) await client.sub(topic)
+  for (const text of ['one', 'two']) ann.publish(topic, text)
+  await world.settle()
+  const open = async (sid: string, uid = ann.uid): Promise<Client> => {
+    const app = new Client(world, 3, uid, sid)
+    await app.sub(topic)
+    return app
+  }
+  const mark = (by: Client, what: 'read' | 'recv', seq: number) => {
+    by.send(topic, { kind: 'note', what, seq })
+    return world.settle(20)
+  }
+  const give = (mode: string) => ann.ask(topic, { kind: 'set', sub: { user: ben.uid, mode } })
+  const stranger = (n: number) => new Client(world, 2, userIdFromBigInt(BigInt(5_000 + n)), `n${n}`)
+  return { world, topic, ann, ben, cem, app: await open('app'), open, mark, give, stranger }
+}
+
+const marks = ({ got }: Client) =>
+  got.flatMap(({ info }) => (info === undefined ? [] : [[info.from, info.what, info.seq]]))
+const rights = (client: Client) => client.pres('acs').map(({ src, dacs }) => [src, dacs])
+
+test.for(ways.flatMap((way) => (['group', 'chat'] as const).map((kind) => [kind, way] as const)))(
+  'missed marks in a %s are told once when %s',
+  async ([kind, way]) => {
+    const { world, ben, app, mark } = await scene(kind)
+    await unheard(world, () => mark(ben, 'read', 1).then(() => mark(ben, 'recv', 2)), way)
+    await unheard(world, async () => {}, ways[1])
+    expect(marks(app)).toEqual([
+      [ben.uid, 'read', 1],
+      [ben.uid, 'recv', 2],
+    ])
+    expect(rights(app)).toEqual([])
+  },
+)
+
+test('a missed mark comes behind the messages, but not behind a later one of its member', async () => {
+  const { world, ben, cem, app, mark } = await scene()
+  await unheard(world, async () => {
+    await mark(ben, 'read', 1)
+    ben.publish(group, 'three')
+    await world.settle()
+    await mark(cem, 'read', 3)
+  })
+  expect(app.got.filter(({ data, info }) => data ?? info)).toMatchObject([
+    { data: { seq: 3 } },
+    { info: { from: cem.uid, what: 'read', seq: 3 } },
+  ])
+})
+
+test.for(ways)('who came, went or got other rights unheard is told once when %s', async (way) => {
+  const { world, ben, cem, app, give, stranger } = await scene()
+  const dan = stranger(0)
+  const change = async (): Promise<void> => {
+    await give('JRP')
+    await cem.ask(group, { kind: 'leave', unsub: true })
+    await dan.sub(group)
+  }
+  await unheard(world, change, way)
+  await unheard(world, async () => {}, ways[1])
+  expect(rights(app)).toEqual([
+    [ben.uid, { want: 'JRWPS', given: 'JRP' }],
+    [cem.uid, { want: 'N', given: 'N' }],
+    [dan.uid, { want: 'JRWPS', given: 'JRWPS' }],
+  ])
+})
+
+test('not to those who would not have heard it', async () => {
+  const { world, ben, cem, open, give, mark } = await scene()
+  await give('JWP')
+  const app = await open('without R and S', ben.uid)
+  await unheard(world, async () => {
+    await mark(cem, 'read', 1)
+    await cem.ask(group, { kind: 'set', sub: { mode: 'JRP' } })
+  })
+  expect([...marks(app), ...rights(app)]).toEqual([])
+})
+
+test('what was heard, or was before the session, is not told', async () => {
+  const { world, ben, cem, app, open, mark, give } = await scene()
+  await mark(cem, 'read', 2)
+  app.gone()
+  const later = await open('later')
+  await mark(ben, 'read', 1)
+  await give('JRWP')
+  ben.publish(group, 'three')
+  await world.settle()
+  later.got.length = 0
+  await unheard(world, async () => {})
+  expect([...marks(later), ...rights(later)]).toEqual([])
+})
+
+test('nor is anything of the members of a large group', async () => {
+  const { world, ben, app, mark, stranger } = await scene()
+  await unheard(world, async () => {
+    for (let n = 0; n < maxSmallGroup; n++) stranger(n).send(group, { kind: 'sub' })
+    await mark(ben, 'read', 1)
+  })
+  expect([...marks(app), ...rights(app)]).toEqual([])
+})
