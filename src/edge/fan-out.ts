@@ -8,6 +8,8 @@ import type { Watcher } from '../wire/topic-messages.ts'
 import type { AttachedSessions } from './attached-sessions.ts'
 import type { Attachment } from './attachment.ts'
 import type { KnownWatchers } from './known-watchers.ts'
+import { newsOfRow } from './lost-changes.ts'
+import type { LostChanges } from './lost-changes.ts'
 import { MessageRun } from './server-message.ts'
 import type { ServerMessage } from './server-message.ts'
 import type { MemberRights } from './member-rights.ts'
@@ -34,6 +36,7 @@ export interface FanOutDeps {
   isAttached(sid: SessionId, topic: TopicName): boolean
   /** False for users who are hidden themselves. */
   seesOthers(uid: UserId): boolean
+  readonly doubt: LostChanges['doubt']
 }
 
 /** Sends one event of a topic to all sessions of this node that it concerns. */
@@ -244,7 +247,22 @@ export class FanOut {
     if (asChan && isPresence(event)) return
     const there = event.unlessAttachedTo
     if (there !== undefined && this.#deps.isAttached(subscriber.sid, there)) return
+    if (event.what === 'gone' && this.#deps.isAttached(subscriber.sid, event.src as TopicName))
+      return this.#doubtGone(attachment, event)
     this.#tellPres(attachment, event, attachment, kindOf(this.#name) === 'me')
+  }
+
+  /** Apps drop the chat for a `gone`, and also for an eviction. If the user is a member again, neither must be the last word. */
+  #doubtGone(me: Attachment, gone: PresEvent): void {
+    const { sid } = me.subscriber
+    const topic = gone.src as TopicName
+    this.#deps.doubt(me.uid, sid, topic, (row) => {
+      if (this.#sessions.get(sid) !== me) return
+      const isBack = row !== null && (row.chan === true) === (gone.srcChan === true)
+      if (isBack && this.#deps.isAttached(sid, topic)) return
+      this.#tellPres(me, gone, me, true)
+      if (row !== null) this.#presTo(me, newsOfRow(topic, row))
+    })
   }
 
   #tellPres(attachment: Attachment, event: PresEvent, reader: Reader, onMe: boolean): void {

@@ -1,4 +1,6 @@
 import type { MeRow } from '../chat/ask.ts'
+import type { SessionId } from '../chat/command.ts'
+import type { PresEvent } from '../chat/event.ts'
 import { dacsOf, pres } from '../chat/turn.ts'
 import { meTopic } from '../ids/topic-name.ts'
 import type { TopicName } from '../ids/topic-name.ts'
@@ -29,6 +31,16 @@ export interface LostChange {
   readonly wasReader?: boolean
 }
 
+/** Gets the user's row in the topic. Null: they are no member. */
+export type TakeRow = (row: MeRow | null) => void
+
+/** Sessions of one user that were attached to a topic when its `gone` came. */
+interface Doubt {
+  readonly sessions: Map<SessionId, TakeRow>
+  /** The list has changed since the topic was asked, so the answer may be older. */
+  isOvertaken: boolean
+}
+
 /**
  * Tells sessions on `me` of topics that came or went while news were lost with a link or an owner. The topic is asked first: apps
  * add a chat only if they are told its rights, and they remove one at once, although the list may lag behind a user who is back.
@@ -38,6 +50,8 @@ export class LostChanges {
   readonly #queue: FairQueue<UserId>
   /** What is not told yet: the latest for each user and topic. */
   readonly #untold = new Map<string, LostChange>()
+  /** By user and topic. */
+  readonly #doubts = new Map<string, Doubt>()
 
   constructor(deps: LostChangesDeps) {
     this.#deps = deps
@@ -58,6 +72,34 @@ export class LostChanges {
   /** The stream has told the user's sessions how it is. */
   forget(uid: UserId, topic: TopicName): void {
     this.#untold.delete(keyOf(uid, topic))
+    const doubt = this.#doubts.get(keyOf(uid, topic))
+    if (doubt !== undefined) doubt.isOvertaken = true
+  }
+
+  /**
+   * A `gone` has come for a session that is attached to the topic. Either that is late and the user is back, or the eviction is.
+   * The topic's answer comes over the same link as the eviction, and so behind it.
+   */
+  doubt(uid: UserId, sid: SessionId, topic: TopicName, take: TakeRow): void {
+    const earlier = this.#doubts.get(keyOf(uid, topic))
+    if (earlier !== undefined) return void earlier.sessions.set(sid, take)
+    const doubt = { sessions: new Map([[sid, take]]), isOvertaken: false }
+    this.#doubts.set(keyOf(uid, topic), doubt)
+    void this.#settle(uid, topic, doubt)
+  }
+
+  async #settle(uid: UserId, topic: TopicName, doubt: Doubt): Promise<void> {
+    const row = await this.#queue.run(uid, async () => {
+      doubt.isOvertaken = false
+      const isHere = this.#deps.proxy(meTopic(uid)) !== undefined
+      return isHere ? await this.#deps.ask(topic, { kind: 'row', uid }) : null
+    })
+    const again = (): void => void this.#settle(uid, topic, doubt)
+    if (row === undefined) return void this.#deps.timers.after(askAgainMs, again)
+    if (doubt.isOvertaken) return again()
+    this.#doubts.delete(keyOf(uid, topic))
+    const own = row as MeRow | null
+    for (const take of doubt.sessions.values()) take(own?.visits === true ? null : own)
   }
 
   async #ask(change: LostChange, me: ProxyTopic): Promise<void> {
@@ -78,10 +120,13 @@ export class LostChanges {
 function tell(me: ProxyTopic, { topic, gone, wasReader }: LostChange, row: MeRow | null): void {
   if (row === null || row.visits === true) {
     if (gone) me.receive(pres('attached', 'gone', { src: topic, srcChan: wasReader === true }))
-  } else if (!gone) {
-    const about = { src: topic, srcChan: row.chan === true, unlessAttachedTo: topic }
-    me.receive(pres('attached', 'acs', { ...about, dacs: dacsOf(undefined, row.acs) }))
-  }
+  } else if (!gone) me.receive(newsOfRow(topic, row))
+}
+
+/** What makes apps add the topic to their list. */
+export function newsOfRow(topic: TopicName, row: MeRow): PresEvent {
+  const about = { src: topic, srcChan: row.chan === true, unlessAttachedTo: topic }
+  return pres('attached', 'acs', { ...about, dacs: dacsOf(undefined, row.acs) })
 }
 
 function keyOf(uid: UserId, topic: TopicName): string {

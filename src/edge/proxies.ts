@@ -104,13 +104,14 @@ export class Proxies {
       known: (uid, topic, isReader) => this.#watches.known(uid, topic, isReader),
       later: (task, why) => this.#later(task, why),
     })
+    const lostChanges = new LostChanges({ ...deps, proxy: (topic) => this.get(topic) })
     this.#watches = new Watches({
       list: async (uid) => (await this.#ask(uid, { kind: 'list' })) as TopicName[] | undefined,
       watch: (topic, watcher, since) => this.#watchCalls.watch(this.#proxy(topic), watcher, since),
       unwatch: (topic, uid) => this.#unwatch(topic, uid),
       agent: (uid, ua) => void this.#ask(uid, { kind: 'agent', ua }),
       after: (ms, task) => void timers.after(ms, task),
-      lostChanges: new LostChanges({ ...deps, proxy: (topic) => this.get(topic) }),
+      lostChanges,
     })
     this.#deps = {
       now: () => clock.now(),
@@ -118,6 +119,7 @@ export class Proxies {
       meSessions: (uid) => this.#meSessions(uid),
       translated: this.#watches.translated,
       isAttached: (sid, topic) => this.isAttached(sid, topic),
+      doubt: (...about) => lostChanges.doubt(...about),
       catchUp: (topic, low, high) => this.#catchUp(topic, low, high),
       behind: (topic, attachment, missed) => this.#behind(topic, attachment, missed),
       numbersOnly: ({ name }, isEnough) =>

@@ -4,6 +4,7 @@ import type { TopicName } from '../ids/topic-name.ts'
 import type { UserId } from '../ids/user-id.ts'
 import type { Attachment } from './attachment.ts'
 import type { LargeEvents } from './large-events.ts'
+import type { LostChanges } from './lost-changes.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 import type { Subscriber } from './topics.ts'
 
@@ -28,6 +29,7 @@ export interface ProxyDeps {
   /** False for users who are hidden themselves. */
   seesOthers(uid: UserId): boolean
   isAttached(sid: SessionId, topic: TopicName): boolean
+  readonly doubt: LostChanges['doubt']
   /**
    * The messages above the session's place are to be fetched at its own pace. `missed`: the message
    * for which it was too slow; null if it came with a cursor.

@@ -58,6 +58,7 @@ function world() {
     catchUp: (_topic, low, high) => void asked.push({ low, high }),
     numbersOnly: (_topic, isEnough) => void needs.push(isEnough),
     listChanged() {},
+    doubt() {},
     agentChanged() {},
     ownRights() {},
     seesOthers: () => true,

@@ -32,6 +32,7 @@ export function proxyWorld(mode = 0x0f) {
     now: () => 0,
     meSessions: () => [],
     isAttached: () => false,
+    doubt() {},
     behind() {},
     catchUp: (_topic, low, high) => void asked.push([low, high]),
     numbersOnly() {},
