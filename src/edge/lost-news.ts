@@ -1,7 +1,9 @@
 import { J, P, R } from '../chat/access-mode.ts'
+import { maxSmallGroup } from '../chat/large-group.ts'
 import { dacsOf, pres } from '../chat/turn.ts'
 import { kindOf } from '../ids/topic-name.ts'
 import type { MemberModes } from '../wire/topic-messages.ts'
+import type { FanOut } from './fan-out.ts'
 import type { ProxyTopic } from './proxy-topic.ts'
 
 /**
@@ -35,6 +37,15 @@ function tellRow(proxy: ProxyTopic, modes: MemberModes): void {
   // The marks of readers are never told.
   if (read > known.read && !isReader)
     proxy.receive(pres('watchers', 'read', { ...whom, needs: J | R | P, seq: read }))
+}
+
+/**
+ * The newest messages came and were deleted unheard. Apps count what is unread from the last number, and only the row can tell them that:
+ * they take a `msg` without an author for their own. Each fetches the row, so a crowd is not told.
+ */
+export function tellLostNumber({ watchers }: ProxyTopic, fanOut: FanOut): void {
+  if (watchers.size > maxSmallGroup) return
+  fanOut.presToWatchers(pres('watchers', 'upd', { evenAttached: true, needs: J | R | P }))
 }
 
 /** In full: apps apply each `acs` to the rights that they know, so no later one would mend them. */

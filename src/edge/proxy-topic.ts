@@ -15,7 +15,7 @@ import { evictAll, evictUser } from './evictions.ts'
 import { FanOut, newsOf } from './fan-out.ts'
 import { KnownMembers } from './known-members.ts'
 import { KnownWatchers } from './known-watchers.ts'
-import { tellLostNews } from './lost-news.ts'
+import { tellLostNews, tellLostNumber } from './lost-news.ts'
 import { lostSignals } from './lost-signals.ts'
 import { MemberRights } from './member-rights.ts'
 import type { MemberModes, Watcher } from '../wire/topic-messages.ts'
@@ -286,6 +286,7 @@ export class ProxyTopic {
     }
     this.#fanOut.flush()
     if (more) return this.#deps.catchUp(this, this.cursor + 1, high)
+    if (Math.max(this.cursor, this.#announced) < high - 1) tellLostNumber(this, this.#fanOut)
     this.#cursor = Math.max(this.cursor, high - 1)
     this.#drain()
   }

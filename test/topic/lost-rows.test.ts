@@ -154,3 +154,18 @@ test('a reader who is made a member while their list has no owner hears one `gon
   await world.settle(10_000)
   expect(app.pres('gone')).toEqual([{ topic: 'me', src: chn, what: 'gone' }])
 })
+
+test.for(ways)(
+  'apps fetch the row if the newest message came and went unheard: %s',
+  async (way) => {
+    const { world, anna, publish, told } = await scene()
+    const remove = { kind: 'del', what: 'msg', hard: true, delseq: [{ low: 3 }] } as const
+    await unheard(world, () => publish().then(() => anna.ask(group, remove)), way)
+    await unheard(world, async () => {}, ways[1])
+    // By the `read` alone they would count one of the two messages as unread.
+    expect(told()).toEqual([
+      { topic: 'me', src: group, what: 'upd' },
+      { topic: 'me', src: group, what: 'read', seq: 1 },
+    ])
+  },
+)
